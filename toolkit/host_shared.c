@@ -24,6 +24,8 @@ enum {
     WATCHED_LEAST = 64 << 10,  // a smaller block is compared whole
     EXACT_RUNS_MOST = 256,     // of a push; for more it is cheaper to pull first
     PULLED_AT_ONCE = 16 << 20,
+    COSTLY_PULL = 1 << 20,  // bytes of a synchronisation on a mesh ..
+    COSTLY_PULLS = 10,      // .. and so many of those that make a loop
 };
 
 static struct host_block **listed;  // the blocks that kernels may reach
@@ -170,10 +172,27 @@ static int pull(struct host_block *b)
     return error;
 }
 
+// Nothing tells which bytes the host will read, so a synchronisation fetches all that kernels may have written.
+static void warn_of_costly_pulls(void)
+{
+    static uint64_t count;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < listed_count; i++)
+        if (is_ahead(listed[i]) && listed[i]->kind == MYCEL_HOST_MANAGED)
+            bytes += listed[i]->array->changed_end - listed[i]->array->changed_begin;
+    if (bytes < COSTLY_PULL || ++count != COSTLY_PULLS) return;
+    (void)host_refuse(
+        MYCEL_HOST_OK,
+        "warning: each synchronisation fetches all managed memory that kernels may have written from the mesh, %llu "
+        "MiB this time. Synchronise less often, or use Malloc for arrays that the host doesn't read",
+        (unsigned long long)(bytes >> 20));
+}
+
 int host_settle(struct host *h)
 {
     if (!h->is_unsettled) return MYCEL_HOST_OK;
     int error = host_has_failed() ? MYCEL_HOST_FAULT : host_check(mycel_queue_wait(h->queue));
+    if (h->mesh && !error) warn_of_costly_pulls();
     for (uint32_t i = 0; i < listed_count && !error; i++)
         if (is_ahead(listed[i])) error = pull(listed[i]);
     if (!error) h->is_unsettled = h->has_follower = false, h->settlements++;

@@ -16,6 +16,10 @@ enum {
     ARRAY_COPIED_ALIGNMENT = 64,
 };
 
+// Words of the warnings that can't wait for the program's next call.
+#define ARRAY_WARNING_SLOW     " mostly waits for other members' bytes"
+#define ARRAY_WARNING_ONE_COPY "the arrays' checkpoint has only one copy"
+
 struct mycel_array {
     struct array_memory memory;  // on a mesh, the caller's is only an address
     uint64_t address;            // of the caller's bytes
@@ -51,6 +55,14 @@ struct array_pace {
     bool has_locked;  // a launch has tried locked instructions
 };
 
+// A holder's account of a kernel's launches (holding_waits.c).
+struct array_waits {
+    uint64_t launches, last_step;
+    uint64_t waited_ns, worked_ns, requests;
+    uint64_t bytes[KERNEL_PARAMETERS_MAX + 1];  // that have travelled, by parameter; the last is for stored pointers
+    bool has_warned;
+};
+
 struct mycel_code {
     struct mycel_queue *queue;      // NULL on a holder
     _Atomic uint32_t users, opens;  // all of the latter are one user
@@ -71,6 +83,7 @@ struct mycel_code {
     double block_ns;             // 0: unknown
     uint32_t width;              // the cores of its last launch
     struct array_pace pace;
+    struct array_waits waits;
 };
 
 enum array_operation_kind {

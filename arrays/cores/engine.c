@@ -356,7 +356,7 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
         return MYCEL_FAULT;
     }
     if (job->end == JOB_LEFT && e->trial.race[0]) {
-        snprintf(why, ARRAY_WHY_SIZE, "%s has %s", name, e->trial.race);
+        snprintf(why, ARRAY_WHY_SIZE, "%s has %s; if it is harmless, set MYCEL_RACES=none", name, e->trial.race);
         return MYCEL_FAULT;
     }
     if (job->end != JOB_RAN) snprintf(block, sizeof block, " in block %u", kernel_cpu_block(e->of[job->core].stacks));

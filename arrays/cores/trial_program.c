@@ -227,7 +227,7 @@ static void describe_race(struct array_trial *t, const struct thread_race *race)
     }
     snprintf(t->warning, sizeof t->warning,
              "kernel %s has a race between a block's threads: thread %u %s %s, which thread %u writes. They need %s "
-             "in between",
+             "in between; MYCEL_RACES=none turns this search off",
              t->op->code->bundle.signature.name, race->other, race->other_reads ? "reads" : "changes", place,
              race->writer,
              race->other / 32 == race->writer / 32 ? "__syncwarp() or __syncthreads()" : "__syncthreads()");

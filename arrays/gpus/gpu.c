@@ -76,6 +76,11 @@ struct kernel_range array_gpu_granules(const struct array_gpu *g, const struct m
     return (struct kernel_range){(offset + r.begin) / granule, (offset + r.end + granule - 1) / granule};
 }
 
+struct kernel_range array_gpu_front_granules(const struct array_gpu *g, const struct mycel_array *a)
+{
+    return (struct kernel_range){0, array_gpu_granules(g, a, (struct kernel_range){0}).end};
+}
+
 struct kernel_range array_gpu_rear_granules(const struct array_gpu *g, const struct mycel_array *a)
 {
     return array_gpu_granules(g, a, (struct kernel_range){a->memory.size, a->memory.size + array_gpu_gap_size(a)});
@@ -147,7 +152,7 @@ static bool allocate_sparse(struct array_gpu *g, const struct mycel_array *a, st
 {
     const struct kernel_range rear = array_gpu_rear_granules(g, a);
     if ((copy->turns = calloc(rear.end, sizeof *copy->turns))) copy->block = gpu_session_reserve(&g->session, rear.end);
-    return copy->block.at && array_gpu_map(g, copy, (struct kernel_range){0, 1}) && array_gpu_map(g, copy, rear);
+    return copy->block.at && array_gpu_map(g, copy, array_gpu_front_granules(g, a)) && array_gpu_map(g, copy, rear);
 }
 
 static bool allocate_whole(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)

@@ -100,9 +100,9 @@ uint8_t *array_gpu_gap(const struct array_gpu_copy *copy, bool is_behind);
 void array_gpu_fill_gaps(struct array_gpu *g, const struct array_gpu_copy *copy);
 
 uint64_t array_gpu_whole_size(const struct mycel_array *a);  // of a whole copy, with its gaps
-// The numbers of the granules that hold these bytes of a sparse copy, and of those that hold its rear gap. The front
-// gap lies in granule 0.
+// The numbers of the granules that hold these bytes of a sparse copy, and of those that hold its two gaps.
 struct kernel_range array_gpu_granules(const struct array_gpu *g, const struct mycel_array *a, struct kernel_range r);
+struct kernel_range array_gpu_front_granules(const struct array_gpu *g, const struct mycel_array *a);
 struct kernel_range array_gpu_rear_granules(const struct array_gpu *g, const struct mycel_array *a);
 // The reverse: the bytes of the array that these granules hold.
 struct kernel_range array_gpu_bytes(const struct array_gpu *g, const struct mycel_array *a,

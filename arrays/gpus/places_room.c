@@ -31,11 +31,10 @@ uint64_t array_places_load(const struct array_places *p, const struct array_oper
 // The bytes of the smallest copy that has the demand's ranges of the array.
 static uint64_t least_size(const struct array_gpu *g, const struct array_demand *d, const struct mycel_array *a)
 {
-    // A sparse copy's front gap must lie in its first granule.
-    if (!g->session.can_map || array_gpu_granules(g, a, (struct kernel_range){0}).begin) return array_gpu_whole_size(a);
+    if (!g->session.can_map) return array_gpu_whole_size(a);
     const struct kernel_range rear = array_gpu_rear_granules(g, a);
-    uint64_t granules = 1;
-    for (uint64_t at = 1; at < rear.end;) {
+    uint64_t granules = array_gpu_front_granules(g, a).end;
+    for (uint64_t at = granules; at < rear.end;) {
         struct kernel_range next = rear;
         for (const struct array_access *x = d->accesses; x < d->accesses + d->count; x++) {
             if (x->place != d->gpu || x->array != a) continue;

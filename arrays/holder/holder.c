@@ -81,6 +81,7 @@ static void advance(struct holder *h)
 static bool await_message(struct holder *h)
 {
     const uint64_t began_ns = array_clock_ns();
+    array_holding_count_time(&h->holding, began_ns);
     (void)flush(h);
     if (h->is_stopping || h->has_ended) return false;
     pthread_cond_wait(&h->news, &h->lock);

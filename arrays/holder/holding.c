@@ -356,7 +356,7 @@ static bool follow(struct array_holding *h, const struct array_message *message)
 
 uint64_t array_holding_advance(struct array_holding *h, uint64_t now_ns)
 {
-    h->now_ns = now_ns;
+    array_holding_count_time(h, now_ns);
     h->is_digesting = false;
     while (!h->failure && !h->is_halted && h->instructions.first && follow(h, &h->instructions.first->message)) {
         array_messages_drop_first(&h->instructions);
@@ -364,6 +364,7 @@ uint64_t array_holding_advance(struct array_holding *h, uint64_t now_ns)
     }
     if (h->failure || !h->neighbours) return UINT64_MAX;
     holding_answer(h);
+    array_holding_count_time(h, now_ns);
     const bool is_idle = !h->instructions.first;
     if (h->unreported && (is_idle || now_ns >= h->reported_ns + HOLDING_REPORT_NS)) holding_report(h);
     if (h->is_marked) return UINT64_MAX;

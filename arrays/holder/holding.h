@@ -80,6 +80,7 @@ struct array_holding {
     uint32_t unreported;
     uint64_t owned, received;
     bool is_marked;
+    bool is_waiting;  // for bytes, since `now_ns`
 };
 
 // Takes any message. An EPOCH mustn't come while work is being done.
@@ -92,7 +93,8 @@ void array_holding_end_work(struct array_holding *h, int err, const struct array
 void array_holding_free(struct array_holding *h);
 
 // ---- during work ----
-enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };  // WAIT: ask again after the next message
+void array_holding_count_time(struct array_holding *h, uint64_t now_ns);  // before a thread waits
+enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };            // WAIT: ask again after the next message
 enum array_trap_answer array_holding_trap(struct array_holding *h, uintptr_t address);
 bool array_holding_allows(const struct array_holding *h, const struct mycel_array *a, uint64_t offset, bool writes);
 // For a GPU, which can't trap. The first traps as a read of each chunk would, and advances `r` past those that are

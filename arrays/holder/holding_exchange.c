@@ -223,6 +223,7 @@ static void take_bytes(struct array_holding *h, struct neighbour *n)
         if (!holding_unpack(h, t->array, &t->walk, size, message->bytes.size ? message->bytes.data : NULL,
                             t->array->array->memory.bytes))
             return;
+        holding_count_bytes(h, t->array, size);
         t->done += size;
         holding_consume(h, n);
     }
@@ -306,7 +307,9 @@ static void report_race(struct array_holding *h, const struct held_array *a, str
     array_operation_name(op, name);
     for (uint32_t i = 0; i < op->count && op->code; i++)
         if (op->operands[i].array == a->array && op->written >> i & 1) array_operation_place(op, i, offset, place);
-    snprintf(why, sizeof why, "%s has a race: blocks on two holders give %s different values", name, place);
+    snprintf(why, sizeof why,
+             "%s has a race: blocks on two holders give %s different values; MYCEL_RACES=all names them on one machine",
+             name, place);
     holding_fault(h, why);
 }
 

@@ -101,4 +101,7 @@ void holding_disarm(struct array_holding *h);       // turns the twins into patc
 void holding_drop_cache(struct array_holding *h, struct held_array *a);
 void holding_set_room(struct array_holding *h, uint64_t bytes);
 
+// ---- holding_waits.c ----
+void holding_count_bytes(struct array_holding *h, const struct held_array *a, uint64_t bytes);  // that have come
+
 #endif

@@ -257,6 +257,7 @@ void holding_take_answer(struct array_holding *h, struct neighbour *n, const str
     if (r->pages) to += (uintptr_t)r->pages - (uintptr_t)page_of(r->cache, r->first);
     if (!holding_unpack(h, t->array, &t->walk, size, message->bytes.size ? message->bytes.data : NULL, (uint8_t *)to))
         return;
+    holding_count_bytes(h, t->array, size);
     if ((t->done += size) < t->size) return;
     if (r->transfers == 1) end_request(h, r);
     holding_drop_transfer(&n->asked);

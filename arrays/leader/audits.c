@@ -90,11 +90,16 @@ static bool awaits_conclusion(const struct leader *l)
     return leader_log_next(l) && leader_log_next(l)->concludes && !leader_is_delivered(l, leader_log_next(l));
 }
 
-// A fill or a write prepares a further launch. Before its end a program only reads, copies and closes arrays.
-static bool has_further_work(const struct leader *l)
+static bool has_unfixed_bits(const struct array_operation *op)
+{
+    return op->kind == ARRAY_LAUNCH && op->code->traits & UNFIXED_TRAITS;
+}
+
+// Only a launch that can be audited gives a later interval the last audit.
+static bool has_further_launch(const struct leader *l)
 {
     for (const struct array_operation *op = leader_log_next(l); op; op = op->next)
-        if (op->kind == ARRAY_LAUNCH || op->kind == ARRAY_FILL || op->kind == ARRAY_WRITE) return true;
+        if (op->kind == ARRAY_LAUNCH) return !has_unfixed_bits(op);
     return false;
 }
 
@@ -114,7 +119,7 @@ static bool decide_audit(struct leader *l)
     check(a->is_sealed && leader_confirmed_step(l) == leader_last_step(l));
     if (run->has_new_work || run->changed[0]) return !run->has_unfixed_launch;
     if (!run->has_launch) return false;
-    const bool may_be_last = awaits_conclusion(l) || leader_has_been_idle(l) || !has_further_work(l);
+    const bool may_be_last = awaits_conclusion(l) || leader_has_been_idle(l) || !has_further_launch(l);
     a->is_owed |= choose_interval(l);
     const bool is_wanted = a->is_owed || leader_must_move_base(l) || (may_be_last && leader_wants_last_audit(l));
     return is_wanted && !run->has_unfixed_launch;
@@ -187,11 +192,6 @@ uint64_t leader_value_key(const struct leader *l, const struct array_operation *
 }
 
 // ---- the end of an interval ----
-
-static bool has_unfixed_bits(const struct array_operation *op)
-{
-    return op->kind == ARRAY_LAUNCH && op->code->traits & UNFIXED_TRAITS;
-}
 
 static bool gives_new_value(const struct leader *l, const struct array_operation *op)
 {

@@ -1,5 +1,6 @@
 #include "arrays/leader/checkpoints.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -38,7 +39,8 @@ struct leader_checkpoints {
         struct array_operation *behind;
         uint64_t step, bytes, began_ns;
         uint32_t reads;
-        bool keeps_base;  // it isn't audited, so it only lies on top of the last one that is
+        bool keeps_base;   // it isn't audited, or has only one copy, so it only lies on top of the base
+        uint64_t written;  // in front of it
     } saving;
     double saving_ns_per_byte;       // at keepers; 0: unknown
     uint64_t unsaved_ns, unkept_ns;  // of work since the last checkpoint, and since the caller's
@@ -93,10 +95,23 @@ void leader_note_loss(struct leader *l)
     l->checkpoints->losses++;
 }
 
+static void warn_of_one_copy(const struct leader *l, const char *keeper)
+{
+    char text[ARRAY_WHY_SIZE];
+    snprintf(text, sizeof text,
+             ARRAY_WARNING_ONE_COPY ": a part of it lies only with %s, since no other member is there with room on its "
+                                    "disk. The arrays may be lost with that member",
+             keeper);
+    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+}
+
 void leader_note_kept_write(struct leader *l, const struct array_operation *op)
 {
     l->checkpoints->lacks_base = true;
     l->checkpoints->written += op->size;
+    for (struct leader_piece *p = op->pieces; p; p = p->next) p->is_of_base = true;
+    const char *keeper = leader_sole_keeper(op->pieces);
+    if (keeper) warn_of_one_copy(l, keeper);
 }
 
 void leader_note_saving_speed(struct leader *l, double ns_per_byte)
@@ -231,13 +246,14 @@ double leader_checkpoint_ns(const struct leader *l)
 // After losses they come sooner, so that a loop gets on between them. So does a new device's first audit.
 bool leader_is_checkpoint_due(const struct leader *l)
 {
+    const struct leader_checkpoints *c = l->checkpoints;
     const struct leader_interval interval = leader_interval(l);
-    const uint64_t age_ns = l->checkpoints->unsaved_ns * (interval.has_first_launch ? FIRST_AUDIT_PART : 1);
-    const double unsaved_ns = (double)age_ns * (double)(UINT32_C(1) << MIN(l->checkpoints->losses, 10));
+    const uint64_t age_ns = c->unsaved_ns * (interval.has_first_launch ? FIRST_AUDIT_PART : 1);
+    const double unsaved_ns = (double)age_ns * (double)(UINT32_C(1) << MIN(c->losses, 10));
     const uint64_t least_ns = l->audit_rate ? AUDITED_LEAST_NS : CHECKPOINT_LEAST_NS;
     const double ratio = l->audit_rate ? AUDITED_RATIO : CHECKPOINT_RATIO;
     const bool is_time = age_ns > least_ns && unsaved_ns > ratio * leader_checkpoint_ns(l);
-    const bool is_wanted = is_time || is_crowded(l) || l->checkpoints->is_requested || interval.has_changed_value;
+    const bool is_wanted = is_time || is_crowded(l) || c->is_requested || interval.has_changed_value;
     return leader_log_sent(l) && (leader_is_log_full(l, 1) || (leader_log_sent(l) != leader_log_saved(l) && is_wanted));
 }
 
@@ -303,35 +319,47 @@ static enum leader_start close_first(struct leader *l, bool has_no_keeper)
     return START_MADE;
 }
 
+// The base may take the room that the next checkpoint needs, so a full log gives it up for the last one.
+static enum leader_start lack_storage(struct leader *l)
+{
+    if (!l->audit_rate && leader_log_saved(l) && leader_is_log_full(l, 1)) {
+        l->checkpoints->lacks_base = true;
+        leader_move_base(l);
+    }
+    return START_IS_IMPOSSIBLE;
+}
+
 enum leader_start leader_begin_checkpoint(struct leader *l)
 {
-    check(!l->checkpoints->saving.state && leader_log_sent(l));
+    struct leader_checkpoints *c = l->checkpoints;
+    check(!c->saving.state && leader_log_sent(l));
     const bool has_no_keeper = !leader_awaits_keepers(l) && !leader_has_keeper(l);
     if (leader_interval(l).is_open) return close_first(l, has_no_keeper);
     check(!leader_interval(l).has_new_work && !leader_interval(l).has_changed_value);  // invariants 2 and 5 of audits.h
-    l->checkpoints->saving.keeps_base = keeps_base(l);
+    c->saving.keeps_base = keeps_base(l);
     bool at_caller = prefers_caller(l) || (has_no_keeper && leader_unsaved_bytes(l) && leader_has_room(l));
-    if (l->audit_rate) at_caller = !l->checkpoints->saving.keeps_base && leader_has_room(l);
+    if (l->audit_rate) at_caller = !c->saving.keeps_base && leader_has_room(l);
     for (struct leader_entry *e; at_caller && (e = find_unloaded(l));) {
         at_caller = leader_places(l) && !leader_coming_plan(l);
         if (at_caller && (l->unsynced || !leader_load(l, e, false))) return START_WAITS;
     }
     at_caller = at_caller && begin_at_caller(l);
     if (!at_caller && leader_unsaved_bytes(l) && leader_awaits_keepers(l)) return START_WAITS;
-    if (!at_caller && leader_unsaved_bytes(l) && !leader_has_keeper(l)) return START_IS_IMPOSSIBLE;
+    if (!at_caller && leader_unsaved_bytes(l) && !leader_has_keeper(l)) return lack_storage(l);
     if (!at_caller) begin_at_keepers(l);
-    l->checkpoints->saving.state = at_caller ? SAVING_AT_CALLER : SAVING_AT_KEEPERS;
-    l->checkpoints->saving.behind = leader_log_sent(l);
-    l->checkpoints->saving.bytes = l->checkpoints->unsaved_ns = 0;
-    if (!l->checkpoints->saving.keeps_base) l->checkpoints->written = 0;
-    l->checkpoints->saving.began_ns = l->now_ns;
+    c->saving.state = at_caller ? SAVING_AT_CALLER : SAVING_AT_KEEPERS;
+    c->saving.behind = leader_log_sent(l);
+    c->saving.bytes = c->unsaved_ns = 0;
+    c->saving.written = c->written;
+    if (!c->saving.keeps_base) c->written = 0;
+    c->saving.began_ns = l->now_ns;
     for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
-        l->checkpoints->saving.bytes += e->saving.end - e->saving.begin;
+        c->saving.bytes += e->saving.end - e->saving.begin;
         leader_note_saved(l, e);
         e->was_closed = !e->is_open;
     }
-    l->checkpoints->saving.step = l->checkpoints->saving.bytes ? leader_step(l, NULL) : leader_last_step(l);
-    l->checkpoints->is_requested = false;
+    c->saving.step = c->saving.bytes ? leader_step(l, NULL) : leader_last_step(l);
+    c->is_requested = false;
     leader_begin_interval(l);
     return START_MADE;
 }
@@ -340,26 +368,29 @@ enum leader_start leader_begin_checkpoint(struct leader *l)
 
 static void abandon_checkpoint(struct leader *l)
 {
-    for (struct leader_entry *e = NULL; l->checkpoints->saving.state && (e = leader_next_entry(l, e));) {
+    struct leader_checkpoints *c = l->checkpoints;
+    for (struct leader_entry *e = NULL; c->saving.state && (e = leader_next_entry(l, e));) {
         if (e->is_open && e->saving.end) leader_note_write(l, e, e->saving, 0);
         leader_drop_pieces(l, &e->coming, WHOLE_RANGE);
         unmap_bytes(&e->incoming, e->saving.end - e->saving.begin);
         e->saving = (struct kernel_range){0};
     }
-    l->checkpoints->saving.state = SAVING_NOTHING;
-    l->checkpoints->saving.bytes = l->checkpoints->saving.reads = 0;
+    c->saving.state = SAVING_NOTHING;
+    c->saving.bytes = c->saving.reads = 0;
 }
 
 void leader_rewind_checkpoints(struct leader *l)
 {
+    struct leader_checkpoints *c = l->checkpoints;
     abandon_checkpoint(l);
-    l->checkpoints->unkept_ns -= MIN(l->checkpoints->unkept_ns, l->checkpoints->unsaved_ns);
-    l->checkpoints->unsaved_ns = 0;
+    c->unkept_ns -= MIN(c->unkept_ns, c->unsaved_ns);
+    c->unsaved_ns = 0;
 }
 
 void leader_move_base(struct leader *l)
 {
-    for (struct leader_entry *e = NULL; l->audit_rate && (e = leader_next_entry(l, e));) {
+    for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
+        check(!e->coming);
         leader_drop_pieces(l, &e->hidden, WHOLE_RANGE);
         for (struct leader_piece *p = e->pieces; p; p = p->next) p->is_of_base = true;
     }
@@ -370,6 +401,7 @@ void leader_move_base(struct leader *l)
 // Nothing is replaced before all memory is there. False: it isn't.
 static bool commit_at_caller(struct leader *l)
 {
+    struct leader_checkpoints *c = l->checkpoints;
     for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
         if (e->incoming && !is_whole(e, e->saving) && !leader_keep_bytes(e, 0, (struct slice){e->incoming, 0})) {
             l->room = 0;
@@ -392,74 +424,98 @@ static bool commit_at_caller(struct leader *l)
         e->saving = (struct kernel_range){0};
         e->is_covered = false;
     }
-    l->checkpoints->kept_serial = l->checkpoints->saving.behind->serial;
-    l->checkpoints->unkept_ns = l->checkpoints->unsaved_ns;
-    l->checkpoints->lacks_base = false;
+    c->kept_serial = c->saving.behind->serial;
+    c->unkept_ns = c->unsaved_ns;
+    c->lacks_base = false;
     return true;
+}
+
+// The invariant. True: the keepers' checkpoint may replace the base.
+static bool is_safe_enough(struct leader *l)
+{
+    struct leader_checkpoints *c = l->checkpoints;
+    const char *keeper = NULL;
+    for (const struct leader_entry *e = NULL; !keeper && (e = leader_next_entry(l, e));)
+        keeper = leader_sole_keeper(e->pieces);
+    if (!keeper) return true;
+    warn_of_one_copy(l, keeper);
+    const bool is_log_long = leader_is_log_full(l, 1) || c->saving.written > WRITTEN_MOST * leader_open_bytes(l);
+    return is_log_long || leader_base_copies(l) < 2;
+}
+
+static void leave_base_to_keepers(struct leader *l)
+{
+    l->checkpoints->lacks_base = true;
+    for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
+        if (!e->is_covered) continue;
+        leader_free_kept(e);
+        e->unkept = (struct kernel_range){0, e->array->memory.size};
+    }
 }
 
 // False: a keeper had no room.
 static bool commit_at_keepers(struct leader *l)
 {
+    struct leader_checkpoints *c = l->checkpoints;
     for (const struct leader_entry *e = NULL; (e = leader_next_entry(l, e));)
         if (!leader_are_pieces_kept(e->coming)) return false;
-    if (!l->checkpoints->saving.keeps_base)
-        l->checkpoints->lacks_base |= !leader_has_room(l) || leader_is_log_full(l, 1) || l->audit_rate;
     for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
         struct leader_piece **end = &e->pieces;
         leader_hide_pieces(l, e, e->was_closed ? WHOLE_RANGE : e->saving);
         while (*end) end = &(*end)->next;
         *end = e->coming;
         e->is_covered |= e->coming && is_whole(e, e->saving);
-        if (e->is_covered && l->checkpoints->lacks_base && !l->checkpoints->saving.keeps_base) {
-            leader_free_kept(e);
-            e->unkept = (struct kernel_range){0, e->array->memory.size};
-        }
         e->coming = NULL;
         e->saving = (struct kernel_range){0};
     }
+    const bool would_be_base = c->lacks_base || !leader_has_room(l) || leader_is_log_full(l, 1) || l->audit_rate;
+    if (c->saving.keeps_base || !would_be_base) return true;
+    c->saving.keeps_base = !is_safe_enough(l);
+    if (c->saving.keeps_base)
+        c->written += c->saving.written;
+    else
+        leave_base_to_keepers(l);
     return true;
 }
 
 static void note_speed(struct leader *l, bool at_caller)
 {
-    const double took_ns = (double)(l->now_ns - l->checkpoints->saving.began_ns) + 1,
-                 expected_ns = fetching_ns(l, l->checkpoints->saving.bytes);
-    if (l->checkpoints->saving.bytes < MEASURED_LEAST) return;
+    struct leader_checkpoints *c = l->checkpoints;
+    const double took_ns = (double)(l->now_ns - c->saving.began_ns) + 1, expected_ns = fetching_ns(l, c->saving.bytes);
+    if (c->saving.bytes < MEASURED_LEAST) return;
     if (at_caller)
         leader_measure_links(l, expected_ns / took_ns);
     else
-        leader_note_saving_speed(l, took_ns / (double)l->checkpoints->saving.bytes);
+        leader_note_saving_speed(l, took_ns / (double)c->saving.bytes);
 }
 
 bool leader_end_checkpoint(struct leader *l)
 {
-    const bool at_caller = l->checkpoints->saving.state == SAVING_AT_CALLER;
-    const bool has_run =
-        !leader_log_running(l) || leader_log_running(l)->serial > l->checkpoints->saving.behind->serial;
-    if (!has_run) l->checkpoints->saving.began_ns = l->now_ns;
-    if (!has_run || leader_confirmed_step(l) < l->checkpoints->saving.step || l->checkpoints->saving.reads)
-        return false;
-    if (!at_caller && leader_is_fetching(l)) return false;
+    struct leader_checkpoints *c = l->checkpoints;
+    const bool at_caller = c->saving.state == SAVING_AT_CALLER;
+    const bool has_run = !leader_log_running(l) || leader_log_running(l)->serial > c->saving.behind->serial;
+    if (!has_run) c->saving.began_ns = l->now_ns;
+    if (!has_run || leader_confirmed_step(l) < c->saving.step || c->saving.reads) return false;
+    if (!at_caller && !leader_are_copies_made(l)) return false;
     if (!(at_caller ? commit_at_caller : commit_at_keepers)(l)) {
         abandon_checkpoint(l);
         if (l->audit_rate) leader_roll_back(l);  // the next interval has begun, and would lack its checkpoint
         return false;
     }
     note_speed(l, at_caller);
-    l->checkpoints->saving.state = SAVING_NOTHING;
-    leader_log_save(l, l->checkpoints->saving.behind);
+    c->saving.state = SAVING_NOTHING;
+    leader_log_save(l, c->saving.behind);
     leader_note_progress(l);
-    if (at_caller || (l->checkpoints->lacks_base && !l->checkpoints->saving.keeps_base)) leader_move_base(l);
-    if (!l->checkpoints->saving.bytes) return false;
-    l->checkpoints->losses = l->setbacks = 0;
+    if (at_caller || (c->lacks_base && !c->saving.keeps_base)) leader_move_base(l);
+    if (!c->saving.bytes) return false;
+    c->losses = l->setbacks = 0;
     l->counts.checkpoints++;
     return true;
 }
 
 void leader_restore_base(struct leader *l)
 {
-    check(!l->checkpoints->lacks_base || l->audit_rate);
+    check(!leader_log_saved(l));
     for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
         leader_restore_pieces(l, e);
         e->is_covered = false;

@@ -6,6 +6,9 @@
 // base of the log, so that the loop outlives all members. With audits, the base is the last audited state.
 //
 //   NOTHING -begin-> AT_CALLER or AT_KEEPERS -end, or the end of the epoch-> NOTHING
+//
+// Invariant: a checkpoint with one copy of a piece is announced. It doesn't replace a base that would outlive a member,
+// unless the log is full.
 #ifndef ARRAYS_LEADER_CHECKPOINTS_H
 #define ARRAYS_LEADER_CHECKPOINTS_H
 

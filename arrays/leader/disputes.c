@@ -141,7 +141,8 @@ void leader_explain_change(const struct leader *l, const char *operation, char w
     snprintf(why, ARRAY_WHY_SIZE,
              "a value that the program has already read has changed: %s gave another result when it ran again%s%s%s",
              operation, outvoted[0] ? " without " : "", outvoted,
-             outvoted[0] ? "; run the program again" : "; a member has computed wrongly, or a kernel has a race");
+             outvoted[0] ? "; run the program again"
+                         : "; a member has computed wrongly, or a kernel has a race (MYCEL_RACES=all)");
 }
 
 // ---- ends of a dispute ----
@@ -308,7 +309,8 @@ static void vote(struct leader *l)
     const bool has_majority =
         odd < TRACES && !differ_in(&d->traces[(odd + 1) % TRACES], &d->traces[(odd + 2) % TRACES], slot);
     if (has_majority && blame_run(l, &d->traces[odd].run, odd, slot)) return;
-    leader_give_up_dispute(l, "no two members agree against a third: several are wrong, or a kernel has a race");
+    leader_give_up_dispute(
+        l, "no two members agree against a third: several are wrong, or a kernel has a race (MYCEL_RACES=all)");
 }
 
 // ---- traced runs ----

@@ -111,7 +111,7 @@ static void lose_arrays(struct leader *l)
 {
     leader_abandon_audit(l);
     leader_roll_back(l);
-    if (l->audit_rate && leader_log_saved(l)) leader_move_base(l);  // the lost pieces may be the base's
+    if (leader_log_saved(l)) leader_move_base(l);  // the lost pieces may be the base's
     for (struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
         if (leader_are_pieces_kept(e->pieces) || !doom_array(l, e)) continue;
         leader_drop_pieces(l, &e->pieces, WHOLE_RANGE);
@@ -205,16 +205,17 @@ static uint64_t watch_run(struct leader *l)
     return 0;
 }
 
-// It waits for keepers about as long as running the log from the caller's checkpoint would take.
+// It waits for keepers about as long as running the log from the base would take.
 static uint64_t await_pieces(struct leader *l)
 {
     if (!l->schedule->absent_since_ns) l->schedule->absent_since_ns = l->now_ns;
     const uint64_t due_ns = l->schedule->absent_since_ns + MIN(MAX(leader_unkept_ns(l), ABSENT_NS), l->patience_ns / 2);
-    if (!l->absent[0] && leader_lacks_base(l)) {
+    const bool can_return = !leader_lacks_base(l) || (leader_log_saved(l) && leader_base_copies(l));
+    if (!l->absent[0] && !can_return) {
         lose_arrays(l);
         return 0;
     }
-    if (leader_lacks_base(l)) return UINT64_MAX;
+    if (!can_return) return UINT64_MAX;
     if (l->absent[0] && l->now_ns < due_ns) return due_ns;
     leader_abandon_audit(l);
     leader_return_to_base(l);
@@ -245,6 +246,8 @@ static uint64_t send_more(struct leader *l)
         mark_holders(l, false);
     const bool may_send = !leader_has_fault(l) && (leader_is_midway(l) || !leader_is_log_full(l, 2));
     if (may_send && leader_may_send(l, leader_log_next(l)) && leader_send_next(l)) return 0;
+    // Two loops may each wait for the slots of the other's holders.
+    if (l->lack == LACKS_MEMORY && !leader_log_flight(l).count) mark_holders(l, true);
     return leader_coming_plan(l) || l->has_failed || leader_is_auditing(l) ? 0 : watch_run(l);
 }
 

@@ -37,11 +37,6 @@ bool leader_has_pieces(const struct leader *l)
     return l->pieces->count > 0;
 }
 
-bool leader_is_fetching(const struct leader *l)
-{
-    return l->pieces->fetching > 0;
-}
-
 // ---- keepers ----
 
 static bool takes_pieces(const struct leader *l, const struct leader_rank *p)
@@ -216,6 +211,25 @@ bool leader_are_pieces_kept(const struct leader_piece *list)
 
 // ---- copies ----
 
+const char *leader_sole_keeper(const struct leader_piece *list)
+{
+    while (list && list->count != 1) list = list->next;
+    return list ? list->copies->name : NULL;
+}
+
+uint32_t leader_base_copies(const struct leader *l)
+{
+    uint32_t fewest = PIECE_COPIES;
+    for (uint32_t slot = 0; slot < l->pieces->room; slot++) {
+        const struct leader_piece *p = l->pieces->slots[slot];
+        uint32_t count = 0;
+        if (!p || !p->is_of_base || p->is_dropped) continue;
+        for (uint32_t k = 0; k < p->count; k++) count += p->copies[k].rank >= 0;
+        fewest = MIN(fewest, count);
+    }
+    return fewest;
+}
+
 static bool is_present(const struct leader *l, const struct piece_copy *c)
 {
     return c->rank >= 0 && l->ranks[c->rank].is_listed;
@@ -345,6 +359,12 @@ void leader_tend_pieces(struct leader *l)
         if (p->needs_list && p->state == RANK_READY) list_blobs(l, p);
     for (uint32_t slot = 0; slot < l->pieces->room; slot++)
         if (l->pieces->slots[slot]) replicate(l, l->pieces->slots[slot]);
+}
+
+bool leader_are_copies_made(struct leader *l)
+{
+    leader_tend_pieces(l);
+    return !l->pieces->fetching && !l->pieces->needs_repair;
 }
 
 // ---- loading ----

@@ -16,7 +16,7 @@ struct leader_piece {
     uint64_t blob;
     int32_t fetcher;  // the rank that is getting it; -1: none
     bool is_dropped;  // it goes when that has ended
-    bool is_of_base;  // with audits: it stays until a later checkpoint is audited
+    bool is_of_base;  // the log needs it to run from the base, so it stays until that moves
     uint32_t count;
     struct piece_copy {
         uint8_t member[32];
@@ -30,12 +30,15 @@ void leader_pieces_clear(struct leader *l);     // once all are dropped
 
 bool leader_has_pieces(const struct leader *l);
 bool leader_has_pieces_at(const struct leader *l, const uint8_t id[32]);
-bool leader_is_fetching(const struct leader *l);  // a keeper is getting one
+bool leader_are_copies_made(struct leader *l);  // as far as there are keepers for them
 // False: it has none that could take a piece.
 bool leader_has_keeper(struct leader *l);
 // Has each holder save its bytes in the range, and adds the pieces to the list.
 void leader_save(struct leader *l, const struct leader_entry *e, struct kernel_range range, struct leader_piece **list);
 bool leader_are_pieces_kept(const struct leader_piece *list);  // each has a copy
+// The name of a keeper that has the only copy of one of them; NULL: there is none.
+const char *leader_sole_keeper(const struct leader_piece *list);
+uint32_t leader_base_copies(const struct leader *l);  // that can be reached, of the base's piece with the fewest
 // False: one has no keeper that is present, and the leader lacks pieces; or the roster isn't confirmed.
 bool leader_can_load(struct leader *l, const struct leader_piece *list);
 void leader_load_pieces(struct leader *l, const struct leader_entry *e, const struct leader_piece *list);

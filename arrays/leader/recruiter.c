@@ -15,7 +15,7 @@
 #define STARTING_NS   (10000 * RECRUITER_MS)
 #define LISTED_NS     (2000 * RECRUITER_MS)
 #define LOOK_NS       (50 * RECRUITER_MS)
-#define HOPE_NS       (30000 * RECRUITER_MS)   // for which a new array waits for a slot, or for a sandbox's trial
+#define HOPE_NS       (30000 * RECRUITER_MS)   // for which a new array waits for a sandbox's trial
 #define SAYING_NS     (3000 * RECRUITER_MS)    // of waiting, after which it says why
 #define KEEPERS_NS    (5000 * RECRUITER_MS)    // for which a checkpoint waits for keepers that were asked
 #define DOUBT_NS      (3000 * RECRUITER_MS)    // of a holder's silence, after which gossip's verdict counts ..
@@ -164,10 +164,45 @@ static void ask_for_holders(struct recruiter *r, bool is_urgent, double reach_ns
 
 // ---- waiting ----
 
+static bool has_lost_members(const struct recruiter *r)
+{
+    for (uint32_t i = 0; i < r->member_count; i++)
+        if (!r->members[i].is_alive) return true;
+    return false;
+}
+
+static void explain_memory(const struct recruiter *r, FILE *to)
+{
+    const struct prospects p = prospects_of(r);
+    if (p.ready)
+        fprintf(to, "the arrays need %llu MiB, but the members %slend %llu MiB",
+                (unsigned long long)(r->leader->needed >> 20) + 1, p.busy || p.coming ? "that are ready " : "",
+                (unsigned long long)leader_lent_memory(r->leader) >> 20);
+    else if (p.busy)
+        fputs("no member has a free slot", to);
+    else if (p.coming || has_lost_members(r))
+        fputs("no member holds arrays", to);
+    else
+        fputs("no member holds arrays; 'mycel lend tasks' makes one", to);
+}
+
+// Returns why the member has no holder that is ready, or "".
+static const char *obstacle_of(const struct recruiter *r, const struct recruiter_member *m)
+{
+    if (!m->is_alive) return "can't be reached";
+    for (uint32_t rank = 0; rank < r->leader->rank_count; rank++) {
+        const struct leader_rank *p = &r->leader->ranks[rank];
+        if (!r->channels[rank].is_open || p->keeps || p->state == RANK_READY) continue;
+        if (memcmp(p->member.id, m->who.id, sizeof m->who.id) != 0) continue;
+        if (r->channels[rank].has_started) return "is starting a holder";
+        return r->now_ns < r->channels[rank].opened_ns + COMING_NS ? m->why : "is busy with other work";
+    }
+    return m->holders ? "" : m->why;
+}
+
 static void explain_lack(const struct recruiter *r, char why[ARRAY_WHY_SIZE])
 {
     const struct leader *l = r->leader;
-    const struct prospects p = prospects_of(r);
     FILE *to = fmemopen(why, ARRAY_WHY_SIZE - 1, "w");
     why[0] = why[ARRAY_WHY_SIZE - 1] = 0;
     if (!to) return;
@@ -181,17 +216,14 @@ static void explain_lack(const struct recruiter *r, char why[ARRAY_WHY_SIZE])
         fputs("MYCEL_AUDITS needs another member with a free slot, and with memory for a holder's share", to);
     else if (l->lack == LACKS_THIRD_MEMBER)
         fputs("no third member is there to decide which is wrong", to);
-    else if (p.ready)
-        fprintf(to, "the arrays need %llu MiB, but the members lend %llu MiB",
-                (unsigned long long)(l->needed >> 20) + 1, (unsigned long long)leader_lent_memory(l) >> 20);
     else
-        fputs(p.busy ? "no member has a free slot" : "no member holds arrays; 'mycel lend tasks' makes one", to);
+        explain_memory(r, to);
     if (leader_lacks_auditors(l) && r->is_restricted && !r->trouble_error)
         fputs("; only those of MYCEL_HOLDERS count", to);
     if (r->older_count && !r->trouble_error)
         fprintf(to, "; %s%s must be upgraded to mycel 1.4", r->older, r->older_count > 3 ? " and others" : "");
     for (const struct recruiter_member *m = r->members; m < r->members + r->member_count && !r->trouble_error; m++)
-        if (m->why[0] && !m->holders) fprintf(to, "; %s %s", m->who.name, m->why);
+        if (*obstacle_of(r, m)) fprintf(to, "; %s %s", m->who.name, obstacle_of(r, m));
     fclose(to);
 }
 
@@ -200,7 +232,7 @@ static void explain_lack(const struct recruiter *r, char why[ARRAY_WHY_SIZE])
 static bool is_refused(const struct recruiter *r, struct prospects p)
 {
     const struct leader *l = r->leader;
-    bool may_come = p.busy;
+    bool may_come = false;
     const bool is_new_array =
         l->lack == LACKS_MEMORY && leader_log_next(l)->kind == ARRAY_RESERVE && (p.ready || !r->has_had_holder);
     const bool is_first_audit = l->lack == LACKS_AUDITORS && !l->counts.audits && r->is_awaited;
@@ -209,7 +241,7 @@ static bool is_refused(const struct recruiter *r, struct prospects p)
     for (const struct recruiter_member *m = r->members; m < r->members + r->member_count; m++)
         may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     if (p.coming || (p.has_unasked && p.ready < ARRAY_HOLDERS_MAX)) return false;
-    if (p.busy && !p.ready) return false;
+    if (p.busy && p.ready < ARRAY_HOLDERS_MAX) return false;
     return !may_come || r->now_ns >= r->starved_ns + HOPE_NS;
 }
 

@@ -32,6 +32,7 @@ struct recruiter_member {
     uint64_t round_trip_ns, asked_ns, pause_ns, again_ns, keeper_again_ns;
     uint32_t holders, most_holders;  // channels; one for each of its GPUs
     bool is_alive, has_keeper;
+    bool has_held;  // so it stays on the list when it is dead, to be named
 };
 
 struct recruiter_channel {

@@ -93,7 +93,7 @@ void recruiter_list_members(struct recruiter *r)
     r->hooks.list(r->hooks.context);
     for (uint32_t i = 0; i < r->member_count; i++) {
         const struct recruiter_member *m = &r->members[i];
-        if (m->is_alive || m->holders || m->has_keeper) r->members[kept++] = *m;
+        if (m->is_alive || m->holders || m->has_keeper || m->has_held) r->members[kept++] = *m;
     }
     r->member_count = kept;
     if (kept) qsort(r->members, kept, sizeof *r->members, by_distance);
@@ -156,6 +156,10 @@ void recruiter_take_notice(struct recruiter *r, uint32_t rank, const struct arra
     if (state == NOTICE_WAITS && !p->keeps) m->most_holders = (uint32_t)MIN(MAX(notice->notice.value, 1), GPUS_MOST);
     if (state == NOTICE_WAITS && !p->keeps && m->holders < m->most_holders) m->asked_ns = 0;  // for its next GPU
     if (state == NOTICE_STARTED) note_start(r, rank, notice);
+    if (state == NOTICE_STARTED && !p->keeps) {
+        m->has_held = true;
+        m->why[0] = 0;
+    }
     if (state <= NOTICE_STARTED) return;
     const char *usual = state == NOTICE_EXITED ? "it crashed" : "other work needs the slot";
     if (state == NOTICE_REFUSED)

@@ -50,16 +50,18 @@ struct leader_steps *leader_steps_new(void)
 
 void leader_begin_steps(struct leader *l)
 {
-    l->steps->window = FIRST_WINDOW;
-    l->steps->recent_ns = l->steps->recent_runs = 0;
+    struct leader_steps *s = l->steps;
+    s->window = FIRST_WINDOW;
+    s->recent_ns = s->recent_runs = 0;
 }
 
 void leader_forget_steps(struct leader *l)
 {
-    memset((void *)l->steps->by_step, 0, sizeof l->steps->by_step);
-    l->steps->confirmed = l->steps->met = l->steps->last;
-    l->steps->streamed = l->steps->fault.step = 0;
-    l->steps->is_midway = l->steps->owes_step = false;
+    struct leader_steps *s = l->steps;
+    memset((void *)s->by_step, 0, sizeof s->by_step);
+    s->confirmed = s->met = s->last;
+    s->streamed = s->fault.step = 0;
+    s->is_midway = s->owes_step = false;
 }
 
 // ---- steps ----
@@ -122,19 +124,21 @@ void leader_meet(struct leader *l)
 
 uint64_t leader_step(struct leader *l, struct array_operation *op)
 {
+    struct leader_steps *s = l->steps;
     for (uint32_t place = 0; place < leader_places(l); place++)
-        if (leader_holder(l, place)->done == l->steps->last) leader_holder(l, place)->heard_ns = l->now_ns;
-    l->steps->by_step[++l->steps->last % RING] = op;
-    l->steps->owes_step = false;
-    leader_tell_holders(l, (struct array_message){MESSAGE_STEP, .step = {l->steps->last}});
-    if (!leader_places(l)) l->steps->confirmed = l->steps->last;
-    return l->steps->last;
+        if (leader_holder(l, place)->done == s->last) leader_holder(l, place)->heard_ns = l->now_ns;
+    s->by_step[++s->last % RING] = op;
+    s->owes_step = false;
+    leader_tell_holders(l, (struct array_message){MESSAGE_STEP, .step = {s->last}});
+    if (!leader_places(l)) s->confirmed = s->last;
+    return s->last;
 }
 
 bool leader_drain(struct leader *l)
 {
-    if (l->steps->owes_step) (void)leader_step(l, NULL);
-    return l->steps->confirmed == l->steps->last;
+    struct leader_steps *s = l->steps;
+    if (s->owes_step) (void)leader_step(l, NULL);
+    return s->confirmed == s->last;
 }
 
 static void deliver_next(struct leader *l)
@@ -234,17 +238,18 @@ static bool send_read(struct leader *l, struct array_operation *op)
 // Holders have work for some reports and round trips. A plan can't change until all of it is done.
 static bool has_room_in_flight(struct leader *l, struct array_operation *op)
 {
+    struct leader_steps *s = l->steps;
     double round_trip_ns = 0;
     for (uint32_t place = 0; place < leader_places(l); place++)
         round_trip_ns = MAX(round_trip_ns, leader_facts_at(l, place)->round_trip_ns);
     const double ahead_ns = 3 * (double)HOLDING_REPORT_NS + 2 * round_trip_ns;
     const double work_ns = op->code ? op->code->block_ns * op->blocks : (double)op->size / BYTES_PER_NS;
-    const double step_ns = l->steps->recent_ns / (l->steps->recent_runs + 1);
+    const double step_ns = s->recent_ns / (s->recent_runs + 1);
     op->expected_ns = (uint64_t)MAX(op->code && work_ns <= 0 ? ahead_ns / 4 : work_ns / leader_places(l), step_ns);
     const struct leader_flight flight = leader_log_flight(l);
     if (flight.count < 2) return true;
     const bool is_little = (double)flight.expected_ns < ahead_ns && flight.weight < FLIGHT_WEIGHT_MOST;
-    return is_little && l->steps->last - l->steps->confirmed < l->steps->window && !leader_is_backed_up(l);
+    return is_little && s->last - s->confirmed < s->window && !leader_is_backed_up(l);
 }
 
 static bool send_instructions(struct leader *l, struct array_operation *op)
@@ -255,7 +260,8 @@ static bool send_instructions(struct leader *l, struct array_operation *op)
 
 static bool send_to_holders(struct leader *l, struct array_operation *op)
 {
-    if (!leader_has_plan(l) || (!l->steps->is_midway && !has_room_in_flight(l, op))) return false;
+    struct leader_steps *s = l->steps;
+    if (!leader_has_plan(l) || (!s->is_midway && !has_room_in_flight(l, op))) return false;
     struct kernel_launch launch;
     if (op->has_totals && !op->totals) {
         array_launch_describe(op, &launch);
@@ -271,9 +277,9 @@ static bool send_to_holders(struct leader *l, struct array_operation *op)
     op->answers = 0;
     op->new_digest = 0;
     op->took_ns = 0;
-    l->steps->is_midway = true;
+    s->is_midway = true;
     if (!send_instructions(l, op)) return false;
-    l->steps->streamed = 0;
+    s->streamed = 0;
     l->counts.overlaps += leader_log_flight(l).count && leader_places(l) > 1 && op->kind == ARRAY_LAUNCH;
     leader_note_sent(l, op);
     (void)leader_step(l, op);
@@ -301,11 +307,12 @@ static bool begin_operation(struct leader *l, struct array_operation *op)
 
 bool leader_send_next(struct leader *l)
 {
+    struct leader_steps *s = l->steps;
     struct array_operation *op = leader_log_next(l);
     if (!begin_operation(l, op)) return false;
-    l->steps->is_midway = false;
-    if (!leader_log_flight(l).count) l->steps->progress_ns = l->now_ns;
-    op->step = l->steps->last + 1;  // 0 means that it wasn't sent
+    s->is_midway = false;
+    if (!leader_log_flight(l).count) s->progress_ns = l->now_ns;
+    op->step = s->last + 1;  // 0 means that it wasn't sent
     leader_log_send(l);
     return true;
 }
@@ -314,7 +321,8 @@ bool leader_send_next(struct leader *l)
 
 static struct array_operation *operation_at(const struct leader *l, uint64_t step)
 {
-    return step > l->steps->confirmed && step <= l->steps->last ? l->steps->by_step[step % RING] : NULL;
+    const struct leader_steps *s = l->steps;
+    return step > s->confirmed && step <= s->last ? s->by_step[step % RING] : NULL;
 }
 
 static bool take_data(struct leader *l, struct leader_rank *p, const struct array_message *message)
@@ -362,9 +370,10 @@ static bool take_totals(struct leader *l, struct leader_rank *p, const struct ar
 // A holder sends an operation's results before it reports its step.
 static bool take_done(struct leader *l, struct leader_rank *p, const struct array_message *message)
 {
+    struct leader_steps *s = l->steps;
     struct reader times = reader_over(message->bytes.data, message->bytes.size);
     const uint64_t step = message->done.step ? message->done.step : p->done;
-    if (step < p->done || step > l->steps->last) return false;
+    if (step < p->done || step > s->last) return false;
     while (p->done < step) {
         struct array_operation *op = operation_at(l, ++p->done);
         const uint64_t claimed_ns = array_number_read(&times);
@@ -377,9 +386,9 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
     p->held = message->done.held;
     l->counts.exchanged += message->done.received - p->received;
     p->received = message->done.received;
-    l->steps->confirmed = l->steps->last;
+    s->confirmed = s->last;
     for (uint32_t place = 0; place < leader_places(l); place++)
-        l->steps->confirmed = MIN(l->steps->confirmed, leader_holder(l, place)->done);
+        s->confirmed = MIN(s->confirmed, leader_holder(l, place)->done);
     return reader_finished(&times);
 }
 
@@ -402,13 +411,14 @@ static bool take_warning(const struct leader *l, const struct leader_rank *p, co
 // Another holder may still find a fault in an earlier operation.
 static bool take_fault(struct leader *l, const struct leader_rank *p, const struct array_message *message)
 {
+    struct leader_steps *s = l->steps;
     const struct array_operation *op = operation_at(l, message->fault.step);
     if (!op || op->kind > ARRAY_COPY || message->fault.step <= p->done) return false;
     if (message->fault.is_full && !op->code) return false;
-    if (l->steps->fault.step && l->steps->fault.step <= message->fault.step) return true;
-    l->steps->fault.step = message->fault.step;
-    l->steps->fault.is_full = message->fault.is_full;
-    quote_member(p, message->bytes, l->steps->fault.why);
+    if (s->fault.step && s->fault.step <= message->fault.step) return true;
+    s->fault.step = message->fault.step;
+    s->fault.is_full = message->fault.is_full;
+    quote_member(p, message->bytes, s->fault.why);
     return true;
 }
 
@@ -430,19 +440,20 @@ bool leader_take_result(struct leader *l, struct leader_rank *p, const struct ar
 // A kernel whose twins have filled a holder runs again in more passes.
 static void handle_fault(struct leader *l)
 {
+    struct leader_steps *s = l->steps;
     const struct array_operation *op = leader_log_running(l);
     struct leader_code *code = leader_code_of(l, op);
     char name[2 * KERNEL_NAME_SIZE], why[ARRAY_WHY_SIZE];
-    if (l->steps->fault.is_full && (!code || code->passes < MIN(op->blocks, PARTITION_PASSES_MAX))) {
+    if (s->fault.is_full && (!code || code->passes < MIN(op->blocks, PARTITION_PASSES_MAX))) {
         if (code) code->passes = MIN(MAX(code->passes, 1) * PASSES_GROWTH, PARTITION_PASSES_MAX);
         leader_roll_back(l);
-    } else if (l->steps->fault.is_full) {
+    } else if (s->fault.is_full) {
         array_operation_name(op, name);
         snprintf(why, sizeof why, "%s reaches more of other holders' bytes in one block than a holder has room for",
                  name);
         leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
     } else {
-        leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, l->steps->fault.why, sizeof why));
+        leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, s->fault.why, sizeof why));
     }
 }
 
@@ -467,7 +478,10 @@ static bool check_result(struct leader *l, struct array_operation *op)
     if (l->audit_rate)
         leader_explain_change(l, name, why);
     else
-        snprintf(why, sizeof why, "%s gave another result when it ran again after a loss: a kernel has a race", name);
+        snprintf(
+            why, sizeof why,
+            "%s gave another result when it ran again after a loss: a kernel has a race, which MYCEL_RACES=all finds",
+            name);
     leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, why);
     return false;
 }
@@ -493,7 +507,7 @@ static bool finish_running(struct leader *l)
         return false;
     }
     if (op->step - 1 > l->steps->confirmed || (has_step && op->answers)) return false;
-    if ((is_new_write && leader_is_fetching(l)) || leader_holds_back(l, op)) return false;
+    if ((is_new_write && !leader_are_copies_made(l)) || leader_holds_back(l, op)) return false;
     if (is_new_write && !leader_are_pieces_kept(op->pieces)) {
         leader_roll_back(l);
         return false;
@@ -509,6 +523,7 @@ static bool finish_running(struct leader *l)
 
 void leader_finish_operations(struct leader *l)
 {
+    struct leader_steps *s = l->steps;
     uint32_t runs = 0;
     while (leader_log_flight(l).count && !l->has_failed) {
         const bool is_run = leader_log_running(l)->kind <= ARRAY_COPY;
@@ -517,10 +532,10 @@ void leader_finish_operations(struct leader *l)
     }
     if (!runs || !leader_places(l)) return;
     if (leader_is_steady(l)) {
-        l->steps->recent_ns = l->steps->recent_ns * RECENT + (double)(l->now_ns - l->steps->progress_ns);
-        l->steps->recent_runs = l->steps->recent_runs * RECENT + runs;
+        s->recent_ns = s->recent_ns * RECENT + (double)(l->now_ns - s->progress_ns);
+        s->recent_runs = s->recent_runs * RECENT + runs;
     }
-    l->steps->window = MIN(l->steps->window + 2 * runs, LAST_WINDOW);
+    s->window = MIN(s->window + 2 * runs, LAST_WINDOW);
     leader_note_progress(l);
     leader_measure_progress(l);
 }

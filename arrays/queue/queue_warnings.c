@@ -27,7 +27,8 @@ void queue_warn(void *queue, const char *text)
     }
     if (!*at && count < WARNINGS_MAX && (*at = calloc(1, sizeof **at))) {
         snprintf((*at)->text, ARRAY_WHY_SIZE, "%s", text);
-        (*at)->is_taken = strstr(text, POLL_WATCH_WARNING);
+        (*at)->is_taken = strstr(text, POLL_WATCH_WARNING) || strstr(text, ARRAY_WARNING_SLOW) ||
+                          strstr(text, ARRAY_WARNING_ONE_COPY);
         q->untaken_warnings += !(*at)->is_taken;
         if (!q->forgives || (*at)->is_taken) fprintf(stderr, "mycel: warning: %s\n", text);
     }

@@ -21,9 +21,9 @@ struct kernel_command {
     // ---- given ----
     const char *cache, *sent;                    // folders of one file system; the former is made if it is missing
     const char *device, *pci, *calls, *answers;  // as for launcher_main
-    const char *holder_memory;                   // bytes, for a holder of arrays (arrays/holder/holder.h); NULL: a launcher
-    const char *holder_release;                  // of a holder's caller, if that is an older one; else NULL
-    const _Atomic bool *cancelled;               // may be NULL
+    const char *holder_memory;      // bytes, for a holder of arrays (arrays/holder/holder.h); NULL: a launcher
+    const char *holder_release;     // of a holder's caller, if that is an older one; else NULL
+    const _Atomic bool *cancelled;  // may be NULL
     // ---- made ----
     const char *words[KERNEL_COMMAND_VARIABLES + 16];  // for a working folder that has SENT's entries; end with NULL
     const char *folders[KERNEL_COMMAND_FOLDERS];       // of SENT, which the launcher needs

@@ -43,6 +43,7 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
                                                .limits = c->limits,
                                                .affinity = &c->affinity,
                                                .own = task_is_own(c->task),
+                                               .dedicated = atomic_load(&c->all->dedicated),
                                                .gpus = c->device != DEVICE_CPU,
                                                .maps_sparsely = c->role == WARM_HOLDER,
                                                .cancelled = order->cancelled,

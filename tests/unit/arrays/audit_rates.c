@@ -10,7 +10,14 @@ static uint64_t count_audits(uint64_t seed, struct standing standing, uint64_t i
     for (uint32_t k = 0; k < w.count; k++) w.members[k].who.standing = standing;
     const struct member *holder = holder_at(0);
     heat(1, true);
-    run_intervals(intervals);
+    // A launch is queued behind each checkpoint, so none may be the last.
+    heat(1, false);
+    for (run_all(); intervals; intervals--) {
+        leader_request_checkpoint(&w.leader);
+        heat(1, false);
+        run_all();
+        while (leader_is_saving(&w.leader)) tick();
+    }
     const uint64_t audits = w.leader.counts.audits - 1;
     run_until(w.now_ns + 100 * MS, false);
     assert_int_equal(holder->notes[WARM_AUDIT_PASSED], w.leader.counts.audits);
@@ -67,8 +74,7 @@ static bool is_missed(uint64_t seed, uint32_t spoiled)
     open_with_audits(seed, 3, 1, TINY, 5);
     trust_all();
     struct member *m = holder_at(0);
-    heat(1, true);
-    run_all();
+    pass_first_audits();
     for (uint32_t left = INTERVALS; left && spoiled && !w.reports; left--) {
         m->wrong_odds = below(left) < spoiled;
         m->wrong_from = m->wrong_until = launched + 1;

@@ -57,6 +57,14 @@ static void run_intervals(uint64_t count)
     }
 }
 
+// Until then, each interval that may be the last is audited.
+static void pass_first_audits(void)
+{
+    heat(1, true);
+    run_all();
+    run_intervals(1);
+}
+
 // The member of a holder in the plan, which exists once a write has reached the holders.
 static struct member *holder_at(uint32_t place)
 {

@@ -296,7 +296,7 @@ static void a_value_that_was_read_and_changes_fails_the_loop(void **state)
     world_close();
 }
 
-// A checkpoint becomes due behind the last launch, while the program fetches its results.
+// A checkpoint becomes due behind the last launch, while the program fetches its results, or clears an array.
 static void a_checkpoint_does_not_hide_the_last_launches(void **state)
 {
     for (uint64_t seed = 0; seed < 8; seed++) {
@@ -308,6 +308,7 @@ static void a_checkpoint_does_not_hide_the_last_launches(void **state)
         heat(5, true);
         run_all();
         leader_request_checkpoint(&w.leader);
+        if (seed % 3) transfer(seed % 3 == 1 ? ARRAY_FILL : ARRAY_WRITE, 1, 0, 4, 0, 0);
         finish();
         assert_verdict(wrong, 4);
         assert_says(w.failure, "a value that the program has already read has changed");
@@ -390,8 +391,7 @@ static void work_that_is_beyond_the_log_fails_the_loop(void **state)
     trust_all();
     w.counts_wrong_values = true;
     struct member *wrong = holder_at(0);
-    heat(1, true);
-    run_all();
+    pass_first_audits();
     wrong->wrong_odds = 1;
     run_intervals(2);
     run_until(w.now_ns + 100 * MS, false);

@@ -136,7 +136,8 @@ static void two_holders_that_write_one_element_have_a_race(void **state)
         launch(UNPROVEN, 1, 0, (struct shape){{3 * BLOCK_X, 1}, {[REPEATS] = 1, [WX] = 1, [R0] = 77}}, 0, false);
         launch(proof, 0, 1, (struct shape){{300 * BLOCK_X, 1}, {[REPEATS] = 1, [W0] = 77, [RX] = 20}}, 0, false);
         run_all();
-        assert_non_null(strstr(w.failure, "has a race: blocks on two holders give to[77] different values (on p"));
+        assert_non_null(
+            strstr(w.failure, "has a race: blocks on two holders give to[77] different values; MYCEL_RACES"));
         assert_int_equal(w.loss, QUEUE_INVALIDATES);
         world_close();
     }
@@ -296,6 +297,26 @@ static void a_cancelled_loop_leaves_a_finished_launch(void **state)
     }
 }
 
+// Two disks fill up, at once or after a checkpoint with two copies. Then the third member goes for good.
+static void a_single_copy_is_announced_and_replaces_no_safe_one(void **state)
+{
+    for (int has_safe_one = 0; has_safe_one < 2; has_safe_one++) {
+        world_open(7, 3, true, ELEMENTS, 0);
+        w.leader.room = 0;
+        if (has_safe_one) heat_and_save();
+        assert_string_equal(w.warning, "");
+        w.members[0].is_full = w.members[1].is_full = true;
+        for (int k = 0; k < 2; k++) heat_and_save();
+        assert_says(w.warning, "has only one copy: a part of it lies only with p2");
+        kill_member(&w.members[2], UINT64_MAX, true);
+        read_whole(0);
+        run_all();
+        assert_string_equal(w.failure, "");
+        assert_true(w.leader.counts.rollbacks > 0);
+        world_close();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -311,6 +332,7 @@ int main(void)
         cmocka_unit_test(a_full_disk_costs_no_array),
         cmocka_unit_test(a_cancelled_loop_leaves_a_finished_launch),
         cmocka_unit_test(garbled_messages_harm_only_results),
+        cmocka_unit_test(a_single_copy_is_announced_and_replaces_no_safe_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

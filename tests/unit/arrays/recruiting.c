@@ -77,7 +77,7 @@ static void a_call_says_why_it_waits_and_then_gives_up(void **state)
     run_until(2500 * MS, false);
     assert_string_equal(w.waiting, "");
     run_all();
-    assert_says(w.waiting, "no member holds arrays");
+    assert_string_equal(w.waiting, "no member holds arrays; p0 can't be reached");
     assert_says(w.failure, "gave up after 20 s");
     assert_in_range(w.now_ns, 20000 * MS, 21000 * MS);
     world_close();
@@ -136,6 +136,18 @@ static void random_worlds_equal_a_serial_run(void **state)
     assert_true(only || (rollbacks && audits && refusals <= count / 20));
 }
 
+static void a_new_array_waits_for_busy_members(void **state)
+{
+    open_recruiting(2, 10 << 20);
+    w.members[1].busy_until_ns = 100000 * MS;
+    reserve((15 << 20) - 1, false);
+    run_all();
+    assert_string_equal(w.failure, "");
+    assert_string_equal(
+        w.waiting, "the arrays need 15 MiB, but the members that are ready lend 10 MiB; p1 is busy with other work");
+    world_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +156,7 @@ int main(void)
         cmocka_unit_test(a_silent_holder_is_given_up_after_15_seconds),
         cmocka_unit_test(a_call_says_why_it_waits_and_then_gives_up),
         cmocka_unit_test(random_worlds_equal_a_serial_run),
+        cmocka_unit_test(a_new_array_waits_for_busy_members),
     };
     // Otherwise most of the time goes for the pages of the long PINGs.
     (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);

@@ -89,6 +89,22 @@ static void totals_cross_between_sites_once(void **state)
     world_close();
 }
 
+// Each cell reads one that is a quarter of 16 MiB away. That quarter takes a gigabit port 34 ms.
+static void a_launch_that_waits_for_bytes_says_so_once(void **state)
+{
+    enum { SIDE = 2048, HOLDERS = 2 };
+    const struct shape far = {{SIDE, SIDE},
+                              {[REPEATS] = 1, [WX] = 1, [WY] = SIDE, [RX] = 1, [RY] = SIDE, [APART] = SIDE * SIDE / 4}};
+    for (int is_far = 0; is_far < 2; is_far++) {
+        world_open(1, HOLDERS, true, (uint64_t)SIDE * SIDE, 1);
+        for (int k = 0; k < 120; k++) launch(PROVEN, k % 2, !(k % 2), is_far ? far : stencil(SIDE, SIDE), 0, false);
+        run_all();
+        assert_int_equal(w.messages[MESSAGE_WARNING], is_far * HOLDERS);
+        if (is_far) assert_says(w.warning, "kernel k mostly waits for other members' bytes: 4.0 MiB of 'p0' a launch");
+        world_close();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -96,6 +112,7 @@ int main(void)
         cmocka_unit_test(a_far_caller_costs_little),
         cmocka_unit_test(many_holders_give_one_result_through_losses),
         cmocka_unit_test(totals_cross_between_sites_once),
+        cmocka_unit_test(a_launch_that_waits_for_bytes_says_so_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
