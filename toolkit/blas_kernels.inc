@@ -5,6 +5,7 @@
 //   IN, OUT    enum mycel_blas_type of the factors' parts, and of the result's
 //   ADJACENT   1 if the rows of a and c, or the elements of the vectors, lie side by side
 //   COLUMNS    of c, for each thread
+//   CARRIES    is defined if the launch has only a panel of the terms, whose totals it takes from the last one
 //   ROUTINE    enum mycel_blas_routine
 #include <cuda_fp16.h>
 
@@ -81,7 +82,11 @@ __device__ inline void add_terms(Number (&totals)[COLUMNS], const In *a, const I
 // Steps are in elements. The signs are -1 for a conjugated factor.
 __global__ void multiply(const In *a, const In *b, Out *c, int m, int n, int k, long a_row, long a_term, long a_batch,
                          long b_term, long b_column, long b_batch, long c_row, long c_column, long c_batch,
-                         REAL alpha_re, REAL alpha_im, REAL beta_re, REAL beta_im, REAL a_sign, REAL b_sign)
+                         REAL alpha_re, REAL alpha_im, REAL beta_re, REAL beta_im, REAL a_sign, REAL b_sign
+#ifdef CARRIES
+                         , REAL *carry, long carry_row, long carry_column, int is_first, int is_last
+#endif
+)
 {
     const int row = blockIdx.x * blockDim.x + threadIdx.x, column = (blockIdx.y * blockDim.y + threadIdx.y) * COLUMNS;
     const bool has_all_rows = (int)((blockIdx.x + 1) * blockDim.x) <= m;
@@ -89,6 +94,12 @@ __global__ void multiply(const In *a, const In *b, Out *c, int m, int n, int k, 
     if (ADJACENT) a_row = c_row = 1;
     a += PARTS * (blockIdx.z * a_batch + row * a_row);
     b += PARTS * (blockIdx.z * b_batch + column * b_column);
+#ifdef CARRIES
+    carry += PARTS * (row * (ADJACENT ? 1 : carry_row) + column * carry_column);
+#pragma unroll
+    for (int j = 0; j < COLUMNS; j++)
+        if (!is_first && row < m && column + j < n) totals[j] = load<FLOAT>(carry, j * carry_column);
+#endif
     for (long first = 0; first < k; first += TERMS) {
         const auto add = [&] {
             add_terms(totals, a + PARTS * first * a_term, b + PARTS * first * b_term, min(k - first, (long)TERMS),
@@ -102,6 +113,13 @@ __global__ void multiply(const In *a, const In *b, Out *c, int m, int n, int k, 
     for (int j = 0; j < COLUMNS; j++) {
         const long element = blockIdx.z * c_batch + row * c_row + (column + j) * c_column;
         if (row >= m || column + j >= n) continue;
+#ifdef CARRIES
+        if (!is_last) {
+            carry[PARTS * j * carry_column] = totals[j].re;
+            if (PARTS == 2) carry[PARTS * j * carry_column + 1] = totals[j].im;
+            continue;
+        }
+#endif
         Number result = times({alpha_re, alpha_im}, totals[j]);
         if (beta_re != 0 || beta_im != 0) result = fused({beta_re, beta_im}, load<OUT>(c, element), result);
         store(c, element, result);

@@ -7,6 +7,11 @@
 
 enum { A, B, C, MATRICES };
 enum { BLOCK_ROWS = 32, BLOCK_COLUMN_GROUPS = 8, THREAD_COLUMNS = 6, VECTOR_BLOCK_ROWS = 64 };
+enum {
+    TERMS = 256,  // that the kernel sums before it adds them to a total
+    // A holder's bytes for each term of a panel. A term may take two pages of copies, and a panel half of their ninth.
+    TERM_BYTES = 2 * 4096 * 18,
+};
 
 struct product {
     const char *caller;
@@ -18,6 +23,9 @@ struct product {
         int64_t steps[3];  // from row to row, from column to column, and from matrix to matrix
         bool is_conjugated, is_vector;
     } of[MATRICES];
+    // ---- of a panel of the terms ----
+    struct factor carry;  // the totals of the panels before it; without an address, the launch has all terms
+    bool is_first, is_last;
 };
 
 // ---- the arguments ----
@@ -80,16 +88,24 @@ static const char *take_factors(struct product *p, const struct mycel_blas_produ
 
 // ---- launches ----
 
+static uintptr_t first_element(const struct product *p, int which)
+{
+    const struct factor *f = &p->of[which];
+    const uint32_t size = blas_type_of(which == C ? p->out : p->in).size;
+    const int64_t lengths[] = {which == B ? p->k : p->m, which == A ? p->k : p->n};
+    uintptr_t address = f->address;
+    for (int axis = 0; axis < 2 && f->is_vector; axis++)
+        address = blas_first_element(address, lengths[axis], f->steps[axis], size);
+    return address;
+}
+
 static void add_matrix(struct library_launch *l, const struct product *p, int which)
 {
     static const char *const names[] = {"the first factor", "the second factor", "the result"};
     const struct factor *f = &p->of[which];
     const uint32_t size = blas_type_of(which == C ? p->out : p->in).size;
     const int64_t lengths[] = {which == B ? p->k : p->m, which == A ? p->k : p->n, p->batches};
-    uintptr_t address = f->address;
-    for (int axis = 0; axis < 2 && f->is_vector; axis++)
-        address = blas_first_element(address, lengths[axis], f->steps[axis], size);
-    library_add_pointer(l, blas_pointer(names[which], address, size, 3, lengths, f->steps));
+    library_add_pointer(l, blas_pointer(names[which], first_element(p, which), size, 3, lengths, f->steps));
 }
 
 static void add_factor(struct library_launch *l, const struct product *p, double x)
@@ -100,15 +116,29 @@ static void add_factor(struct library_launch *l, const struct product *p, double
         library_add_real(l, x, blas_type_of(p->compute).part == MYCEL_BLAS_DOUBLE);
 }
 
+static uint32_t total_size(const struct product *p)
+{
+    return MAX(blas_type_of(p->compute).size, (uint32_t)sizeof(float));
+}
+
+static void add_carry(struct library_launch *l, const struct product *p)
+{
+    const int64_t lengths[] = {p->m, p->n};
+    library_add_pointer(l, blas_pointer("the result", p->carry.address, total_size(p), 2, lengths, p->carry.steps));
+    for (int axis = 0; axis < 2; axis++) library_add_number(l, p->carry.steps[axis]);
+    library_add_number(l, p->is_first);
+    library_add_number(l, p->is_last);
+}
+
 static int launch_product(const struct product *p)
 {
     struct library_launch l = blas_launch(p->caller, "multiply");
     const struct blas_type in = blas_type_of(p->in);
     const uint32_t columns =
         p->n == 1 ? 1 : THREAD_COLUMNS * sizeof(float) / MAX(in.size, sizeof(float)) + (in.size > 8);
-    snprintf(l.macros, sizeof l.macros, "REAL=%s PARTS=%u IN=%d OUT=%d ADJACENT=%d COLUMNS=%u",
+    snprintf(l.macros, sizeof l.macros, "REAL=%s PARTS=%u IN=%d OUT=%d ADJACENT=%d COLUMNS=%u%s",
              blas_arithmetic_of(p->compute), in.parts, in.part, blas_type_of(p->out).part,
-             p->of[A].steps[0] == 1 && p->of[C].steps[0] == 1, columns);
+             p->of[A].steps[0] == 1 && p->of[C].steps[0] == 1, columns, p->carry.address ? " CARRIES=1" : "");
     l.shape = columns == 1 ? (struct mycel_shape){3, {VECTOR_BLOCK_ROWS, 1, 1}, 0}
                            : (struct mycel_shape){3, {BLOCK_ROWS, BLOCK_COLUMN_GROUPS, 1}, 0};
     l.call.over[0] = (uint64_t)p->m;
@@ -122,7 +152,61 @@ static int launch_product(const struct product *p)
         for (int axis = 0; axis < 3; axis++) library_add_number(&l, p->of[which].steps[axis]);
     for (int k = 0; k < 4; k++) add_factor(&l, p, (k < 2 ? p->alpha : p->beta)[k % 2]);
     for (int which = A; which <= B; which++) add_factor(&l, p, p->of[which].is_conjugated ? -1 : 1);
+    if (p->carry.address) add_carry(&l, p);
     return blas_run(&l);
+}
+
+// ---- panels ----
+
+// Leaves the matrix only its rows and columns from these on.
+static void skip_to(struct product *panel, const struct product *whole, int which, int64_t row, int64_t column)
+{
+    const struct factor *f = &whole->of[which];
+    const uint32_t size = blas_type_of(which == C ? whole->out : whole->in).size;
+    panel->of[which].address =
+        first_element(whole, which) + (uintptr_t)((row * f->steps[0] + column * f->steps[1]) * size);
+    panel->of[which].is_vector = false;
+}
+
+// `carry` has the totals of so many rows; NULL: the result itself has them.
+static int launch_panels(const struct product *p, int64_t rows, int64_t terms, const struct mycel_array *carry)
+{
+    struct product panel = *p;
+    int status = MYCEL_BLAS_OK;
+    for (int64_t row = 0; row < p->m && !status; row += rows) {
+        panel.m = MIN(rows, p->m - row);
+        skip_to(&panel, p, C, row, 0);
+        panel.carry = carry ? (struct factor){mycel_array_address(carry), .steps = {1, rows}} : panel.of[C];
+        for (int64_t term = 0; term < p->k && !status; term += terms) {
+            panel.k = MIN(terms, p->k - term);
+            panel.is_first = term == 0;
+            panel.is_last = term + terms >= p->k;
+            skip_to(&panel, p, A, row, term);
+            skip_to(&panel, p, B, term, 0);
+            status = launch_product(&panel);
+        }
+    }
+    return status;
+}
+
+// Unless a factor's terms lie side by side, a block reads a page of it for each. If a holder has no room for so many,
+// the product runs in panels of terms, as in SUMMA. The totals are carried in their own type, so the bits stay the same.
+static int multiply(const struct product *p)
+{
+    const bool has_strided_terms = p->of[A].steps[1] != 1 || p->of[B].steps[0] != 1;
+    if (p->k <= TERMS || p->batches > 1 || !has_strided_terms) return launch_product(p);
+    const struct library_pool pool = library_pool();
+    const int64_t terms = (int64_t)MAX(pool.holder_bytes / TERM_BYTES / TERMS, 1) * TERMS;
+    if (!pool.holder_bytes || p->k <= terms) return launch_product(p);
+    const bool overwrites = p->beta[0] == 0 && p->beta[1] == 0;
+    if (overwrites && blas_type_of(p->out).size == total_size(p)) return launch_panels(p, p->m, terms, NULL);
+    const uint64_t row_bytes = (uint64_t)p->n * total_size(p);
+    const int64_t rows = MIN((int64_t)(pool.free_bytes / 2 / row_bytes) / BLOCK_ROWS * BLOCK_ROWS, p->m);
+    if (!rows) return launch_product(p);
+    struct mycel_array *carry = library_open_array((uint64_t)rows * row_bytes);
+    const int status = carry ? launch_panels(p, rows, terms, carry) : MYCEL_BLAS_FAILED;
+    library_close_array(carry);
+    return status;
 }
 
 // ---- batches of pointers ----
@@ -157,7 +241,7 @@ static int multiply_pointed(struct product *p, const struct mycel_blas_product *
             status = MYCEL_BLAS_FAILED;
     for (int64_t first = 0; first < count && !status; first += p->batches) {
         p->batches = count_even_matrices(p, pointers, count, first);
-        status = launch_product(p);
+        status = multiply(p);
     }
     free(pointers);
     return status;
@@ -184,5 +268,5 @@ int mycel_blas_multiply(const struct mycel_blas_handle *handle, const struct myc
     p.of[A].address = (uintptr_t)given->a.data;
     p.of[B].address = (uintptr_t)given->b.data;
     p.of[C].address = (uintptr_t)given->c.data;
-    return launch_product(&p);
+    return multiply(&p);
 }

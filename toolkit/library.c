@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "arrays/queue/queue.h"
 #include "toolkit/include/mycel_library_calls.h"
 
 enum { NOT_SUPPORTED = 801 };  // as both vendors number it
@@ -126,6 +127,34 @@ int64_t library_count_in_one_array(uintptr_t first, int64_t step, int64_t most)
         !a ? 0 : (int64_t)(step < 0 ? offset : mycel_array_bytes(a) - MIN(offset + 1, mycel_array_bytes(a)));
     (void)host_leave(MYCEL_HOST_OK);
     return step ? MIN(most, 1 + room / llabs(step)) : most;
+}
+
+struct library_pool library_pool(void)
+{
+    struct host *h;
+    struct library_pool pool = {0};
+    if (!host_enter(&h) && h->mesh && h->queue->bytes > h->queue->holder_capacity) {
+        const uint64_t capacity = h->queue->capacity;
+        pool = (struct library_pool){h->queue->holder_capacity, capacity - MIN(h->queue->bytes, capacity)};
+    }
+    (void)host_leave(MYCEL_HOST_OK);
+    return pool;
+}
+
+struct mycel_array *library_open_array(uint64_t bytes)
+{
+    enum { ALIGNMENT = 256 };
+    struct host *h;
+    struct mycel_array *a = NULL;
+    const int error = host_enter(&h);
+    return host_leave(error ? error : host_check(mycel_array_open(h->queue, bytes, ALIGNMENT, &a))) ? NULL : a;
+}
+
+void library_close_array(struct mycel_array *a)
+{
+    (void)host_lock();
+    mycel_array_close(a);
+    (void)host_leave(MYCEL_HOST_OK);
 }
 
 void library_refuse(const char *format, ...)

@@ -35,6 +35,13 @@ void library_add_total(struct library_launch *l, enum mycel_value_kind kind, voi
 int library_run(struct library_launch *l);
 // Counts how many of `most` addresses, which lie a step apart, are in the first one's array. It is at least 1.
 int64_t library_count_in_one_array(uintptr_t first, int64_t step, int64_t most);
+// The memory of a mesh whose members share the program's arrays, since none could hold them. Otherwise zeros.
+struct library_pool {
+    uint64_t holder_bytes, free_bytes;  // of one holder; that all have left
+};
+struct library_pool library_pool(void);
+struct mycel_array *library_open_array(uint64_t bytes);  // for the library's own use. NULL: a fault
+void library_close_array(struct mycel_array *a);
 // Prints that the call asks for what isn't offered. The program's exit status won't be 0, unless it asks GetLastError.
 __attribute__((format(printf, 1, 2))) void library_refuse(const char *format, ...);
 

@@ -179,7 +179,7 @@ void leader_note_copy(struct leader *l, struct leader_entry *e, const struct par
         l->directory->copied += more;
     }
     e->copies[k].digest = o->digest;
-    e->copies[k].is_current = true;
+    e->copies[k].is_current = o->is_steady;
 }
 
 void leader_release_copies(struct leader *l, struct leader_entry *e)

@@ -249,12 +249,14 @@ static struct leader_entry *next_entry(const struct leader *l, const struct arra
 static struct partition_operand use_of(const struct array_operation *op, const struct array_partition *partition,
                                        const struct leader_entry *e)
 {
-    struct partition_operand use = {0};
+    struct partition_operand use = {.is_steady = true};
     if (op->flags & MYCEL_CALL_STORED_POINTERS)
-        return (struct partition_operand){true, true, 1, .written = {0, e->array->memory.size}};
+        return (struct partition_operand){
+            .is_trapped = true, .writes_remotely = true, .granule = 1, .written = {0, e->array->memory.size}};
     for (uint32_t i = 0; i < op->count; i++) {
         if (op->operands[i].array != e->array) continue;
         use.is_trapped = partition->operands[i].is_trapped;
+        use.is_steady &= partition->operands[i].is_steady;
         use.granule = partition->operands[i].granule;
         use.writes_remotely |= partition->operands[i].writes_remotely;
         use.written = array_range_join(use.written, partition->operands[i].written);
@@ -314,8 +316,9 @@ static uint32_t make_way(struct leader *l, const struct array_operation *op, con
                 }
             added += is_new;
         }
-        traps |= use_of(op, partition, e).is_trapped;
-        if (partition->passes > 1 || use_of(op, partition, e).is_trapped || e->copy_count + added > ENTRY_COPIES)
+        const struct partition_operand use = use_of(op, partition, e);
+        traps |= use.is_trapped;
+        if (!use.is_steady || use.is_trapped || e->copy_count + added > ENTRY_COPIES)
             leader_release_copies(l, e);
         else
             need -= MIN(need, known);
@@ -328,7 +331,7 @@ static uint32_t make_way(struct leader *l, const struct array_operation *op, con
     for (uint32_t i = 0; i < op->count; i++) {
         const struct partition_operand *o = &partition->operands[i];
         struct leader_entry *e = leader_entry(l, op->operands[i].array);
-        if (!e || (partition->passes == 1 && (!o->digest || leader_has_current_copy(e, o->digest)))) continue;
+        if (!e || (o->is_steady && (!o->digest || leader_has_current_copy(e, o->digest)))) continue;
         missing |= 1u << i;
         if (e->copy_count < ENTRY_COPIES) leader_note_copy(l, e, o);
     }

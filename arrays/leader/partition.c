@@ -8,6 +8,7 @@
 #include "core/check.h"
 
 enum { RIVALS_MOST = 4096 };  // spans that are compared with a patch's
+enum { STREAMED_MOST = 4 };   // times that a streamed array may pass a holder
 
 // Bytes that a place may write in this pass.
 struct partition_written {
@@ -41,7 +42,7 @@ static void add_transfers(struct partitioner *c, struct partition_transfer t)
 {
     struct array_partition *partition = c->partition;
     const uint64_t numbers[] = {t.user, t.span.begin, t.span.end, t.span.period, t.span.phase, t.span.width};
-    for (size_t k = 0; !t.pass && !t.is_patch && k < sizeof numbers / sizeof *numbers; k++)
+    for (size_t k = 0; !t.is_patch && k < sizeof numbers / sizeof *numbers; k++)
         partition->operands[t.operand].digest = mix(partition->operands[t.operand].digest, numbers[k]);
     for (t.owner = 0; t.owner < c->order->shares->count; t.owner++) {
         const struct kernel_span part = partition_part(c, &c->order->layouts[t.operand], t.operand, t.owner);
@@ -107,12 +108,14 @@ static void find_contests(struct partitioner *c, uint32_t first)
 
 // ---- a launch ----
 
-// The numbers of parts into which a box falls along each axis, the outermost first. Returns their product.
-static uint32_t divide_box(const struct kernel_box *box, uint32_t wanted, uint32_t parts[3])
+// The numbers of parts into which a box falls along each axis. Returns their product.
+static uint32_t divide_box(const struct partitioner *c, const struct kernel_box *box, uint32_t wanted,
+                           uint32_t parts[3])
 {
+    const uint32_t axes[3] = {2, !c->by_columns, c->by_columns};
     uint32_t all = 1;
-    for (uint32_t axis = 3; axis-- > 0; all *= parts[axis])
-        parts[axis] = MAX(MIN((wanted + all - 1) / all, box->end[axis] - box->begin[axis]), 1);
+    for (const uint32_t *axis = axes; axis < axes + 3; all *= parts[*axis++])
+        parts[*axis] = MAX(MIN((wanted + all - 1) / all, box->end[*axis] - box->begin[*axis]), 1);
     return all;
 }
 
@@ -121,7 +124,7 @@ static struct kernel_box box_of_pass(const struct partitioner *c, uint32_t place
 {
     struct kernel_box box = c->boxes[place];
     uint32_t parts[3];
-    const uint32_t all = divide_box(&box, wanted, parts);
+    const uint32_t all = divide_box(c, &box, wanted, parts);
     if (pass >= all) return (struct kernel_box){0};
     if (c->partition->choice.is_made) pass = (uint32_t)((pass + (uint64_t)all * place / c->order->shares->count) % all);
     for (uint32_t axis = 0; axis < 3; pass /= parts[axis++]) {
@@ -238,51 +241,121 @@ static void wish_sources_layout(struct partitioner *c)
 
 // ---- passes ----
 
+// Returns the blocks, or the bytes, of all its shares.
+static uint64_t plan_pass(struct partitioner *c, uint32_t wanted, uint32_t pass)
+{
+    struct array_partition *p = c->partition;
+    const uint32_t count = c->order->shares->count, first = p->transfer_count;
+    uint64_t blocks = 0, digests[KERNEL_PARAMETERS_MAX] = {0};
+    for (uint32_t i = 0; i < c->op->count; i++) {
+        digests[i] = p->operands[i].digest;
+        p->operands[i].digest = 0;
+    }
+    for (uint32_t place = 0; place < count; place++) {
+        struct partition_share *s = &p->shares[(size_t)pass * count + place];
+        const uint64_t need = c->op->code ? plan_blocks(c, wanted, pass, place, s) : plan_bytes(c, pass, place, s);
+        p->need = MAX(p->need, need);
+        blocks += s->count;
+    }
+    for (uint32_t i = 0; i < c->op->count; i++)
+        p->operands[i].is_steady = !pass || (p->operands[i].is_steady && p->operands[i].digest == digests[i]);
+    if (p->transfer_count > first) find_contests(c, first);
+    c->written_count = 0;
+    return blocks;
+}
+
 static void plan_passes(struct partitioner *c, uint32_t wanted)
 {
-    struct array_partition *partition = c->partition;
+    struct array_partition *p = c->partition;
     const uint32_t count = c->order->shares->count;
     uint32_t parts[3];
     uint64_t blocks = 0;
-    partition->passes = c->op->code ? 1 : wanted;
+    p->passes = c->op->code ? 1 : wanted;
     for (uint32_t place = 0; c->op->code && place < count; place++)
-        partition->passes = MAX(partition->passes, divide_box(&c->boxes[place], wanted, parts));
-    for (struct partition_operand *o = partition->operands; o < partition->operands + c->op->count; o++)
-        o->digest = o->resident = 0;
-    partition->need = partition->transfer_count = 0;
-    free(partition->shares);
-    c->has_failed |= !(partition->shares = calloc((size_t)partition->passes * count, sizeof *partition->shares));
-    for (uint32_t pass = 0; pass < partition->passes && !c->has_failed; pass++) {
-        const uint32_t first = partition->transfer_count;
-        for (uint32_t place = 0; place < count; place++) {
-            struct partition_share *s = &partition->shares[(size_t)pass * count + place];
-            const uint64_t need = c->op->code ? plan_blocks(c, wanted, pass, place, s) : plan_bytes(c, pass, place, s);
-            partition->need = MAX(partition->need, need);
-            blocks += s->count;
-        }
-        if (partition->transfer_count > first) find_contests(c, first);
-        c->written_count = 0;
-    }
+        p->passes = MAX(p->passes, divide_box(c, &c->boxes[place], wanted, parts));
+    for (uint32_t i = 0; i < c->op->count; i++) p->operands[i].resident = 0;
+    p->need = p->transfer_count = 0;
+    free(p->shares);
+    c->has_failed |= !(p->shares = calloc((size_t)p->passes * count, sizeof *p->shares));
+    for (uint32_t pass = 0; pass < p->passes && !c->has_failed; pass++) blocks += plan_pass(c, wanted, pass);
     check(c->has_failed || !c->op->code || blocks == c->op->blocks);
+}
+
+// Of all passes, in bytes.
+static uint64_t count_traffic(const struct partitioner *c)
+{
+    const struct array_partition *p = c->partition;
+    uint64_t bytes = 0;
+    for (uint32_t k = 0; k < p->transfer_count; k++) {
+        const struct partition_transfer *t = &p->transfers[k];
+        const struct kernel_span part = partition_part(c, &c->order->layouts[t->operand], t->operand, t->owner);
+        if (!t->pass || t->is_patch || !p->operands[t->operand].is_steady) bytes += span_common_size(&t->span, &part);
+    }
+    return bytes;
+}
+
+// Takes more and more passes, until the copies fit. Returns their traffic; UINT64_MAX: more passes don't help.
+static uint64_t fit_passes(struct partitioner *c, bool by_columns)
+{
+    const struct array_partition *p = c->partition;
+    bool traps = false;
+    for (uint32_t i = 0; i < c->op->count; i++) traps |= p->operands[i].is_trapped;
+    const uint64_t spare = MAX(traps ? c->order->spare / 2 : c->order->spare, 1);
+    uint64_t wanted = traps ? MAX(c->order->passes, 1) : 1, before = UINT64_MAX;
+    c->by_columns = by_columns;
+    for (plan_passes(c, (uint32_t)wanted); p->need > spare && !c->has_failed; plan_passes(c, (uint32_t)wanted)) {
+        const bool has_helped = !c->op->code || p->need < before - before / 16;
+        if (wanted == PARTITION_PASSES_MAX || !has_helped) return UINT64_MAX;
+        before = p->need;
+        wanted = MIN(wanted * MAX((p->need + spare - 1) / spare, 2), PARTITION_PASSES_MAX);
+    }
+    return count_traffic(c);
+}
+
+// As fit_passes, by rows or by columns. The blocks of a column don't follow each other.
+static uint64_t fit_cheapest_passes(struct partitioner *c)
+{
+    const uint64_t by_rows = fit_passes(c, false);
+    const bool has_columns =
+        c->call.grid[0] > 1 && c->call.grid[1] > 1 && !c->order->needs_ranges && !c->partition->is_whole;
+    if (!has_columns || (by_rows < UINT64_MAX && c->partition->passes == 1)) return by_rows;
+    const uint64_t by_columns = fit_passes(c, true);
+    return by_columns < by_rows ? by_columns : fit_passes(c, false);
+}
+
+// The array is trapped only because a holder may read all of it, and no cache could keep that.
+static bool may_stream(const struct partitioner *c, uint32_t operand)
+{
+    const struct array_operation *op = c->op;
+    if (!c->partition->operands[operand].is_trapped || op->flags & MYCEL_CALL_STORED_POINTERS) return false;
+    for (uint32_t k = 0; k < op->count; k++)
+        if (op->operands[k].array == op->operands[operand].array && (c->unproven | op->written) >> k & 1) return false;
+    const uint64_t size = op->operands[operand].array->memory.size;
+    return size - size / c->order->shares->count > c->order->spare / 2;
+}
+
+// False: no array can be streamed, or the passes would fetch the same bytes again and again.
+static bool plan_streams(struct partitioner *c)
+{
+    struct partition_operand *operands = c->partition->operands;
+    uint32_t streamed = 0;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < c->op->count; i++) {
+        if (!may_stream(c, i)) continue;
+        streamed |= 1u << i;
+        bytes += c->op->operands[i].array->memory.size;
+        operands[i].is_trapped = false;
+    }
+    if (streamed && fit_cheapest_passes(c) / c->order->shares->count <= STREAMED_MOST * bytes) return true;
+    for (uint32_t i = 0; i < c->op->count; i++) operands[i].is_trapped |= streamed >> i & 1;
+    return false;
 }
 
 // If more passes don't help, the arrays are trapped: a cache can give up what a plan would have to keep.
 static void plan_within_memory(struct partitioner *c)
 {
-    struct array_partition *partition = c->partition;
-    bool traps = false;
-    for (uint32_t i = 0; i < c->op->count; i++) traps |= partition->operands[i].is_trapped;
-    const uint64_t spare = MAX(traps ? c->order->spare / 2 : c->order->spare, 1);
-    uint64_t wanted = traps ? MAX(c->order->passes, 1) : 1, before = UINT64_MAX;
-    for (plan_passes(c, (uint32_t)wanted); partition->need > spare && !c->has_failed;
-         plan_passes(c, (uint32_t)wanted)) {
-        const bool has_helped = !c->op->code || partition->need < before - before / 16;
-        if (wanted == PARTITION_PASSES_MAX || !has_helped) break;
-        before = partition->need;
-        wanted = MIN(wanted * MAX((partition->need + spare - 1) / spare, 2), PARTITION_PASSES_MAX);
-    }
-    if (partition->need <= spare || !c->op->code) return;
-    for (uint32_t i = 0; i < c->op->count; i++) partition->operands[i].is_trapped = c->op->operands[i].array;
+    if (plan_streams(c) || fit_cheapest_passes(c) < UINT64_MAX || !c->op->code) return;
+    for (uint32_t i = 0; i < c->op->count; i++) c->partition->operands[i].is_trapped = c->op->operands[i].array;
     plan_passes(c, MAX(c->order->passes, 1));
 }
 

@@ -55,8 +55,9 @@ struct partition_transfer {
 
 struct partition_operand {
     bool is_trapped, writes_remotely;
+    bool is_steady;               // all passes have the same transfers, so its copies stay
     uint8_t granule;              // of its writes
-    uint64_t digest;              // of its transfers in the first pass, other than patches; 0: it has none
+    uint64_t digest;              // of its transfers in the last pass, other than patches; 0: it has none
     uint64_t resident;            // the most memory that its copies take on a holder
     struct kernel_range written;  // by all holders
     struct array_layout wish;     // the layout with which least would travel; `unit` 0: none is known

@@ -64,8 +64,7 @@ static bool is_unbounded(const struct partitioner *c, uint32_t operand, bool wri
 }
 
 // A byte that another holder writes travels to it and back.
-static void weigh_operand(const struct partitioner *c, uint32_t operand, const struct kernel_span *part,
-                          struct weight *w)
+static void weigh_operand(struct partitioner *c, uint32_t operand, const struct kernel_span *part, struct weight *w)
 {
     const uint64_t others = c->op->operands[operand].array->memory.size - span_size(part);
     struct partition_spans spans;
@@ -78,6 +77,7 @@ static void weigh_operand(const struct partitioner *c, uint32_t operand, const s
         }
         const bool is_unproven = remote > SENT_WHOLE_MOST && is_unbounded(c, operand, writes);
         if (is_unproven || (remote > SENT_WHOLE_MOST && remote >= others - others / 16)) w->trapped |= 1u << operand;
+        c->unproven |= (uint32_t)is_unproven << operand;
         if (is_unproven) continue;
         w->remote[operand] += remote << writes;
         w->moving += (double)((remote << writes) + resident) / 2 / c->order->shares->count;

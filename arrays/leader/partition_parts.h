@@ -18,7 +18,9 @@ struct partitioner {
     struct kernel_box boxes[ARRAY_HOLDERS_MAX];  // by place; each may be empty
     struct partition_written *written;           // in this pass
     uint32_t written_count, written_room;
-    bool has_failed;  // no memory
+    uint32_t unproven;  // a bit for each operand whose indices have no bounds
+    bool by_columns;    // passes divide a box along x before y
+    bool has_failed;    // no memory
     struct kernel_reach
         footprint;  // of the box that was looked at last; the last field, since it needs no initial value
 };

@@ -1,6 +1,7 @@
 #include "arrays/leader/plan.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "arrays/leader/directory.h"
 #include "arrays/leader/log.h"
@@ -11,8 +12,8 @@ struct leader_plan {
     struct spread spread;
     struct array_shares shares;
     struct spread_plan coming;
-    uint64_t memory;      // of the holders that are ready
-    uint64_t changed_ns;  // when a change began, after which no run has finished yet; or 0
+    uint64_t memory, largest_memory;  // of the holders that are ready
+    uint64_t changed_ns;              // when a change began, after which no run has finished yet; or 0
     bool is_changing, is_return;
     bool awaits_more;     // a forced plan waits for its holders
     bool has_progressed;  // since the last review
@@ -59,6 +60,9 @@ void leader_set_ready(struct leader *l, uint32_t rank, bool is_ready)
     if (s->holders[rank].is_ready == is_ready) return;
     s->holders[rank].is_ready = is_ready;
     l->plan->memory = spread_memory(s);
+    l->plan->largest_memory = 0;
+    for (const struct spread_holder *h = s->holders; h < s->holders + s->count; h++)
+        if (h->is_ready) l->plan->largest_memory = MAX(l->plan->largest_memory, h->memory);
 }
 
 const struct spread *leader_spread(const struct leader *l)
@@ -69,6 +73,11 @@ const struct spread *leader_spread(const struct leader *l)
 uint64_t leader_lent_memory(const struct leader *l)
 {
     return l->plan->memory;
+}
+
+uint64_t leader_largest_memory(const struct leader *l)
+{
+    return l->plan->largest_memory;
 }
 
 double leader_reach_ns(const struct leader *l)

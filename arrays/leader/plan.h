@@ -19,6 +19,7 @@ void leader_set_candidate(struct leader *l, uint32_t rank, struct spread_holder 
 void leader_set_ready(struct leader *l, uint32_t rank, bool is_ready);
 const struct spread *leader_spread(const struct leader *l);  // its holders are ranks
 uint64_t leader_lent_memory(const struct leader *l);         // by the holders that are ready
+uint64_t leader_largest_memory(const struct leader *l);      // of one of them
 double leader_reach_ns(const struct leader *l);              // as spread_reach_ns
 // As spread_least, without the ranks that are excluded.
 bool leader_plan_without(struct leader *l, const bool *is_excluded, uint64_t bytes, struct spread_plan *plan);

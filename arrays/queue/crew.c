@@ -161,6 +161,7 @@ static void on_finished(void *context, uint64_t serial)
 {
     struct crew *c = context;
     c->q->capacity = leader_lent_memory(&c->leader);
+    c->q->holder_capacity = leader_largest_memory(&c->leader);
     recruiter_note_progress(&c->recruiter);
     queue_finish(c->q, serial);
 }

@@ -42,7 +42,8 @@ struct mycel_queue {
     bool takes_help;      // its callers never cancel it, and call one at a time; set it before the first operation
     bool spins;           // before a thread sleeps
     _Atomic uint32_t users, patience_ms;
-    _Atomic uint64_t capacity;  // bytes of arrays that surely fit
+    _Atomic uint64_t capacity;         // bytes of arrays that surely fit
+    _Atomic uint64_t holder_capacity;  // on a mesh: those that its largest holder takes
     _Atomic bool is_closed, wants_places;
     _Alignas(128) _Atomic uint64_t submitted;
     _Atomic uint64_t cancelled;  // the last serial that is
