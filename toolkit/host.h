@@ -118,7 +118,8 @@ int host_run_held_launches(struct host *h);
 struct mycel_array *host_reach(struct host *h, uint64_t address, size_t *offset);
 // The array for a pointer that has none. There are two, so that a range between two pointers isn't empty.
 struct mycel_array *host_reach_nothing(struct host *h, bool is_higher);
-int host_call(struct host *h, const struct mycel_call *call);  // queues a launch: the program's, or a library's
+// Queues a launch: the program's, or a library's. `targets` are those of queue_call.
+int host_call(struct host *h, const struct mycel_call *call, const struct mycel_value *targets);
 
 // ---- host_warnings.c ----
 

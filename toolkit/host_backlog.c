@@ -228,12 +228,17 @@ int host_postpone_launch(struct host_unit *u, struct host_kernel *k, const struc
 
 // ---- events ----
 
-// In a ticket: a GPU times the event, so it has its time only after a synchronisation.
+// In a ticket: the queue times the event, so it has its time only after a synchronisation.
 #define TICKET_IS_QUEUED (1ull << 62)
+
+static bool queues_events(const struct host *h)
+{
+    return h->queue->devices || queue_defers_results(h->queue);
+}
 
 static int read_clock(struct host *h, double *ms)
 {
-    if (h->queue->devices) return host_check(queue_mark(h->queue, ms, NULL));
+    if (queues_events(h)) return host_check(queue_mark(h->queue, ms, NULL));
     const int error = host_check(mycel_queue_wait(h->queue));
     *ms = 1e-6 * (double)array_clock_ns();
     return error;
@@ -254,7 +259,7 @@ int mycel_host_record(double *ms, unsigned long long *ticket)
     const struct task later = {.function = record_later, .context = ms};
     unsigned long long task = 0;
     error = host_has_backlog() ? add_task(later, &task) : read_clock(h, ms);
-    *ticket = task | (h->queue->devices ? TICKET_IS_QUEUED : 0);
+    *ticket = task | (queues_events(h) ? TICKET_IS_QUEUED : 0);
     return host_leave(error);
 }
 
@@ -276,7 +281,7 @@ void mycel_host_discard(void *event)
     const bool can_free = !host_enter_closed(&h);
     if (can_free && host_has_backlog())
         (void)add_task((struct task){.function = mycel_host_discard, .context = event}, NULL);
-    else if (can_free && h->queue->devices)
+    else if (can_free && queues_events(h))
         (void)host_check(queue_mark(h->queue, NULL, event));
     else if (can_free)
         free(event);

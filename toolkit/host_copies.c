@@ -122,7 +122,7 @@ static int await_rows(struct host *h, const struct rows *r)
     return b ? host_await_bytes(h, b, r->address, r->span) : MYCEL_HOST_OK;
 }
 
-// Beside GPUs, a copy to pinned memory needn't wait. A later read of the queue comes after it anyway.
+// Beside GPUs and on a mesh, a copy to pinned memory needn't wait. A later read of the queue comes after it anyway.
 static int run_transfer(struct host *h, struct transfer *t, bool synchronises)
 {
     int error = reach_rows(h, &t->to);
@@ -132,7 +132,8 @@ static int run_transfer(struct host *h, struct transfer *t, bool synchronises)
     // The second side may have settled what the first has reached.
     if (t->to.array && t->to.kind != MYCEL_HOST_ON_THE_DEVICE) h->is_unsettled = true;
     if (error) return error;
-    if (!synchronises && h->queue->devices && t->from.array && !t->to.array && t->height == 1) {
+    const bool may_be_late = !synchronises && (h->queue->devices || queue_defers_results(h->queue));
+    if (may_be_late && t->from.array && !t->to.array && t->height == 1) {
         host_expect_bytes(h, host_find_block((uintptr_t)t->to.address), t->to.address, t->width);
         return host_check(queue_read_later(t->from.array, t->from.offset, t->to.address, t->width));
     }

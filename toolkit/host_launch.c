@@ -12,6 +12,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "arrays/common/totals.h"
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/queue.h"
 #include "hip/user/printed.h"
@@ -86,7 +87,8 @@ int host_open_kernel(const struct host *h, const struct host_unit *u, struct hos
                                      access(u->compiler, X_OK) ? NULL : u->compiler);
     if (!failure && rounds_sums) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
     if (!failure) failure = mycel_kernel_option(*k, "-DMYCEL_RUNTIME_1_4");
-    if (!failure && is_untraced()) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
+    // Holders also need the traced image to fetch single elements.
+    if (!failure && is_untraced() && !h->mesh) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
     return failure;
 }
 
@@ -275,32 +277,6 @@ static int bind_totals(struct launch *l, uint32_t chosen)
     return MYCEL_HOST_OK;
 }
 
-static void merge_element(uint8_t *element, uint64_t total, uint64_t kind, enum kernel_type type)
-{
-    const uint32_t size = kernel_types[type].size;
-    uint64_t old = 0;
-    double sum, wide;
-    float narrow;
-    memcpy(&old, element, size);
-    memcpy(&sum, &total, sizeof sum);
-    if (kind == MYCEL_VALUE_FSUM && sum == 0) return;
-    if (type == KERNEL_F32) {
-        memcpy(&narrow, element, size);
-        memcpy(element, &(float){(float)(narrow + sum)}, size);
-    } else if (type == KERNEL_F64) {
-        memcpy(&wide, element, size);
-        memcpy(element, &(double){wide + sum}, size);
-    } else {
-        // In the high bits, and with the sign turned over, all compare as unsigned numbers.
-        const uint64_t sign = (uint64_t)(type <= KERNEL_I64) << 63, unused = 64 - 8 * size;
-        const bool is_less = ((total << unused) ^ sign) < ((old << unused) ^ sign);
-        const uint64_t next = kind == MYCEL_VALUE_SUM                ? old + total
-                              : is_less == (kind == MYCEL_VALUE_MIN) ? total
-                                                                     : old;
-        memcpy(element, &next, size);
-    }
-}
-
 static int merge_total(const struct launch *l, uint32_t i)
 {
     const struct mycel_value *total = &l->call.values[i], *to = &l->merged[i];
@@ -317,7 +293,7 @@ static int merge_total(const struct launch *l, uint32_t i)
     if (!elements) return host_refuse(MYCEL_HOST_FAULT, "out of memory");
     int failure = mycel_array_read(to->pointer, offset, elements, bytes);
     for (uint64_t k = first; k < end && !failure; k++)
-        merge_element(elements + (k - first) * size, results[k], total->kind, type);
+        array_total_combine(elements + (k - first) * size, results[k], total->kind, type);
     if (!failure) failure = mycel_array_write(to->pointer, offset, elements, bytes);
     free(elements);
     return host_check(failure);
@@ -375,10 +351,11 @@ static int run(struct launch *l, void **arguments)
     }
     if (!error && !is_better_in_place(l, totals)) error = bind_totals(l, totals);
     if (!error) set_flags(l);
-    if (!error) error = host_call(l->host, &l->call);
+    const bool is_merged_there = queue_defers_results(l->host->queue);
+    if (!error) error = host_call(l->host, &l->call, is_merged_there ? l->merged : NULL);
     for (uint32_t i = 0; i < l->call.count; i++) {
         if (!l->merged[i].pointer) continue;
-        if (!error) error = merge_total(l, i);
+        if (!error && !is_merged_there) error = merge_total(l, i);
         free(l->call.values[i].pointer);
     }
     mycel_code_close(l->call.code);

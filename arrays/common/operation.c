@@ -99,6 +99,7 @@ enum core_err array_code_new(struct slice bundle, struct mycel_code **out)
     snprintf(traced, sizeof traced, KERNEL_TRACED_IMAGE "%s", kernel_targets[__builtin_ctz(kernel_cpu_targets())].name);
     if (image) code->image = image->code;
     code->traced = image_named(&code->bundle, traced);
+    code->traces_all = code->traced.size && kernel_cpu_section(code->traced, KERNEL_TRACES_ALL_SECTION).size;
     return CORE_ERR_OK;
 }
 
@@ -139,7 +140,10 @@ struct array_operation *array_operation_new(enum array_operation_kind kind, uint
 void array_operation_free(struct array_operation *op)
 {
     if (!op) return;
-    for (uint32_t i = 0; i < op->count; i++) array_release(op->operands[i].array);
+    for (uint32_t i = 0; i < op->count; i++) {
+        array_release(op->operands[i].array);
+        array_release(op->operands[i].target);
+    }
     array_code_release(op->code);
     free(op->copy);
     free(op->totals);
@@ -175,9 +179,9 @@ int array_transfer_new(enum array_operation_kind kind, struct array_operand to, 
     op->flags = overlaps ? MYCEL_CALL_SERIAL : 0;
     op->written = kind != ARRAY_READ;
     op->data = op->room;
-    op->operands[0] = (struct array_operand){MYCEL_VALUE_ARRAY, to.number, array_hold(to.array), NULL, 0};
+    op->operands[0] = (struct array_operand){MYCEL_VALUE_ARRAY, to.number, .array = array_hold(to.array)};
     if (from)
-        op->operands[1] = (struct array_operand){MYCEL_VALUE_ARRAY, from->number, array_hold(from->array), NULL, 0};
+        op->operands[1] = (struct array_operand){MYCEL_VALUE_ARRAY, from->number, .array = array_hold(from->array)};
     return MYCEL_OK;
 }
 
@@ -240,7 +244,7 @@ static enum core_err check_value(const struct kernel_parameter *p, struct array_
 void array_launch_describe(const struct array_operation *op, struct kernel_launch *l)
 {
     const struct kernel_signature *s = &op->code->bundle.signature;
-    l->over = op->over[0] * op->over[1] * op->over[2];
+    l->over = array_launch_threads(op);
     l->block_x = s->block_x;
     l->block_y = s->block_y;
     l->block_z = s->block_z;
@@ -252,6 +256,18 @@ void array_launch_describe(const struct array_operation *op, struct kernel_launc
             .kind = kind, .type = s->parameters[i].type, .value = kind == KERNEL_INPUT ? 0 : op->operands[i].number};
         if (kind > KERNEL_INPUT) memcpy(l->arguments[i].name, s->parameters[i].name, KERNEL_NAME_SIZE);
     }
+}
+
+uint64_t array_launch_threads(const struct array_operation *op)
+{
+    return op->over[0] * op->over[1] * op->over[2];
+}
+
+struct kernel_range array_target_range(const struct array_operation *op, uint32_t operand)
+{
+    const struct array_operand *o = &op->operands[operand];
+    const uint64_t size = kernel_types[op->code->bundle.signature.parameters[operand].type].size;
+    return (struct kernel_range){o->target_offset, o->target_offset + o->number * size};
 }
 
 struct kernel_call array_launch_call(const struct array_operation *op, const struct kernel_launch *l, uint32_t first,

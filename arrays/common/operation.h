@@ -9,12 +9,16 @@
 #include "arrays/common/calls.h"
 #include "arrays/common/memory.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/reach.h"
 
 enum {
     ARRAY_WHY_SIZE = 640,
     ARRAY_PIECE = 64 << 10,  // bytes of a "block" of the operations that aren't launches
     ARRAY_COPIED_ALIGNMENT = 64,
 };
+
+// Flags beside enum mycel_call_flag.
+enum { ARRAY_TRACE_ALL = 1 << 16 };
 
 // Words of the warnings that can't wait for the program's next call.
 #define ARRAY_WARNING_SLOW     " mostly waits for other members' bytes"
@@ -73,6 +77,7 @@ struct mycel_code {
     struct slice image, traced;  // for this machine; each may be empty
     struct array_use uses[KERNEL_PARAMETERS_MAX];
     uint16_t traits;  // enum kernel_trait
+    bool traces_all;  // `traced` has KERNEL_TRACES_ALL_SECTION
     // ---- the engine's, or the leader's ----
     struct kernel_cpu *loaded;  // by core
     uint32_t cores;
@@ -84,6 +89,7 @@ struct mycel_code {
     uint32_t width;              // the cores of its last launch
     struct array_pace pace;
     struct array_waits waits;
+    bool prefers_chunks;  // on a holder: single elements cost its last launch more
 };
 
 enum array_operation_kind {
@@ -92,7 +98,7 @@ enum array_operation_kind {
     ARRAY_COPY,  // .. from operand 1
     ARRAY_WRITE,
     ARRAY_READ,
-    ARRAY_MARK,  // only beside GPUs: `data`, unless NULL, is a double for the milliseconds at which the queue gets here
+    ARRAY_MARK,  // not on the cores: `data`, unless NULL, is a double for the milliseconds at which the queue gets here
     ARRAY_RESERVE,  // only on a mesh: ends when the holders have memory for `size` bytes of arrays
     ARRAY_ADMIT,    // the caller has opened operand 0
     ARRAY_FORGET,   // the caller has closed operand 0, or `code`
@@ -111,6 +117,9 @@ struct array_operand {
     struct mycel_array *array;
     void *data;      // BYTES: within the operation. A total: the caller's place for it
     uint32_t front;  // of a total: its elements in front of the kernel's pointer
+    // On a mesh, a total may be merged into the elements of an array, in place of `data`.
+    struct mycel_array *target;
+    uint64_t target_offset;
 };
 
 struct array_operation {
@@ -125,12 +134,12 @@ struct array_operation {
     uint64_t launch, over[3];  // the former counts the kernel's, from 1 on
     uint64_t size;
     uint8_t byte;
-    bool has_totals;
-    void *data;             // of a WRITE or READ: the caller's, or `room`
-    uint8_t *room;          // aligned bytes behind the operands
-    uint64_t awaited;       // the serial for which the call that has submitted it waits; 0: none
-    bool is_issue_awaited;  // beside GPUs, that call waits only until it no longer needs `data`
-    bool revives;           // it writes all of an array that was invalid
+    bool has_totals, has_targets;  // all its totals have a target, or none has
+    void *data;                    // of a WRITE or READ: the caller's, or `room`
+    uint8_t *room;                 // aligned bytes behind the operands
+    uint64_t awaited;              // the serial for which the call that has submitted it waits; 0: none
+    bool is_issue_awaited;         // beside GPUs, that call waits only until it no longer needs `data`
+    bool revives;                  // it writes all of an array that was invalid
     // ---- the leader's ----
     uint64_t digest, new_digest;  // of what the caller has got, and of this time
     void *copy;                   // of the caller's `data`; freed with it, as are the next two
@@ -141,7 +150,7 @@ struct array_operation {
     uint64_t expected_ns;
     double took_ns;    // of all holders
     uint32_t answers;  // reads and totals that haven't come
-    bool is_saved;     // it has written or read the caller's checkpoint, so it needn't run again
+    bool is_saved;     // it needs no holder: it is an event, or has written or read the caller's checkpoint
     bool concludes;    // a RESERVE that waits for the audit of all before it, if one is due (audits.h)
     bool is_probed;    // a probe follows it, in the original run and in the repetition
     uint16_t slot;     // in a traced run
@@ -174,6 +183,8 @@ void array_operation_free(struct array_operation *op);
 uint64_t array_copied_size(const struct kernel_parameter *p);
 // A launch as hip/user has it, in which arrays are inputs. Only the first `count` arguments are set.
 void array_launch_describe(const struct array_operation *op, struct kernel_launch *l);
+struct kernel_range array_target_range(const struct array_operation *op, uint32_t operand);  // of a total's target
+uint64_t array_launch_threads(const struct array_operation *op);
 // As kernel_call_of, with the totals' fronts. `table`: the place for KERNEL_VALUE_TABLE.
 struct kernel_call array_launch_call(const struct array_operation *op, const struct kernel_launch *l, uint32_t first,
                                      const uint64_t *addresses, const void *table);

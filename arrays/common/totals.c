@@ -148,6 +148,43 @@ void array_totals_deliver(const struct array_operation *op, const struct kernel_
     }
 }
 
+void array_total_combine(uint8_t *element, uint64_t total, uint64_t kind, enum kernel_type type)
+{
+    const uint32_t size = kernel_types[type].size;
+    uint64_t old = 0;
+    double sum, wide;
+    float narrow;
+    memcpy(&old, element, size);
+    memcpy(&sum, &total, sizeof sum);
+    if (kind == MYCEL_VALUE_FSUM && sum == 0) return;
+    if (type == KERNEL_F32) {
+        memcpy(&narrow, element, size);
+        memcpy(element, &(float){(float)(narrow + sum)}, size);
+    } else if (type == KERNEL_F64) {
+        memcpy(&wide, element, size);
+        memcpy(element, &(double){wide + sum}, size);
+    } else {
+        // In the high bits, and with the sign turned over, all compare as unsigned numbers.
+        const uint64_t sign = (uint64_t)(type <= KERNEL_I64) << 63, unused = 64 - 8 * size;
+        const bool is_less = ((total << unused) ^ sign) < ((old << unused) ^ sign);
+        const uint64_t extreme = is_less == (kind == MYCEL_VALUE_MIN) ? total : old;
+        const uint64_t next = kind == MYCEL_VALUE_SUM ? old + total : extreme;
+        memcpy(element, &next, size);
+    }
+}
+
+void array_total_apply(const struct array_operation *op, const struct kernel_launch *l, uint32_t operand,
+                       const uint8_t *totals, struct kernel_range range, uint8_t *bytes)
+{
+    const struct kernel_argument *a = &l->arguments[operand];
+    const struct array_operand *o = &op->operands[operand];
+    const uint8_t *buffer = totals + array_totals_offset(l, operand);
+    const uint64_t size = kernel_types[a->type].size;
+    for (uint64_t at = range.begin; at + size <= range.end; at += size)
+        array_total_combine(bytes + (at - range.begin), result_at(a, buffer, (at - o->target_offset) / size), o->kind,
+                            a->type);
+}
+
 uint64_t array_totals_digest(const struct kernel_launch *l, const uint8_t *totals, uint64_t key)
 {
     uint64_t sum = 0, at = 0;

@@ -13,7 +13,12 @@ void array_total_merge(const struct kernel_launch *l, uint32_t argument, uint8_t
 void array_totals_merge(const struct kernel_launch *l, uint8_t *totals, const uint8_t *others);
 // Writes the results to the places that the operation names.
 void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals);
-// Of those results, since devices may hold one exact sum in different words. `key` is that of array_digest.
+// Merges one such result into an element of an array. `kind`: an enum mycel_value_kind.
+void array_total_combine(uint8_t *element, uint64_t total, uint64_t kind, enum kernel_type type);
+// Does so for a range of an operand's target, which `bytes` has.
+void array_total_apply(const struct array_operation *op, const struct kernel_launch *l, uint32_t operand,
+                       const uint8_t *totals, struct kernel_range range, uint8_t *bytes);
+// Of the results, since devices may hold one exact sum in different words. `key` is that of array_digest.
 uint64_t array_totals_digest(const struct kernel_launch *l, const uint8_t *totals, uint64_t key);
 
 // ---- in messages, which have only the words that aren't neutral: number of a word | u16 count | the words ----

@@ -140,6 +140,19 @@ _Noreturn void array_cores_lack_memory(void)
     array_cores_leave();
 }
 
+void array_cores_pause(void)
+{
+    struct core *c = pthread_getspecific(own_core);
+    c->is_inside = false;
+}
+
+void array_cores_go_on(void)
+{
+    struct core *c = pthread_getspecific(own_core);
+    c->is_inside = true;
+    if (has_ended(c->all)) escape(c);
+}
+
 void array_cores_interrupt(struct array_cores *all)
 {
     all->is_interrupted = true;

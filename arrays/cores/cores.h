@@ -59,6 +59,9 @@ void array_cores_run(struct array_cores *all, struct array_job *job);
 void array_cores_release_thread(void);         // a borrowed one, after its jobs, which nobody may interrupt
 _Noreturn void array_cores_leave(void);        // from within `run`: the job ends as LEFT
 _Noreturn void array_cores_lack_memory(void);  // the same, as NO_MEMORY
+// From within `run`: between these two it isn't left, so it may take locks and memory.
+void array_cores_pause(void);
+void array_cores_go_on(void);
 // Ends the running job, and all further ones until array_cores_resume. Any thread; safe in a signal's handler.
 void array_cores_interrupt(struct array_cores *all);
 void array_cores_resume(struct array_cores *all);

@@ -176,6 +176,17 @@ static void run_waiting_blocks(void *context, uint32_t core, uint32_t first, uin
     waiting_blocks_run(&e->waiting, e->op, &e->blocks, &e->op->code->loaded[core], &e->of[core].call);
 }
 
+static void run_fibers(void *context, uint32_t core, uint32_t first, uint32_t count)
+{
+    struct array_engine *e = context;
+    uint8_t *totals[KERNEL_PARAMETERS_MAX] = {0};
+    (void)first;
+    (void)count;
+    for (uint32_t i = 0; i < e->op->count; i++)
+        if (e->op->operands[i].kind >= MYCEL_VALUE_SUM) totals[i] = e->of[core].totals[i].buffer;
+    fibers_run(e->fibers, &e->of[core].call, totals);
+}
+
 static bool forgive_read(void *context, uintptr_t address)
 {
     return stray_reads_forgive(&((struct array_engine *)context)->reads, address);
@@ -256,6 +267,7 @@ static bool merge_totals(struct array_engine *e, struct slice *totals)
             array_total_merge(l, i, e->totals.data, buffer);
         }
     }
+    if (e->fibers) array_totals_merge(l, e->totals.data, fibers_totals(e->fibers));
     *totals = (struct slice){e->totals.data, size};
     return true;
 }
@@ -381,9 +393,10 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
         return false;
     }
     e->trial = (struct array_trial){
-        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->blocks, .budget_ns = budget_ns};
+        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->slice.searched, .budget_ns = budget_ns};
     e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
     e->trial.reads = &e->reads;
+    e->trial.elements = e->slice.elements;
     struct array_job ended;
     const bool passed = array_trial_run(&e->trial, e->cores, &ended);
     e->op->code->untraced_ns = 0;
@@ -416,6 +429,23 @@ static int finish_launch(struct array_engine *e, struct array_job *job, struct a
     return MYCEL_OK;
 }
 
+static int run_launch_as_fibers(struct array_engine *e, struct array_outcome *out)
+{
+    struct array_job job = {.run = run_fibers, .forgive = forgive_read, .context = e, .count = 1, .end = JOB_NO_MEMORY};
+    const uint64_t began_ns = array_clock_ns();
+    e->trial.race[0] = 0;
+    e->fibers = prepare_call(e, 0) ? fibers_open(e->op, &e->launch, e->slice, e->of->stacks) : NULL;
+    if (e->fibers) {
+        array_cores_run(e->cores, &job);
+        out->accesses = fibers_accesses(e->fibers);
+    }
+    out->took_ns = array_clock_ns() - began_ns;
+    const int err = finish_launch(e, &job, out);
+    fibers_close(e->fibers);
+    e->fibers = NULL;
+    return err;
+}
+
 static int run_launch(struct array_engine *e, struct array_job *job, struct array_outcome *out)
 {
     struct mycel_code *code = e->op->code;
@@ -436,6 +466,7 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     job->forgive = forgive_read;
     if (!seek_races(e, job)) return explain_end(e, job, out->why);
     mark_margins(e);
+    if (e->slice.elements) return run_launch_as_fibers(e, out);
     const uint32_t count = job->count;
     const uint64_t began_ns = array_clock_ns();
     if (job->is_serial) {
@@ -471,6 +502,7 @@ int array_engine_try(struct array_engine *e, const struct array_operation *op, u
 {
     struct array_job job = {.context = e, .count = count};
     e->blocks = (struct array_blocks){.first = first, .count = count};
+    e->slice = (struct array_slice){e->blocks, e->blocks, NULL};
     e->op = op;
     e->runs++;
     e->stray = NULL;
@@ -482,19 +514,22 @@ int array_engine_try(struct array_engine *e, const struct array_operation *op, u
 int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first, uint32_t count,
                      struct array_outcome *out)
 {
-    return array_engine_run_blocks(e, op, (struct array_blocks){.first = first, .count = count}, out);
+    const struct array_blocks blocks = {.first = first, .count = count};
+    return array_engine_run_slice(e, op, (struct array_slice){blocks, blocks, NULL}, out);
 }
 
-int array_engine_run_blocks(struct array_engine *e, const struct array_operation *op, struct array_blocks blocks,
-                            struct array_outcome *out)
+int array_engine_run_slice(struct array_engine *e, const struct array_operation *op, struct array_slice slice,
+                           struct array_outcome *out)
 {
+    const struct array_blocks blocks = slice.blocks;
     struct array_job job = {.context = e, .count = blocks.count, .is_serial = op->flags & MYCEL_CALL_SERIAL};
     e->blocks = blocks;
+    e->slice = slice;
     e->op = op;
     e->runs++;
     e->stray = NULL;
     out->totals = (struct slice){0};
-    out->took_ns = 0;
+    out->took_ns = out->accesses = 0;
     out->why[0] = 0;
     place_arrays(e);
     if (op->kind == ARRAY_LAUNCH) return run_launch(e, &job, out);

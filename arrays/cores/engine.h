@@ -10,9 +10,6 @@
 #include "arrays/common/operation.h"
 #include "arrays/cores/cores.h"
 
-// Flags beside enum mycel_call_flag.
-enum { ARRAY_TRACE_ALL = 1 << 16 };
-
 struct array_engine;
 
 // `count` blocks from `first` on. With a `length`, they are rows of so many, which begin `period` blocks apart.
@@ -41,9 +38,36 @@ struct array_engine_hooks {
     unsigned (*writers)(void *context, const struct array_operation *running, const uint8_t *at, uint64_t size);
 };
 
+enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };  // the access may happen; not yet; never
+
+// A thread's next access. Only a memcpy has both addresses; the other one is NULL.
+struct element_access {
+    const uint8_t *read, *written;
+    uint64_t size;
+    uint32_t waits;  // of this thread so far
+    bool is_trial;   // its bytes must stay in their place until `undo`
+};
+
+// The source of single elements of arrays that this process has only in part.
+struct element_source {
+    // Puts the bytes in their place, where they stay until its next call; or notes that they are wanted.
+    enum array_trap_answer (*touch)(void *context, const struct element_access *access);
+    bool (*fetch)(void *context);  // waits for all that is wanted. False: it won't come
+    void (*undo)(void *context);   // forgets the writes of a trial
+    void *context;
+};
+
+// Some blocks of a holder's share.
+struct array_slice {
+    struct array_blocks blocks;
+    struct array_blocks searched;           // for races
+    const struct element_source *elements;  // NULL: the blocks run as usual; otherwise as fibers (fibers.h)
+};
+
 struct array_outcome {
     struct slice totals;  // of these blocks (totals.h); valid until the next run
     uint64_t took_ns;     // without the search for races
+    uint64_t accesses;    // of fibers
     char why[ARRAY_WHY_SIZE];
 };
 
@@ -55,8 +79,8 @@ void array_engine_close(struct array_engine *e);
 // Runs `count` blocks from `first` on. FAULT, CANCELLED, NO_MEMORY or UNSUPPORTED, with `why`.
 CORE_MUST_USE int array_engine_run(struct array_engine *e, const struct array_operation *op, uint32_t first,
                                    uint32_t count, struct array_outcome *out);
-CORE_MUST_USE int array_engine_run_blocks(struct array_engine *e, const struct array_operation *op,
-                                          struct array_blocks blocks, struct array_outcome *out);
+CORE_MUST_USE int array_engine_run_slice(struct array_engine *e, const struct array_operation *op,
+                                         struct array_slice slice, struct array_outcome *out);
 // Only seeks races in them, as before a launch that runs elsewhere. The same errors.
 CORE_MUST_USE int array_engine_try(struct array_engine *e, const struct array_operation *op, uint32_t first,
                                    uint32_t count, struct array_outcome *out);

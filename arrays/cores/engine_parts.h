@@ -2,6 +2,7 @@
 #ifndef ARRAYS_CORES_ENGINE_PARTS_H
 #define ARRAYS_CORES_ENGINE_PARTS_H
 
+#include "arrays/cores/fibers.h"
 #include "arrays/cores/private_copies.h"
 #include "arrays/cores/trial.h"
 #include "arrays/cores/waiting_blocks.h"
@@ -28,6 +29,8 @@ struct array_engine {
     uint64_t runs;
     const struct array_operation *op;
     struct array_blocks blocks;  // jobs count them from 0 on
+    struct array_slice slice;
+    struct fibers *fibers;  // or NULL
     struct kernel_launch launch;
     const uint8_t *stray;  // a byte of a margin that has changed
     uint32_t marked[2];    // a bit for each operand whose margin in front, or behind, has a pattern only for this run

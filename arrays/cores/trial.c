@@ -5,6 +5,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "arrays/cores/fibers.h"
+
 enum { FIRST_NS = 10000000, LEAST_NS = 1000000, MOST_NS = 100000000, PERCENT = 4 };
 enum { SAMPLE_NS = 200000000 };  // a sample mostly ends earlier, by its count of accesses
 enum { FRUGAL_BYTES = 4 << 20, FRUGAL_LOOK_NS = 250000 };
@@ -166,6 +168,7 @@ static bool run_and_undo(struct array_trial *t, struct array_cores *cores, struc
         if (t->is_frugal && t->budget_ns < UNLIMITED_NS)
             t->until_faults = thread_page_faults() + FRUGAL_BYTES / (uint64_t)getpagesize();
         t->until_thread_ns = thread_clock_ns() + t->budget_ns;
+        if (t->elements) fibers_serve_trial(t->elements);
         array_cores_run(cores, job);
     }
     if (t->samples) t->stray = NULL;  // the launch has another order of threads
@@ -176,6 +179,7 @@ static bool run_and_undo(struct array_trial *t, struct array_cores *cores, struc
         job->run = undo_blocks;
         array_cores_run(cores, job);
     }
+    if (t->elements) t->elements->undo(t->elements->context);
     trial_program_close(t);
     kernel_race_detector_close(&t->detector);
     kernel_cpu_close(&t->image);

@@ -17,10 +17,11 @@ struct array_trial {
     const struct array_operation *op;
     struct kernel_call call;  // with totals that are thrown away
     uint8_t *stacks;
-    struct array_blocks blocks;  // to choose from
-    uint64_t budget_ns;          // of the processor's time
-    bool is_frugal;              // it ends when it has taken a few MiB of memory
-    struct stray_reads *reads;   // gets those that it finds
+    struct array_blocks blocks;             // to choose from
+    uint64_t budget_ns;                     // of the processor's time
+    bool is_frugal;                         // it ends when it has taken a few MiB of memory
+    struct stray_reads *reads;              // gets those that it finds
+    const struct element_source *elements;  // or NULL
     // ---- found ----
     char warning[KERNEL_WHY_SIZE];
     // ---- found, if its job ends as LEFT ----

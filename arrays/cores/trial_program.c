@@ -237,6 +237,7 @@ void trial_program_close(struct array_trial *t)
 {
     if (!t->program) return;
     if (t->program->threads.found.at) describe_race(t, &t->program->threads.found);
+    block_turn_of(t)->only_thread = 0;
     munmap(t->program, sizeof *t->program);
     kernel_cpu_tracer = NULL;
     t->program = NULL;

@@ -101,6 +101,35 @@ static bool trap(void *context, uintptr_t address)
     return answer == TRAP_REPEAT;
 }
 
+static enum array_trap_answer touch_elements(void *context, const struct element_access *access)
+{
+    struct holder *h = context;
+    if (!array_holding_lacks(&h->holding, access)) return TRAP_REPEAT;
+    pthread_mutex_lock(&h->lock);
+    const enum array_trap_answer answer = array_holding_touch(&h->holding, access);
+    pthread_mutex_unlock(&h->lock);
+    return answer;
+}
+
+static bool fetch_elements(void *context)
+{
+    struct holder *h = context;
+    pthread_mutex_lock(&h->lock);
+    array_holding_pick(&h->holding);
+    while (h->holding.requests && !h->holding.is_halted && await_message(h)) continue;
+    const bool have_come = !h->holding.requests;
+    pthread_mutex_unlock(&h->lock);
+    return have_come;
+}
+
+static void undo_elements(void *context)
+{
+    struct holder *h = context;
+    pthread_mutex_lock(&h->lock);
+    array_holding_undo(&h->holding);
+    pthread_mutex_unlock(&h->lock);
+}
+
 static bool obtain(void *context, struct mycel_array *a, struct kernel_range r)
 {
     struct holder *h = context;
@@ -162,15 +191,18 @@ static void do_work(struct holder *h, const struct holding_work *w)
 {
     static char why[ARRAY_WHY_SIZE];
     struct array_holding *holding = &h->holding;
-    struct array_outcome out;
+    const struct element_source elements = {touch_elements, fetch_elements, undo_elements, h};
+    const struct array_slice slice = {w->blocks, w->searched, w->by_elements ? &elements : NULL};
+    const uint32_t threads = w->by_elements ? 1 : array_cores_count(array_engine_cores(h->engine));
+    struct array_outcome out = {0};
     (void)flush(h);
     h->waited_ns = 0;
     pthread_mutex_unlock(&h->lock);
     const int err = holding->devices
                         ? array_devices_run(holding->devices, w->op, w->blocks.first, w->blocks.count, &out)
-                        : array_engine_run_blocks(h->engine, w->op, w->blocks, &out);
+                        : array_engine_run_slice(h->engine, w->op, slice, &out);
     pthread_mutex_lock(&h->lock);
-    out.took_ns -= MIN(h->waited_ns / array_cores_count(array_engine_cores(h->engine)), out.took_ns);
+    out.took_ns -= MIN(h->waited_ns / threads, out.took_ns);
     const bool is_expected = err == MYCEL_FAULT || h->is_stopping || holding->is_full || holding->is_halted;
     if (err && !is_expected) end(h, memcpy(why, out.why, sizeof why));
     array_holding_end_work(holding, err, &out);
@@ -236,7 +268,7 @@ static void read_messages(struct holder *h)
         while (!h->has_ended && array_stream_next(&h->in, &message)) {
             if (message.type == MESSAGE_EPOCH && message.from == ARRAY_LEADER) stop_work(h);
             if (!h->has_ended) array_holding_take(&h->holding, &message);
-            has_answer |= message.type == MESSAGE_ANSWER;
+            has_answer |= message.type == MESSAGE_ANSWER || message.type == MESSAGE_PICKED;
         }
         advance(h);
         if (has_answer || h->holding.has_work || h->holding.is_halted) pthread_cond_broadcast(&h->news);

@@ -99,6 +99,8 @@ static void end_epoch(struct array_holding *h)
     for (uint32_t number = 0; number < h->code_room; number++) free_code(h, number);
     array_messages_clear(&h->instructions);
     array_messages_clear(&h->gets);
+    holding_free_elements(h);
+    free(h->sparse);
     free(h->neighbours);
     free((void *)h->arrays);
     free((void *)h->codes);
@@ -315,7 +317,7 @@ static bool follow_about_array(struct array_holding *h, const struct array_messa
     switch (message->type) {
     case MESSAGE_FREE: holding_free_array(h, a); return true;
     case MESSAGE_RELEASE: holding_release(h, a); return true;
-    case MESSAGE_TRAP: return holding_arm(h, a, message);
+    case MESSAGE_TRAP: return holding_plan_trap(h, a, message);
     case MESSAGE_LAYOUT: return change_layout(h, a, message);
     case MESSAGE_WRITE: return write_range(h, a, message);
     case MESSAGE_READ: return read_range(h, a, message);
@@ -339,8 +341,13 @@ static bool follow(struct array_holding *h, const struct array_message *message)
     case MESSAGE_TAKE:
     case MESSAGE_TWIN:
     case MESSAGE_AWAIT: return holding_plan_transfer(h, message);
+    case MESSAGE_SPARSE: return holding_plan_sparse(h, message);
     case MESSAGE_RUN: return holding_run(h, message);
     case MESSAGE_GATHER: return holding_gather(h, message);
+    case MESSAGE_MERGE: return holding_merge(h, message);
+    case MESSAGE_FLUSH:
+        if (h->unreported) holding_report(h);
+        return true;
     case MESSAGE_MEET: return holding_meet(h);
     case MESSAGE_STEP: return end_step(h, message->step.step);
     case MESSAGE_PROBE: answer_probe(h, message->probe.slot); return true;

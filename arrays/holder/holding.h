@@ -4,7 +4,8 @@
 //
 //   a RUN   EXCHANGING   sends what others read, and takes what it reads. If it waits only for the latter, it runs
 //                        its inner blocks meanwhile
-//           COMPUTING    runs its blocks. In a trapped array, an access to another holder's chunk fetches that
+//           COMPUTING    runs its blocks. In a trapped array, an access to another holder's chunk fetches that.
+//                        A SPARSE run may fetch single elements instead
 //           PATCHING     sends its changes of others' bytes to their owners, and applies those of its own bytes
 //
 // Invariants
@@ -29,11 +30,16 @@ struct held_array {
     struct kernel_span own;
     struct trap_cache *cache;  // NULL: none
     bool has_copies;
+    // ---- of a SPARSE run ----
+    bool is_watched;  // it is trapped, by chunks or by elements
+    uint8_t granule;
+    uint64_t version;
 };
 
 struct holding_work {
     const struct array_operation *op;
-    struct array_blocks blocks;
+    struct array_blocks blocks, searched;  // as in struct array_slice
+    bool by_elements;
 };
 
 // It starts zeroed, but for `devices` and `greeting`.
@@ -56,6 +62,7 @@ struct array_holding {
     uint32_t stage;
     uint64_t next, asked, end;  // blocks of a blob
     struct span_walk walk;
+    uint32_t told;                            // the last place that a MERGE has dealt with
     uint32_t sends, takes, patches, awaited;  // that aren't done; the last are messages from so many places
     uint32_t wants;                           // of others, which it hasn't answered
     // ---- of the last RUN ----
@@ -70,7 +77,9 @@ struct array_holding {
     struct trap_cache *armed;  // those of the run
     uint64_t room, cached, twinned;
     uint32_t cached_chunks, requests;
-    bool is_full;
+    bool is_full, has_evicted;
+    struct sparse_run *sparse;  // NULL until the first SPARSE, as the next one
+    struct element_cache *elements;
     // ---- audits ----
     uint64_t bytes_digest, moved_digest, totals_digest;  // since the last PROBE; the second is of patches
     bool is_traced, is_digesting;                        // the latter: it has paused only to let messages leave
@@ -94,7 +103,7 @@ void array_holding_free(struct array_holding *h);
 
 // ---- during work ----
 void array_holding_count_time(struct array_holding *h, uint64_t now_ns);  // before a thread waits
-enum array_trap_answer { TRAP_REPEAT, TRAP_WAIT, TRAP_STRAY };            // WAIT: ask again after the next message
+// TRAP_WAIT: ask again after the next message.
 enum array_trap_answer array_holding_trap(struct array_holding *h, uintptr_t address);
 bool array_holding_allows(const struct array_holding *h, const struct mycel_array *a, uint64_t offset, bool writes);
 // For a GPU, which can't trap. The first traps as a read of each chunk would, and advances `r` past those that are
@@ -103,6 +112,13 @@ enum array_trap_answer array_holding_obtain(struct array_holding *h, const struc
                                             struct kernel_range *r);
 bool array_holding_publish(struct array_holding *h, const struct mycel_array *a, struct kernel_range r);
 bool array_holding_admit_all(const struct array_holding *h);
+
+// ---- during work by elements, as its struct element_source ----
+// False: the access needs no call of the next function. This one alone may be called beside another thread's call.
+bool array_holding_lacks(const struct array_holding *h, const struct element_access *access);
+enum array_trap_answer array_holding_touch(struct array_holding *h, const struct element_access *access);
+void array_holding_pick(struct array_holding *h);  // asks for all that is wanted; it has come once `requests` is 0
+void array_holding_undo(struct array_holding *h);
 
 // As the engine's hooks `near` and `warn`.
 struct mycel_array *array_holding_near(const struct array_holding *h, uintptr_t address);

@@ -16,6 +16,7 @@ enum {
     WINDOW_MOST = 1 << 20,
     MESSAGE_WEIGHT = 128,  // beside its bytes
     WANTS_MAX = 1 << 16,
+    WANTED_BYTES_MAX = 4 << 20,
 };
 
 // ---- lists of transfers ----
@@ -51,6 +52,8 @@ void holding_free_neighbour(struct neighbour *n)
     while (n->asked.first) holding_drop_transfer(&n->asked);
     array_messages_clear(&n->planned);
     array_messages_clear(&n->wants);
+    array_messages_clear(&n->picks);
+    array_messages_clear(&n->stores);
     free(n->totals.data);
 }
 
@@ -84,7 +87,7 @@ static bool plan_send(struct array_holding *h, const struct array_message *messa
 static struct held_array *admit_copy(struct array_holding *h, uint64_t number, const struct kernel_span *span)
 {
     struct held_array *a = holding_array(h, number);
-    if (!a || !span_is_valid(span, a->array->memory.size) || holding_is_armed(a)) return NULL;
+    if (!a || !span_is_valid(span, a->array->memory.size) || holding_is_armed(a) || a->is_watched) return NULL;
     holding_drop_cache(h, a);
     a->has_copies = true;
     return a;
@@ -160,6 +163,12 @@ void holding_consume(struct array_holding *h, struct neighbour *n)
     n->owed = 0;
 }
 
+static bool may_queue_request(const struct neighbour *n, const struct array_message *message)
+{
+    if (n->wants.count == WANTS_MAX || n->wanted_bytes > WANTED_BYTES_MAX) return false;
+    return message->type == MESSAGE_PICK || (message->type == MESSAGE_WANT && !message->bytes.size);
+}
+
 void holding_take_from(struct array_holding *h, struct neighbour *n, const struct array_message *message)
 {
     enum { HEAD = WARM_HEAD + WARM_ROUTE_HEAD + 8 };  // about
@@ -169,11 +178,14 @@ void holding_take_from(struct array_holding *h, struct neighbour *n, const struc
         if (!array_messages_add(&n->planned, message)) (void)holding_fail(h, HOLDING_NO_MEMORY);
     } else if (message->type == MESSAGE_CREDIT && message->credit.bytes <= n->unacknowledged) {
         n->unacknowledged -= message->credit.bytes;
-    } else if (message->type == MESSAGE_WANT && !message->bytes.size && n->wants.count < WANTS_MAX) {
+    } else if (may_queue_request(n, message)) {
+        n->wanted_bytes += message->bytes.size;
         h->wants++;
         if (!array_messages_add(&n->wants, message)) (void)holding_fail(h, HOLDING_NO_MEMORY);
     } else if (message->type == MESSAGE_ANSWER && n->asked.first) {
         holding_take_answer(h, n, message);
+    } else if (message->type == MESSAGE_PICKED && n->picks.first) {
+        holding_take_picked(h, n, message);
     } else {
         (void)holding_blame(h, n->rank, 0);
     }
@@ -294,16 +306,22 @@ static void send_patches(struct array_holding *h, struct neighbour *n)
         holding_drop_transfer(&n->patches);
         h->patches--;
     }
-    if (n->owes_patched && !n->patches.first) holding_send(h, n, (struct array_message){.type = MESSAGE_PATCHED});
-    n->owes_patched &= n->patches.first != NULL;
+    for (; n->stores.first && holding_may_send(h, n); array_messages_drop_first(&n->stores))
+        holding_send(h, n, n->stores.first->message);
+    n->owes_patched = n->patches.first || n->stores.first;
+    if (!n->owes_patched) holding_send(h, n, (struct array_message){.type = MESSAGE_PATCHED});
 }
 
-static void report_race(struct array_holding *h, const struct held_array *a, struct span_walk w, uint64_t packed)
+static uint64_t offset_in_walk(struct span_walk w, uint64_t packed)
+{
+    for (struct kernel_range r; (r = span_walk_next(&w, packed)).end;) packed -= r.end - r.begin;
+    return span_walk_next(&w, 1).begin;
+}
+
+bool holding_report_race(struct array_holding *h, const struct held_array *a, uint64_t offset)
 {
     const struct array_operation *op = h->run;
     char name[2 * KERNEL_NAME_SIZE], place[2 * KERNEL_NAME_SIZE] = "an element", why[ARRAY_WHY_SIZE];
-    for (struct kernel_range r; (r = span_walk_next(&w, packed)).end;) packed -= r.end - r.begin;
-    const uint64_t offset = span_walk_next(&w, 1).begin;
     array_operation_name(op, name);
     for (uint32_t i = 0; i < op->count && op->code; i++)
         if (op->operands[i].array == a->array && op->written >> i & 1) array_operation_place(op, i, offset, place);
@@ -311,24 +329,26 @@ static void report_race(struct array_holding *h, const struct held_array *a, str
              "%s has a race: blocks on two holders give %s different values; MYCEL_RACES=all names them on one machine",
              name, place);
     holding_fault(h, why);
+    return false;
 }
 
-static bool is_written(const struct array_operation *op, const struct held_array *a)
+const struct held_array *holding_patched_array(const struct array_holding *h, uint64_t number, uint64_t granule)
 {
-    for (uint32_t i = 0; i < op->count; i++)
-        if (op->operands[i].array == a->array && op->written >> i & 1) return true;
-    return op->flags & MYCEL_CALL_STORED_POINTERS;
+    const struct held_array *a = is_granule(granule) ? holding_array(h, number) : NULL;
+    for (uint32_t i = 0; a && i < h->run->count; i++)
+        if (h->run->operands[i].array == a->array && h->run->written >> i & 1) return a;
+    return h->run->flags & MYCEL_CALL_STORED_POINTERS ? a : NULL;
 }
 
 // False: the holder has halted.
 static bool apply_patch(struct array_holding *h, const struct neighbour *n, const struct array_message *message)
 {
     uint8_t room[ARRAY_PATCHED_MAX];
-    const struct held_array *a = holding_array(h, message->patch.array);
+    const struct held_array *a = holding_patched_array(h, message->patch.array, message->patch.granule);
     check(!h->is_working && !h->piece_count);  // invariant 2
-    if (message->type != MESSAGE_PATCH || !a || !is_written(h->run, a)) return holding_blame(h, n->rank, 0);
-    if (message->patch.size > sizeof room || !is_granule(message->patch.granule) ||
-        !span_is_valid(&message->patch.span, a->array->memory.size))
+    if (message->type == MESSAGE_STORE) return holding_apply_store(h, n, message);
+    if (message->type != MESSAGE_PATCH || !a) return holding_blame(h, n->rank, 0);
+    if (message->patch.size > sizeof room || !span_is_valid(&message->patch.span, a->array->memory.size))
         return holding_blame(h, n->rank, 0);
     const struct array_patch_form form = {(uint32_t)message->patch.size, (uint32_t)message->patch.granule,
                                           message->patch.has_old};
@@ -340,10 +360,7 @@ static bool apply_patch(struct array_holding *h, const struct neighbour *n, cons
     const uint64_t before = bytes ? digest_if_traced(h, a, first, (struct slice){room, form.size}) : 0;
     const enum array_patch_end end = bytes ? array_patch_apply(message->bytes, form, room, &clash) : PATCH_IS_INVALID;
     if (end == PATCH_IS_INVALID) return holding_blame(h, n->rank, 0);
-    if (end == PATCH_CLASHES) {
-        report_race(h, a, first, clash);
-        return false;
-    }
+    if (end == PATCH_CLASHES) return holding_report_race(h, a, offset_in_walk(first, clash));
     h->moved_digest -= digest_if_traced(h, a, first, (struct slice){room, form.size}) - before;
     w = first;
     return holding_unpack(h, a, &w, form.size, room, a->array->memory.bytes);
@@ -375,6 +392,7 @@ static bool answer_first(struct array_holding *h, struct neighbour *n)
 {
     uint8_t room[ARRAY_BLOCK];
     const struct array_message *want = &n->wants.first->message;
+    if (want->type == MESSAGE_PICK) return holding_answer_pick(h, n, want);
     struct held_transfer *t = &n->answer;
     struct held_array *a = holding_array(h, want->want.array);
     if (want->want.round > h->round) return false;
@@ -396,5 +414,8 @@ static bool answer_first(struct array_holding *h, struct neighbour *n)
 void holding_answer(struct array_holding *h)
 {
     for (struct neighbour *n = h->neighbours; h->wants && n < h->neighbours + h->shares.count; n++)
-        for (; n->wants.first && answer_first(h, n); h->wants--) array_messages_drop_first(&n->wants);
+        for (; n->wants.first && answer_first(h, n); h->wants--) {
+            n->wanted_bytes -= n->wants.first->message.bytes.size;
+            array_messages_drop_first(&n->wants);
+        }
 }

@@ -1,5 +1,4 @@
-// Parts of the holding (holding.h): holding.c has the epoch and the instructions, holding_arrays.c the arrays' memory,
-// holding_runs.c the stages of a RUN, holding_exchange.c the messages between holders, and holding_traps.c the caches.
+// Parts of the holding (holding.h). holding.c has the epoch and the instructions; each other file says what it has.
 #ifndef ARRAYS_HOLDER_HOLDING_PARTS_H
 #define ARRAYS_HOLDER_HOLDING_PARTS_H
 
@@ -28,7 +27,9 @@ struct neighbour {
     struct held_transfers sends, takes, patches, asked;
     bool owes_patched, is_awaited;
     struct array_messages planned, wants;  // that have come from it
-    struct held_transfer answer;           // to the first of the latter
+    struct array_messages picks, stores;   // for it: the former lack their answers, and the latter haven't left
+    uint64_t wanted_bytes;                 // of the messages in `wants`
+    struct held_transfer answer;           // to the first of these
     uint64_t unacknowledged, waiting, owed;
     struct writer totals;  // that are being joined
 };
@@ -65,9 +66,14 @@ bool holding_fetch(struct array_holding *h, const struct held_array *a, struct k
 
 // ---- holding_runs.c; true: the instruction is done ----
 bool holding_run(struct array_holding *h, const struct array_message *message);
+void holding_drop_run(struct array_holding *h);
+// Makes the totals neutral, unless some were added since the last reduction. False: a failure.
+bool holding_open_totals(struct array_holding *h, struct kernel_launch *launch);
+
+// ---- holding_tree.c; true: the instruction is done ----
+bool holding_merge(struct array_holding *h, const struct array_message *message);
 bool holding_gather(struct array_holding *h, const struct array_message *message);
 bool holding_meet(struct array_holding *h);
-void holding_drop_run(struct array_holding *h);
 
 // ---- holding_exchange.c ----
 // NULL: no memory.
@@ -86,20 +92,71 @@ void holding_consume(struct array_holding *h, struct neighbour *n);
 void holding_exchange(struct array_holding *h);  // sends and takes
 void holding_make_twins(struct array_holding *h);
 bool holding_patch(struct array_holding *h);  // true: all patches have left, and all have come
+// Returns the array that a PATCH or STORE names; NULL: the run can't have written it so.
+const struct held_array *holding_patched_array(const struct array_holding *h, uint64_t number, uint64_t granule);
+bool holding_report_race(struct array_holding *h, const struct held_array *a, uint64_t offset);  // returns false
 void holding_answer(struct array_holding *h);
 void holding_free_neighbour(struct neighbour *n);
 
 // ---- holding_traps.c ----
-bool holding_arm(struct array_holding *h, struct held_array *a,
-                 const struct array_message *message);  // for the next run
-void holding_prefetch(struct array_holding *h);         // at its beginning
-bool holding_has_edges(const struct array_holding *h);  // chunks that it owns in part are current
+bool holding_arm(struct array_holding *h, struct held_array *a);  // for the next run, with its version and granule
+void holding_prefetch(struct array_holding *h);                   // at its beginning
+bool holding_has_edges(const struct array_holding *h);            // chunks that it owns in part are current
 bool holding_is_armed(const struct held_array *a);
 void holding_take_answer(struct array_holding *h, struct neighbour *n, const struct array_message *message);
 void holding_drop_request(struct trap_request *r);  // for each of its transfers that is dropped
-void holding_disarm(struct array_holding *h);       // turns the twins into patches
+bool holding_disarm(struct array_holding *h);       // turns the twins into patches. True: the run may write a cache
+uint32_t holding_chunk_shift(const struct held_array *a);
+void holding_free_room(struct array_holding *h, uint64_t bytes);  // by dropping caches that the run doesn't use
 void holding_drop_cache(struct array_holding *h, struct held_array *a);
 void holding_set_room(struct array_holding *h, uint64_t bytes);
+
+// ---- holding_sparse.c; all but the first two do nothing in a run that isn't SPARSE ----
+bool holding_plan_sparse(struct array_holding *h, const struct array_message *message);
+bool holding_plan_trap(struct array_holding *h, struct held_array *a, const struct array_message *message);
+void holding_begin_sparse(struct array_holding *h);
+void holding_take_slice(struct array_holding *h,
+                        struct holding_work *work);  // leaves the rest of its blocks as a piece
+void holding_end_slice(struct array_holding *h, uint64_t accesses);
+bool holding_review_slice(struct array_holding *h);  // before the next one, or the run's end. False: it must wait
+bool holding_end_sparse(struct array_holding *h);    // true: the run may write others' bytes
+
+// ---- holding_elements.c ----
+// The costs of fetching by elements, and those that chunks would have had.
+struct element_costs {
+    uint64_t bytes, round_trips, chunk_bytes;
+};
+
+// For the arrays that are watched. With a key, it asks for the footprint that it has learned under that.
+void holding_open_elements(struct array_holding *h, uint64_t key);
+struct element_costs holding_take_element_costs(struct array_holding *h);  // since the last call
+void holding_keep_elements(struct array_holding *h, const struct held_array *a, struct kernel_range r,
+                           const uint8_t *bytes);      // NULL: zeros
+void holding_close_elements(struct array_holding *h);  // turns their changes into STOREs, and learns the footprint
+void holding_free_elements(struct array_holding *h);
+
+// ---- holding_picks.c ----
+enum { PICK_BYTES_MAX = 8 << 10 };
+
+// A PICK or STORE that is being made. It starts zeroed, but for the type.
+struct element_message {
+    enum array_message_type type;
+    const struct held_array *array;
+    uint32_t place;
+    struct kernel_span part;  // of that place
+    uint64_t end, picked;     // of its last range; the bytes of all
+    size_t size;
+    uint8_t bytes[PICK_BYTES_MAX];
+};
+
+// Adds a range of others' bytes, behind the last one of its array. `now` and `old` are its bytes, for a STORE.
+void holding_add_elements(struct array_holding *h, struct element_message *m, const struct held_array *a,
+                          struct kernel_range r, const uint8_t *now, const uint8_t *old);
+void holding_send_elements(struct array_holding *h, struct element_message *m);  // the rest
+// These take untrusted messages. False: the first one must wait, or the holder has halted.
+bool holding_answer_pick(struct array_holding *h, const struct neighbour *n, const struct array_message *pick);
+void holding_take_picked(struct array_holding *h, struct neighbour *n, const struct array_message *picked);
+bool holding_apply_store(struct array_holding *h, const struct neighbour *n, const struct array_message *store);
 
 // ---- holding_waits.c ----
 void holding_count_bytes(struct array_holding *h, const struct held_array *a, uint64_t bytes);  // that have come

@@ -1,4 +1,4 @@
-// The stages of a RUN (holding.h), and the two instructions that go along the holders' tree.
+// The stages of a RUN (holding.h).
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -81,6 +81,7 @@ static bool begin_run(struct array_holding *h, const struct array_message *messa
         struct held_array *a = h->run->operands[i].array ? h->arrays[h->run->operands[i].array->number] : NULL;
         if (a && !holding_is_armed(a)) holding_drop_cache(h, a);
     }
+    holding_begin_sparse(h);
     holding_prefetch(h);
     return true;
 }
@@ -126,11 +127,13 @@ bool array_holding_begin_work(struct array_holding *h, struct holding_work *work
     if (!h->has_work || h->is_halted || h->failure) return false;
     check(!h->sends);  // invariant 2
     struct mycel_code *code = h->run->code;
-    *work = code ? (struct holding_work){h->run, h->pieces[--h->piece_count]}
-                 : (struct holding_work){h->part, take_part(h)};
+    *work = code ? (struct holding_work){h->run, .blocks = h->pieces[--h->piece_count]}
+                 : (struct holding_work){h->part, .blocks = take_part(h)};
     h->has_work = false;
     h->is_working = true;
     if (!code) return true;
+    work->searched = work->blocks;
+    holding_take_slice(h, work);
     // The pieces of a launch count as one of the kernel's runs.
     if (h->has_begun) {
         code->runs--;
@@ -142,8 +145,7 @@ bool array_holding_begin_work(struct array_holding *h, struct holding_work *work
     return true;
 }
 
-// Makes the totals neutral, unless some were added since the last GATHER. False: a failure.
-static bool open_totals(struct array_holding *h, struct kernel_launch *launch)
+bool holding_open_totals(struct array_holding *h, struct kernel_launch *launch)
 {
     array_launch_describe(h->run, launch);
     const size_t size = array_totals_offset(launch, launch->count);
@@ -160,10 +162,22 @@ void array_holding_end_work(struct array_holding *h, int err, const struct array
     check(h->is_working);
     h->is_working = false;
     h->took_ns += out->took_ns;
+    holding_end_slice(h, out->accesses);
     if (err)
         holding_fault(h, out->why);
-    else if (h->run->has_totals && open_totals(h, &launch))
+    else if (h->run->has_totals && holding_open_totals(h, &launch))
         array_totals_merge(&launch, h->totals.data, out->totals.data);
+}
+
+// Nobody knows who has written whose bytes, so each holder tells all others when its patches have left.
+static void end_traps(struct array_holding *h)
+{
+    const bool writes_elements = holding_end_sparse(h), writes_chunks = holding_disarm(h);
+    for (uint32_t place = 0; (writes_elements || writes_chunks) && place < h->shares.count; place++) {
+        if (place == h->place) continue;
+        h->neighbours[place].owes_patched = true;
+        holding_expect(h, &h->neighbours[place]);
+    }
 }
 
 bool holding_run(struct array_holding *h, const struct array_message *message)
@@ -178,105 +192,13 @@ bool holding_run(struct array_holding *h, const struct array_message *message)
         h->stage = RUN_COMPUTING;
     }
     if (h->stage == RUN_COMPUTING && !h->is_working) {
+        if (!holding_review_slice(h)) return false;
         h->has_work = h->piece_count || span_size(&h->unwritten);
         if (h->has_work || h->requests) return false;
-        holding_disarm(h);
+        end_traps(h);
         h->stage = RUN_PATCHING;
     }
     if (h->stage != RUN_PATCHING || h->failure || !holding_patch(h)) return false;
     check(!h->patches && !h->awaited);  // invariant 1
-    return true;
-}
-
-// ---- the tree ----
-
-enum tree_stage { TREE_NEW, TREE_BELOW, TREE_ABOVE };
-
-static bool is_child(const struct array_holding *h, uint32_t place)
-{
-    return place > h->place && h->neighbours[place].parent == h->place;
-}
-
-// False: the holder has halted.
-static bool take_totals(struct array_holding *h, struct neighbour *n, const struct kernel_launch *launch)
-{
-    for (const struct array_message *message; n->is_awaited && (message = holding_first_message(n));
-         holding_consume(h, n)) {
-        if (message->type != MESSAGE_TOTALS || !array_totals_join(launch, &n->totals, message->bytes))
-            return holding_blame(h, n->rank, 0);
-        if (!message->totals.is_last) continue;
-        array_totals_merge(launch, h->totals.data, n->totals.data);
-        free(n->totals.data);
-        n->totals = (struct writer){0};
-        n->is_awaited = false;
-        h->awaited--;
-    }
-    return true;
-}
-
-bool holding_gather(struct array_holding *h, const struct array_message *message)
-{
-    struct kernel_launch launch;
-    uint8_t room[ARRAY_BLOCK];
-    struct neighbour *own = &h->neighbours[h->place], *parent = &h->neighbours[own->parent];
-    if (!h->run || !h->run->has_totals) return holding_fail(h, HOLDING_INVALID);
-    if (!open_totals(h, &launch)) return false;
-    if (message->gather.key && h->stage == TREE_NEW)
-        h->totals_digest +=
-            array_totals_digest(&launch, h->totals.data, message->gather.key * ARRAY_HOLDERS_MAX + h->place);
-    for (uint32_t place = h->place + 1; place < h->shares.count; place++) {
-        struct neighbour *n = &h->neighbours[place];
-        if (h->stage == TREE_NEW && is_child(h, place) && !n->tells_totals) holding_expect(h, n);
-        if (!take_totals(h, n, &launch)) return false;
-    }
-    if (h->stage == TREE_NEW) {
-        h->stage = TREE_BELOW;
-        h->next = 0;
-    }
-    if (h->awaited) return false;
-    if (!own->totals.size && !array_totals_join(&launch, &own->totals, (struct slice){0}))  // neutral ones
-        return holding_fail(h, HOLDING_NO_MEMORY);
-    for (bool is_last = false; !is_last;) {
-        struct writer w = writer_over(room, sizeof room);
-        if (own->tells_totals ? array_stream_is_full(&h->out) : !holding_may_send(h, parent)) return false;
-        is_last = array_totals_pack(&w, (struct slice){h->totals.data, h->totals.size}, own->totals.data, &h->next);
-        const struct array_message totals = {MESSAGE_TOTALS, .totals = {message->gather.step, is_last},
-                                             .bytes = {room, w.size}};
-        if (own->tells_totals)
-            holding_tell(h, ARRAY_LEADER, totals);
-        else
-            holding_send(h, parent, totals);
-    }
-    h->totals.size = own->totals.size = 0;
-    return true;
-}
-
-// True: the neighbour's next message has come, and is of this type.
-static bool take_signal(struct array_holding *h, struct neighbour *n, enum array_message_type type)
-{
-    const struct array_message *message = holding_first_message(n);
-    if (!message || message->type != type) return message && holding_blame(h, n->rank, 0);
-    holding_consume(h, n);
-    return true;
-}
-
-bool holding_meet(struct array_holding *h)
-{
-    struct neighbour *parent = &h->neighbours[h->neighbours[h->place].parent];
-    for (uint32_t place = h->place + 1; place < h->shares.count && h->stage != TREE_ABOVE; place++) {
-        struct neighbour *n = &h->neighbours[place];
-        if (h->stage == TREE_NEW && is_child(h, place)) holding_expect(h, n);
-        if (n->is_awaited && take_signal(h, n, MESSAGE_ARRIVED)) {
-            n->is_awaited = false;
-            h->awaited--;
-        }
-    }
-    if (h->stage == TREE_NEW) h->stage = TREE_BELOW;
-    if (h->awaited) return false;
-    if (h->stage == TREE_BELOW && h->place) holding_send(h, parent, (struct array_message){.type = MESSAGE_ARRIVED});
-    h->stage = TREE_ABOVE;
-    if (h->place && !take_signal(h, parent, MESSAGE_PROCEED)) return false;
-    for (uint32_t place = h->place + 1; place < h->shares.count; place++)
-        if (is_child(h, place)) holding_send(h, &h->neighbours[place], (struct array_message){.type = MESSAGE_PROCEED});
     return true;
 }

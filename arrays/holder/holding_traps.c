@@ -23,6 +23,8 @@
 enum {
     CHUNKS_USUAL = 8192,    // of an array, while they are smaller than ..
     CHUNK_SHIFT_MOST = 20,  // .. the most bytes that are asked for at once
+    SCATTERED_LEAST = 256,  // traps of a run that continue no row, and ..
+    SCATTERED_PART = 16,    // .. their part of all chunks, after which the rest is fetched at once
     CACHED_MOST = 24000,    // chunks; each may be a mapping, and a process has at most 65,530
 };
 
@@ -33,6 +35,7 @@ struct trap_cache {
     struct held_array *array;
     uint64_t version, lead;  // the latter: bytes of the first chunk in front of the array
     uint32_t shift, count, granule, missing_edges, twins;
+    uint32_t scattered;  // such traps
     bool is_armed, is_outdated;
     struct trap_chunk {
         uint8_t state;
@@ -113,12 +116,19 @@ static bool make_twin(struct array_holding *h, struct trap_cache *c, uint32_t ch
 
 // ---- caches ----
 
+uint32_t holding_chunk_shift(const struct held_array *a)
+{
+    const uint64_t padded = (uint64_t)(a->array->memory.end - a->array->memory.bytes);
+    uint32_t shift = (uint32_t)__builtin_ctz((unsigned)getpagesize());
+    while (shift < CHUNK_SHIFT_MOST && padded >> shift > CHUNKS_USUAL) shift++;
+    return shift;
+}
+
 static bool open_cache(struct array_holding *h, struct held_array *a)
 {
     const struct array_memory *m = &a->array->memory;
     const uint64_t padded = (uint64_t)(m->end - m->bytes);
-    uint32_t shift = (uint32_t)__builtin_ctz((unsigned)getpagesize());
-    while (shift < CHUNK_SHIFT_MOST && padded >> shift > CHUNKS_USUAL) shift++;
+    const uint32_t shift = holding_chunk_shift(a);
     const uint64_t count = (padded + (UINT64_C(1) << shift) - 1) >> shift;
     holding_release(h, a);
     struct trap_cache *c = a->cache = calloc(1, sizeof *c + (count + 1) * sizeof *c->of);
@@ -158,8 +168,9 @@ static bool has_room(const struct array_holding *h, uint64_t bytes)
     return h->cached + h->twinned + bytes <= h->room && h->cached_chunks < CACHED_MOST;
 }
 
-static void drop_unarmed(struct array_holding *h)
+void holding_free_room(struct array_holding *h, uint64_t bytes)
 {
+    if (has_room(h, bytes)) return;
     for (uint32_t number = 0; number < h->array_room; number++)
         if (h->arrays[number] && !holding_is_armed(h->arrays[number])) holding_drop_cache(h, h->arrays[number]);
 }
@@ -167,14 +178,15 @@ static void drop_unarmed(struct array_holding *h)
 void holding_set_room(struct array_holding *h, uint64_t bytes)
 {
     h->room = MIN(bytes, ARRAY_BYTES_MAX);
-    if (!has_room(h, 0)) drop_unarmed(h);
+    holding_free_room(h, 0);
 }
 
 // A GPU gets its chunks only when all have come, so none of them may go meanwhile.
 static enum array_trap_answer make_room(struct array_holding *h, uint64_t bytes)
 {
-    if (!has_room(h, bytes)) drop_unarmed(h);
+    holding_free_room(h, bytes);
     if (has_room(h, bytes)) return TRAP_REPEAT;
+    h->has_evicted = true;
     const bool would_thrash = 2 * h->twinned > h->room / 4 * 3;
     for (struct trap_cache *c = h->armed; c && !h->devices && !would_thrash; c = c->next)
         clear_chunks(h, c, 1 << CHUNK_IDLE | 1 << CHUNK_USED, false);
@@ -265,17 +277,15 @@ void holding_take_answer(struct array_holding *h, struct neighbour *n, const str
 
 // ---- a run ----
 
-bool holding_arm(struct array_holding *h, struct held_array *a, const struct array_message *message)
+bool holding_arm(struct array_holding *h, struct held_array *a)
 {
-    const uint64_t granule = message->trap.granule;
-    const bool is_odd = granule > 8 || granule & (granule - 1);
-    if (is_odd || holding_is_armed(a) || h->takes || h->patches) return holding_fail(h, HOLDING_INVALID);
     if (!a->cache && !open_cache(h, a)) return false;
     struct trap_cache *c = a->cache;
-    c->is_outdated |= c->version != message->trap.version;
-    c->version = message->trap.version;
-    c->granule = (uint32_t)granule;
+    c->is_outdated |= c->version != a->version;
+    c->version = a->version;
+    c->granule = a->granule;
     c->is_armed = true;
+    c->scattered = 0;
     c->next = h->armed;
     h->armed = c;
     return true;
@@ -333,8 +343,7 @@ static void patch_owners(struct array_holding *h, struct trap_cache *c, uint32_t
     }
 }
 
-// Nobody knows who has written whose bytes, so each holder tells all others when its patches have left.
-void holding_disarm(struct array_holding *h)
+bool holding_disarm(struct array_holding *h)
 {
     bool is_written = false;
     for (struct trap_cache *c; (c = h->armed); c->is_armed = false) {
@@ -346,14 +355,23 @@ void holding_disarm(struct array_holding *h)
             if (c->of[k].state == CHUNK_TWINNED && protect(h, c, k, PROT_READ)) set_state(h, c, k, CHUNK_USED);
         }
     }
-    for (uint32_t place = 0; is_written && place < h->shares.count; place++) {
-        if (place == h->place) continue;
-        h->neighbours[place].owes_patched = true;
-        holding_expect(h, &h->neighbours[place]);
-    }
+    return is_written;
 }
 
 // ---- traps ----
+
+// Unless it doesn't fit, with a twin of each chunk that may be written.
+static void fetch_rest(struct array_holding *h, struct trap_cache *c)
+{
+    const uint32_t most = 1u << (CHUNK_SHIFT_MOST - c->shift);
+    uint64_t absent = 0;
+    for (uint32_t k = 0; k < c->count; k++) absent += c->of[k].state == CHUNK_ABSENT;
+    if (h->cached_chunks + absent > CACHED_MOST || !has_room(h, (c->granule ? 2 * absent : absent) << c->shift)) return;
+    for (uint32_t first = 0, end; first < c->count; first = MAX(end, first + 1)) {
+        for (end = first; end < c->count && end - first < most && c->of[end].state == CHUNK_ABSENT;) end++;
+        if (end > first) ask_owners(h, c, first, end - first);
+    }
+}
 
 static enum array_trap_answer fetch_chunk(struct array_holding *h, struct trap_cache *c, uint32_t chunk)
 {
@@ -366,6 +384,7 @@ static enum array_trap_answer fetch_chunk(struct array_holding *h, struct trap_c
     c->of[chunk].ahead = 0;
     c->of[chunk + count].ahead = (uint16_t)(2 * count);
     ask_owners(h, c, chunk, count);
+    if (!most && ++c->scattered == MAX(SCATTERED_LEAST, c->count / SCATTERED_PART)) fetch_rest(h, c);
     return TRAP_WAIT;
 }
 

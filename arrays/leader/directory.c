@@ -229,6 +229,7 @@ void leader_note_write(struct leader *l, struct leader_entry *e, struct kernel_r
     e->unkept = array_range_join(e->unkept, range);
     e->written_serial = MAX(e->written_serial, serial);
     e->version++;
+    e->rent = 0;
     for (uint32_t k = 0; k < e->copy_count; k++) e->copies[k].is_current = false;
 }
 

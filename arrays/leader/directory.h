@@ -34,6 +34,7 @@ struct leader_entry {
     uint32_t copy_count;
     uint64_t copied;  // their memory on a holder
     uint64_t waste;   // bytes that another layout would have saved
+    uint64_t rent;    // the cost, in bytes, of the launches that have read it by elements since it last changed
     uint32_t moves;
     bool is_computed, must_be_plain;  // the former: a launch has written it
     bool needs_seal, needs_probe;     // the interval has written it; since the last probe

@@ -7,6 +7,7 @@
 #include "arrays/leader/audits.h"
 #include "arrays/leader/directory.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/reductions.h"
 #include "arrays/leader/steps.h"
 
 enum {
@@ -14,6 +15,10 @@ enum {
     SEARCHES_FIRST = 16,     // partitions of a kernel; of the later ones only a few search for the best axis
     TRAPPED_RUN_LEAST = 16,  // chunks in each run of a trapped array's layout
     TRAPPED_CHUNKS = 8192,
+    RENT_LEAST = 256 << 10,    // the cost of a launch by elements, in bytes on a link, ..
+    THREAD_RENT = 32,          // .. and that of each thread
+    SMALL_THREADS = 1 << 16,   // of a small launch at most, ..
+    SMALL_THREAD_BYTES = 256,  // .. which has so many bytes for each in the trapped arrays that it writes
     LEADER_PARTITIONS = 64,
 };
 
@@ -163,6 +168,15 @@ struct partition_terms leader_partition_terms(const struct leader *l)
     return (struct partition_terms){leader_facts_at(l, 0)->bytes_per_ns, leader_has_gpus(l)};
 }
 
+// Fibers change the order of threads, and a search of all blocks for races would take a round trip for each element.
+static bool may_fetch_elements(const struct leader *l, const struct array_operation *op)
+{
+    const struct leader_code *code = leader_code_of(l, op);
+    if (!code || code->needs_chunks || !op->code->traces_all) return false;
+    if (op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | ARRAY_TRACE_ALL)) return false;
+    return !leader_has_older_holder(l) && !leader_has_gpus(l);
+}
+
 // NULL: no memory.
 static const struct array_partition *find_partition(struct leader *l, const struct array_operation *op,
                                                     struct leader_code *code)
@@ -174,6 +188,7 @@ static const struct array_partition *find_partition(struct leader *l, const stru
     struct partition_key key;
     uint32_t k = 0;
     if (code) order.passes = code->passes;
+    order.has_elements = may_fetch_elements(l, op);
     if (leader_repeats_shares(l)) order.division = op->division;
     if (code) order.block_bytes = op->code->block_ns * terms.bytes_per_ns;
     for (uint32_t i = 0; i < op->count; i++)
@@ -353,11 +368,38 @@ static void send_transfer(struct leader *l, const struct array_operation *op, co
     }
 }
 
-static void send_pass(struct leader *l, const struct array_operation *op, const struct array_partition *partition,
-                      uint32_t pass, size_t *next)
+// Elements may pay if few threads change large arrays, or if no cache could keep the arrays. A table that fits is read
+// by elements until that has cost as much as all its chunks would. True: it has sent a SPARSE.
+static bool offer_elements(struct leader *l, const struct array_operation *op, const struct array_partition *partition)
 {
-    const uint32_t missing = make_way(l, op, partition);
+    const uint64_t threads = MIN(array_launch_threads(op), UINT32_MAX);
+    uint64_t trapped = 0, written = 0;
     uint32_t number = 0;
+    bool is_rented = false;
+    if (!may_fetch_elements(l, op)) return false;
+    for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
+        const struct partition_operand use = use_of(op, partition, e);
+        const uint64_t size = e->array->memory.size;
+        if (!use.is_trapped) continue;
+        trapped += size;
+        if (use.writes_remotely) written += size;
+        e->rent = MIN(e->rent + RENT_LEAST + THREAD_RENT * threads, size);
+        is_rented |= e->rent < size;
+    }
+    const uint64_t room = leader_spare_bytes(l) - MIN(leader_copied_bytes(l), leader_spare_bytes(l));
+    const bool fits = (trapped + written) / leader_places(l) * (leader_places(l) - 1) <= room - room / 8;  // with twins
+    const bool is_small = threads <= SMALL_THREADS && (partition->is_loose || threads * SMALL_THREAD_BYTES <= written);
+    if (fits && !is_small && !partition->is_loose && !is_rented) return false;
+    const bool traps_all = op->flags & MYCEL_CALL_STORED_POINTERS;
+    leader_tell_holders(l, (struct array_message){MESSAGE_SPARSE, .sparse = {is_small, traps_all}});
+    leader_code_of(l, op)->was_sparse = true;
+    return true;
+}
+
+static void send_traps(struct leader *l, const struct array_operation *op, const struct array_partition *partition)
+{
+    uint32_t number = 0;
+    if (offer_elements(l, op, partition) && op->flags & MYCEL_CALL_STORED_POINTERS) return;
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
         const struct partition_operand use = use_of(op, partition, e);
         const uint32_t granule = use.writes_remotely ? use.granule : 0;
@@ -365,6 +407,14 @@ static void send_pass(struct leader *l, const struct array_operation *op, const 
             leader_tell_holders(l,
                                 (struct array_message){MESSAGE_TRAP, .trap = {e->array->number, e->version, granule}});
     }
+}
+
+static void send_pass(struct leader *l, const struct array_operation *op, const struct array_partition *partition,
+                      uint32_t pass, size_t *next)
+{
+    const uint32_t missing = make_way(l, op, partition);
+    uint32_t number = 0;
+    send_traps(l, op, partition);
     while (*next < partition->transfer_count && partition->transfers[*next].pass == pass) {
         const struct partition_transfer *t = &partition->transfers[(*next)++];
         if (t->is_patch || missing >> t->operand & 1) send_transfer(l, op, partition, t);
@@ -377,7 +427,6 @@ static void send_pass(struct leader *l, const struct array_operation *op, const 
                                                    s->inner, s->inner_count},
                                            .bytes = {l->scratch.data, l->scratch.size}});
     }
-    number = 0;
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
         const struct kernel_range written = use_of(op, partition, e).written;
         if (written.end) leader_note_write(l, e, written, op->serial);
@@ -427,7 +476,7 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
     const struct array_partition *partition = NULL;
     uint32_t number = 0;
     l->has_failed |= op->code && !code;
-    if (l->has_failed) return false;
+    if (l->has_failed || !leader_load_targets(l, op)) return false;
     if (leader_places(l) > 1) partition = prepare_arrays(l, op, code);
     const bool is_prepared = leader_places(l) > 1 ? partition != NULL : load_arrays(l, op);
     if (!is_prepared) return false;
@@ -448,9 +497,6 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
         e->used_serial = MAX(e->used_serial, op->serial);
         if (l->audit_rate && may_write(op, e)) leader_note_result(l, e);
     }
-    if (!op->has_totals) return true;
-    const uint64_t key = l->audit_rate && partition ? op->serial + 1 : 0;
-    leader_tell_holders(l, (struct array_message){MESSAGE_GATHER, .gather = {leader_last_step(l) + 1, key}});
-    for (uint32_t place = 0; place < leader_places(l); place++) op->answers += leader_holder(l, place)->tells_totals;
+    if (op->has_totals) leader_send_reduction(l, op);
     return true;
 }

@@ -10,6 +10,7 @@
 struct leader_code {
     struct mycel_code *code;               // NULL: the number is free
     bool is_known;                         // to the holders
+    bool was_sparse, needs_chunks;         // the latter: a block's elements have filled a holder
     bool is_named_as_skipped;              // by audits
     uint32_t passes, partitions, numbers;  // the last: kernel_reach_numbers
     struct partition_choice choice;

@@ -12,6 +12,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/reductions.h"
 #include "arrays/leader/steps.h"
 #include "core/check.h"
 
@@ -271,6 +272,7 @@ static bool may_serve_at_once(const struct leader *l, bool was_lacking)
 static uint64_t lead(struct leader *l)
 {
     if (leader_is_auditing(l)) return audit(l);
+    if (leader_is_merging(l)) return watch_run(l);
     // The log runs again only when the caller needs something.
     const struct array_operation *next = leader_log_next(l);
     if (next && (leader_log_pending(l) || next->kind >= ARRAY_RESERVE || next->is_saved)) return send_more(l);

@@ -137,6 +137,7 @@ void leader_log_append(struct leader *l, struct array_operation *ops)
         log->last = ops;
         log->waiting++;
         ops->step = 0;
+        ops->is_saved |= ops->kind == ARRAY_MARK;
     }
 }
 

@@ -4,8 +4,10 @@
 //
 // A grid is partitioned along the axis that costs least. Its slices are shared as the plan says, or as the layout of an
 // array that it writes is, whichever costs less. If the copies don't fit, each holder runs its blocks in several
-// passes. An array whose accesses aren't proven, or of which a holder may need everything, is trapped: nothing of it is
-// planned.
+// passes, by rows or by columns of the grid, whichever moves less.
+//
+// An array is trapped, so that nothing of it is planned, if its accesses aren't proven, if the proof is loose, or if a
+// holder may need all of it. In the last case, one that doesn't fit is streamed if each pass needs only a part.
 #ifndef ARRAYS_LEADER_PARTITION_H
 #define ARRAYS_LEADER_PARTITION_H
 
@@ -32,6 +34,7 @@ struct partition_order {
     uint64_t spare;                                      // bytes that each holder has for copies
     uint32_t passes;                                     // at least, if it traps
     bool needs_ranges;                                   // each holder's blocks must follow each other, as for a GPU
+    bool has_elements;                                   // the holders can fetch single elements for this launch
     double block_bytes;                                  // that a link moves in the time of one block; 0: unknown
     struct partition_choice choice;                      // of an earlier partition, to save the search
     const struct partition_division
@@ -67,7 +70,8 @@ struct partition_operand {
 struct array_partition {
     struct partition_choice choice;
     uint32_t passes, transfer_count, transfer_room;
-    bool is_whole, has_ranges;             // one place has all blocks; each place's blocks follow each other
+    bool is_whole, has_ranges;  // one place has all blocks; each place's blocks follow each other
+    bool is_loose;              // it traps an array of which the proof gives far more than the threads can touch
     struct partition_division *division;   // of a launch
     uint64_t need;                         // of `spare`
     struct partition_share *shares;        // by pass, and then by place

@@ -5,6 +5,8 @@
 #include "arrays/leader/partition_parts.h"
 
 enum { SENT_WHOLE_MOST = 2 * ARRAY_PAGE };  // bytes of others, which cost less than a trap
+enum { LOOSE_RATIO = 8 };                   // of a proven footprint to the bytes that its threads touch
+enum { TRACED_THREAD_BYTES = 8 };           // that a link moves in the time of a traced thread
 
 struct weight {
     double computing, moving;  // the time of the slowest holder, and of the mean transfers, as bytes on a link
@@ -216,7 +218,8 @@ static void find_wishes(struct partitioner *c, const struct array_layout *patter
     for (uint32_t i = 0; i < c->op->count; i++) {
         const struct array_layout *p = &patterns[i];
         const bool covers = p->unit && 2 * p->unit * p->units >= (p->period ?: c->op->operands[i].array->memory.size);
-        const bool differs = covers && now->remote[i] && memcmp(p, &c->order->layouts[i], sizeof *p) != 0;
+        const bool differs =
+            covers && !(c->loose >> i & 1) && now->remote[i] && memcmp(p, &c->order->layouts[i], sizeof *p) != 0;
         wishes[i] = differs ? *p : c->order->layouts[i];
         wishing |= (uint32_t)differs << i;
     }
@@ -312,17 +315,66 @@ static void note_division(struct partitioner *c)
     c->partition->has_ranges = gives_ranges(c, d->axis);
 }
 
+// ---- loose proofs ----
+
+static uint64_t footprint_size(const struct partitioner *c, uint32_t operand)
+{
+    struct partition_spans spans;
+    uint64_t size = 0;
+    for (int writes = 0; writes < 2; writes++) {
+        partition_find_spans(c, operand, writes, &spans);
+        for (const struct kernel_span *s = spans.of; s < spans.of + spans.count; s++) size += span_size(s);
+    }
+    return size;
+}
+
+// An index such as t / d * n + t gives a block all bytes between its first element and its last one. The footprint of
+// one thread shows that. It is only an estimate for the others, which chooses a way and never limits an access.
+static void find_loose_operands(struct partitioner *c)
+{
+    const uint64_t threads = array_launch_threads(c->op);
+    struct kernel_box box = partition_whole_box(c);
+    uint64_t proven[KERNEL_PARAMETERS_MAX] = {0};
+    partition_find_footprint(c, &box);
+    for (uint32_t i = 0; i < c->op->count; i++) proven[i] = footprint_size(c, i);
+    for (uint32_t axis = 0; axis < 3; axis++) {
+        box.begin[axis] = box.end[axis] / 2;
+        box.end[axis] = box.begin[axis] + 1;
+    }
+    kernel_reach_find_first_threads(&c->footprint, &c->op->code->bundle, &c->call, &box);
+    for (uint32_t i = 0; i < c->op->count; i++) {
+        const uint64_t each = c->order->layouts[i].period ? 0 : footprint_size(c, i);
+        c->loose |= (uint32_t)(each && each < proven[i] / threads / LOOSE_RATIO) << i;
+    }
+}
+
+// Returns a bit for each loose operand whose transfers would cost more than tracing the threads does.
+static uint32_t trap_loose_operands(struct partitioner *c)
+{
+    const struct weight w = weigh(c, c->boxes, c->order->layouts);
+    const uint64_t most = MAX(TRACED_THREAD_BYTES * array_launch_threads(c->op), SENT_WHOLE_MOST);
+    uint32_t trapped = 0;
+    for (uint32_t i = 0; i < c->op->count; i++) trapped |= (uint32_t)(c->loose >> i & 1 && w.remote[i] > most) << i;
+    c->unproven |= trapped;
+    c->partition->is_loose = trapped;
+    return trapped;
+}
+
+// ---- all of it ----
+
 void partition_choose(struct partitioner *c)
 {
     const struct array_operation *op = c->op;
     const struct partition_division *given = c->order->division;
     c->partition->is_whole = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) || op->blocks == 1;
     const bool follows = given && (!c->order->needs_ranges || gives_ranges(c, given->axis));
+    if (c->order->has_elements) find_loose_operands(c);
     uint32_t trapped;
     if (follows)
         trapped = follow_division(c, given);
     else
         trapped = c->partition->is_whole ? choose_holder(c) : choose_axis(c);
+    if (c->loose) trapped |= trap_loose_operands(c);
     note_division(c);
     for (uint32_t i = 0; i < op->count; i++)
         for (uint32_t k = 0; op->operands[i].array && k < op->count; k++)

@@ -19,6 +19,7 @@ struct partitioner {
     struct partition_written *written;           // in this pass
     uint32_t written_count, written_room;
     uint32_t unproven;  // a bit for each operand whose indices have no bounds
+    uint32_t loose;     // .. whose footprint is far larger than those of its threads together
     bool by_columns;    // passes divide a box along x before y
     bool has_failed;    // no memory
     struct kernel_reach

@@ -50,6 +50,7 @@ static bool names_a_rank(enum array_message_type type)
 void leader_tell(struct leader *l, struct leader_rank *p, struct array_message message)
 {
     check(!l->unsynced || !names_a_rank(message.type));  // the invariant
+    check(message.type < MESSAGE_MERGE || p->member.level >= ARRAY_LEVEL_1_5);
     array_stream_put(&p->out, ARRAY_LEADER, &message);
     l->has_failed |= p->out.has_failed;
 }

@@ -14,6 +14,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/reductions.h"
 #include "core/check.h"
 
 enum {
@@ -39,6 +40,8 @@ struct leader_steps {
         bool is_full;
         char why[ARRAY_WHY_SIZE];
     } fault;
+    uint64_t flushed;   // the last step in front of a FLUSH
+    uint64_t event_ns;  // the time of the last event, plus that of the work since then
     uint64_t progress_ns;
     double recent_ns, recent_runs;  // for the mean time of a step
 };
@@ -141,6 +144,13 @@ bool leader_drain(struct leader *l)
     return s->confirmed == s->last;
 }
 
+// The reports of several steps may come at once. An event is still later than the last one by the work between them.
+static void time_event(struct leader *l, double *ms)
+{
+    l->steps->event_ns = MAX(l->steps->event_ns, l->now_ns);
+    *ms = 1e-6 * (double)l->steps->event_ns;
+}
+
 static void deliver_next(struct leader *l)
 {
     const struct array_operation *op = leader_log_pending(l);
@@ -148,6 +158,7 @@ static void deliver_next(struct leader *l)
     if (op->kind <= ARRAY_READ && !op->is_saved) l->setbacks = 0;
     l->counts.launches += op->kind == ARRAY_LAUNCH;
     if (op->pieces) leader_note_kept_write(l, op);
+    if (op->kind == ARRAY_MARK && op->data) time_event(l, op->data);
     leader_log_deliver(l);
 }
 
@@ -262,18 +273,6 @@ static bool send_to_holders(struct leader *l, struct array_operation *op)
 {
     struct leader_steps *s = l->steps;
     if (!leader_has_plan(l) || (!s->is_midway && !has_room_in_flight(l, op))) return false;
-    struct kernel_launch launch;
-    if (op->has_totals && !op->totals) {
-        array_launch_describe(op, &launch);
-        if (!(op->totals = malloc(array_totals_offset(&launch, launch.count)))) {
-            l->has_failed = true;
-            return false;
-        }
-    }
-    if (op->has_totals) {
-        array_launch_describe(op, &launch);
-        array_totals_reset(&launch, op->totals);
-    }
     op->answers = 0;
     op->new_digest = 0;
     op->took_ns = 0;
@@ -286,9 +285,22 @@ static bool send_to_holders(struct leader *l, struct array_operation *op)
     return true;
 }
 
+// A holder with further work would report late. False: it must wait, since holders of 1.4 report at once only when
+// idle.
+static bool send_event(struct leader *l, const struct array_operation *op)
+{
+    struct leader_steps *s = l->steps;
+    if (!op->data || leader_is_delivered(l, op) || MAX(s->confirmed, s->flushed) == s->last) return true;
+    if (leader_has_older_holder(l)) return false;
+    leader_tell_holders(l, (struct array_message){.type = MESSAGE_FLUSH});
+    s->flushed = s->last;
+    return true;
+}
+
 static bool begin_operation(struct leader *l, struct array_operation *op)
 {
     op->expected_ns = 0;
+    if (op->kind == ARRAY_MARK) return send_event(l, op);
     if (op->is_saved) return true;
     if (op->kind < ARRAY_RESERVE) return send_to_holders(l, op);
     if (op->kind == ARRAY_RESERVE) {
@@ -350,7 +362,7 @@ static bool take_totals(struct leader *l, struct leader_rank *p, const struct ar
 {
     struct array_operation *op = operation_at(l, message->totals.step);
     struct kernel_launch launch;
-    if (!op || !op->has_totals || !p->tells_totals || message->totals.step <= p->totals_step) return false;
+    if (!op || !op->totals || !p->tells_totals || message->totals.step <= p->totals_step) return false;
     array_launch_describe(op, &launch);
     if (!array_totals_join(&launch, &p->totals, message->bytes)) return false;
     if (!message->totals.is_last) return true;
@@ -378,7 +390,7 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         struct array_operation *op = operation_at(l, ++p->done);
         const uint64_t claimed_ns = array_number_read(&times);
         const double took_ns = (double)MIN(claimed_ns, leader_unsaved_ns(l) + HOLDING_HEARTBEAT_NS);
-        const bool owes_totals = op && op->has_totals && p->tells_totals && p->totals_step < p->done;
+        const bool owes_totals = op && op->totals && p->tells_totals && p->totals_step < p->done;
         if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
         if (op) op->took_ns += took_ns;
         if (leader_is_steady(l)) leader_measure_holder(l, (uint32_t)(p - l->ranks), took_ns);
@@ -437,7 +449,7 @@ bool leader_take_result(struct leader *l, struct leader_rank *p, const struct ar
 
 // ---- finishing ----
 
-// A kernel whose twins have filled a holder runs again in more passes.
+// A kernel whose twins have filled a holder runs again in more passes, and at last without single elements.
 static void handle_fault(struct leader *l)
 {
     struct leader_steps *s = l->steps;
@@ -446,6 +458,10 @@ static void handle_fault(struct leader *l)
     char name[2 * KERNEL_NAME_SIZE], why[ARRAY_WHY_SIZE];
     if (s->fault.is_full && (!code || code->passes < MIN(op->blocks, PARTITION_PASSES_MAX))) {
         if (code) code->passes = MIN(MAX(code->passes, 1) * PASSES_GROWTH, PARTITION_PASSES_MAX);
+        leader_roll_back(l);
+    } else if (s->fault.is_full && code->was_sparse && !code->needs_chunks) {
+        code->needs_chunks = true;
+        code->passes = 0;
         leader_roll_back(l);
     } else if (s->fault.is_full) {
         array_operation_name(op, name);
@@ -512,7 +528,11 @@ static bool finish_running(struct leader *l)
         leader_roll_back(l);
         return false;
     }
-    if (!check_result(l, op)) return false;
+    if (op->has_targets)
+        leader_merge_totals(l, op);
+    else if (!check_result(l, op))
+        return false;
+    if (has_step) l->steps->event_ns += (uint64_t)op->took_ns / leader_places(l);
     if (op->kind <= ARRAY_COPY && !leader_is_repeating(l)) note_times(l, op);
     leader_log_finish(l);
     if (op == leader_log_pending(l) && op->kind <= ARRAY_COPY)

@@ -215,7 +215,7 @@ static int check_arrays(const struct mycel_queue *q, struct array_operation *op)
     const bool writes_all = op->kind != ARRAY_LAUNCH && op->written && op->size == op->operands->array->memory.size;
     const bool replaces = writes_all && (op->kind != ARRAY_COPY || op->operands[1].array != op->operands->array);
     for (uint32_t i = 0; i < op->count; i++) {
-        const struct mycel_array *a = op->operands[i].array;
+        const struct mycel_array *a = op->operands[i].array ? op->operands[i].array : op->operands[i].target;
         if (a && a->queue != q)
             return explain(MYCEL_USAGE, "the arrays of a launch or a copy must belong to one queue or connection");
         if (a && a->is_invalid && (i || !replaces))
@@ -228,14 +228,21 @@ static int check_arrays(const struct mycel_queue *q, struct array_operation *op)
     return MYCEL_OK;
 }
 
+static void note_change(struct mycel_array *a, struct kernel_range r)
+{
+    a->changed_begin = a->changed_end ? MIN(a->changed_begin, r.begin) : r.begin;
+    a->changed_end = MAX(a->changed_end, r.end);
+}
+
 static void note_changes(const struct array_operation *op)
 {
     for (uint32_t i = 0; i < op->count; i++) {
-        struct mycel_array *a = op->written >> i & 1 ? op->operands[i].array : NULL;
-        if (!a) continue;
-        const uint64_t begin = op->code ? 0 : op->operands[i].number;
-        a->changed_begin = a->changed_end ? MIN(a->changed_begin, begin) : begin;
-        a->changed_end = MAX(a->changed_end, op->code ? a->memory.size : begin + op->size);
+        const struct array_operand *o = &op->operands[i];
+        if (o->target) note_change(o->target, array_target_range(op, i));
+        if (!o->array || !(op->written >> i & 1)) continue;
+        check(!o->array->is_invalid);  // invariant 3
+        const uint64_t begin = op->code ? 0 : o->number;
+        note_change(o->array, (struct kernel_range){begin, op->code ? o->array->memory.size : begin + op->size});
     }
 }
 
@@ -271,7 +278,26 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     return awaited ? await(q, awaited, patience_ms, needs_end) : MYCEL_OK;
 }
 
-int queue_call(struct mycel_queue *q, const struct mycel_call *call, bool *needs_cores)
+bool queue_defers_results(const struct mycel_queue *q)
+{
+    return q->crew && !crew_has_audits(q->crew);
+}
+
+static void take_targets(struct array_operation *op, const struct mycel_value *targets)
+{
+    for (uint32_t i = 0; i < op->count; i++) {
+        struct array_operand *o = &op->operands[i];
+        if (o->kind < MYCEL_VALUE_SUM) continue;
+        o->target = array_hold(targets[i].pointer);
+        o->target_offset = targets[i].number;
+        o->data = NULL;
+        op->has_targets = true;
+        check(array_target_range(op, i).end <= o->target->memory.size);
+    }
+}
+
+int queue_call(struct mycel_queue *q, const struct mycel_call *call, const struct mycel_value *targets,
+               bool *needs_cores)
 {
     struct array_operation *op;
     char why[KERNEL_WHY_SIZE];
@@ -282,12 +308,13 @@ int queue_call(struct mycel_queue *q, const struct mycel_call *call, bool *needs
     if ((err = array_launch_new(call, &op, why))) return explain((enum mycel_error)err, "%s", why);
     op->flags |= trace_flags | (needs_cores ? ARRAY_GPU_ONLY : 0);
     op->data = needs_cores;
-    return submit(q, op, op->has_totals || needs_cores, needs_cores ? 0 : q->patience_ms);
+    if (targets) take_targets(op, targets);
+    return submit(q, op, (op->has_totals && !op->has_targets) || needs_cores, needs_cores ? 0 : q->patience_ms);
 }
 
 int mycel_queue_call(struct mycel_queue *q, const struct mycel_call *call)
 {
-    return queue_call(q, call, NULL);
+    return queue_call(q, call, NULL, NULL);
 }
 
 int mycel_queue_finish_audits(struct mycel_queue *q)

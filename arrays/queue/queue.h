@@ -115,10 +115,14 @@ bool queue_take_warning(struct mycel_queue *q, char text[ARRAY_WHY_SIZE]);  // f
 // Opening and closing an array never wait. A caller that can wait bounds their number by this.
 CORE_MUST_USE int queue_await_room(struct mycel_queue *q);
 // As mycel_queue_call. With `needs_cores`, which is false, only a GPU may run it, and the call waits for that decision.
-CORE_MUST_USE int queue_call(struct mycel_queue *q, const struct mycel_call *call, bool *needs_cores);
-// Without a peer: as mycel_array_read, but `data` has the bytes only after a later wait.
+// `targets`, unless NULL, has an array for each total, into which that is merged. The call then doesn't wait.
+CORE_MUST_USE int queue_call(struct mycel_queue *q, const struct mycel_call *call, const struct mycel_value *targets,
+                             bool *needs_cores);
+// It is on a mesh, and has no audits, which must see each value before the program does. So it takes targets.
+bool queue_defers_results(const struct mycel_queue *q);
+// As mycel_array_read, but `data` has the bytes only after a later wait.
 CORE_MUST_USE int queue_read_later(struct mycel_array *a, size_t offset, void *data, size_t bytes);
-// Beside GPUs: an ARRAY_MARK. `freed`, unless NULL, is freed once all earlier operations have finished.
+// An ARRAY_MARK. `freed`, unless NULL, is freed once all earlier operations have finished.
 CORE_MUST_USE int queue_mark(struct mycel_queue *q, double *ms, void *freed);
 void queue_forget_warnings(struct mycel_queue *q);
 // Opens an array in the caller's memory, which must outlast its operations. On a mesh it only takes that address.

@@ -20,7 +20,7 @@ static void drop(struct mycel_queue *q, struct array_operation *op, enum queue_l
     check(op->kind < ARRAY_ADMIT);  // invariant 2
     const bool invalidates = loss == QUEUE_INVALIDATES || op->revives;
     for (uint32_t i = 0; invalidates && i < op->count; i++)
-        if (op->written >> i & 1) invalidate(op->operands[i].array, why);
+        invalidate(op->written >> i & 1 ? op->operands[i].array : op->operands[i].target, why);
     for (struct mycel_array *a = q->arrays; invalidates && a && op->flags & MYCEL_CALL_STORED_POINTERS; a = a->next)
         invalidate(a, why);
     array_operation_free(op);

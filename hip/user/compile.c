@@ -189,10 +189,11 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
     const bool marks = c->needs.lockstep || c->needs.shuffles;
-    const char *source = traces_threads(c->request) ? "-x c++ -DMYCEL_TRACES_THREADS" : "-x c++";
+    const char *source = traces_threads(c->request) ? "-x c++ -DMYCEL_TRACES_THREADS" : "-x c++ -DMYCEL_TRACES_BLOCKS";
     enum core_err err =
         compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", marks, false, false}, code);
-    if (!err) err = rewrite(kernel_races_instrument, code);
+    const bool shares = c->request->usage.shared || c->request->shared;
+    if (!err) err = rewrite(shares ? kernel_races_instrument : kernel_races_instrument_unshared, code);
     // The functions' attributes no longer tell what they access, so the optimiser stays away.
     snprintf(flags, sizeof flags, "-x ir %s -O1 -w -ffp-contract=off -Xclang -disable-llvm-passes -c", target);
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);

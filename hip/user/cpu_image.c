@@ -134,6 +134,12 @@ static bool read_segment(struct slice code, const Elf64_Ehdr *head, uint32_t ind
            p->p_vaddr <= IMAGE_MEMORY_MAX && p->p_memsz <= IMAGE_MEMORY_MAX;
 }
 
+static void note_variables(struct kernel_cpu *k, uint8_t *begin, size_t size)
+{
+    if (!k->variables) k->variables = begin;
+    if (begin >= k->variables) k->variables_size = (size_t)(begin - k->variables) + size;  // segments ascend
+}
+
 static enum core_err load(struct kernel_cpu *k, struct slice code)
 {
     const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -159,6 +165,7 @@ static enum core_err load(struct kernel_cpu *k, struct slice code)
     for (uint32_t i = 0; i < head.e_phnum && read_segment(code, &head, i, &p); i++) {
         const int rights = PROT_READ | (p.p_flags & PF_X ? PROT_EXEC : p.p_flags & PF_W ? PROT_WRITE : 0);
         const uint64_t before = p.p_vaddr % page;
+        if (p.p_memsz && rights & PROT_WRITE) note_variables(k, k->memory + p.p_vaddr, p.p_memsz);
         if (p.p_memsz && mprotect(k->memory + p.p_vaddr - before, before + p.p_memsz, rights)) return CORE_ERR_REFUSED;
     }
     const uint8_t *entry = k->memory + head.e_entry;

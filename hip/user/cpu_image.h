@@ -8,10 +8,15 @@
 
 enum { KERNEL_CPU_STACKS = KERNEL_BLOCK_MAX * (64 << 10) };  // bytes, as in device/entry.inc
 
+// A traced image with this section reports every access to an argument, and its threads may run in any order.
+#define KERNEL_TRACES_ALL_SECTION ".mycel.traces_all"
+
 struct kernel_cpu {
     uint8_t *memory, *stacks;
     bool has_own_stacks;
     size_t size;
+    uint8_t *variables;  // around all that its code may write
+    size_t variables_size;
     void (*entry)(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse);
 };
 

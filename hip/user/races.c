@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "hip/user/cpu_image.h"
 #include "hip/user/module.h"
 #include "hip/user/printed.h"
 #include "hip/user/race_detector.h"
@@ -26,18 +27,33 @@ static const char *define_shared(struct ir *m, FILE *to, const char *line)
     return ir_format(m, "  call void @mycel_trace(ptr %s, i64 %s, i32 %d)\n", name, size, MYCEL_TRACE_SHARED);
 }
 
+// The line may access memory without a report, or switch to another thread.
+static bool escapes_tracing(const char *line)
+{
+    static const char *const words[] = {"atomicrmw",       "cmpxchg", "asm",      "byval",   "addrspace",
+                                        "!invariant.load", "@memcpy", "@memmove", "@memset", "@mycel_sum"};
+    static const char *const families[] = {"@llvm.masked.", "@llvm.vp.", "@llvm.experimental.mem"};
+    const char *declared = ir_starts(line, "declare ") ? ir_next_name(line, '@') : NULL;
+    for (size_t k = 0; k < sizeof words / sizeof *words; k++)
+        if (ir_find(line, words[k])) return true;
+    for (size_t k = 0; declared && k < sizeof families / sizeof *families; k++)
+        if (ir_starts(declared, families[k])) return true;
+    return false;
+}
+
 static void write_traced(struct ir *m, FILE *to, const void *context)
 {
     const bool has_threads = ir_function(m, "declare ", "@mycel_trace") >= 0;
     const int entry = ir_function(m, "define ", "@" KERNEL_ENTRY);
     const char *shared = "";
-    (void)context;
+    bool traces_all = *(const bool *)context;
     for (uint32_t line = 0; line < m->count; line++) {
         if (ir_starts(m->lines[line], MODULE_TRACED)) {
             shared = ir_format(m, "%s%s", shared, define_shared(m, to, m->lines[line]));
             continue;
         }
         const struct ir_instruction i = ir_instruction(m, line);
+        traces_all &= !escapes_tracing(m->lines[line]);
         const bool stores = ir_among(i.op, "store");
         if (stores || ir_among(i.op, "load")) {
             const char *type = stores ? i.operands[0].type : i.type;
@@ -50,12 +66,18 @@ static void write_traced(struct ir *m, FILE *to, const void *context)
         }
         fprintf(to, "%s\n%s", m->lines[line], (int)line == entry ? shared : "");
     }
+    if (traces_all) fputs("@mycel_traces_all = constant i8 1, section \"" KERNEL_TRACES_ALL_SECTION "\"\n", to);
     if (!has_threads) fputs("declare void @mycel_trace(ptr, i64, i32)\n", to);
 }
 
 enum core_err kernel_races_instrument(struct slice module, struct slice *text)
 {
-    return ir_rewrite(module, write_traced, NULL, text);
+    return ir_rewrite(module, write_traced, &(bool){false}, text);
+}
+
+enum core_err kernel_races_instrument_unshared(struct slice module, struct slice *text)
+{
+    return ir_rewrite(module, write_traced, &(bool){true}, text);
 }
 
 // ---- a process that only seeks races ----

@@ -8,6 +8,8 @@
 
 // Adds the calls to an optimised module with opaque pointers. The caller frees the text. NO_MEMORY.
 CORE_MUST_USE enum core_err kernel_races_instrument(struct slice module, struct slice *text);
+// The same for a kernel without shared memory. If it can, it adds KERNEL_TRACES_ALL_SECTION (cpu_image.h).
+CORE_MUST_USE enum core_err kernel_races_instrument_unshared(struct slice module, struct slice *text);
 
 // `g` has begun. False: no memory.
 bool kernel_races_open(const struct kernel_guards *g, const struct kernel_signature *s);

@@ -321,13 +321,27 @@ void kernel_reach_find(struct kernel_reach *reach, const struct kernel_bundle *b
     if (!is_proven) reach_everything(reach, &b->signature);
 }
 
-void kernel_reach_find_box(struct kernel_reach *reach, const struct kernel_bundle *b, const struct kernel_call *call,
-                           const struct kernel_box *box)
+static void find_box(struct kernel_reach *reach, const struct kernel_bundle *b, const struct kernel_call *call,
+                     const struct kernel_box *box, bool of_first_threads)
 {
     struct wide inputs[REACH_INPUTS];
     for (uint32_t axis = 0; axis < 3; axis++)
         inputs[REACH_BLOCK + axis] = (struct wide){box->begin[axis], (__int128)box->end[axis] - 1};
-    if (!begin(reach, b, call, inputs) || !run(reach, b->reach, inputs)) reach_everything(reach, &b->signature);
+    const bool may_prove = begin(reach, b, call, inputs);
+    if (of_first_threads) inputs[REACH_THREAD] = (struct wide){0, 0};
+    if (!may_prove || !run(reach, b->reach, inputs)) reach_everything(reach, &b->signature);
+}
+
+void kernel_reach_find_box(struct kernel_reach *reach, const struct kernel_bundle *b, const struct kernel_call *call,
+                           const struct kernel_box *box)
+{
+    find_box(reach, b, call, box, false);
+}
+
+void kernel_reach_find_first_threads(struct kernel_reach *reach, const struct kernel_bundle *b,
+                                     const struct kernel_call *call, const struct kernel_box *box)
+{
+    find_box(reach, b, call, box, true);
 }
 
 uint64_t kernel_reach_write_sizes(const struct kernel_bundle *b, uint32_t parameter)

@@ -59,6 +59,9 @@ struct kernel_box {
 // As kernel_reach_find, for a box that isn't empty. It ignores call->first_block.
 void kernel_reach_find_box(struct kernel_reach *reach, const struct kernel_bundle *b, const struct kernel_call *call,
                            const struct kernel_box *box);
+// The same for the first thread of each of its blocks.
+void kernel_reach_find_first_threads(struct kernel_reach *reach, const struct kernel_bundle *b,
+                                     const struct kernel_call *call, const struct kernel_box *box);
 // Returns a bit for each parameter whose number may change the reach.
 uint32_t kernel_reach_numbers(const struct kernel_bundle *b);
 // Returns the bitwise or of the sizes of a parameter's stores; one whose size isn't known counts as 1.

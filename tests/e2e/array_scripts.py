@@ -317,7 +317,9 @@ random_program(mesh, 1, 20, n=20011)
 check_totals(mesh)
 a, b = heat_steps(a, b, 50)
 a.wait()
+rollbacks = a.places()["rollbacks"]
 os.kill(victim, signal.SIGKILL)
 a, b = heat_steps(a, b, 50)
 assert a.hash() == hashlib.blake2b(heated(plate, 200).tobytes(), digest_size=32).hexdigest()
+assert a.places()["rollbacks"] > rollbacks, a.places()
 """

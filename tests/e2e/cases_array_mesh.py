@@ -16,6 +16,7 @@ LONG_CASES = ("the_search_for_races_fits_a_full_holder",)
 HERE = os.path.dirname(os.path.abspath(__file__))
 SMALL = ("--memory", "96MiB", "--lend-share", "100")
 CACHE = {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}
+WITH_PLACES = (os.path.join(ROOT, "bench", "pooling", "places.cu"), "-Xlinker", "--wrap=mycel_queue_open")
 PLACES = """import mycel
 a = mycel.connect().zeros(1 << 20, "i4")
 a[...] = 0x01010101
@@ -23,9 +24,14 @@ print(*sorted(holder["member"] + " gpu" * holder["gpu"] for holder in a.places()
 """
 
 
+def places_in(said: str) -> dict:
+    """A program that was built WITH_PLACES ends its error output with them."""
+    return json.loads(said.splitlines()[-1])
+
+
 def build_plate(world: World, env: dict[str, str], side: int, steps: int) -> list[str]:
     """Returns what one machine prints."""
-    run(world, env, world.binary, "cc", "-O2", os.path.join(ROOT, "examples", "kernels", "large_plate.cu"), "-o", "plate")
+    run(world, env, world.binary, "cc", "-O2", os.path.join(ROOT, "examples", "kernels", "large_plate.cu"), *WITH_PLACES, "-o", "plate")
     return run(world, env, "./plate", str(side), str(steps)).splitlines(keepends=True)
 
 
@@ -33,15 +39,17 @@ def run_plate_through_kills(world: World, env: dict[str, str], side: int, wanted
     """Kills a peer after each of the first lines, and starts it again. Returns the most memory that the caller has used."""
     run(world, env, "./plate", "64", "1")  # it compiles the kernels, for which the limit is too low
     limit = 8 * side * side // 2
-    with subprocess.Popen(["./plate", str(side), str(20 * len(wanted))], cwd=world.folder, env=env, stdout=subprocess.PIPE, text=True,
+    with subprocess.Popen(["./plate", str(side), str(20 * len(wanted))], cwd=world.folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))) as plate:  # noqa: PLW1509
         for number, line in enumerate(wanted):
             equal(plate.stdout.readline(), line, "a line of the program")
             if number < len(victims):
                 victims[number].kill()
                 restart(victims[number])
+        said = plate.stderr.read()
         _, status, usage = os.wait4(plate.pid, 0)
-    equal(status, 0, "its status")
+    equal(status, 0, f"its status ({said})")
+    expect(places_in(said)["rollbacks"] > 0, f"no kill has hit the loop: {said}")
     return usage.ru_maxrss << 10
 
 
@@ -154,8 +162,10 @@ def arrays_are_larger_than_any_members_gpu(world: World) -> None:
     env = world.env | CACHE | {"MYCEL_PROGRAM": world.binary}
     wanted = build_plate(world, env, 2048, 21)
     env |= {"MYCEL_ON": "mesh,gpu", "MYCEL_HOME": first.home, "MYCEL_SPREAD": "4"}
-    with subprocess.Popen(["./plate", "2048", "21"], cwd=world.folder, env=env, stdout=subprocess.PIPE, text=True) as plate:
+    with subprocess.Popen(["./plate", "2048", "21"], cwd=world.folder, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as plate:
         printed = [plate.stdout.readline()]
         cards[0].kill()
         equal(printed + plate.stdout.readlines(), wanted, "its lines")
-    equal(plate.returncode, 0, "its status")
+        said = plate.stderr.read()
+    equal(plate.returncode, 0, f"its status ({said})")
+    expect(places_in(said)["rollbacks"] > 0 and "on the cores" not in said, said)

@@ -8,7 +8,7 @@
 // Adds a message to a stream that is read. Each field is near one of the `usual` numbers.
 static inline void input_message(struct reader *in, struct array_stream *to, uint32_t rank, const uint64_t usual[4])
 {
-    struct array_message l = {.type = (enum array_message_type)(1 + read_u8(in) % (MESSAGE_NOTICE - 1))};
+    struct array_message l = {.type = (enum array_message_type)(1 + read_u8(in) % (MESSAGE_TYPES - 1))};
     struct array_stream s = {.epoch = to->epoch};
     uint8_t bytes[512];
     for (uint32_t k = read_u8(in) % (ARRAY_FIELDS_MAX + 1); k-- > 0;) {

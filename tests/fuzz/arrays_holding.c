@@ -13,7 +13,7 @@ static void instruct(struct array_message l)
     array_holding_take(&holding, &l);
 }
 
-static void instruct_run(void)
+static void instruct_run(bool merges)
 {
     struct mycel_array *a = array_new(SIZE, SIZE, 0, MEMORY_ADDRESS);
     struct mycel_call call = {code, {8, 1, 1}, 0, PARAMETERS, {[N].number = SIZE / 4}};
@@ -25,7 +25,10 @@ static void instruct_run(void)
     a->number = code->number = 1;
     check(!array_launch_new(&call, &op, why) && array_run_write(&run, op));
     instruct((struct array_message){MESSAGE_RUN, .run = {.step = 1, .count = 1}, .bytes = {run.data, run.size}});
-    instruct((struct array_message){MESSAGE_GATHER, .gather = {1, 1}});
+    if (merges)
+        instruct((struct array_message){MESSAGE_MERGE, .merge = {1}, .bytes = {(const uint8_t[]){1, 8}, 2}});
+    else
+        instruct((struct array_message){MESSAGE_GATHER, .gather = {1, 1}});
     array_operation_free(op);
     array_release(a);
     free(run.data);
@@ -41,10 +44,11 @@ static void instruct_all(uint8_t choice)
     instruct((struct array_message){MESSAGE_ROOM, .room = {1 << 20}});
     if (choice & 1) instruct((struct array_message){MESSAGE_LOAD, .load = {1, 5, KEEPER, span}});
     if (choice & 2) instruct((struct array_message){MESSAGE_SAVE, .save = {1, 6, KEEPER, {0, SIZE}}});
+    if (choice & 4 && choice & 32) instruct((struct array_message){MESSAGE_SPARSE, .sparse = {1, 0}});
     if (choice & 4) instruct((struct array_message){MESSAGE_TRAP, .trap = {1, 1, 4}});
     if (!(choice & 4) && choice & 8) instruct((struct array_message){MESSAGE_TAKE, .take = {1, OTHER, span}});
     if (choice & 16) instruct((struct array_message){MESSAGE_AWAIT, .await = {OTHER}});
-    instruct_run();
+    instruct_run(choice & 64);
     instruct((struct array_message){.type = MESSAGE_MEET});
 }
 
@@ -52,14 +56,15 @@ static void instruct_all(uint8_t choice)
 static void work(void)
 {
     static const uint64_t total;
-    struct holding_work w;
+    static struct holding_work w;
     if (!holding.is_working && !array_holding_begin_work(&holding, &w)) return;
     const struct mycel_array *a = holding.arrays[1]->array;
-    const enum thread_end end = access_element(&holding, a, SIZE / 4 - 1, true);
+    const enum thread_end end = (w.by_elements ? touch_element : access_element)(&holding, a, SIZE / 4 - 1, true);
+    if (end == THREAD_WAITS && w.by_elements) array_holding_pick(&holding);
     if (end == THREAD_GOES_ON) a->memory.bytes[SIZE - 1]++;
     if (end != THREAD_WAITS)
         array_holding_end_work(&holding, end ? MYCEL_FAULT : 0,
-                               &(struct array_outcome){{(const uint8_t *)&total, 8}, 0, ""});
+                               &(struct array_outcome){.totals = {(const uint8_t *)&total, 8}});
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

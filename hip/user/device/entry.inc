@@ -406,7 +406,7 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
     mycel_alive = MYCEL_UNITS;
     mycel_switch(MYCEL_UNITS, reverse ? MYCEL_UNITS - 1 : 0);
 }
-#elif defined(MYCEL_TRACES_THREADS)
+#elif defined(MYCEL_TRACES_THREADS) || defined(MYCEL_TRACES_BLOCKS)
 MYCEL_INLINE void mycel_run_block(char *stacks, bool)
 {
     const unsigned only = ((const mycel_block_turn *)stacks)->only_thread;
@@ -480,6 +480,9 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
 #endif
 #ifdef MYCEL_IS_LOCKING  // link.inc
     mycel_is_locking = ((const mycel_block_turn *)stacks)->locks_atomics;
+#endif
+#ifdef MYCEL_MAY_COUNT_TOTALS  // link.inc
+    mycel_counts_totals = ((const mycel_block_turn *)stacks)->counts_totals;
 #endif
     mycel_take(call);
     MYCEL_FILL;

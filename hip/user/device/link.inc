@@ -122,6 +122,10 @@ void mycel_shows_order(), mycel_fence();
 
 #ifdef MYCEL_TRACES_THREADS
 #define MYCEL_ATOMIC volatile
+// Marks code that differs from the ordinary image's. With any `asm`, an image gives no results (races.c).
+#define MYCEL_ONLY_FOR_TRIALS asm volatile("")
+#define MYCEL_MAY_COUNT_TOTALS
+static bool mycel_counts_totals;  // entry.inc sets it for each call. In a trial, exact sums would look like races
 #else
 #define MYCEL_ATOMIC
 #endif
@@ -230,9 +234,11 @@ template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
 {
 #if defined(MYCEL_USAGE)
     return mycel_add_real(at, x, line), mycel_old_value(at);
-#elif defined(MYCEL_TRACES_THREADS) && defined(MYCEL_EXACT_SUMS)  // a trial's totals don't count
+#elif defined(MYCEL_TRACES_THREADS) && defined(MYCEL_EXACT_SUMS)
+    if (mycel_counts_totals) mycel_add_real(at, x, line);
     return 0;
 #elif defined(MYCEL_TRACES_THREADS)
+    MYCEL_ONLY_FOR_TRIALS;
     const T before = *(volatile T *)at;
     return *(volatile T *)at = before + x, before;
 #elif defined(MYCEL_EXACT_SUMS)
@@ -266,7 +272,7 @@ MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_
     kernel_prints(buffer, format, values);
 }
 #elif defined(MYCEL_TRACES_THREADS)
-MYCEL_LINK void mycel_link_print(void *, const char *, const uint64_t *, unsigned, unsigned) {}
+MYCEL_LINK void mycel_link_print(void *, const char *, const uint64_t *, unsigned, unsigned) { MYCEL_ONLY_FOR_TRIALS; }
 #else
 // Returns its words. `to` null: it only counts them.
 MYCEL_INLINE unsigned mycel_copy_text(uint64_t *to, const char *text)

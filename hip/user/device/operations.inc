@@ -38,6 +38,7 @@ struct mycel_block_turn {
     unsigned is_steady;       // it sets this if only a change of what it polls can end its loops (steady_loops.h)
     unsigned only_thread;     // unless 0, a traced image without `yield` runs only the thread with this number less 1
     void (*yield)(void);      // a traced image whose threads take turns sets it; the tracer may call it
+    unsigned counts_totals;  // a traced image runs for its results, and not in a trial
 };
 
 // What a launch prints, in words of 64 bits. A text ends with a NUL, and is padded to whole words.

@@ -107,20 +107,51 @@ static inline void read_whole(int index)
     transfer(ARRAY_READ, index, 0, 4 * w.elements, 0, 0);
 }
 
-static void launch(enum proof proof, int from, int to, struct shape s, uint32_t flags, bool has_total)
+// Runs it on the twins, which gives the total. Its place for that is NULL.
+static struct array_operation *make_launch(enum proof proof, int from, int to, struct shape s, uint32_t flags,
+                                           uint64_t *total)
 {
     struct mycel_call call = {w.codes[proof], {s.over[0], s.over[1], 1}, flags, .count = PARAMETERS};
     struct array_operation *op;
     char why[KERNEL_WHY_SIZE];
     s.numbers[N] = w.elements;
-    const uint64_t total = w.block_ns ? 0 : run_serially(&s, w.twins[from], w.twins[to]);
+    const uint64_t sum = w.block_ns ? 0 : run_serially(&s, w.twins[from], w.twins[to]);
+    if (total) *total = sum;
     for (int i = 0; i < PARAMETERS; i++) call.values[i].number = s.numbers[i];
     call.values[FROM] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, w.arrays[from]};
     call.values[TO] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, w.arrays[to]};
-    call.values[TOTAL] = has_total ? (struct mycel_value){MYCEL_VALUE_SUM, 1, expect(&total, 8)}
-                                   : (struct mycel_value){.kind = MYCEL_VALUE_ARRAY};
+    call.values[TOTAL] =
+        total ? (struct mycel_value){MYCEL_VALUE_SUM, 1, NULL} : (struct mycel_value){.kind = MYCEL_VALUE_ARRAY};
     if (array_launch_new(&call, &op, why)) fail_msg("%s", why);
     op->launch = ++op->code->queued;
+    return op;
+}
+
+static void launch(enum proof proof, int from, int to, struct shape s, uint32_t flags, bool has_total)
+{
+    uint64_t total;
+    struct array_operation *op = make_launch(proof, from, to, s, flags, has_total ? &total : NULL);
+    if (has_total) op->operands[TOTAL].data = expect(&total, 8);
+    submit(op);
+}
+
+// Its total is added to the 8 bytes at an offset of the array `target`.
+static inline void launch_into(enum proof proof, int from, int to, struct shape s, int target, uint64_t offset)
+{
+    uint64_t total, before;
+    struct array_operation *op = make_launch(proof, from, to, s, 0, &total);
+    memcpy(&before, (uint8_t *)w.twins[target] + offset, 8);
+    memcpy((uint8_t *)w.twins[target] + offset, &(uint64_t){before + total}, 8);
+    op->has_targets = true;
+    op->operands[TOTAL].target = array_hold(w.arrays[target]);
+    op->operands[TOTAL].target_offset = offset;
+    submit(op);
+}
+
+static inline void record_event(double *ms)
+{
+    struct array_operation *op = array_operation_new(ARRAY_MARK, 0, 0);
+    op->data = ms;
     submit(op);
 }
 
@@ -158,8 +189,10 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     w.recruiter.hooks = (struct recruiter_hooks){list_members, open_channel, close_channel, on_waiting, NULL};
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
-        w.members[k] = (struct member){
-            {{(uint8_t)k, [31] = 1}, .host = k + 1, .device = "cpu"}, .ranks = {-1, -1}, .wrong_until = UINT64_MAX};
+        w.members[k] =
+            (struct member){{{(uint8_t)k, [31] = 1}, .host = k + 1, .level = ARRAY_LEVEL_1_5, .device = "cpu"},
+                            .ranks = {-1, -1},
+                            .wrong_until = UINT64_MAX};
         snprintf(w.members[k].who.name, LEADER_NAME_SIZE, "p%u", k);
     }
     for (enum proof proof = 0; proof < PROOFS; proof++) w.codes[proof] = make_code(proof);

@@ -5,6 +5,7 @@
 #ifndef TESTS_UNIT_ARRAYS_KERNEL_H
 #define TESTS_UNIT_ARRAYS_KERNEL_H
 
+#include <elf.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 
 #include "arrays/holder/holding.h"
 #include "core/check.h"
+#include "hip/user/queued.h"
 
 enum { FROM, TO, N, REPEATS, WX, WY, WR, W0, RX, RY, RR, R0, APART, TOTAL, PARAMETERS };
 enum { BLOCK_X = 8, BLOCK_Y = 4 };
@@ -100,6 +102,24 @@ static struct slice write_reach(struct writer *w, enum proof proof)
     return (struct slice){w->data, w->size};
 }
 
+// A traced image that has nothing but the section by which holders may fetch single elements.
+static struct kernel_image make_traced_image(void)
+{
+    static struct file {
+        Elf64_Ehdr head;
+        Elf64_Shdr sections[2];
+        char names[32];
+    } file = {.names = "\0" KERNEL_TRACES_ALL_SECTION};
+    struct kernel_image image = {.code = {(const uint8_t *)&file, sizeof file}};
+    file.head = (Elf64_Ehdr){ELFMAG, .e_shoff = sizeof file.head, .e_shnum = 2};
+    for (uint32_t k = 0; k < 2; k++)
+        file.sections[k] =
+            (Elf64_Shdr){k, SHT_PROGBITS, .sh_offset = offsetof(struct file, names), .sh_size = sizeof file.names};
+    snprintf(image.target, sizeof image.target, KERNEL_TRACED_IMAGE "%s",
+             kernel_targets[__builtin_ctz(kernel_cpu_targets())].name);
+    return image;
+}
+
 static struct mycel_code *make_code(enum proof proof)
 {
     static struct kernel_bundle b;
@@ -107,7 +127,7 @@ static struct mycel_code *make_code(enum proof proof)
     struct writer w = writer_over(program, sizeof program);
     struct mycel_code *code;
     struct slice bytes;
-    b = (struct kernel_bundle){.source.data = (const uint8_t *)"", .reach = write_reach(&w, proof), .image_count = 1};
+    b = (struct kernel_bundle){.source.data = (const uint8_t *)"", .reach = write_reach(&w, proof), .image_count = 2};
     b.signature = (struct kernel_signature){
         .name = "k", .block_x = BLOCK_X, .block_y = BLOCK_Y, .count = PARAMETERS, .rows = true};
     for (int i = 0; i < PARAMETERS; i++) {
@@ -118,7 +138,9 @@ static struct mycel_code *make_code(enum proof proof)
         memcpy(uses + 5 * i, (uint8_t[]){i != FROM, 0, 4, 0xff, 0xff}, 5);
     }
     b.images[0] = (struct kernel_image){.target = "uses", .code = {uses, sizeof uses}};
+    b.images[1] = make_traced_image();
     check(!kernel_bundle_write(&b, &bytes) && !array_code_new(bytes, &code));
+    check(code->traces_all);
     free((void *)(uintptr_t)bytes.data);
     return code;
 }
@@ -142,6 +164,16 @@ static enum thread_end access_element(struct array_holding *h, const struct myce
     return THREAD_GOES_ON;
 }
 
+static enum thread_end touch_element(struct array_holding *h, const struct mycel_array *a, uint64_t index, bool writes)
+{
+    const uint8_t *at = a->memory.bytes + 4 * index;
+    const struct element_access access = {writes ? NULL : at, writes ? at : NULL, .size = 4};
+    const enum array_trap_answer answer =
+        array_holding_lacks(h, &access) ? array_holding_touch(h, &access) : TRAP_REPEAT;
+    if (answer == TRAP_REPEAT) return THREAD_GOES_ON;
+    return answer == TRAP_WAIT ? THREAD_WAITS : THREAD_STRAYS;
+}
+
 // One access. A thread writes a passing value first, which another holder may get with its chunk.
 static inline enum thread_end step_thread(struct array_holding *h, const struct holding_work *work, struct thread *t,
                                           uint64_t salt, uint64_t *total)
@@ -156,7 +188,7 @@ static inline enum thread_end step_thread(struct array_holding *h, const struct 
         const bool writes = t->stage >= 2;
         const struct mycel_array *a = op->operands[writes ? TO : FROM].array;
         const uint64_t index = (index_of(v, writes ? WX : RX, x, y, r) + (t->stage == 1 ? v[APART] : 0)) % v[N];
-        const enum thread_end end = access_element(h, a, index, writes);
+        const enum thread_end end = (work->by_elements ? touch_element : access_element)(h, a, index, writes);
         uint32_t *element = (uint32_t *)(void *)a->memory.bytes + index;
         if (end) return end;
         if (!writes) t->values[t->stage] = *element;

@@ -6,7 +6,8 @@
 static void random_programs_equal_a_serial_run(void **state)
 {
     static const enum array_message_type wanted[] = {MESSAGE_PATCH,   MESSAGE_ANSWER, MESSAGE_LAYOUT,
-                                                     MESSAGE_PROCEED, MESSAGE_LOAD,   MESSAGE_RELEASE};
+                                                     MESSAGE_PROCEED, MESSAGE_LOAD,   MESSAGE_RELEASE,
+                                                     MESSAGE_MERGE,   MESSAGE_FLUSH,  MESSAGE_STORE};
     const char *only = getenv("MYCEL_SEED");
     uint64_t refusals = 0, rollbacks = 0, checkpoints = 0, changes = 0, messages[MESSAGE_TYPES] = {0};
     for (uint64_t seed = only ? strtoull(only, NULL, 10) : 0; seed < scaled(60) || only; seed++) {

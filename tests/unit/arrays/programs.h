@@ -41,6 +41,11 @@ static void add_random_loop(void)
     const uint64_t bytes = 4 * w.elements;
     for (uint64_t k = below(6); k-- > 0;)
         launch(proof, swaps && k % 2 ? a : b, swaps && k % 2 ? b : a, s, below(20) ? 0 : MYCEL_CALL_SERIAL, !below(3));
+    if (!w.leader.audit_rate && !below(3)) {
+        static double ms;
+        launch_into(proof, a, b, s, (int)below(ARRAYS), 4 * below(w.elements - 1));
+        record_event(&ms);
+    }
     for (uint64_t k = below(3); k-- > 0;) {
         const uint64_t size = (uint64_t[]){bytes, 1 + below(bytes), 1 + below(100)}[below(3)], what = below(9);
         const uint64_t at = below(bytes - size + 1), from_at = below(bytes - size + 1);

@@ -96,6 +96,7 @@ static void open_random_world(uint64_t seed)
     w.wipes = below(2);
     if (!w.wipes) w.leader.room *= below(2);
     w.members[below(members)].busy_until_ns = below(2) * 1000 * MS;
+    if (!below(4)) w.members[below(members)].who.level = ARRAY_LEVEL_1_4;
     if (below(3)) return;
     w.leader.audit_rate = AUDIT_UNIT / (below(2) ? 2 : 20);
     memcpy(w.leader.secret, &seed, sizeof seed);

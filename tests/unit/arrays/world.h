@@ -20,7 +20,7 @@
 #include "kernel.h"
 #include "unit_test.h"
 
-enum { MEMBERS_MAX = 256, NODES = 2 * MEMBERS_MAX + 1, CALLER = NODES - 1, THREADS = 2, ARRAYS = 4 };
+enum { MEMBERS_MAX = 256, NODES = 2 * MEMBERS_MAX + 1, CALLER = NODES - 1, THREADS = 2, FIBERS = 64, ARRAYS = 4 };
 enum { NS_PER_BYTE = 8, LATENCY_NS = 100000, MESSAGE_BYTES = 150, QUEUED_NS = 2000000, BATCH_BYTES = 256 << 10 };
 #define MS UINT64_C(1000000)
 
@@ -53,7 +53,8 @@ struct node {
     struct array_keeper keeper;
     struct array_stream in, at_leader;
     struct holding_work work;
-    struct thread threads[THREADS];
+    struct thread threads[FIBERS];
+    uint32_t thread_count;
     uint64_t total, done_ns, error;
 };
 
@@ -242,7 +243,7 @@ static void list_members(void *context)
     for (const struct member *m = w.members; m < w.members + w.count; m++) {
         struct mycel_member found = {.name = m->who.name,
                                      .alive = w.now_ns >= m->away_until_ns,
-                                     .level = 29,
+                                     .level = m->who.level,
                                      .round_trip_us = 100 + m->who.id[0],
                                      .host = m->who.host,
                                      .site = m->who.site};
@@ -443,7 +444,7 @@ static bool transmit(uint32_t from, uint32_t channel, struct array_stream *out)
 static void end_work(struct node *n, int err)
 {
     struct array_outcome out = {
-        {(const uint8_t *)&n->total, 8}, w.block_ns * n->work.blocks.count + 1000, "it has strayed"};
+        {(const uint8_t *)&n->total, 8}, w.block_ns * n->work.blocks.count + 1000, .why = "it has strayed"};
     n->is_busy = false;
     const bool adds_excess =
         n->member->excess && n->holding.run && n->holding.run->has_totals && !n->holding.totals.size;
@@ -466,8 +467,9 @@ static void begin_work(struct node *n)
     m->mistakes += n->error > 0;
     if (op->code) w.worked_blocks += n->work.blocks.count;
     n->done_ns = w.now_ns + w.block_ns * n->work.blocks.count;
-    n->threads[0] = (struct thread){.end = count / 2};
-    n->threads[1] = (struct thread){.next = count / 2, .end = count};
+    n->thread_count = n->work.by_elements ? FIBERS : THREADS;
+    for (uint64_t k = 0; k < n->thread_count; k++)
+        n->threads[k] = (struct thread){.next = count * k / n->thread_count, .end = count * (k + 1) / n->thread_count};
     if (op->kind == ARRAY_FILL) memset(o->array->memory.bytes + o->number, op->byte, op->size);
     if (op->kind == ARRAY_COPY)
         memmove(o->array->memory.bytes + o->number, o[1].array->memory.bytes + o[1].number, op->size);
@@ -478,7 +480,7 @@ static void go_on_working(uint32_t rank)
     struct node *n = &w.nodes[rank];
     const uint64_t salt = w.has_race ? w.leader.counts.rollbacks : n->error;
     bool can_go_on = false, is_done = true;
-    for (struct thread *t = n->threads; t < n->threads + THREADS; t++) {
+    for (struct thread *t = n->threads; t < n->threads + n->thread_count; t++) {
         enum thread_end end = THREAD_GOES_ON;
         for (uint64_t steps = t->end ? below(3000) : 0; steps && !end && t->next < t->end; steps--)
             end = step_thread(&n->holding, &n->work, t, salt, &n->total);
@@ -489,6 +491,10 @@ static void go_on_working(uint32_t rank)
         }
         is_done &= t->next == t->end;
         can_go_on |= t->next < t->end && !end;
+    }
+    if (n->work.by_elements && !is_done && !can_go_on && !n->holding.requests) {
+        array_holding_pick(&n->holding);
+        can_go_on = !n->holding.requests;
     }
     if (is_done && w.now_ns >= n->done_ns) end_work(n, MYCEL_OK);
     if (can_go_on || (is_done && n->is_busy)) wake(rank, w.block_ns ? n->done_ns : w.now_ns + below(300000));
@@ -561,6 +567,7 @@ static void deliver(const struct event *e)
         if (is_new && !w.garbles && (n->epoch != l.from_epoch || !n->listed[l.from]))
             fail_msg("rank %u sent type %d before %u had the roster", l.from, l.type, e->to);
         if (l.type == MESSAGE_EPOCH && l.from == ARRAY_LEADER && n->is_busy) end_work(n, MYCEL_CANCELLED);
+        assert_true(l.type < MESSAGE_MERGE || n->member->who.level >= ARRAY_LEVEL_1_5);
         if (n->keeps) array_keeper_take(&n->keeper, &l);
         if (!n->keeps) array_holding_take(&n->holding, &l);
     }
