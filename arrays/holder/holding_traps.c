@@ -398,8 +398,11 @@ static enum array_trap_answer trap_chunk(struct array_holding *h, struct trap_ca
     if (*state == CHUNK_IDLE) {
         if (protect(h, c, chunk, PROT_READ)) set_state(h, c, chunk, CHUNK_USED);
     } else if (*state == CHUNK_USED) {
+        // The chunk mustn't make way for its own twin, or it could be fetched for ever.
+        set_state(h, c, chunk, CHUNK_TWINNED);
         const enum array_trap_answer answer = make_room(h, UINT64_C(1) << c->shift);
-        if (answer != TRAP_REPEAT || *state != CHUNK_USED) return answer;
+        set_state(h, c, chunk, CHUNK_USED);
+        if (answer != TRAP_REPEAT) return answer;
         if (make_twin(h, c, chunk) && protect(h, c, chunk, PROT_READ | PROT_WRITE))
             set_state(h, c, chunk, CHUNK_TWINNED);
     }
