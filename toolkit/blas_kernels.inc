@@ -100,10 +100,13 @@ __global__ void multiply(const In *a, const In *b, Out *c, int m, int n, int k, 
     for (int j = 0; j < COLUMNS; j++)
         if (!is_first && row < m && column + j < n) totals[j] = load<FLOAT>(carry, j * carry_column);
 #endif
-    for (long first = 0; first < k; first += TERMS) {
+    // In this form, the footprint of the factors is proven exactly.
+    for (unsigned part = 0; part < ((unsigned)k + TERMS - 1) / TERMS; part++) {
+        const long first = (long)part * TERMS;
+        const int count = min((unsigned)(k - first), (unsigned)TERMS);
         const auto add = [&] {
-            add_terms(totals, a + PARTS * first * a_term, b + PARTS * first * b_term, min(k - first, (long)TERMS),
-                      n - 1 - column, a_term, b_term, b_column, {a_sign, b_sign});
+            add_terms(totals, a + PARTS * first * a_term, b + PARTS * first * b_term, count, n - 1 - column,
+                      a_term, b_term, b_column, {a_sign, b_sign});
         };
         if (column < n && has_all_rows) add();  // a processor then needs no masks
         else if (column < n && row < m) add();

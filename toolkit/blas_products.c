@@ -202,7 +202,7 @@ static int multiply(const struct product *p)
     if (overwrites && blas_type_of(p->out).size == total_size(p)) return launch_panels(p, p->m, terms, NULL);
     const uint64_t row_bytes = (uint64_t)p->n * total_size(p);
     // A tiny holder needs most of its free memory for the panel itself.
-    const uint64_t room = pool.free_bytes / (pool.holder_bytes < (uint64_t)TERMS * TERM_BYTES / 4 ? 6 : 2);
+    const uint64_t room = pool.free_bytes / (pool.holder_bytes < (uint64_t)TERMS * TERM_BYTES / 4 ? 6 : 3);
     const int64_t rows = MIN((int64_t)(room / row_bytes) / BLOCK_ROWS * BLOCK_ROWS, p->m);
     if (!rows) return launch_product(p);
     struct mycel_array *carry = library_open_array((uint64_t)rows * row_bytes);

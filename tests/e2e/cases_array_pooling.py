@@ -31,7 +31,7 @@ def compare_with_mpi(world: World, pool: dict[str, str], *works: str) -> None:
 @case
 def pooled_work_moves_what_mpi_does(world: World) -> None:
     """A product, a gather and a stencil with side walls have the bits of one machine, and at most three times MPI's bytes."""
-    compare_with_mpi(world, open_pool(world, 30), "product 1200 NN 0.5", "gather 4000000 20000", "walls 1100 10")
+    compare_with_mpi(world, open_pool(world, 30), "product 1200 NN 0.5", "product 1200 TN", "gather 4000000 20000", "walls 1100 10")
 
 
 @case
