@@ -190,7 +190,8 @@ static int launch_panels(const struct product *p, int64_t rows, int64_t terms, c
 }
 
 // Unless a factor's terms lie side by side, a block reads a page of it for each. If a holder has no room for so many,
-// the product runs in panels of terms, as in SUMMA. The totals are carried in their own type, so the bits stay the same.
+// the product runs in panels of terms, as in SUMMA. The totals are carried in their own type, so the bits stay the
+// same.
 static int multiply(const struct product *p)
 {
     const bool has_strided_terms = p->of[A].steps[1] != 1 || p->of[B].steps[0] != 1;

@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "arrays/cores/cores.h"
-#include "arrays/queue/queue.h"
 #include "arrays/cores/signals.h"
+#include "arrays/queue/queue.h"
 #include "toolkit/host_memory.h"
 
 enum { ROOM_BYTES = 32 << 20, STALL_S = 2 };

@@ -12,8 +12,8 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
-#include "arrays/queue/queue.h"
 #include "arrays/cores/threads.h"
+#include "arrays/queue/queue.h"
 #include "core/check.h"
 #include "toolkit/host_memory.h"
 

@@ -2,8 +2,8 @@
 //
 // A pointer that the kernel only adds to, or only takes minima or maxima with, is bound to a total. So all cores and
 // members take part, and sums of floats are exact. The total is then merged into the array. Other atomics on arrays
-// make the launch run on one GPU, or on the cores of one machine (arrays/cores/engine_atomics.c); their floats have running
-// sums (arrays/cores/running_sums.h).
+// make the launch run on one GPU, or on the cores of one machine (arrays/cores/engine_atomics.c); their floats have
+// running sums (arrays/cores/running_sums.h).
 #include "toolkit/host.h"
 
 #include <stdio.h>

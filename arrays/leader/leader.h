@@ -11,7 +11,7 @@
 #ifndef ARRAYS_LEADER_LEADER_H
 #define ARRAYS_LEADER_LEADER_H
 
-#include "arrays/leader/ranks.h"
+#include "arrays/leader/roster.h"
 
 enum { AUDIT_SECRET_SIZE = 32 };
 
@@ -79,7 +79,7 @@ bool leader_open(struct leader *l);  // false: no memory
 // Hands all operations that the caller hasn't got to `failed`. It also takes a leader that isn't open.
 void leader_free(struct leader *l);
 
-// These two, and the events of ranks.h, only note what has happened. Call leader_advance after them.
+// These two, and the events of roster.h, only note what has happened. Call leader_advance after them.
 void leader_add(struct leader *l, struct array_operation *ops);
 // Gives back all operations that the caller hasn't got, if there are any.
 void leader_fail(struct leader *l, enum queue_loss loss, int err, const char *why);

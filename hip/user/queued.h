@@ -1,5 +1,5 @@
-// Bundles for queued launches (arrays/common/calls.h). Such a launch is bound where no compiler is, so its bundle has further
-// images, which other readers ignore:
+// Bundles for queued launches (arrays/common/calls.h). Such a launch is bound where no compiler is, so its bundle has
+// further images, which other readers ignore:
 //
 //   traced-x86-64, traced-neon   the image for the race detector (race_detector.h)
 //   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;

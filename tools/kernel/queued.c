@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "arrays/common/operation.h"
 #include "arrays/gpus/choice.h"
 #include "arrays/holder/holder.h"
-#include "arrays/common/operation.h"
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
 #include "hip/user/cpu_image.h"

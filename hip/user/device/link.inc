@@ -79,7 +79,7 @@ MYCEL_LINK void mycel_link_assert(unsigned number)
     __builtin_trap();
 }
 
-// ---- atomics. On a CPU they are plain changes, of an array or of a core's copy of it (arrays/cores/engine_atomics.c) ----
+// ---- atomics. On a CPU they are plain changes, of an array or a core's copy (arrays/cores/engine_atomics.c) ----
 
 // With MYCEL_LOCKS, the engine may ask for locked instructions instead.
 #if defined(MYCEL_LOCKS) && !defined(MYCEL_GPU) && !defined(MYCEL_USAGE) && !defined(MYCEL_TRACES_THREADS)

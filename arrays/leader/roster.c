@@ -1,4 +1,4 @@
-#include "arrays/leader/ranks.h"
+#include "arrays/leader/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

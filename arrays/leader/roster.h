@@ -4,8 +4,8 @@
 //   a keeper   FREE -> JOINED -GREETING-> READY <-> AWAY; any -> DISMISSED -> FREE
 //
 // Invariant: no rank is named to another before all listed ones have confirmed the roster.
-#ifndef ARRAYS_LEADER_RANKS_H
-#define ARRAYS_LEADER_RANKS_H
+#ifndef ARRAYS_LEADER_ROSTER_H
+#define ARRAYS_LEADER_ROSTER_H
 
 #include "arrays/common/messages.h"
 #include "core/standings.h"
