@@ -36,9 +36,12 @@ def pooled_work_moves_what_mpi_does(world: World) -> None:
 
 @case
 def all_forms_of_pooled_work_move_what_mpi_does(world: World) -> None:
-    """Also transposed factors, wide rows of a table, and an FFT."""
+    """Also transposed factors, other types, wide rows of a table, and an FFT."""
     products = [f"product 2048 {forms} {beta}" for forms in ("NN", "NT", "TN", "TT") for beta in (0, 2)]
-    compare_with_mpi(world, open_pool(world, 40), *products, "gather 10000000 20000 64", "fft 21")
+    pool = open_pool(world, 40)
+    compare_with_mpi(world, pool, *products, "gather 10000000 20000 64", "fft 21")
+    start(world, world.binary, "cc", os.path.join(SOURCES, "panels.cu"), "-o", "panels")
+    equal(start(world, "./panels", **pool).stdout, start(world, "./panels").stdout, "the products of other types")
 
 
 @case
