@@ -28,7 +28,7 @@
 //   cut 0 (updates and audits) --all agree--> summed
 //                              '--one differs--> cut 1 (audits of that unit alone) --> cut 2 (updates) --> summed
 //
-// Shards. In runs with newer rules (enum run_updates) an auditor also encodes the update, and reports the digest of its
+// Shards. In runs that may be sparse an auditor also encodes the update, and reports the digest of its
 // shards and residuals (commit.h). That is a second claim, judged like the first. For a sparse unit the auditor needs
 // its trainer's residual (residuals.h); if it doesn't get that, it reports no digest, and all members try. If no digest
 // has a quorum then, but a quorum doesn't confirm the trainer's, the residual counts as withheld. The next manifest

@@ -159,6 +159,8 @@ static enum consensus_validity judge_next(struct run *r, struct manifest *m, str
                             proposed = membership_of(m);
     if (!membership_follows(&head, &awaited, &proposed)) return CONSENSUS_INVALID;
     if (proposed.count > awaited.count && proposed.count > run_spec_places(&r->spec)) return CONSENSUS_INVALID;
+    for (uint32_t i = 0; i < m->member_count; i++)
+        if (audits_remove(&r->audits, &m->members[i].id)) return CONSENSUS_INVALID;
     const bool known =
         membership_known(r->job, &awaited, &proposed) && elapsed <= ELAPSED_FACTOR * own + ELAPSED_SLACK_MS;
     if (blind) take_params(&expected, m);
@@ -219,7 +221,9 @@ void run_offer_manifest(struct run *r, uint64_t now_ms, struct outbox *out)
     next_manifest(r, own_ms(r), &m);
     const struct membership head = membership_of(&r->head);
     struct membership next = membership_of(&m);
-    membership_grant(r->job, &head, &next, wire_limit_places(&r->spec, next.count));
+    // A trainer that audits remove may have left already, and be among the newcomers. These wait for a round.
+    const bool removes = r->audits.found_count || r->audits.withheld;
+    membership_grant(r->job, &head, &next, removes ? 0 : wire_limit_places(&r->spec, next.count));
     m.member_count = next.count;
     run_voters_next(r, &m);
     run_add_loss(r, &m);
