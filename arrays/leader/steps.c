@@ -233,11 +233,25 @@ void leader_ask_for_bytes(struct leader *l, const struct leader_entry *e, struct
     }
 }
 
+// Queued reads may have one destination, and only the answers of a single holder keep their order.
+static bool may_overtake_read(struct leader *l, const struct array_operation *op, struct kernel_range range)
+{
+    const struct leader_entry *e = leader_entry(l, op->operands->array);
+    const uintptr_t to = (uintptr_t)op->data;
+    for (uint32_t place = 0; place < leader_places(l); place++) {
+        const struct kernel_span part = span_clip(leader_part(l, e, place), range);
+        if (span_size(&part) == op->size) continue;
+        for (const struct leader_read *r = leader_holder(l, place)->reads; r; r = r->next)
+            if (r->op && (uintptr_t)r->to < to + op->size && to < (uintptr_t)r->to + r->op->size) return true;
+    }
+    return false;
+}
+
 static bool send_read(struct leader *l, struct array_operation *op)
 {
     struct leader_entry *e = leader_entry(l, op->operands->array);
     const struct kernel_range range = {op->operands->number, op->operands->number + op->size};
-    if (!leader_load(l, e, false)) return false;
+    if (!leader_load(l, e, false) || may_overtake_read(l, op, range)) return false;
     e->used_serial = MAX(e->used_serial, op->serial);
     leader_ask_for_bytes(l, e, (struct leader_read){.op = op, .to = !leader_is_delivered(l, op) ? op->data : NULL},
                          range, &op->answers);

@@ -1,6 +1,6 @@
 // A solver with totals, a copy to pinned memory and an event in each step (cases_array_pooling.py). The sum
 // begins at 2^24, where a float has only even numbers, so each launch's 1 is rounded away. Then a loop synchronises
-// managed memory.
+// managed memory, behind two copies from different holders to one place.
 #include <stdio.h>
 
 enum { STEPS = 20, COUNT = 1 << 18 };
@@ -39,7 +39,11 @@ int main()
     cudaMallocManaged(&managed, 4 * COUNT);
     for (int step = 0; step < STEPS; step++) {
         relax<<<COUNT / 256, 256>>>(managed, sum, highest);
+        cudaMemsetAsync(a, 0, 4);
+        cudaMemcpyAsync(seen, a + COUNT - 1, 4, cudaMemcpyDeviceToHost);
+        cudaMemcpyAsync(seen, a, 4, cudaMemcpyDeviceToHost);
         cudaDeviceSynchronize();
+        wrong += *seen != 0;
     }
     cudaMemcpy(&start, sum, 4, cudaMemcpyDeviceToHost);
     printf("%d wrong, %.0f\n", wrong, start);
