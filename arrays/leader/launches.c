@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/common/totals.h"
 #include "arrays/leader/audits.h"
 #include "arrays/leader/directory.h"
 #include "arrays/leader/plan.h"
@@ -15,10 +16,11 @@ enum {
     SEARCHES_FIRST = 16,     // partitions of a kernel; of the later ones only a few search for the best axis
     TRAPPED_RUN_LEAST = 16,  // chunks in each run of a trapped array's layout
     TRAPPED_CHUNKS = 8192,
-    RENT_LEAST = 256 << 10,    // the cost of a launch by elements, in bytes on a link, ..
-    THREAD_RENT = 32,          // .. and that of each thread
-    SMALL_THREADS = 1 << 16,   // of a small launch at most, ..
-    SMALL_THREAD_BYTES = 256,  // .. which has so many bytes for each in the trapped arrays that it writes
+    RENT_LEAST = 256 << 10,         // the cost of a launch by elements, in bytes on a link, ..
+    THREAD_RENT = 32,               // .. and that of each thread
+    SMALL_THREADS = 1 << 16,        // of a small launch at most, ..
+    SMALL_THREAD_BYTES = 256,       // .. which has so many bytes for each in the trapped arrays that it writes
+    FIBER_TOTALS_MOST = 128 << 10,  // bytes
     LEADER_PARTITIONS = 64,
 };
 
@@ -168,11 +170,20 @@ struct partition_terms leader_partition_terms(const struct leader *l)
     return (struct partition_terms){leader_facts_at(l, 0)->bytes_per_ns, leader_has_gpus(l)};
 }
 
+// A fiber copies the totals whenever it waits.
+static bool has_large_totals(const struct array_operation *op)
+{
+    struct kernel_launch launch;
+    if (!op->has_totals) return false;
+    array_launch_describe(op, &launch);
+    return array_totals_offset(&launch, launch.count) > FIBER_TOTALS_MOST;
+}
+
 // Fibers change the order of threads, and a search of all blocks for races would take a round trip for each element.
 static bool may_fetch_elements(const struct leader *l, const struct array_operation *op)
 {
     const struct leader_code *code = leader_code_of(l, op);
-    if (!code || code->needs_chunks || !op->code->traces_all) return false;
+    if (!code || code->needs_chunks || !op->code->traces_all || has_large_totals(op)) return false;
     if (op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | ARRAY_TRACE_ALL)) return false;
     return !leader_has_older_holder(l) && !leader_has_gpus(l);
 }
