@@ -211,6 +211,14 @@ static struct array_memory memory_of(const struct array_engine *e, uint32_t oper
     return m;
 }
 
+// A source of elements may replace the pages of other holders during the run.
+static bool may_lose_margin(const struct element_source *source, const struct array_memory *m, bool is_behind)
+{
+    if (!source || !m->size) return false;
+    const struct element_access beside = {.read = m->bytes + (is_behind ? m->size - 1 : 0), .size = 1};
+    return source->lacks(source->context, &beside);
+}
+
 // A margin of zeros wouldn't show a write of zero.
 static void mark_margins(struct array_engine *e)
 {
@@ -218,6 +226,7 @@ static void mark_margins(struct array_engine *e)
         const struct mycel_array *a = e->op->operands[k / 2].array;
         if (!a || !a->memory.forgives || array_launch_needs_zeros(e->op, k / 2) || !may_write_margin(e, k / 2, k % 2))
             continue;
+        if (may_lose_margin(e->slice.elements, &a->memory, k % 2)) continue;
         e->marked[k % 2] |= 1u << k / 2;
         const struct array_memory m = memory_of(e, k / 2, k % 2);
         array_memory_mark_side(&m, k % 2);

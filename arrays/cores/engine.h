@@ -50,6 +50,7 @@ struct element_access {
 
 // The source of single elements of arrays that this process has only in part.
 struct element_source {
+    bool (*lacks)(void *context, const struct element_access *access);  // false: it needs no `touch`
     // Puts the bytes in their place, where they stay until its next call; or notes that they are wanted.
     enum array_trap_answer (*touch)(void *context, const struct element_access *access);
     bool (*fetch)(void *context);  // waits for all that is wanted. False: it won't come

@@ -78,6 +78,7 @@ static bool note_access(struct element_access *a, const uint8_t *at, uint64_t si
 // False: the access must wait.
 static bool touch(const struct element_source *source, const struct element_access *access)
 {
+    if (!source->lacks(source->context, access)) return true;
     array_cores_pause();
     const enum array_trap_answer answer = source->touch(source->context, access);
     array_cores_go_on();

@@ -101,10 +101,14 @@ static bool trap(void *context, uintptr_t address)
     return answer == TRAP_REPEAT;
 }
 
+static bool lacks_elements(void *context, const struct element_access *access)
+{
+    return array_holding_lacks(&((struct holder *)context)->holding, access);
+}
+
 static enum array_trap_answer touch_elements(void *context, const struct element_access *access)
 {
     struct holder *h = context;
-    if (!array_holding_lacks(&h->holding, access)) return TRAP_REPEAT;
     pthread_mutex_lock(&h->lock);
     const enum array_trap_answer answer = array_holding_touch(&h->holding, access);
     pthread_mutex_unlock(&h->lock);
@@ -191,7 +195,7 @@ static void do_work(struct holder *h, const struct holding_work *w)
 {
     static char why[ARRAY_WHY_SIZE];
     struct array_holding *holding = &h->holding;
-    const struct element_source elements = {touch_elements, fetch_elements, undo_elements, h};
+    const struct element_source elements = {lacks_elements, touch_elements, fetch_elements, undo_elements, h};
     const struct array_slice slice = {w->blocks, w->searched, w->by_elements ? &elements : NULL};
     const uint32_t threads = w->by_elements ? 1 : array_cores_count(array_engine_cores(h->engine));
     struct array_outcome out = {0};

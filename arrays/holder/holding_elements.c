@@ -6,9 +6,13 @@
 //
 // A small launch's used bytes are its *footprint*. The holder learns it, and asks for it when that launch comes again.
 //
+// A slice may go on by chunks. All accesses then wait until the written lines have moved into those:
+//
+//   the cache   OPEN -touch-> LEAVING -pick-> MOVING -pick-> closed
+//
 // Invariants
 //   1. A line has the current value of each valid byte, but for the last write, which the next call takes from memory.
-//   2. A byte is valid before it is written, and a written line stays until the cache is closed.
+//   2. A byte is valid before it is written, and a written line stays until the cache is closed, or it has moved.
 //   3. Lines are evicted only while none is wanted or asked.
 #include <stdlib.h>
 #include <string.h>
@@ -59,7 +63,10 @@ struct element_cache {
     uint32_t watched_count;
     uint32_t count, room, written_count, wanted_count;  // lines
     uint32_t pages, page_room;
-    bool is_crowded;  // an access waits for an eviction
+    enum { CACHE_OPEN, CACHE_LEAVING, CACHE_MOVING } state;
+    bool is_costly;    // as of the last batch
+    bool has_strayed;  // a write has hit a margin, whose page must stay until it is checked
+    bool is_crowded;   // an access waits for an eviction
     struct element_range last_write;
     struct element_costs costs;
     uint64_t key;
@@ -182,7 +189,7 @@ static void want_range(struct element_cache *c, struct element_range r)
 }
 
 // Ranges that adjoin are asked for as one.
-void array_holding_pick(struct array_holding *h)
+static void pick_wanted(struct array_holding *h)
 {
     struct element_cache *c = h->elements;
     struct element_message m = {.type = MESSAGE_PICK};
@@ -206,6 +213,7 @@ void array_holding_pick(struct array_holding *h)
     holding_send_elements(h, &m);
     c->costs.round_trips += c->wanted_count > 0;
     c->wanted_count = 0;
+    c->is_costly = holding_should_leave_elements(h, c->costs, false);
 }
 
 void holding_keep_elements(struct array_holding *h, const struct held_array *a, struct kernel_range r,
@@ -338,15 +346,23 @@ enum array_trap_answer array_holding_touch(struct array_holding *h, const struct
     const uint64_t lines = count_lines(read) + count_lines(written);
     take_last_write(c);
     if (h->failure || h->is_halted) return TRAP_STRAY;
+    if (c->state != CACHE_OPEN) return h->is_full ? TRAP_STRAY : TRAP_WAIT;
     if (is_valid(c, read) && is_valid(c, written)) {
         if (c->pages >= c->page_room && access->is_trial) return TRAP_STRAY;
         if (c->pages >= c->page_room) free_pages(h);
         place_range(h, read, false);
         place_range(h, written, true);
         c->last_write = written;
+        c->has_strayed |= written.array && written.bytes.end - written.bytes.begin < access->size;
         return h->failure ? TRAP_STRAY : TRAP_REPEAT;
     }
-    if (c->written_count + lines > c->room - c->room / 4) {
+    const bool is_full = c->written_count + lines > c->room - c->room / 4;
+    const bool may_leave = !access->is_trial && !c->has_strayed;
+    if (may_leave && (is_full ? holding_should_leave_elements(h, c->costs, true) : c->is_costly)) {
+        c->state = CACHE_LEAVING;
+        return TRAP_WAIT;
+    }
+    if (is_full) {
         h->is_full = !access->is_trial;
         return TRAP_STRAY;
     }
@@ -375,8 +391,44 @@ struct element_costs holding_take_element_costs(struct array_holding *h)
 {
     const struct element_costs costs = h->elements->costs;
     h->elements->costs = (struct element_costs){0};
+    h->elements->is_costly = false;
     memset(h->elements->chunk_tags, 0, sizeof h->elements->chunk_tags);
     return costs;
+}
+
+// ---- going on by chunks ----
+
+// Repeats the line's writes as a thread would. False: a chunk isn't there.
+static bool move_line(struct array_holding *h, struct element_line *line)
+{
+    const struct mycel_array *a = h->arrays[line->used.array]->array;
+    for (; line->written; line->written &= line->written - 1) {
+        const uint64_t at = line->used.offset + (uint32_t)__builtin_ctz(line->written);
+        while (!array_holding_allows(h, a, at, true))
+            if (array_holding_trap(h, (uintptr_t)(a->memory.bytes + at)) != TRAP_REPEAT) return false;
+        a->memory.bytes[at] = line->now[at % LINE];
+    }
+    h->elements->written_count--;
+    return true;
+}
+
+void array_holding_pick(struct array_holding *h)
+{
+    struct element_cache *c = h->elements;
+    if (c->state == CACHE_OPEN) pick_wanted(h);
+    if (c->state == CACHE_OPEN || h->requests) return;
+    if (c->state == CACHE_LEAVING) {
+        c->state = CACHE_MOVING;
+        free_pages(h);
+        holding_use_chunks(h);
+        holding_prefetch(h);
+    } else if (c->written_count) {
+        for (struct element_line *line = c->lines; line < c->lines + c->count; line++)
+            if (line->written && !move_line(h, line) && h->has_evicted) break;
+    } else {
+        (void)holding_take_element_costs(h);
+        holding_close_elements(h);
+    }
 }
 
 // ---- footprints ----
@@ -399,7 +451,7 @@ static void prefetch_footprint(struct array_holding *h, const struct footprint *
         part.mask &= remote_mask((struct element_range){a, {0, a->array->memory.size}}, part.offset);
         want_part(c, part);
     }
-    array_holding_pick(h);
+    pick_wanted(h);
 }
 
 // Without room, others go by chance: a loop would miss each time if the oldest went.
@@ -478,7 +530,8 @@ void holding_close_elements(struct array_holding *h)
     free((void *)c->watched);
     c->watched = NULL;
     c->watched_count = c->count = c->written_count = c->wanted_count = 0;
-    c->is_crowded = false;
+    c->is_crowded = c->has_strayed = false;
+    c->state = CACHE_OPEN;
 }
 
 void holding_free_elements(struct array_holding *h)

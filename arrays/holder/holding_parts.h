@@ -121,12 +121,16 @@ void holding_end_slice(struct array_holding *h, uint64_t accesses);
 bool holding_review_slice(struct array_holding *h);  // before the next one, or the run's end. False: it must wait
 bool holding_end_sparse(struct array_holding *h);    // true: the run may write others' bytes
 
-// ---- holding_elements.c ----
 // The costs of fetching by elements, and those that chunks would have had.
 struct element_costs {
     uint64_t bytes, round_trips, chunk_bytes;
 };
 
+// These two are only for a SPARSE run. `is_full`: the element cache has no room for further changes.
+bool holding_should_leave_elements(const struct array_holding *h, struct element_costs costs, bool is_full);
+void holding_use_chunks(struct array_holding *h);  // arms the watched arrays
+
+// ---- holding_elements.c ----
 // For the arrays that are watched. With a key, it asks for the footprint that it has learned under that.
 void holding_open_elements(struct array_holding *h, uint64_t key);
 struct element_costs holding_take_element_costs(struct array_holding *h);  // since the last call

@@ -7,6 +7,7 @@
 //   ELEMENTS -> CHUNKS   the slice would have cost less by chunks
 //   CHUNKS -> ELEMENTS   its chunks didn't fit, and the run writes none
 //
+// A few threads may have long loops, so the first change also happens within a slice, if the chunks fit.
 // The kernel's next launch begins as this one would have gone on.
 #include <stdlib.h>
 #include <sys/param.h>
@@ -82,9 +83,8 @@ static void use_elements(struct array_holding *h)
     h->sparse->element_blocks = FIRST_BLOCKS;
 }
 
-static void use_chunks(struct array_holding *h)
+void holding_use_chunks(struct array_holding *h)
 {
-    if (h->sparse->by_elements) holding_close_elements(h);
     h->sparse->by_elements = h->has_evicted = false;
     for (uint32_t number = 0; number < h->array_room; number++)
         if (h->arrays[number] && h->arrays[number]->is_watched) (void)holding_arm(h, h->arrays[number]);
@@ -101,7 +101,7 @@ void holding_begin_sparse(struct array_holding *h)
     if (has_choice && !h->run->code->prefers_chunks)
         use_elements(h);
     else
-        use_chunks(h);
+        holding_use_chunks(h);
 }
 
 bool holding_end_sparse(struct array_holding *h)
@@ -138,6 +138,20 @@ void holding_end_slice(struct array_holding *h, uint64_t accesses)
     h->sparse->accesses = accesses;
 }
 
+bool holding_should_leave_elements(const struct array_holding *h, struct element_costs costs, bool is_full)
+{
+    uint64_t remote = 0, writable = 0;
+    for (uint32_t number = 0; number < h->array_room; number++) {
+        const struct held_array *a = h->arrays[number];
+        const uint64_t bytes = a && a->is_watched ? a->array->memory.size - span_size(&a->own) : 0;
+        remote += bytes;
+        if (bytes && a->granule) writable += bytes;
+    }
+    const uint64_t chunks = MIN(costs.chunk_bytes, remote), twins = MIN(chunks, writable);
+    const bool is_costly = costs.bytes + ROUND_TRIP_COST * costs.round_trips > chunks + SMALL_COST;
+    return chunks + twins <= h->room && (is_full || is_costly);
+}
+
 static bool are_chunks_cheaper(struct array_holding *h)
 {
     const struct sparse_run *s = h->sparse;
@@ -157,7 +171,8 @@ bool holding_review_slice(struct array_holding *h)
     const bool prefers_chunks = h->run->code->prefers_chunks = are_chunks_cheaper(h);
     if (!h->piece_count) return true;
     if (s->by_elements && prefers_chunks) {
-        use_chunks(h);
+        holding_close_elements(h);
+        holding_use_chunks(h);
         holding_prefetch(h);
     } else if (!s->by_elements && !prefers_chunks && !s->writes) {
         use_elements(h);

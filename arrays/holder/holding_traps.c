@@ -305,7 +305,7 @@ static void refresh_cache(struct array_holding *h, struct trap_cache *c)
 
 void holding_prefetch(struct array_holding *h)
 {
-    const bool computes = h->piece_count > 0;
+    const bool computes = h->piece_count > 0 || h->is_working;
     for (struct trap_cache *c = h->armed; c && computes; c = c->next) {
         if (c->is_outdated) refresh_cache(h, c);
         for (uint32_t k = 0; c->granule && !c->is_outdated && k < c->count; k++)

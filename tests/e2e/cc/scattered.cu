@@ -60,6 +60,12 @@ __global__ void copies(Row *table, unsigned shift) { table[row_of(THREAD + shift
 
 __global__ void follows(const Links *links) { links->out[THREAD] = links->table[row_of(THREAD)].tag++; }
 
+// Few threads with long loops, which go on by chunks.
+__global__ void strides(unsigned char *bytes)
+{
+    for (unsigned t = THREAD; t < ROWS; t += gridDim.x * blockDim.x) bytes[3 * row_of(t)] += t;
+}
+
 __global__ void strays(const Row *table, unsigned *out) { out[THREAD] = table[table[row_of(THREAD)].of[0] + ROWS / 8].tag; }
 
 template <class T> static void compare(const char *name, const T *on_device, const std::vector<T> &wanted)
@@ -79,6 +85,13 @@ template <class T> static T *zeros(size_t count)
 
 int main(int count, char **)
 {
+    std::vector<unsigned char> bytes(3 * ROWS + 1000);  // so that some chunks have two owners
+    unsigned char *d_bytes = zeros<unsigned char>(bytes.size());
+    strides<<<8, 64>>>(d_bytes);
+    for (unsigned t = 0; t < ROWS; t++) bytes[3 * row_of(t)] = t;
+    compare("strides", d_bytes, bytes);
+    cudaFree(d_bytes);
+
     std::vector<Row> rows(ROWS);
     std::vector<unsigned> out(COUNT), total(1);
     std::vector<float> bins(BINS);

@@ -170,7 +170,7 @@ static enum thread_end touch_element(struct array_holding *h, const struct mycel
     const struct element_access access = {writes ? NULL : at, writes ? at : NULL, .size = 4};
     const enum array_trap_answer answer =
         array_holding_lacks(h, &access) ? array_holding_touch(h, &access) : TRAP_REPEAT;
-    if (answer == TRAP_REPEAT) return THREAD_GOES_ON;
+    if (answer == TRAP_REPEAT) return access_element(h, a, index, writes);  // the run may have gone on by chunks
     return answer == TRAP_WAIT ? THREAD_WAITS : THREAD_STRAYS;
 }
 

@@ -59,6 +59,22 @@ static void scattered_writes_outlive_losses(void **state)
     }
 }
 
+// The launch looks small, but its changes fill the element cache. A rollback would fail a loop without fixed bits.
+static void long_loops_go_on_by_chunks(void **state)
+{
+    enum { COUNT = 1 << 10, EACH = 768 };
+    open_full_world(1);
+    w.memory *= 4;
+    launch(UNPROVEN, 0, 1,
+           (struct shape){{COUNT, 1}, {[REPEATS] = EACH, [WX] = STRIDE, [WR] = (uint64_t)COUNT * STRIDE, [RX] = 1}}, 0,
+           true);
+    check_array(1);
+    assert_true(w.messages[MESSAGE_PICK] > 0);
+    assert_true(w.messages[MESSAGE_PATCH] > 0);
+    assert_int_equal(w.leader.counts.rollbacks, 0);
+    world_close();
+}
+
 static void dense_reads_come_as_chunks(void **state)
 {
     enum { COUNT = 1 << 17 };
@@ -158,6 +174,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(scattered_reads_come_in_batches),
         cmocka_unit_test(scattered_writes_outlive_losses),
+        cmocka_unit_test(long_loops_go_on_by_chunks),
         cmocka_unit_test(dense_reads_come_as_chunks),
         cmocka_unit_test(a_small_launch_asks_for_its_last_footprint_at_once),
         cmocka_unit_test(two_holders_that_store_one_element_have_a_race),
