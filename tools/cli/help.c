@@ -181,18 +181,67 @@ static void write_cell(FILE *file, const char *text)
     }
 }
 
-static void markdown_flags(FILE *file, const struct flag *flags, size_t count)
+static const char markdown_flag_head[] = "\n| flag | what it does |\n|---|---|\n";
+
+static void markdown_flag(FILE *file, const struct flag *flag)
 {
-    if (count == 0) return;
-    fputs("\n| flag | what it does |\n|---|---|\n", file);
-    for (size_t i = 0; i < count; i++) {
-        char text[96];
-        fputs("| `", file);
-        write_cell(file, flag_text(&flags[i], text, sizeof text));
-        fputs("` | ", file);
-        write_cell(file, flags[i].about);
-        fputs(" |\n", file);
+    char text[96];
+    fputs("| `", file);
+    write_cell(file, flag_text(flag, text, sizeof text));
+    fputs("` | ", file);
+    write_cell(file, flag->about);
+    fputs(" |\n", file);
+}
+
+// Whether the command's help has the same line as that of `flag`.
+static bool has_equal_flag(const struct command *command, const struct flag *flag)
+{
+    char wanted[96], text[96];
+    flag_text(flag, wanted, sizeof wanted);
+    for (size_t i = 0; i < command->flag_count; i++) {
+        const struct flag *own = &command->flags[i];
+        if (strcmp(own->about, flag->about) == 0 && strcmp(flag_text(own, text, sizeof text), wanted) == 0) return true;
     }
+    return false;
+}
+
+// The command under which the reference explains a flag of `command`: the first one that has it.
+static const struct command *find_explainer(const struct command_table *table, const struct command *command,
+                                            const struct flag *flag)
+{
+    for (const struct command *earlier = table->commands; earlier < command; earlier++)
+        if (earlier->more != args_internal && has_equal_flag(earlier, flag)) return earlier;
+    return command;
+}
+
+// Names the flags of `command` that are explained under `earlier`, if there are any.
+static void markdown_shared_flags(FILE *file, const struct command_table *table, const struct command *command,
+                                  const struct command *earlier)
+{
+    size_t named = 0;
+    for (size_t i = 0; i < command->flag_count; i++) {
+        const struct flag *flag = &command->flags[i];
+        if (!has_equal_flag(earlier, flag) || find_explainer(table, command, flag) != earlier) continue;
+        fprintf(file, "%s`--%s`", named ? ", " : "\nIt takes ", flag->name);
+        named++;
+    }
+    if (named == 0) return;
+    fprintf(file, " as `%s", earlier->verb);
+    if (earlier->sub) fprintf(file, " %s", earlier->sub);
+    fputs("` does.\n", file);
+}
+
+static void markdown_flags(FILE *file, const struct command_table *table, const struct command *command)
+{
+    bool has_head = false;
+    for (size_t i = 0; i < command->flag_count; i++) {
+        if (find_explainer(table, command, &command->flags[i]) != command) continue;
+        if (!has_head) fputs(markdown_flag_head, file);
+        has_head = true;
+        markdown_flag(file, &command->flags[i]);
+    }
+    for (const struct command *earlier = table->commands; earlier < command; earlier++)
+        markdown_shared_flags(file, table, command, earlier);
 }
 
 void help_markdown(FILE *file, const struct command_table *table)
@@ -201,7 +250,8 @@ void help_markdown(FILE *file, const struct command_table *table)
           "Data goes to standard output, progress and errors to standard error. A default stands in brackets.\n\n"
           "## Flags of every command\n",
           file);
-    markdown_flags(file, table->common, table->common_count);
+    fputs(markdown_flag_head, file);
+    for (size_t i = 0; i < table->common_count; i++) markdown_flag(file, &table->common[i]);
     fputs("\n## Exit status\n\n| status | meaning |\n|---|---|\n", file);
     for (size_t i = 0; i < sizeof exit_statuses / sizeof exit_statuses[0]; i++)
         fprintf(file, "| %s | %s |\n", exit_statuses[i][0], exit_statuses[i][1]);
@@ -215,6 +265,6 @@ void help_markdown(FILE *file, const struct command_table *table)
                 command->about + 1);
         if (example_of(command)) fprintf(file, "\nExample: `mycel %s`\n", example_of(command));
         if (command->more) fprintf(file, "\n%s\n", command->more);
-        markdown_flags(file, command->flags, command->flag_count);
+        markdown_flags(file, table, command);
     }
 }
