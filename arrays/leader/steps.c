@@ -479,7 +479,7 @@ static void handle_fault(struct leader *l)
         leader_roll_back(l);
     } else if (s->fault.is_full) {
         array_operation_name(op, name);
-        snprintf(why, sizeof why, "%s reaches more of other holders' bytes in one block than a holder has room for",
+        snprintf(why, sizeof why, "%s accesses more of other holders' bytes in one block than a holder has room for",
                  name);
         leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
     } else {

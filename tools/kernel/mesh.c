@@ -445,8 +445,7 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     m.prints = kernel_printed_parameter(&run->bundle.signature) >= 0;
     m.audit_percent = (uint32_t)args_number(&call->args, "audits", 0);
     if (m.prints && m.audit_percent) {
-        kernel_run_warn(call, run, "%s isn't audited: it can reach printf, whose buffer has no fixed bits",
-                        m.task.name);
+        kernel_run_warn(call, run, "%s isn't audited: it may call printf, whose buffer has no fixed bits", m.task.name);
         m.audit_percent = 0;
     }
     int status = compile_for_members(&m, true);

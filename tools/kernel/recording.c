@@ -76,7 +76,7 @@ int kernel_record_begin(struct call *call, struct kernel_run *run)
         return refuse(call, CORE_ERR_USAGE, "members sign no parts of a launch over rows; give @FILE for rows:@FILE");
     // Its buffer holds addresses, and its order depends on the device, yet a part's hash covers it.
     if (kernel_printed_parameter(&run->bundle.signature) >= 0)
-        return refuse(call, CORE_ERR_USAGE, "it can reach printf, whose buffer has no fixed bits; remove the call");
+        return refuse(call, CORE_ERR_USAGE, "it may call printf, whose buffer has no fixed bits; remove the call");
     struct kernel_recording *r = run->recording = calloc(1, sizeof *r);
     if (!r) return refuse(call, CORE_ERR_NO_MEMORY, "");
     client_catch_interrupts();

@@ -51,7 +51,7 @@ int task_offers_check_flags(const struct call *call)
         {{"each", "files", "list", "lines", "table", "null"}, "the offers are the parts"},
         {{"detach", "resume", "after"}, "nothing is stored, and the run ends with this command"},
         {{"replicas", "audits", "retries", "jobs", "halt"}, "each offer's holder runs the program once"},
-        {{"folder", "workdir", "network", "gpu", "gpus"}, "the program reaches only the offer and what you send"},
+        {{"folder", "workdir", "network", "gpu", "gpus"}, "the program sees only the offer and what you send"},
         {{"host", "priority"}, "the holders run it at once; choose them by --holders"},
         {{"stored"}, "files go to the holders alone, by --send"},
         {{"env"}, "the owners' logs show the whole command: begin it with 'env NAME=VALUE'"},
