@@ -196,7 +196,9 @@ def docs_figures(world):
     lines = prose(os.path.join(ROOT, "docs", "performance.md")).splitlines()
     expect(rows, "the README has no table of figures")
     for ours, theirs in rows:
-        expect(any(ours in line and theirs in line for line in lines), f"no row of docs/performance.md has {ours}{theirs}")
+        is_speedup = theirs == "| 1 "  # the page tells it in a sentence
+        wanted = [f" {ours.strip('| ')} as fast"] if is_speedup else [ours, theirs]
+        expect(any(all(figure in line for figure in wanted) for line in lines), f"no line of docs/performance.md has {ours}{theirs}")
 
 
 def prose(path):

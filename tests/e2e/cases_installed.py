@@ -27,7 +27,7 @@ def install_build(world: World) -> World:
 
 
 def build_example(installed: World) -> None:
-    """The README's whole program. The system's linker links it."""
+    """The manual's whole program. The system's linker links it."""
     installed.run("cc", "-O2", "examples/kernels/plate.cu", "-o", "plate", env={"PATH": "/usr/bin:/bin"}, guard=10 * GUARD).good()
     expect("is the same" in run(installed, "./plate", "64", "3"), "the example's plate")
 

@@ -80,13 +80,12 @@ kept = mycel.local(1)
 
 @case
 def the_first_python_script(world: World) -> None:
-    """That of the README and of docs/python.md works as it stands there, on a machine without a peer."""
+    """That of docs/python.md works as it stands there, on a machine without a peer."""
     need_cloudpickle()
-    for name in ("README.md", "docs/python.md"):
-        with open(os.path.join(ROOT, name), encoding="utf-8") as page:
-            text = re.findall(r"```python\n(.*?)```", page.read(), re.S)[0]
-        out, err = start(world, world.peer("nobody"), f"import sys\nsys.path.append({CLOUDPICKLE!r})\n{text}").communicate(timeout=2 * GUARD)
-        equal((out, left(world)), (f"{99 * 100 * 199 // 6}\n", []), f"what the script of {name} prints and leaves ({err[-600:]})")
+    with open(os.path.join(ROOT, "docs", "python.md"), encoding="utf-8") as page:
+        text = re.findall(r"```python\n(.*?)```", page.read(), re.S)[0]
+    out, err = start(world, world.peer("nobody"), f"import sys\nsys.path.append({CLOUDPICKLE!r})\n{text}").communicate(timeout=2 * GUARD)
+    equal((out, left(world)), (f"{99 * 100 * 199 // 6}\n", []), f"what the script prints and leaves ({err[-600:]})")
 
 
 @case

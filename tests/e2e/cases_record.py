@@ -246,11 +246,11 @@ def the_readme_has_the_record_of_its_result(world: World) -> None:
 
 
 @case
-def the_readme_replays_a_record_of_the_repository(world: World) -> None:
+def the_manual_replays_a_record_of_the_repository(world: World) -> None:
     """Its command, as it stands there; and each other unit of that record."""
-    with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as readme:
-        commands = re.findall(r"`mycel record verify (\S+) ([^`]*--replay)`", readme.read())
-    equal(len(commands), 1, "the README's commands that replay")
+    with open(os.path.join(ROOT, "docs", "record.md"), encoding="utf-8") as page:
+        commands = re.findall(r"`mycel record verify (\S+) ([^`]*--replay)`", page.read())
+    equal(len(commands), 1, "the page's commands that replay")
     record = os.path.join(ROOT, commands[0][0])
     expect("computed again: the same bits" in verify(world, record, *commands[0][1].split()).good().out, "the verdict")
     for entry in world.run("record", "show", record, "--json").good().json["history"]:

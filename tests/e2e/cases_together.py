@@ -8,11 +8,13 @@ import subprocess
 from cases_apps import environment
 from cases_diloco import FOLDER, start
 from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, until
+from pages import SAVED
 from together_notes import Note, count_rows, parse_notes, result_hash
 
 COVERS = ("python/mycel/torch", "python/mycel/_training.py", "examples/shapes")
 MAIN_CASES = ()
-LONG_CASES = ("together_survives_a_kill_and_takes_a_joiner", "together_example_of_the_manual", "together_in_the_hardware_test")
+LONG_CASES = ("together_survives_a_kill_and_takes_a_joiner", "together_example_of_the_manual", "together_script_of_the_readme",
+              "together_in_the_hardware_test")
 
 
 def output_of(script: subprocess.Popen[str], status: int = 0) -> str:
@@ -92,6 +94,14 @@ def together_example_of_the_manual(world: World) -> None:
     expect(block in example.read_text(), "the page's loop isn't the example's")
     said = output_of(start(world, world.founder("anna"), program=str(example)))
     expect(result_hash(said) and int(re.findall(r"(\d+) of 1000 unseen", said)[0]) > 800, said)
+
+
+@case
+def together_script_of_the_readme(world: World) -> None:
+    """The README's script trains in a run, and learns to add."""
+    (name, source), = SAVED.findall(pathlib.Path(ROOT, "README.md").read_text())
+    said = output_of(start(world, world.founder("anna"), program=world.file(name, source)))
+    expect(result_hash(said) and "eight ones add up to 8.0" in said, said)
 
 
 @case
