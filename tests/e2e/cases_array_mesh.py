@@ -59,7 +59,7 @@ def arrays_are_larger_than_any_member(world: World) -> None:
     first, members = lenders(world, 5, *SMALL)
     env = world.env | CACHE | {"MYCEL_PROGRAM": world.binary}
     wanted = build_plate(world, env, 4096, 80)
-    used = run_plate_through_kills(world, env | {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}, 4096, wanted, members[:2],
+    used = run_plate_through_kills(world, env | {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home, "MYCEL_SPREAD": "4"}, 4096, wanted, members[:2],
                                    lambda peer: peer.up("--lend", "tasks", *SMALL))
     expect(used < 64 << 20, f"the caller has used {used} bytes")
     until(lambda: not any(map(folders, members[2:])), "the checkpoints have gone")
