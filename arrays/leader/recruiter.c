@@ -74,7 +74,7 @@ static uint32_t spread_of_keepers(const struct recruiter *r, const struct recrui
 {
     const struct recruiter_member *first = added;
     uint32_t spread = added != NULL;
-    for (const struct recruiter_member *m = r->members; m < r->members + r->member_count && spread < 3; m++) {
+    for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count && spread < 3; m++) {
         if (!m->has_keeper || !is_usable(r, m)) continue;
         if (!first) first = m;
         const bool shares_host = m->who.host && m->who.host == first->who.host;
@@ -95,11 +95,11 @@ static bool recruit_keepers(struct recruiter *r)
     struct leader *l = r->leader;
     const bool needs_some = leader_needs_keepers(l);
     bool is_joining = false;
-    for (struct recruiter_member *m = r->members; m < r->members + r->member_count; m++) {
+    for (struct recruiter_member *m = r->members; m && m < r->members + r->member_count; m++) {
         if (!may_ask_for_keeper(r, m)) continue;
         if ((needs_some && is_planned(r, m)) || leader_has_pieces_at(l, m->who.id)) (void)recruiter_ask(r, m, true);
     }
-    for (struct recruiter_member *m = r->members; needs_some && m < r->members + r->member_count; m++) {
+    for (struct recruiter_member *m = r->members; needs_some && m && m < r->members + r->member_count; m++) {
         if (!may_ask_for_keeper(r, m) || !is_usable(r, m)) continue;
         if (spread_of_keepers(r, m) > spread_of_keepers(r, NULL)) (void)recruiter_ask(r, m, true);
     }
@@ -129,7 +129,7 @@ static struct prospects prospects_of(const struct recruiter *r)
         else
             p.busy++;
     }
-    for (const struct recruiter_member *m = r->members; m < r->members + r->member_count && !r->trouble_error; m++)
+    for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count && !r->trouble_error; m++)
         p.has_unasked |= is_usable(r, m) && m->holders < m->most_holders && m->asked_ns < r->starved_ns;
     return p;
 }
@@ -154,7 +154,7 @@ static void ask_for_holders(struct recruiter *r, bool is_urgent, double reach_ns
 {
     const struct leader *l = r->leader;
     struct prospects p = prospects_of(r);
-    for (struct recruiter_member *m = r->members; m < r->members + r->member_count && !r->trouble_error; m++) {
+    for (struct recruiter_member *m = r->members; m && m < r->members + r->member_count && !r->trouble_error; m++) {
         const bool is_unasked = r->now_ns >= m->asked_ns + LISTED_NS || (m->asked_ns < r->starved_ns && !l->setbacks);
         const bool is_due = r->now_ns >= m->again_ns || (is_urgent && is_unasked);
         if (are_enough_coming(l, p) || !is_usable(r, m) || m->holders >= m->most_holders || !is_due) continue;
@@ -222,7 +222,7 @@ static void explain_lack(const struct recruiter *r, char why[ARRAY_WHY_SIZE])
         fputs("; only those of MYCEL_HOLDERS count", to);
     if (r->older_count && !r->trouble_error)
         fprintf(to, "; %s%s must be upgraded to mycel 1.4", r->older, r->older_count > 3 ? " and others" : "");
-    for (const struct recruiter_member *m = r->members; m < r->members + r->member_count && !r->trouble_error; m++)
+    for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count && !r->trouble_error; m++)
         if (*obstacle_of(r, m)) fprintf(to, "; %s %s", m->who.name, obstacle_of(r, m));
     fclose(to);
 }
@@ -238,7 +238,7 @@ static bool is_refused(const struct recruiter *r, struct prospects p)
     const bool is_first_audit = l->lack == LACKS_AUDITORS && !l->counts.audits && r->is_awaited;
     if (!is_new_array && !is_first_audit && l->lack != LACKS_THIRD_MEMBER) return false;
     if (leader_lacks_auditors(l) && (p.busy || p.has_unasked || r->trouble_error)) return false;
-    for (const struct recruiter_member *m = r->members; m < r->members + r->member_count; m++)
+    for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count; m++)
         may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     if (p.coming || (p.has_unasked && p.ready < ARRAY_HOLDERS_MAX)) return false;
     if (p.busy && p.ready < ARRAY_HOLDERS_MAX) return false;

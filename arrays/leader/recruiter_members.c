@@ -19,7 +19,7 @@ enum {
 
 struct recruiter_member *recruiter_member_of(const struct recruiter *r, const uint8_t id[32])
 {
-    for (struct recruiter_member *m = r->members; m < r->members + r->member_count; m++)
+    for (struct recruiter_member *m = r->members; m && m < r->members + r->member_count; m++)
         if (memcmp(m->who.id, id, sizeof m->who.id) == 0) return m;
     return NULL;
 }
