@@ -43,7 +43,7 @@ def learn(args: argparse.Namespace, parts: Parts | None, method: str, seed: int)
             for name in ("train", "held-out"):
                 world.file(name, banking_rows.documents(parts[name]))
             words += ["--model", world.path("model.gguf"), "--data", world.folder]
-        rows = json.loads(subprocess.run(words, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout)["rows"]
+        rows = json.loads(subprocess.run(words, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout)["bench"]
     return {"curve": [(int(re.findall(r"\d+", row["name"])[-1]), row["value"]) for row in rows]}
 
 
