@@ -34,7 +34,7 @@ enum { KERNEL_ADDRESS_ASSERTION = 1004 };                       // device/link.i
 static inline const char *kernel_address_cause(uintptr_t at)
 {
     if (at == KERNEL_ADDRESS_WIDE_SHUFFLE)
-        return "a shuffle reaches beyond its warp of 32 threads: write warpSize for a width of 64, warpSize / 2 for a "
+        return "a shuffle reads beyond its warp of 32 threads: write warpSize for a width of 64, warpSize / 2 for a "
                "step of 32";
     if (at == KERNEL_ADDRESS_SPLIT_SHUFFLE)
         return "threads shuffle or vote with each other in different branches: make the call once, outside the branch";

@@ -258,7 +258,7 @@ class DeviceArray:
         return DeviceArray(self._bytes, self.dtype, (count, *self.shape[1:]), self._offset + first * row)
 
     def at(self, row: int) -> "DeviceArray":
-        """The same memory from this row on, as `pointer + offset` in C. A kernel may still reach the rows in front."""
+        """The same memory from this row on, as `pointer + offset` in C. A kernel may still access the rows in front."""
         if not 0 <= operator.index(row) <= len(self):
             raise IndexError(f"row {row} lies outside of an array of {len(self)} rows")
         return self._rows(row, len(self) - row)

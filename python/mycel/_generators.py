@@ -24,7 +24,7 @@ SAME_IN_CALLS = ("several calls have one random generator among their arguments,
 FIRST_CALL_ONLY = ("a worker drew from a random generator in its first call and in no later one. mycel gives each worker other random numbers, so weights or "
                    f'a projection that are drawn once differ by worker, and the results are wrong. For the same numbers in all workers, pass draws="{PARAMETERS}". '
                    f'If they should differ, pass draws="{NOISE}"')
-UNSEEDED = ("workers drew different parameters in their first calls, from a global generator or one of a module. A seed that your script sets doesn't reach "
+UNSEEDED = ("workers drew different parameters in their first calls, from a global generator or one of a module. A seed that your script sets has no effect in "
             "them, so the results are wrong. Seed that generator in your module or just before the draw, or draw from numpy.random.default_rng(SEED)")
 REPORTED_MOST = 4096  # pairs of a generator and a worker that the caller keeps for one function
 FUNCTIONS_MOST = 256  # of an executor, likewise

@@ -123,7 +123,7 @@ def lazy_parameters():
     warned()
     np.random.seed(0)
     assert len(on_several_workers(lambda: closure(lambda: np.random.rand()), draws="parameters")) > 1
-    warned("doesn't reach them")
+    warned("has no effect in them")
     assert len(mesh.map_reduce(lambda _: {np.random.rand(): 1}, range(60), draws="parameters")) == 60
     warned()
     try:

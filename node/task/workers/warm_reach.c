@@ -23,16 +23,16 @@ const char *warm_reach_read(struct warm_reach *out, struct slice words, const st
 
     const char *text = (const char *)words.data + sizeof first;
     const size_t used = sizeof first + strnlen(text, words.size - sizeof first) + 1;
-    if (used >= words.size || !words.data[used]) return "no words follow its reach";
+    if (used >= words.size || !words.data[used]) return "no program follows its needs";
     out->program = (struct slice){words.data + used, words.size - used};
 
     json_t *fields = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
-    const char *wrong = json_is_object(fields) ? reach_order_read(&out->order, fields, key) : "its reach is no object";
+    const char *wrong = json_is_object(fields) ? reach_order_read(&out->order, fields, key) : "its needs are invalid";
     const json_int_t gpu_folders = json_integer_value(json_object_get(fields, "gpu_folders"));
     out->spared = read_spared(fields, &key->id);
     json_decref(fields);
     if (wrong) return wrong;
     if (gpu_folders < 0 || gpu_folders > UINT32_MAX) return "gpu_folders is no count";
     out->gpu_folders = (uint32_t)gpu_folders;
-    return task_reach_is_sound(&out->order.owned.reach) ? NULL : "its reach is invalid";
+    return task_reach_is_sound(&out->order.owned.reach) ? NULL : "its needs are invalid";
 }
