@@ -11,6 +11,11 @@
 // four zero bytes and the record's number under its key (u64, little-endian): never used twice, and a missing,
 // repeated, reordered or cut record fails to open. AES-256-GCM if both sides have it in hardware, else
 // ChaCha20-Poly1305; by libcrypto or mesh/bulk/seal_wide.h, with the same result.
+//
+// Why it is sound: the random bytes cross only the CURVE link, under its short-term keys. So only its two ends know the
+// keys, and a stolen long-term key opens no recorded traffic. The derivation binds a channel to one link and direction.
+// A key seals at most 2^31 records of 128 KiB, where NIST SP 800-38D allows 2^32. There is no padding, no renegotiation
+// and no choice of suites, which broke other protocols.
 #ifndef MESH_BULK_SEAL_H
 #define MESH_BULK_SEAL_H
 

@@ -12,6 +12,12 @@
 // Replays: a time within LAN_WINDOW_S, a window of 64 sequence numbers an author (as RFC 4303 3.4.3 does), and `node`
 // ignores lower incarnations than the known one. A replay that passes these checks costs one dial of a former address
 // of its author.
+//
+// Timers: a peer announces itself when it starts, when its addresses change and when it loses its last link. It repeats
+// that after 1, 2, 4 .. 32 s while it has no link, and else once a minute, each time a random quarter sooner or later.
+// A receiver with links waits for a random part of 50 ms per member, 10 s at most, and dials only if the author is
+// still missing: one link is enough. It decrypts 64 datagrams a second, 128 in a burst, and after more it reads none
+// for a second.
 #ifndef MESH_DISCOVERY_LAN_H
 #define MESH_DISCOVERY_LAN_H
 

@@ -6,7 +6,8 @@
 //
 // Invariants: requests go only to the gateway's own address (a LOCATION or control URL with another one is refused,
 // since an attacker could use us to send requests); paths are printable ASCII without spaces, so an answer can't inject
-// headers; the service's type comes from our list, not from the answer.
+// headers; the service's type comes from our list, not from the answer. An answer is limited to 64 KiB and 4 s, and
+// four ports are tried.
 #ifndef MESH_DISCOVERY_UPNP_H
 #define MESH_DISCOVERY_UPNP_H
 

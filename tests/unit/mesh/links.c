@@ -32,7 +32,7 @@ static void two_peers_meet_and_talk(void **state)
     assert_false(a.bulk_open);  // there was no bulk
 }
 
-// docs/reference/wire-format.md says what an idle link costs: the bytes that TCP carries for one PING.
+// bench/methods/mesh.md says what an idle link costs: the bytes that TCP carries for one PING.
 static void a_ping_is_as_short_as_the_page_says(void **state)
 {
     enum { COUNT = 50, PING_BYTES = 55 };
