@@ -1,7 +1,7 @@
 // What this member signs: it signs each slot (round, step) at most once, writes it to disk before it sends it, and
 // repeats it until the height is decided.
 //
-// A persisted payload is a sequence of records (docs/reference/record-format.md):
+// A persisted payload is a sequence of records:
 //   u8 1, a signed vote                                                       every vote and proposal signed
 //   u8 2, u64 height, u32 round, value (u32 size, bytes), certificate (same)  the value locked in that round
 #include <string.h>

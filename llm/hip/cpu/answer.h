@@ -1,6 +1,13 @@
 // Quantised matrix products, internal to hip/: frozen integer matrices times 8-bit activations, for the profiles
 // answer-q8 and lesson-q8 (which also has the backward pass). docs/reference/numerics.md has the rules; answer.inc has
 // the code that all instruction sets share, answer_*.c their integer kernels.
+//
+// The backward pass transposes the matrix: with the scales folded into the gradient, every 32 columns would need it
+// rounded anew. Transposing costs a few hundredths of the product's time, and 512 rows exist at once, on a GPU 4,096.
+//
+// lesson-q8 has activations of 7 bits, since a processor without VNNI adds products in pairs of 16 bits, and such a
+// pair always fits. With 8 bits the signs have to move from one factor to the other first, and products take a third
+// longer. Gradients keep 8 bits: with 7 an adapter learned less.
 #ifndef LLM_HIP_CPU_ANSWER_H
 #define LLM_HIP_CPU_ANSWER_H
 
