@@ -1,6 +1,7 @@
 // Plans for a loop of launches: which holders take part, and each one's share of every grid and array. One holder is
 // the default. A plan changes when measured times say that another would be faster, and its trial is affordable: all
-// changes and all trials that fail cost at most SPREAD_PERCENT of the loop's time, as far as that is known.
+// changes and all trials that fail cost at most SPREAD_PERCENT of the loop's time, as far as that is known. A trial
+// fails once the loop has fallen 0.3 s behind one holder.
 //
 // Neighbours in a plan exchange borders, so the holders of one site follow each other, and so do those of one host.
 // Pure.
