@@ -5,6 +5,7 @@
 #include "hip/user/advice.h"
 #include "hip/user/cache.h"
 #include "hip/user/defaults.h"
+#include "hip/user/lanes.h"
 #include "hip/user/steady_loops.h"
 #include "hip/user/waiting.h"
 
@@ -87,6 +88,7 @@ enum core_err compilation_write_text(struct compilation *c)
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
     if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
+    if (has_runtime_1_4(r)) fputs("#define MYCEL_CUDA_GRID\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     if (!r->usage.rounds_sums) fputs("#define MYCEL_EXACT_SUMS\n", to);
     if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
@@ -192,6 +194,7 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) r->usage.has_running_sums = r->usage.rounds_sums && has_runtime_1_4(r);
     if (!err) prove_reach(c, module);
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");
+    if (!err) c->needs.crowding = kernel_lanes_crowding(module);
     if (!err) c->needs.clang = (uint8_t)ir_clang_version((const char *)module.data);
     release(&module);
     if (err || module_is(r->source)) return err ? err : refuse_unknown_targets(c);

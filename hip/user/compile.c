@@ -250,10 +250,13 @@ static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes,
         err = compile_thread(c, row, target, lanes, code);
         struct slice thread = *code;
         *code = (struct slice){0};
-        const struct kernel_lanes how = {lanes, narrow_lanes_of(c), threads_of(c->request), has_warps_abreast(c)};
+        const struct kernel_lanes how = {lanes, narrow_lanes_of(c) < lanes ? narrow_lanes_of(c) : 0,
+                                         threads_of(c->request), c->request->block_x, has_warps_abreast(c)};
         if (!err) err = kernel_lanes_rewrite(thread, how, code, c->images[row].log);
         release(&thread);
-        snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off %s -c", target, keep_loops);
+        // The thread's loops are unrolled already. A long kernel gains nothing from more copies of its code.
+        const char *growth = c->needs.crowding > 1 ? "-O2 -fno-unroll-loops" : "";
+        snprintf(flags, sizeof flags, "-x ir %s -w -ffp-contract=off %s %s -c", target, keep_loops, growth);
         if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     } else if (c->request->traced && c->needs.clang >= 15) {
         err = compile_traced(c, row, target, code);
@@ -278,6 +281,7 @@ static struct core_hash key_of_image(const struct compilation *c, int row)
 static uint32_t lanes_of(const struct compilation *c, int row)
 {
     if (c->needs.shuffles || c->needs.lockstep) return 32;
+    if (c->needs.crowding > 1 && !c->request->usage.shared) return cpu_targets[row].lanes / c->needs.crowding;
     if (threads_of(c->request) <= 16) return threads_of(c->request) <= 8 ? 8 : 16;
     if (narrow_lanes_of(c) && !c->request->usage.shared) return narrow_lanes_of(c);
     if (c->request->rows && c->request->block_x % 32 == 16) return 16;

@@ -16,8 +16,10 @@ struct name {
 struct reading {
     struct flow *f;
     struct ir *m;
-    struct name *names;   // a hash table with twice the room
-    uint32_t name_count;  // at most
+    struct name *names;               // a hash table with twice the room
+    uint32_t name_count;              // at most
+    struct flow_block *blocks;        // LLVM's own in their order, and then those that are split off
+    const struct flow_block *coarse;  // the same of an earlier reading, if this one is for the vectoriser; or NULL
 };
 
 bool flow_is(const struct flow_instruction *i, const char *ops)
@@ -137,23 +139,50 @@ static bool has_no_effect(const struct ir_instruction *i)
            ir_among(i->detail, "@llvm.assume") || (ir_among(i->detail, "asm") && !i->count && !*i->name);
 }
 
-// Ends a block behind its barrier. Returns the new block for the rest.
-static struct flow_block *split_block(const struct reading *r, struct flow_block *b, struct flow_block *rest)
+// Ends a block here. Returns the new block for the rest.
+static struct flow_block *split_block(const struct reading *r, struct flow_block *b)
 {
     const struct ir_instruction branch = {.op = "br", .name = "", .type = "void", .flags = "", .detail = ""};
+    struct flow_block *rest = &r->blocks[r->f->block_count++];
     add_instruction(r, b, &branch);
-    b->has_barrier = true;
+    b->is_split = true;
     b->after = ir_allocate(r->m, 1, sizeof(struct flow_block *));
     b->after[b->after_count++] = rest;
     *rest = (struct flow_block){.code = r->f->code + r->f->code_size, .before_count = 1};
     return rest;
 }
 
+// The rule of flow_read_for_lanes. A block with phis is one of LLVM's own.
+static bool ends_in_front(const struct reading *r, const struct flow_block *b, const struct ir_instruction *next)
+{
+    if (!r->coarse || !b->size || ir_among(next->op, "phi")) return false;
+    if (ir_among(next->detail, "@mycel_barrier")) return true;
+    if (ir_among(next->op, FLOW_DIVISIONS)) return !flow_is(b->code, FLOW_DIVISIONS);
+    return flow_is(&b->code[b->size - 1], "phi") && r->coarse[b - r->blocks].loop_has_barrier;
+}
+
+static void read_instructions(const struct reading *r, const struct ir_instruction *lines, uint32_t count)
+{
+    struct flow_block *b = r->blocks;
+    b->code = r->f->code;
+    for (const struct ir_instruction *i = lines; i < lines + count; i++) {
+        if (ir_among(i->op, "label")) {
+            b = block_named(r, i->name);
+            b->code = r->f->code + r->f->code_size;
+        } else if (*i->op && !has_no_effect(i)) {
+            if (ends_in_front(r, b, i)) b = split_block(r, b);
+            add_instruction(r, b, i);
+            b->has_barrier = ir_among(i->detail, "@mycel_barrier");
+            if (b->has_barrier) b = split_block(r, b);
+        }
+    }
+}
+
 // Returns the entry.
 static struct flow_block *read_blocks(struct reading *r)
 {
     struct flow *f = r->f;
-    struct flow_block *blocks = ir_allocate(r->m, r->name_count, sizeof *blocks), *b = blocks;
+    struct flow_block *blocks = r->blocks = ir_allocate(r->m, 2 * (size_t)r->name_count, sizeof *blocks), *b;
     struct ir_instruction *lines = ir_allocate(r->m, r->name_count, sizeof *lines);
     const uint32_t count = f->last_line - f->first_line - 1;
     for (uint32_t k = 0; k < count; k++) {
@@ -161,18 +190,11 @@ static struct flow_block *read_blocks(struct reading *r)
         const bool is_label = ir_among(lines[k].op, "label");
         if (is_label || !k) named(r, is_label ? lines[k].name : "%0")->block = &blocks[f->block_count++];
     }
-    b->code = f->code;
-    for (uint32_t k = 0; k < count; k++) {
-        if (ir_among(lines[k].op, "label"))
-            (b = block_named(r, lines[k].name))->code = f->code + f->code_size;
-        else if (*lines[k].op && !has_no_effect(&lines[k]))
-            add_instruction(r, b, &lines[k]);
-        if (ir_among(lines[k].detail, "@mycel_barrier")) b = split_block(r, b, &blocks[f->block_count++]);
-    }
+    read_instructions(r, lines, count);
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
         for (struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
             if (*o->text == '%' && !(o->made = named(r, o->text)->value)) ir_fail(r->m, "the name %.40s", o->text);
-            while (o->source && o->source->has_barrier) o->source = o->source->after[0];
+            while (o->source && o->source->is_split) o->source = o->source->after[0];
         }
     }
     for (b = blocks; b < blocks + f->block_count; b++) {
@@ -247,17 +269,17 @@ static void place_loop(struct flow *f, struct flow_block *head, struct flow_bloc
     if (head) head->last = *placed - 1;
 }
 
-void flow_read(struct flow *f, struct ir *m, const char *name)
+static void read_function(struct flow *f, struct ir *m, const char *name, const struct flow_block *coarse)
 {
     enum { LINES_MAX = 50000 };  // beyond that, vector code takes minutes to compile
     const int line = ir_function(m, "define ", name);
     if (line < 0) ir_fail(m, "a module without %s", name);
     *f =
         (struct flow){.m = m, .first_line = (uint32_t)line, .last_line = ir_function_end(m, (uint32_t)line), .mark = 1};
-    struct reading r = {.f = f, .m = m, .name_count = f->last_line - f->first_line + 1};
+    struct reading r = {.f = f, .m = m, .name_count = f->last_line - f->first_line + 1, .coarse = coarse};
     if (r.name_count > LINES_MAX) ir_fail(m, "more than %d instructions", LINES_MAX);
     r.names = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *r.names);
-    f->code = ir_allocate(m, 2 * (size_t)r.name_count, sizeof *f->code);  // each barrier gets a branch
+    f->code = ir_allocate(m, 3 * (size_t)r.name_count, sizeof *f->code);  // a barrier may get two branches
     struct flow_block *entry = read_blocks(&r);
     uint32_t left = f->block_count, placed = 0;
     f->order = ir_allocate(m, left, sizeof(struct flow_block *));
@@ -267,5 +289,21 @@ void flow_read(struct flow *f, struct ir *m, const char *name)
     struct flow_block **sorted = f->order;
     f->order = ir_allocate(m, f->block_count, sizeof(struct flow_block *));
     place_loop(f, NULL, sorted, &placed);
-    for (uint32_t at = 0; at < f->block_count; at++) f->order[at]->place = at;
+    for (uint32_t at = 0; at < f->block_count; at++) {
+        struct flow_block *b = f->order[at];
+        b->place = at;
+        for (struct flow_block *head = b->loop; head && b->has_barrier; head = head->outer)
+            head->loop_has_barrier = true;
+    }
+}
+
+void flow_read(struct flow *f, struct ir *m, const char *name)
+{
+    read_function(f, m, name, NULL);
+}
+
+void flow_read_for_lanes(struct flow *f, struct ir *m, const char *name)
+{
+    flow_read(f, m, name);
+    read_function(f, m, name, f->order[0]);
 }

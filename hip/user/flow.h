@@ -6,11 +6,13 @@
 
 #include "hip/user/ir.h"
 
+#define FLOW_DIVISIONS "udiv sdiv urem srem"
+
 // How a value differs between lanes (uniformity.h).
 struct flow_shape {
     bool known, varying;
-    int64_t stride;  // from lane to lane; 0: it is uniform
-    bool exact;      // otherwise the stride holds unless a narrower number wrapped, which is checked when it runs
+    int64_t stride;  // from lane to lane; an exact 0: it is uniform
+    bool exact;      // otherwise the stride holds unless a number wrapped or a row ended, which is checked when it runs
     uint32_t zeros;  // low bits of lane 0's value that are certainly 0
 };
 
@@ -49,6 +51,8 @@ struct flow_block {
     uint32_t last;                 // of a head: the place of its loop's last block
     uint32_t mark;                 // for searches
     bool has_barrier;              // as its last instruction before the branch
+    bool loop_has_barrier;         // of a head
+    bool is_split;                 // the next block has the rest of LLVM's block
     // ---- uniformity.h ----
     struct flow_block *same;  // a dominator whose lanes all arrive here if any does, or NULL
     bool follows;             // .. and some do whenever that one has run
@@ -66,6 +70,9 @@ struct flow {
 
 // Reads a function without parameters.
 void flow_read(struct flow *f, struct ir *m, const char *name);
+// The same with smaller blocks, which the vectoriser can treat apart. A block also ends in front of a barrier and of its
+// first division, and behind the phis of a loop that has a barrier.
+void flow_read_for_lanes(struct flow *f, struct ir *m, const char *name);
 bool flow_is(const struct flow_instruction *i, const char *ops);  // one of these, separated by spaces
 bool flow_calls(const struct flow_instruction *i, const char *function);
 bool flow_is_ballot(const struct flow_instruction *i);  // MYCEL_BALLOT of device/runtime.inc

@@ -3,9 +3,10 @@
 //   flow.h, lanes_arrays.h    read the thread's function, and interleave its own arrays
 //   uniformity.h              proves which values and branches are alike in all lanes; lanes_trends.h guesses more
 //   barriers.h                proves that the lanes' order keeps the barriers
-//   lanes_regions.h           chooses the code that lanes run one by one
+//   lanes_regions.h           chooses the code that lanes run one by one, where lanes_exchanges.h allows that
 //   lanes_stretches.h         divides the function at its barriers
-//   lanes_blocks.h            writes it, with lanes_code.h, lanes_memory.h, lanes_bounds.h and lanes_scalar.h
+//   lanes_blocks.h            writes it, with lanes_code.h, lanes_memory.h, lanes_division.h, lanes_bounds.h
+//                             and lanes_scalar.h
 #include "hip/user/lanes.h"
 
 #include <inttypes.h>
@@ -85,9 +86,10 @@ static void read_thread(struct lanes_code *c)
 {
     struct flow *f = &c->flow;
     uint32_t accesses = 0;
-    flow_read(f, c->m, "@mycel_one_thread");
+    flow_read_for_lanes(f, c->m, "@mycel_one_thread");
     for (struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
         require_known(c->m, i);
+        c->has_barriers |= i->block->has_barrier;
         accesses += flow_is(i, "load store");
         for (uint32_t k = 0; k < i->count; k++)
             c->has_shared |= !i->operands[k].made && lanes_object_of(c, &i->operands[k]).size;
@@ -112,6 +114,7 @@ static void analyse(struct lanes_code *c, bool abreast)
     lanes_prepare_values(c);
     lanes_prepare_blocks(c);
     lanes_find_trends(c);
+    lanes_merge_checks(c);
     lanes_find_regions(c);
     c->runs_block = ir_function(c->m, "declare ", "@mycel_runs_block") >= 0;
     if (c->runs_block && !lanes_find_stretches(c, abreast)) lanes_forget_stretches(c);
@@ -154,6 +157,7 @@ static void write_head(struct lanes_code *c)
     }
     fprintf(c->slots, "define internal zeroext i1 @mycel_has_loops() {\nret i1 %d\n}\n", has_loops);
     fprintf(c->slots, "define internal zeroext i1 @mycel_runs_block() {\nret i1 %d\n}\n", c->runs_block);
+    fputs(LANES_LAUNCH_SCOPE " = !{!{!\"launch\", !{!\"mycel\"}}}\n", c->slots);
     fputs("define internal void @mycel_lanes(i32 %first, i32 %all) nounwind \"no-builtins\" "
           "\"min-legal-vector-width\"=\"512\"",
           c->slots);
@@ -172,7 +176,8 @@ static void declare_variables(struct lanes_code *c)
         const char *type = declared_type(c, v);
         fprintf(c->slots, "%s = alloca %s%s\n", v->name, type, strchr("<[", *type) ? ", align 64" : "");
         if (!v->is_mask && !v->has_truths) continue;
-        const char *all = lanes_is_per_unit(v) ? ir_format(c->m, "<%u x %s>", lanes_units(c), c->bits) : type;
+        const char *all =
+            lanes_is_per_unit(v) ? ir_format(c->m, "<%u x %s>", lanes_units(c), lanes_padded(c->bits)) : type;
         fprintf(c->slots, "store %s zeroinitializer, ptr %s, align 1\n", all, v->name);
     }
 }
@@ -209,8 +214,11 @@ static bool rewrite_or_fail(struct rewriting *r, struct slice module, bool abrea
 static enum core_err rewrite(struct slice module, struct kernel_lanes how, bool is_narrow, struct slice *text,
                              char why[KERNEL_WHY_SIZE])
 {
-    struct rewriting r = {
-        .code = {.m = &r.m, .width = is_narrow ? how.narrow : how.width, .threads = how.threads, .declarations = ""}};
+    struct rewriting r = {.code = {.m = &r.m,
+                                   .width = is_narrow ? how.narrow : how.width,
+                                   .threads = how.threads,
+                                   .row = how.row,
+                                   .declarations = ""}};
     r.code.body = open_memstream(&r.body, &r.body_size);
     r.code.slots = open_memstream(&r.text, &r.text_size);
     const bool done = rewrite_or_fail(&r, module, how.abreast, is_narrow);
@@ -225,6 +233,27 @@ static enum core_err rewrite(struct slice module, struct kernel_lanes how, bool 
     free(r.text);
     snprintf(why, KERNEL_WHY_SIZE, "the vectoriser doesn't know %.280s", r.m.why);
     return CORE_ERR_UNSUPPORTED;
+}
+
+static uint32_t count_in(struct slice module, const char *tokens)
+{
+    uint32_t count = 0;
+    for (const char *at = (const char *)module.data; (at = ir_behind(at, tokens));) count++;
+    return count;
+}
+
+// One long sum, as of a filter, has few values at a time. Its additions wait for each other, so it needs the width.
+static bool is_crowded(struct slice module, const char *load, const char *store)
+{
+    enum { CROWDED_ACCESSES = 56, CROWDED_STORES = 4 };
+    const uint32_t stores = count_in(module, store);
+    return stores >= CROWDED_STORES && stores + count_in(module, load) >= CROWDED_ACCESSES;
+}
+
+uint8_t kernel_lanes_crowding(struct slice module)
+{
+    if (is_crowded(module, "load double", "store double")) return 4;
+    return is_crowded(module, "load float", "store float") ? 2 : 1;
 }
 
 enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,

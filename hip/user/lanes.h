@@ -6,11 +6,16 @@
 #include "hip/user/bundle.h"
 
 struct kernel_lanes {
-    uint32_t width;   // 8, 16 or 32 threads
+    uint32_t width;   // 4, 8, 16 or 32 threads
     uint32_t narrow;  // a width that suits the block's rows better, if the kernel is proven not to need the other; or 0
     uint32_t threads;  // of a block
+    uint32_t row;      // .. and of one of its rows
     bool abreast;      // MYCEL_WARPS_ABREAST is defined
 };
+
+// At a target's usual width, a float takes two registers and a double four, which hides their latency. A long kernel
+// would only spill them, and take longer to compile. Returns the number that divides its width: 1, 2 or 4.
+uint8_t kernel_lanes_crowding(struct slice module);
 
 // Replaces mycel_one_thread by mycel_lanes (device/entry.inc). The caller frees the text.
 // UNSUPPORTED: the function has something that the rewriting doesn't know, named in `why`.

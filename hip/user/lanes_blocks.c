@@ -7,13 +7,15 @@
 //   3. A block that has the lanes of another (uniformity.h) takes them from there, and its own variable only says
 //      whether it runs. So code without divergence has a constant mask, and keeps its branches and loops.
 //   4. A variable whose value is dead gets poison, or it would be carried round every loop in a register.
-//   5. A block outside of loops that accesses memory has a second copy for when all lanes are there, as they mostly are
-//      behind `if (i < n)`. Masked accesses are slow without AVX-512.
+//   5. A block that accesses memory has a second copy for when all lanes are there, as they mostly are behind
+//      `if (i < n)` and in a loop over the grid. Masked accesses are slow without AVX-512.
 //   6. A region's scalar copy (lanes_scalar.h) leaves the same variables behind as its vector code.
+//   7. The vector code of a guarded region runs only with all lanes, and with the strides that its guard has foreseen.
 #include "hip/user/lanes_blocks.h"
 
 #include <string.h>
 
+#include "core/check.h"
 #include "hip/user/lanes_bounds.h"
 #include "hip/user/lanes_conditions.h"
 #include "hip/user/lanes_scalar.h"
@@ -81,6 +83,7 @@ static const char *take_arrivals(struct lanes_code *c, const struct flow_block *
 static const char *lanes_in(struct lanes_code *c, const struct flow_block *b)
 {
     const struct flow_block *owner = uniformity_lanes_of(b);
+    if (owner == c->full) return "-1";
     return owner->place ? lanes_get(c, state_of(c, owner)->lanes) : c->all;
 }
 
@@ -138,9 +141,22 @@ static bool accesses_vectors(const struct flow_block *b)
     return accesses;
 }
 
-static bool has_copy_for_all(const struct flow_block *b)
+// Whether the block accesses a buffer side by side. The image's own arrays need no masked instructions.
+static bool streams_buffer(struct lanes_code *c, const struct flow_block *b)
 {
-    return accesses_vectors(b) && !b->loop && uniformity_lanes_of(b)->place;
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+        const struct flow_operand *address = &i->operands[flow_is(i, "store")];
+        if (flow_is(i, "load store") && uniformity_of(address, b).stride && !lanes_object_of(c, address).size)
+            return true;
+    }
+    return false;
+}
+
+static bool has_copy_for_all(struct lanes_code *c, const struct flow_block *b)
+{
+    if (!uniformity_lanes_of(b)->place) return false;
+    if (!b->loop) return accesses_vectors(b);
+    return !c->has_masks && !c->is_long && !b->loop->loop_has_barrier && streams_buffer(c, b);
 }
 
 // The bits of the lanes whose value is that of case k. In front of a block that accesses vectors, one comparison
@@ -228,7 +244,7 @@ static void write_code(struct lanes_code *c, const struct flow_block *b, const c
 static void write_copies(struct lanes_code *c, const struct flow_block *b)
 {
     const char *lanes = lanes_in(c, b);
-    if (!has_copy_for_all(b)) {
+    if (!has_copy_for_all(c, b) || strcmp(lanes, "-1") == 0) {
         write_code(c, b, lanes);
         return;
     }
@@ -299,6 +315,28 @@ static uint32_t write_vectors(struct lanes_code *c, const struct flow_block *b)
     return last;
 }
 
+// An i1: all lanes are there, and all strides hold that can be known in front of the region.
+static const char *write_guard(struct lanes_code *c, const struct flow_block *head)
+{
+    const char *all = lanes_emit(c, "icmp eq %s %s, -1", c->bits, c->lanes);
+    for (uint32_t at = head->place; at <= state_of(c, head)->region_last; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+            const char *holds = lanes_foresee(c, i);
+            if (holds) all = lanes_emit(c, "and i1 %s, %s", all, holds);
+        }
+    }
+    check(!c->full);  // guarded regions don't nest
+    c->full = uniformity_lanes_of(head);
+    return all;
+}
+
+static void forget_guard(struct lanes_code *c)
+{
+    c->full = NULL;
+    for (uint32_t k = 0; k < c->flow.code_size; k++) c->values[k].foreseen = NULL;
+}
+
 static void write_region(struct lanes_code *c, const struct flow_block *head)
 {
     const struct lanes_block *state = state_of(c, head);
@@ -308,7 +346,10 @@ static void write_region(struct lanes_code *c, const struct flow_block *head)
     const uint32_t label = begin_if(c, has_any(c, waiting));
     c->block = head;
     c->lanes = lanes_in(c, head);
-    if (!state->is_scalar_only) {
+    if (state->is_guarded) {
+        const char *holds = write_guard(c, head);
+        fprintf(c->body, "br i1 %s, label %%many%u, label %%few%u\nfew%u:\n", holds, label, label, label);
+    } else if (!state->is_scalar_only) {
         const char *count = lanes_call(c, c->bits, ir_format(c->m, "@llvm.ctpop.%s", c->bits),
                                        ir_format(c->m, "%s %s", c->bits, c->lanes));
         const char *are_few = lanes_emit(c, "icmp ule %s %s, %u", c->bits, count, state->scalar_most);
@@ -319,6 +360,7 @@ static void write_region(struct lanes_code *c, const struct flow_block *head)
         fprintf(c->body, "br label %%end%u\nmany%u:\n", label, label);
         write_range(c, write_vectors(c, head) + 1, state->region_last);
     }
+    if (state->is_guarded) forget_guard(c);
     end_if(c, label, NULL);
     clear_arrivals(c, head);
 }

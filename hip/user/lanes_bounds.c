@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hip/user/dynamic_memory.h"
+#include "hip/user/flow_distance.h"
 #include "hip/user/lanes_arrays.h"
 #include "hip/user/lanes_trends.h"
 #include "hip/user/module.h"
@@ -69,9 +70,13 @@ static bool is_argument(struct lanes_code *c, const struct flow_instruction *bas
     return flow_is(base, "inttoptr") && base->operands->made && flow_reads_launch(c->m, base->operands->made);
 }
 
-struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct lanes_span *s)
+struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct flow_instruction *i, const struct lanes_span *s)
 {
-    const struct lanes_object known = lanes_object_of(c, s->address);
+    const struct lanes_value *v = lanes_value_of(c, i);
+    if (v->is_covered) return (struct lanes_object){0};
+    struct lanes_object known = lanes_object_of(c, s->address);
+    known.lead = v->lead;
+    known.tail = v->tail;
     const struct flow_instruction *base = flow_base(s->address)->made;
     // Clang sees an array of the largest size, and so may have moved this read out of a branch that guards it.
     const bool may_be_speculative = known.size && is_dynamic(c, &known) && !s->address->made && !s->writes;
@@ -95,6 +100,40 @@ uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, 
         if (ir_among(i->operands[k].type, "ptr"))
             spans[count++] = (struct lanes_span){&i->operands[k], i->operands[2], k == 0};
     return count;
+}
+
+// Widens the check of `first` to a later access of its block, if that lies at a constant distance.
+static bool cover(struct lanes_code *c, const struct flow_instruction *first, const struct lanes_span *later)
+{
+    struct lanes_value *v = lanes_value_of(c, first);
+    struct lanes_span spans[2];
+    int64_t distance, length, later_length;
+    if (!lanes_spans_of(c, first, spans) || !flow_distance(c->m, spans->address, later->address, &distance))
+        return false;
+    if (!flow_constant(&spans->length, &length) || !flow_constant(&later->length, &later_length)) return false;
+    const int64_t tail = distance + later_length - length;
+    if (-distance > v->lead) v->lead = (uint32_t)-distance;
+    if (tail > v->tail) v->tail = (uint32_t)tail;
+    return true;
+}
+
+void lanes_merge_checks(struct lanes_code *c)
+{
+    enum { OPEN_MAX = 32 };
+    const struct flow_instruction *open[OPEN_MAX];
+    uint32_t count = 0;
+    for (const struct flow_instruction *i = c->flow.code; i < c->flow.code + c->flow.code_size; i++) {
+        struct lanes_span spans[2];
+        // A thread's output in front of a fault still appears.
+        const bool has_effect = flow_is(i, "call") && strcmp(i->type, "void") == 0;
+        if (i == i->block->code || has_effect || count == OPEN_MAX) count = 0;
+        if (!flow_is(i, "load store") || !lanes_spans_of(c, i, spans) || !spans->address->made) continue;
+        const struct lanes_object o = lanes_object_of(c, spans->address);
+        if (!o.size || o.start.made) continue;
+        bool *is_covered = &lanes_value_of(c, i)->is_covered;
+        for (uint32_t k = 0; k < count && !*is_covered; k++) *is_covered = cover(c, open[k], spans);
+        if (!*is_covered) open[count++] = i;
+    }
 }
 
 // The size of dynamic shared memory is known only when it runs.
@@ -132,6 +171,10 @@ const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, 
     const char *offset = lanes_emit(c, "sub i64 %s, %s", address, lanes_emit(c, "ptrtoint ptr %s to i64", start));
     const bool is_positive = *length >= '1' && *length <= '9';
     length = lanes_emit(c, "mul i64 %s, %u", length, o->scale);
+    if (o->lead || o->tail) {
+        offset = lanes_emit(c, "sub i64 %s, %u", offset, o->lead);
+        length = lanes_emit(c, "add i64 %s, %u", length, o->lead + o->tail);
+    }
     if (!is_positive) return or_elsewhere(c, o, "i64", offset, fits(c, "i64", offset, length, size_of(c, o)));
     const char *both = ir_format(c->m, "i64 %s, i64 %s", size_of(c, o), lanes_emit(c, "sub i64 %s, 1", length));
     const char *end = lanes_call(c, "i64", "@llvm.usub.sat.i64", both);
@@ -161,15 +204,20 @@ static const char *is_each_inside(struct lanes_code *c, const struct lanes_span 
     const char *lengths = lanes_operand(c, &s->length, LANES_VECTOR);
     lengths = lanes_emit(c, "mul %s %s, %s", wide, lengths, lanes_splat(c, "i64", ir_format(c->m, "%u", o->scale)));
     const char *offsets = lanes_emit(c, "sub %s %s, %s", wide, at, start);
+    if (o->lead || o->tail) {
+        offsets = lanes_emit(c, "sub %s %s, %s", wide, offsets, lanes_splat(c, "i64", ir_format(c->m, "%u", o->lead)));
+        const char *more = lanes_splat(c, "i64", ir_format(c->m, "%u", o->lead + o->tail));
+        lengths = lanes_emit(c, "add %s %s, %s", wide, lengths, more);
+    }
     const char *inside = fits(c, wide, offsets, lengths, lanes_splat(c, "i64", size_of(c, o)));
     inside = lanes_bits_of(c, or_elsewhere(c, o, wide, offsets, inside));
     return lanes_emit(c, "icmp eq %s %s, %s", c->bits, lanes_emit(c, "and %s %s, %s", c->bits, inside, c->lanes),
                       c->lanes);
 }
 
-static void check_span(struct lanes_code *c, const struct lanes_span *s)
+static void check_span(struct lanes_code *c, const struct flow_instruction *i, const struct lanes_span *s)
 {
-    const struct lanes_object o = lanes_bounds_of(c, s);
+    const struct lanes_object o = lanes_bounds_of(c, i, s);
     int64_t bytes;
     if (!o.size) return;
     const bool is_fixed = flow_constant(&s->length, &bytes);
@@ -203,5 +251,5 @@ static void check_span(struct lanes_code *c, const struct lanes_span *s)
 void lanes_check_bounds(struct lanes_code *c, const struct flow_instruction *i)
 {
     struct lanes_span spans[2];
-    for (uint32_t k = 0, count = lanes_spans_of(c, i, spans); k < count; k++) check_span(c, &spans[k]);
+    for (uint32_t k = 0, count = lanes_spans_of(c, i, spans); k < count; k++) check_span(c, i, &spans[k]);
 }

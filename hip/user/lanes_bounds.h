@@ -11,6 +11,7 @@ struct lanes_object {
     const char *size;     // an i64, at most; NULL: the address has no known object
     uint32_t scale;       // the lanes of an interleaved array, by which a length grows in it; else 1
     bool may_be_another;  // the address may lie anywhere else, too, but not in the unused rest of this array
+    uint32_t lead, tail;  // bytes in front of an access and behind it that must lie inside, too
 };
 
 // The bytes that an instruction reads or writes through one of its operands.
@@ -20,10 +21,12 @@ struct lanes_span {
     bool writes;
 };
 
+// Gives accesses of a block that lie at constant distances one check, in front of the first of them.
+void lanes_merge_checks(struct lanes_code *c);
 struct lanes_object lanes_object_of(struct lanes_code *c, const struct flow_operand *address);
 // The array that an access is checked against. For a pointer of unknown origin that is dynamic shared memory, whose
 // array is larger than a launch's part of it.
-struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct lanes_span *s);
+struct lanes_object lanes_bounds_of(struct lanes_code *c, const struct flow_instruction *i, const struct lanes_span *s);
 uint32_t lanes_spans_of(struct lanes_code *c, const struct flow_instruction *i, struct lanes_span spans[2]);
 // An i1 for one address. `start`: the object's, for the same lane.
 const char *lanes_is_inside(struct lanes_code *c, const struct lanes_object *o, const char *start, const char *address,

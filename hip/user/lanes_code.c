@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/guards.h"
 #include "hip/user/lanes_arrays.h"
 #include "hip/user/lanes_bounds.h"
+#include "hip/user/lanes_division.h"
 #include "hip/user/lanes_memory.h"
 
 // A derived value is computed anew at each use, so this bounds the text.
@@ -27,8 +27,9 @@ static bool has_form(const struct lanes_code *c, const struct flow_instruction *
 
 static uint32_t derivation_of(const struct lanes_code *c, const struct flow_instruction *i)
 {
-    // A varying address is kept as the number that it is made of, which is narrower.
-    if (i->shape.varying ? !uniformity_made_of(i) : !(flow_is_cheap(c->m, i) || flow_is(i, "alloca"))) return 0;
+    // A varying address is kept as the numbers that it is made of, which are narrower.
+    const bool is_address = flow_is(i, "getelementptr") || uniformity_made_of(i);
+    if (i->shape.varying ? !is_address : !(flow_is_cheap(c->m, i) || flow_is(i, "alloca"))) return 0;
     uint32_t size = 1;
     for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
         // A uniform part is computed only once for all forms, and must not keep an address from being derived.
@@ -79,7 +80,7 @@ static const char *repeat_for_vectors(struct lanes_code *c, const struct flow_in
 static const char *derive_vector(struct lanes_code *c, const struct flow_operand *o)
 {
     const struct flow_shape s = uniformity_of(o, c->block);
-    if (!s.exact) return repeat_for_vectors(c, o->made);
+    if (!s.exact && !lanes_value_of(c, o->made)->foreseen) return repeat_for_vectors(c, o->made);
     const char *first = lanes_operand(c, o, LANES_FIRST), *wide = lanes_wide(c, o->type);
     if (!s.stride) return lanes_splat(c, o->type, first);
     if (strcmp(o->type, "ptr") == 0)
@@ -101,7 +102,9 @@ const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, en
 {
     const struct flow_instruction *i = o->made;
     if (i && uniformity_scatters(i->block, c->block)) form = LANES_KEPT;
-    if (!i || !has_form(c, i, form)) {
+    const char *foreseen = i && form != LANES_KEPT ? lanes_value_of(c, i)->foreseen : NULL;
+    if (foreseen && form == LANES_FIRST) return foreseen;
+    if (!i || foreseen || !has_form(c, i, form)) {
         if (form == LANES_VECTOR) return derive_vector(c, o);
         return form == LANES_FIRST ? o->text : "true";
     }
@@ -173,6 +176,8 @@ const char *lanes_repeat_with(struct lanes_code *c, const struct flow_instructio
                               const struct lanes_operands *o)
 {
     const char *all = listed(c, o, i->count);
+    if (flow_reads_launch(c->m, i))
+        return lanes_emit(c, "load %s, %s, align 1, !alias.scope " LANES_LAUNCH_SCOPE, type, all);
     if (flow_is(i, "load")) return lanes_load(c, o->values[0], type);
     if (flow_is(i, "getelementptr")) return lanes_emit(c, "getelementptr %s, %s", lanes_indexed_type(c, i), all);
     if (flow_is(i, "select freeze fneg")) return lanes_emit(c, "%s %s", i->op, all);
@@ -433,42 +438,12 @@ static const char *call_for_all(struct lanes_code *c, const struct flow_instruct
     return lanes_call(c, lanes_wide(c, i->type), name, listed(c, &all, i->count));
 }
 
-// Faults if a lane divides by zero, as x86's own instruction does.
-static void require_divisors(struct lanes_code *c, const char *wide, const char *divisors)
-{
-    const char *zero =
-        lanes_emit(c, "icmp eq %s %s, zeroinitializer", wide, lanes_emit(c, "freeze %s %s", wide, divisors));
-    zero = lanes_emit(c, "bitcast <%u x i1> %s to %s", c->width, zero, c->bits);
-    zero = lanes_emit(c, "and %s %s, %s", c->bits, zero, c->lanes);
-    lanes_require(c, lanes_emit(c, "icmp eq %s %s, 0", c->bits, zero), KERNEL_ADDRESS_DIVISION);
-}
-
-// No vector instruction divides integers, but the quotient of two doubles is exact enough for 32 bits.
-static const char *divide(struct lanes_code *c, const struct flow_instruction *i)
-{
-    const char *wide = lanes_wide(c, i->type), *doubles = lanes_wide(c, "double");
-    struct lanes_operands all = operands_of(c, i, LANES_VECTOR);
-    require_divisors(c, wide, all.values[1]);
-    if (strcmp(i->type, "i32") != 0) {
-        all.values[1] = lanes_choose(c, lanes_mask(c, i->type), wide, all.values[1],
-                                     lanes_splat(c, i->type, "1"));  // idle lanes would trap
-        return lanes_repeat_with(c, i, wide, &all);
-    }
-    const char *a = lanes_emit(c, "%citofp %s %s to %s", *i->op, wide, all.values[0], doubles);
-    const char *b = lanes_emit(c, "%citofp %s %s to %s", *i->op, wide, all.values[1], doubles);
-    const char *quotient = lanes_emit(c, "fdiv %s %s, %s", doubles, a, b);
-    quotient = lanes_emit(c, "fpto%ci %s %s to %s", *i->op, doubles, quotient, wide);
-    if (flow_is(i, "udiv sdiv")) return quotient;
-    return lanes_emit(c, "sub %s %s, %s", wide, all.values[0],
-                      lanes_emit(c, "mul %s %s, %s", wide, quotient, all.values[1]));
-}
-
 static const char *compute_vector(struct lanes_code *c, const struct flow_instruction *i)
 {
     int64_t constant;
     if (flow_is(i, "load")) return lanes_access(c, i);
     if (flow_is(i, "call")) return call_for_all(c, i);
-    if (flow_is(i, "udiv sdiv urem srem") && !flow_constant(&i->operands[1], &constant)) return divide(c, i);
+    if (flow_is(i, FLOW_DIVISIONS) && !flow_constant(&i->operands[1], &constant)) return lanes_divide_vectors(c, i);
     return repeat_for_vectors(c, i);
 }
 
@@ -477,7 +452,7 @@ static const char *compute_first(struct lanes_code *c, const struct flow_instruc
     if (flow_is(i, "alloca")) return lanes_address(c, lanes_value_of(c, i)->memory);
     if (flow_calls(i, "@mycel_thread")) return c->first;
     if (flow_calls(i, "@mycel_shuffle")) return flow_is_ballot(i) ? ballot(c, i) : broadcast(c, i);
-    return repeat_for_first(c, i);
+    return uniformity_splits_index(i) ? lanes_split_first(c, i) : repeat_for_first(c, i);
 }
 
 // The operands' strides hold, and the last lane's value is as far from the first one's as the stride says.
@@ -486,7 +461,8 @@ static const char *stride_holds(struct lanes_code *c, const struct flow_instruct
     const char *holds = "true";
     for (uint32_t k = 0; k < i->count; k++)
         holds = lanes_emit(c, "and i1 %s, %s", holds, lanes_operand(c, &i->operands[k], LANES_HOLDS));
-    if (!uniformity_may_wrap(i)) return holds;
+    if (uniformity_splits_index(i)) return lanes_emit(c, "and i1 %s, %s", holds, lanes_share_row(c, i));
+    if (!uniformity_may_wrap(i) || !i->shape.stride) return holds;
     struct lanes_operands last = operands_of(c, i, LANES_FIRST);
     const int64_t steps = c->width - 1;
     if (flow_is(i, "sext zext") && strcmp(last.types[0], "i32") == 0 && i->shape.stride > 0) {  // the usual index
@@ -518,9 +494,20 @@ static void compute_effect(struct lanes_code *c, const struct flow_instruction *
         lanes_repeat(c, i);
 }
 
+const char *lanes_foresee(struct lanes_code *c, const struct flow_instruction *i)
+{
+    bool is_known = !i->shape.varying && (flow_is_cheap(c->m, i) || flow_is(i, "freeze") || uniformity_splits_index(i));
+    for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++)
+        is_known &= !o->made || o->made->block->place < c->block->place || lanes_value_of(c, o->made)->foreseen;
+    if (!is_known) return NULL;
+    const char *first = lanes_value_of(c, i)->foreseen = compute_first(c, i);
+    return i->shape.exact ? NULL : stride_holds(c, i, first);
+}
+
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i)
 {
     const char **forms = lanes_value_of(c, i)->forms;
+    if (lanes_value_of(c, i)->foreseen) return;
     if (strcmp(i->type, "void") == 0) compute_effect(c, i), c->retreat = NULL;
     if (has_form(c, i, LANES_FIRST)) forms[LANES_FIRST] = compute_first(c, i);
     if (has_form(c, i, LANES_HOLDS)) forms[LANES_HOLDS] = stride_holds(c, i, forms[LANES_FIRST]);

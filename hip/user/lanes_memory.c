@@ -228,7 +228,8 @@ const char *lanes_access(struct lanes_code *c, const struct flow_instruction *i)
     a.first = run.first;
     a.stride = run.stride;
     const bool whole = run.stride == (int64_t)bytes;
-    if (shape.varying) return access_either(c, &a, run.holds, whole ? access_whole : load_once, access_anywhere);
+    if (shape.varying || !run.stride)
+        return access_either(c, &a, run.holds, whole ? access_whole : load_once, access_anywhere);
     if (whole && loads) prefetch_ahead(c, &a);
     if (uniformity_is_int_index(a.address)) run.holds = "true";
     if (!whole && c->is_long && strcmp(run.holds, "true") != 0) return anywhere_for_some(c, &a);

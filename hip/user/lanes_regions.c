@@ -1,16 +1,22 @@
 #include "hip/user/lanes_regions.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/flow_distance.h"
+#include "hip/user/lanes_exchanges.h"
 #include "hip/user/lanes_stretches.h"
 #include "hip/user/lanes_trends.h"
 
 // Costs count scalar instructions, of which a core does about four in a cycle.
 enum {
-    REGISTER_COST = 2,      // an operation on one vector register
-    GATHER_COST = 5,        // for each lane, also an idle one
-    APART_COST = 3,         // the same, if the lanes have a stride
+    REGISTER_COST = 2,     // an operation on one vector register
+    GATHER_COST = 7,       // for each lane, also an idle one
+    APART_COST = 4,        // the same, if the lanes have a stride
+    NEAR_COST = 2,         // .. that lets them share lines of the cache, which a scalar loop would fetch again
+    NEAR_BYTES = 16,       // such a stride, at most
+    MASKED_LOAD_COST = 6,  // in addition, for one register without AVX-512
+    MASKED_STORE_COST = 32,
+    CALL_COST = 5,          // for one lane; also of an atomic
     DIVISION_FACTOR = 8,    // also of a square root
     BRANCH_COST = 4,        // of a scalar branch that differs between threads, and so is often mispredicted
     LANE_COST = 4,          // of a turn of the scalar loop
@@ -19,6 +25,8 @@ enum {
     ITERATIONS = 8,         // expected of a loop
     IRREGULAR_COST = 60,    // from which a region with gathers pays for a second copy ..
     LONG_COST = 2000,       // .. and any other one, for the case of very few lanes
+    UNLUCKY_FACTOR = 2,     // by which a scalar copy may lose against gathers or masks, and still replace them
+    VECTOR_PERCENT = 75,    // of the scalar cost, below which vector code is worth its time of compiling
     NESTED_SIZE_MAX = 60,   // instructions of a region that gets both ways within another one that has
 };
 
@@ -32,6 +40,7 @@ struct plan {
     uint32_t last;     // of that region
     uint32_t most;     // lanes that it may get
     uint32_t even;     // lanes up to which a scalar copy pays; 0: it may have none
+    bool has_guard;    // a scalar copy should take a unit that lacks lanes, or isn't in one row
 };
 
 // ---- costs ----
@@ -46,11 +55,13 @@ static double registers_of(struct lanes_code *c, const char *type)
 
 static double cost_of_access(struct lanes_code *c, const struct flow_instruction *i, const struct flow_operand *address)
 {
-    if (!flow_is(i, "load store")) return GATHER_COST * c->width;
+    if (!flow_is(i, "load store")) return CALL_COST * c->width;
     const char *type = flow_is(i, "load") ? i->type : i->operands[0].type;
     const bool is_varying = uniformity_of(address, i->block).varying;
     const enum lanes_trend trend = lanes_trend_of_access(c, address, ir_size(c->m, type));
-    if (trend > LANES_CONSECUTIVE) return (is_varying ? GATHER_COST : APART_COST) * c->width;
+    const bool shares_lines = llabs(uniformity_of(address, i->block).stride) <= NEAR_BYTES;
+    if (trend > LANES_CONSECUTIVE && is_varying) return GATHER_COST * c->width;
+    if (trend > LANES_CONSECUTIVE) return (shares_lines ? NEAR_COST : APART_COST) * c->width;
     if (!is_varying && trend == LANES_SAME) return 1;
     if (!is_varying) return REGISTER_COST * registers_of(c, type);
     // Where the lanes' loops differ in length they mostly differ in their start, too, and the guess often fails.
@@ -67,7 +78,7 @@ static struct cost cost_of(struct lanes_code *c, const struct flow_instruction *
         const bool parts = !uniformity_branches_alike(i->block);
         return parts ? (struct cost){4 + REGISTER_COST * registers_of(c, "i1"), BRANCH_COST} : (struct cost){1, 1};
     }
-    if (strcmp(i->type, "void") == 0) return (struct cost){2 * GATHER_COST * c->width, GATHER_COST};  // a call
+    if (strcmp(i->type, "void") == 0) return (struct cost){2 * CALL_COST * c->width, CALL_COST};
     const bool divides = (flow_is(i, "fdiv udiv sdiv urem srem") && !flow_constant(&i->operands[1], &constant)) ||
                          ir_starts(i->detail, "@llvm.sqrt");
     // Scalar code has these for free, in its registers and addresses.
@@ -149,12 +160,26 @@ static bool any_needs_lanes(const struct lanes_code *c, const struct flow_block 
     return false;
 }
 
+static bool splits_index(const struct flow_block *b)
+{
+    for (const struct flow_instruction *i = b->code; i < b->code + b->size && b->loop != b; i++)
+        if (uniformity_splits_index(i)) return true;
+    return false;
+}
+
+// Any other block has the lanes of an earlier one, and is weighed as a part of that one's region.
+static bool may_begin_region(const struct lanes_code *c, const struct flow_block *b)
+{
+    const bool is_between_barriers = b->loop ? b->loop->loop_has_barrier : c->has_barriers;
+    return b->loop == b || uniformity_lanes_of(b) == b || is_between_barriers || splits_index(b);
+}
+
 // Sets the plan's last place. Returns whether it may have a scalar copy.
 static bool find_extent(const struct lanes_code *c, struct plan *p, const struct flow_block *head)
 {
     const uint32_t end = head->loop ? head->loop->last : c->flow.block_count - 1;
     p->last = last_of_loop(head);
-    if ((head->loop != head && uniformity_lanes_of(head) != head) || any_needs_lanes(c, head)) return false;
+    if (!may_begin_region(c, head) || any_needs_lanes(c, head)) return false;
     while (head->loop != head && p->last < end) {
         const struct flow_block *next = c->flow.order[p->last + 1];
         if (!dominates(head, next) || any_needs_lanes(c, next)) break;
@@ -219,105 +244,65 @@ static enum picks picks_of_block(const struct lanes_code *c, const struct flow_b
     return joint_picks(before, picks_of(c, branch->operands, from, from->after[1] == b));
 }
 
-// ---- exchanges in shared memory ----
-
-static bool is_known_before(const struct lanes_code *c, const struct flow_block *head, const struct flow_operand *o)
-{
-    const struct flow_instruction *i = o->made;
-    if (!i || i->block->place < head->place) return true;
-    if (flow_is(i, "phi")) return i->block == head;
-    bool is_known = lanes_value_of(c, i)->derivation;
-    for (uint32_t k = 0; k < i->count && is_known; k++) is_known = is_known_before(c, head, &i->operands[k]);
-    return is_known;
-}
-
-// An int that wraps between two lanes puts their addresses gigabytes apart, so at most one of them is in the image.
-static bool wraps_only_as_int(const struct lanes_code *c, const struct flow_operand *o)
-{
-    const struct flow_instruction *i = o->made;
-    if (!i || i->shape.exact) return true;
-    bool holds = lanes_value_of(c, i)->derivation &&
-                 (!uniformity_may_wrap(i) || (flow_is(i, "zext sext") && strcmp(i->operands[0].type, "i32") == 0));
-    for (uint32_t k = 0; k < i->count && holds; k++) holds = wraps_only_as_int(c, &i->operands[k]);
-    return holds;
-}
-
-bool lanes_is_foreseeable(const struct lanes_code *c, const struct flow_block *head, const struct lanes_span *s)
-{
-    return head->loop != head && !s->length.made && !uniformity_of(s->address, head).varying &&
-           is_known_before(c, head, s->address) && wraps_only_as_int(c, s->address);
-}
-
-struct shared_access {
-    struct lanes_span span;
-    const char *object;  // NULL: any
-    bool is_atomic;
-};
-
-static uint32_t list_shared_accesses(struct lanes_code *c, const struct flow_block *head, uint32_t last,
-                                     struct shared_access *list)
-{
-    uint32_t count = 0;
-    for (uint32_t at = head->place; at <= last; at++) {
-        const struct flow_block *b = c->flow.order[at];
-        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
-            struct lanes_span spans[2];
-            for (uint32_t k = lanes_spans_of(c, i, spans); k-- > 0;)
-                if (lanes_may_be_shared(c, spans[k].address))
-                    list[count++] = (struct shared_access){spans[k], lanes_object_of(c, spans[k].address).start.text,
-                                                           flow_is(i, "atomicrmw")};
-        }
-    }
-    return count;
-}
-
-// Whether two accesses of one block never reach the same bytes in different lanes.
-static bool stay_in_lane(const struct lanes_code *c, const struct flow_block *b, const struct lanes_span *x,
-                         const struct lanes_span *y)
-{
-    const struct flow_shape shape = uniformity_of(x->address, b);
-    int64_t length, distance;
-    if (!flow_constant(&x->length, &length) || strcmp(x->length.text, y->length.text) != 0 || !length) return false;
-    if (uniformity_is_uniform(shape) || !flow_distance(c->m, x->address, y->address, &distance)) return false;
-    if (!distance) return true;  // lanes that have the same address there would race in any order
-    if (shape.varying || !wraps_only_as_int(c, x->address)) return false;
-    return shape.stride % length == 0 && distance % length == 0 && distance % shape.stride != 0;
-}
-
-// Programs rely on a warp's lanes to keep step in shared memory, even without a barrier. A scalar loop does the same
-// only if no lane uses what another one writes.
-static bool may_exchange(struct lanes_code *c, const struct flow_block *head, uint32_t last, struct shared_access *list)
-{
-    const uint32_t count = c->has_shared ? list_shared_accesses(c, head, last, list) : 0;
-    const bool is_one_block = last == head->place && head->loop != head;
-    for (const struct shared_access *w = list; w < list + count; w++) {
-        for (const struct shared_access *a = list; a < list + count && w->span.writes; a++) {
-            const bool are_apart = w->object && a->object && strcmp(w->object, a->object) != 0;
-            if (a == w || are_apart || (a->is_atomic && w->is_atomic)) continue;
-            if (!is_one_block || !stay_in_lane(c, head, &w->span, &a->span)) return true;
-        }
-    }
-    return false;
-}
-
 // ---- the choice ----
 
+// What an access costs more if its row ends between the lanes, or else if some lanes are idle.
+static double penalty_of(struct lanes_code *c, const struct flow_instruction *i, bool has_rows)
+{
+    if (!flow_is(i, "load store")) return 0;
+    const bool stores = flow_is(i, "store");
+    const struct flow_shape address = uniformity_of(&i->operands[stores], i->block);
+    if (address.varying || uniformity_is_uniform(address)) return 0;
+    if (has_rows && !address.exact) return GATHER_COST * c->width;
+    if (c->has_masks || lanes_object_of(c, &i->operands[stores]).size) return 0;
+    return stores ? MASKED_STORE_COST * registers_of(c, i->operands->type)
+                  : MASKED_LOAD_COST * registers_of(c, i->type);
+}
+
+// The cost of a region's vector code for the lanes that a guard would give to a scalar copy.
+static double unlucky_cost(struct lanes_code *c, const struct plan *p, const struct flow_block *head)
+{
+    const bool has_rows = splits_index(head);
+    double cost = p->best.vector;
+    for (uint32_t at = head->place; at <= p->last; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++)
+            cost += penalty_of(c, i, has_rows) * (b->loop == head->loop ? 1 : ITERATIONS);
+    }
+    return cost;
+}
+
+static bool may_lack_lanes(const struct lanes_code *c, const struct flow_block *b)
+{
+    return uniformity_lanes_of(b)->place || c->threads % c->width;
+}
+
 // Sets the number of lanes up to which the scalar loop is the cheaper way, and is right.
-static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_block *head, struct shared_access *list)
+static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_block *head,
+                  const struct lanes_exchanges *shared)
 {
     struct plan *p = &plans[head->place];
     p->own = cost_of_block(c, head);
     const bool is_candidate = find_extent(c, p, head);
+    const enum picks picks = picks_of_block(c, head);
+    bool exchanges = is_candidate && picks != ONE_LANE && lanes_may_exchange(c, shared, head, p->last);
+    if (exchanges && head->loop != head && !lanes_may_exchange(c, shared, head, head->place)) {
+        p->last = head->place;
+        exchanges = false;
+    }
     p->best = cost_of_region(plans, head);
     if (!is_candidate) return;
     const double each = p->best.scalar + LANE_COST, even = p->best.vector / each;
-    const enum picks picks = picks_of_block(c, head);
     c->blocks[head->place].has_no_gaps = picks == NEIGHBOURS;
     p->most = c->threads < c->width ? c->threads : c->width;
     if (picks == ONE_LANE) p->most = 1;
-    p->even = even < p->most ? (uint32_t)even : p->most;
-    if (p->most == 1) p->even = 1;
-    if (p->even > 1 && may_exchange(c, head, p->last, list)) p->even = 1;
+    p->even = 100 * even < VECTOR_PERCENT * p->most ? (uint32_t)even : p->most;
+    if (p->most == 1 || (p->even && exchanges)) p->even = 1;
+    const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
+    // A long kernel has no second way for each access, so its vector code would always use masks.
+    const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head);
+    p->has_guard = may_have_all && (splits_index(head) || spares_masks) &&
+                   p->most * each <= UNLUCKY_FACTOR * unlucky_cost(c, p, head);
     if (p->even == p->most) p->best.vector = p->most * each;
 }
 
@@ -328,23 +313,33 @@ static uint32_t size_of_region(const struct flow *f, uint32_t first, uint32_t la
     return size;
 }
 
+static bool contains_guard(const struct plan *plans, uint32_t first)
+{
+    for (uint32_t at = first; at <= plans[first].last; at++)
+        if (plans[at].has_guard) return true;
+    return false;
+}
+
 void lanes_find_regions(struct lanes_code *c)
 {
     const struct flow *f = &c->flow;
     struct plan *plans = ir_allocate(c->m, f->block_count, sizeof *plans);
-    struct shared_access *list = ir_allocate(c->m, 2 * (size_t)f->code_size, sizeof *list);
-    for (uint32_t at = f->block_count; at-- > 0;) weigh(c, plans, f->order[at], list);
+    const struct lanes_exchanges *exchanges = lanes_list_exchanges(c);
+    for (uint32_t at = f->block_count; at-- > 0;) weigh(c, plans, f->order[at], exchanges);
     for (uint32_t at = 0; at < f->block_count; at++) {
         const struct plan *p = &plans[at];
         struct lanes_block *state = &c->blocks[at];
-        const bool lanes_vary = uniformity_lanes_of(f->order[at])->place || c->threads % c->width;
+        const bool lanes_vary = may_lack_lanes(c, f->order[at]);
         const bool is_irregular = 4 * p->even >= c->width && p->best.vector >= IRREGULAR_COST;
         const bool is_long = p->best.vector >= LONG_COST && !state->is_in_region;
         const bool has_room = !state->is_in_region || size_of_region(f, at, p->last) <= NESTED_SIZE_MAX;
         const bool pays_for_both = lanes_vary && (is_irregular || is_long) && has_room;
-        if (!p->even || (p->even < p->most && !pays_for_both)) continue;
-        state->scalar_most = p->even;
-        state->is_scalar_only = p->even == p->most;
+        const bool is_cheaper = p->even && p->even == p->most;
+        const bool counts_lanes = p->even && pays_for_both && !contains_guard(plans, at);
+        state->is_guarded = p->has_guard && !state->is_in_region;
+        if (!is_cheaper && !counts_lanes && !state->is_guarded) continue;
+        state->scalar_most = state->is_guarded ? p->most : p->even;
+        state->is_scalar_only = is_cheaper;
         state->region_last = p->last;
         for (uint32_t inner = at; inner <= p->last; inner++) c->blocks[inner].is_in_region = true;
         if (state->is_scalar_only) at = p->last;

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "hip/user/flow_distance.h"
-#include "hip/user/guards.h"
 #include "hip/user/lanes_arrays.h"
-#include "hip/user/lanes_regions.h"
+#include "hip/user/lanes_division.h"
+#include "hip/user/lanes_exchanges.h"
 
 // The state of an instruction in this copy.
 struct scalar_value {
@@ -48,8 +48,10 @@ static const char *array_type(struct lanes_code *c, const struct lanes_variable 
 
 static const char *element_of(struct lanes_code *c, struct lanes_variable *v, const char *type, const char *lane)
 {
-    if (!v->array) v->array = lanes_slot(c, array_type(c, v));
-    return lanes_emit(c, "getelementptr %s, ptr %s, i64 %s", lanes_padded(type), v->array, lane);
+    const bool is_in_memory = lanes_is_per_unit(v) && !v->local && strcmp(v->type, array_type(c, v)) == 0;
+    if (!v->array && !is_in_memory) v->array = lanes_slot(c, array_type(c, v));
+    const char *array = v->array ? v->array : lanes_address(c, v);
+    return lanes_emit(c, "getelementptr %s, ptr %s, i64 %s", lanes_padded(type), array, lane);
 }
 
 static const char *read_lane(const struct copy *s, struct lanes_variable *v, const char *type, const char *lane)
@@ -76,7 +78,7 @@ static void write_lane(const struct copy *s, struct lanes_variable *v, const cha
     }
     value = convert(s->c, "zext", type, value, lanes_padded(type));
     lanes_store(s->c, element_of(s->c, v, type, s->lane), lanes_padded(type), value);
-    v->is_changed = true;
+    v->is_changed = v->array != NULL;
 }
 
 static void fill_arrays(struct lanes_code *c)
@@ -222,10 +224,10 @@ static void check_in_front(const struct copy *s)
         struct lanes_span spans[2];
         for (uint32_t k = lanes_spans_of(c, i, spans); k-- > 0;) {
             if (!is_checked_in_front(s, i, &spans[k])) continue;
-            const struct lanes_object o = lanes_object_of(c, spans[k].address);
+            const struct lanes_object o = lanes_bounds_of(c, i, &spans[k]);
             e->address = spans[k].address;
             find_ends(s, e, all);
-            for (int last = 0; last < 2; last++)
+            for (int last = 0; last < 2 && o.size; last++)
                 lanes_require(c, lanes_is_inside(c, &o, o.start.text, e->at[last], spans[k].length.text), 0);
             state_of(s, e->address->made)->origin = e->at[2];
             e++;
@@ -239,25 +241,20 @@ static void check_bounds(const struct copy *s, const struct flow_instruction *i)
     struct lanes_span spans[2];
     for (uint32_t k = lanes_spans_of(c, i, spans); k-- > 0;) {
         const struct lanes_span *span = &spans[k];
-        const struct lanes_object o = lanes_bounds_of(c, span);
+        const struct lanes_object o = lanes_bounds_of(c, i, span);
         if (!o.size || is_checked_in_front(s, i, span)) continue;
         const char *start = value_in(s, &o.start, s->lane), *address = value_in(s, span->address, s->lane);
         lanes_require(c, lanes_is_inside(c, &o, start, address, value_in(s, &span->length, s->lane)), 0);
     }
 }
 
-// As in vector code, a divisor of 0 faults on any processor, and -1 never does.
-static const char *divide(const struct copy *s, const struct flow_instruction *i, struct lanes_operands one)
+static bool is_invariant(const struct copy *s, const struct flow_operand *o)
 {
-    struct lanes_code *c = s->c;
-    const char *type = i->type, *divisor = one.values[1];
-    lanes_require(c, lanes_emit(c, "icmp ne %s %s, 0", type, divisor), KERNEL_ADDRESS_DIVISION);
-    if (*i->op == 'u') return lanes_repeat_with(c, i, type, &one);
-    const char *negates = lanes_emit(c, "icmp eq %s %s, -1", type, divisor);
-    const char *negated = lanes_emit(c, "sub %s 0, %s", type, one.values[0]);
-    one.values[0] = lanes_emit(c, "select i1 %s, %s %s, %s %s", negates, type, negated, type, one.values[0]);
-    one.values[1] = lanes_emit(c, "select i1 %s, %s 1, %s %s", negates, type, type, divisor);
-    return lanes_repeat_with(c, i, type, &one);
+    const struct flow_instruction *i = o->made;
+    if (!i || !contains(s, i->block)) return uniformity_is_uniform(uniformity_of(o, s->head));
+    bool is_same = lanes_value_of(s->c, i)->derivation && uniformity_is_uniform(i->shape);
+    for (uint32_t k = 0; k < i->count && is_same; k++) is_same = is_invariant(s, &i->operands[k]);
+    return is_same;
 }
 
 static const char *compute(const struct copy *s, const struct flow_instruction *i)
@@ -268,7 +265,8 @@ static const char *compute(const struct copy *s, const struct flow_instruction *
                         s->lane);
     const struct lanes_operands one = operands_in(s, i, s->lane);
     check_bounds(s, i);
-    if (flow_is(i, "udiv sdiv urem srem") && i->operands[1].made) return divide(s, i, one);
+    if (flow_is(i, FLOW_DIVISIONS) && i->operands[1].made)
+        return lanes_divide_scalars(s->c, i, one, is_invariant(s, &i->operands[1]));
     return lanes_repeat_with(s->c, i, i->type, &one);
 }
 

@@ -28,7 +28,7 @@ static struct flow whole_block(struct lanes_code *c, bool loads_vary)
     struct flow f;
     uint32_t width = c->width;
     while (width < c->threads) width *= 2;
-    flow_read(&f, c->m, "@mycel_one_thread");
+    flow_read_for_lanes(&f, c->m, "@mycel_one_thread");
     for (struct flow_instruction *i = f.code; i < f.code + f.code_size && loads_vary; i++)
         if (flow_is(i, "load") && !flow_reads_launch(c->m, i))
             i->shape = (struct flow_shape){.known = true, .varying = true};
@@ -157,18 +157,14 @@ bool lanes_exchange_only_at_barriers(struct lanes_code *c)
 bool lanes_find_stretches(struct lanes_code *c, bool abreast)
 {
     const struct flow *f = &c->flow;
-    bool has_barrier = false;
-    for (uint32_t at = 0; at < f->block_count; at++) has_barrier |= f->order[at]->has_barrier;
-    if (!has_barrier || lanes_units(c) == 1) return true;
+    if (!c->has_barriers || lanes_units(c) == 1) return true;
     for (uint32_t k = 0; k < f->code_size; k++)
         if (lanes_shows_order(&f->code[k])) return false;
     struct flow whole = whole_block(c, false);
     if (!barriers_hold(&whole)) return false;
     for (uint32_t at = 0; at < f->block_count; at++) {
-        if (!f->order[at]->has_barrier) continue;
-        c->blocks[at].ends_stretch = true;
-        for (const struct flow_block *head = f->order[at]->loop; head; head = head->outer)
-            c->blocks[head->place].spans_stretches = true;
+        c->blocks[at].ends_stretch = f->order[at]->has_barrier;
+        c->blocks[at].spans_stretches = f->order[at]->loop_has_barrier;
     }
     if (abreast && !set_shuffles_apart(c)) return false;
     find_common(c);

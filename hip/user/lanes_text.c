@@ -58,7 +58,7 @@ const char *lanes_slot(struct lanes_code *c, const char *type)
 
 void lanes_store(struct lanes_code *c, const char *address, const char *type, const char *value)
 {
-    fprintf(c->body, "store %s %s, ptr %s, align 1\n", type, value, address);
+    fprintf(c->body, "store %s %s, ptr %s, align 1, !noalias " LANES_LAUNCH_SCOPE "\n", type, value, address);
 }
 
 const char *lanes_load(struct lanes_code *c, const char *address, const char *type)
@@ -138,7 +138,7 @@ const char *lanes_call(struct lanes_code *c, const char *type, const char *name,
         c->declarations = ir_format(c->m, "%sdeclare %s %s(%s)\n", c->declarations, type, name, types);
     }
     if (strcmp(type, "void") != 0) return lanes_emit(c, "call %s %s(%s)", type, name, arguments);
-    fprintf(c->body, "call void %s(%s)\n", name, arguments);
+    fprintf(c->body, "call void %s(%s), !noalias " LANES_LAUNCH_SCOPE "\n", name, arguments);
     return NULL;
 }
 

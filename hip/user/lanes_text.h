@@ -20,6 +20,10 @@ enum lanes_trend { LANES_SAME, LANES_CONSECUTIVE, LANES_UNKNOWN, LANES_APART };
 
 #define LANES_LIKELY ", !prof !{!\"branch_weights\", i32 2000, i32 1}"  // of a branch: its first label
 
+// The alias scope of the launch's state (flow_reads_launch). Clang can't see by itself that no store of the kernel
+// changes an argument, and would read it again and compute all that follows from it. No node of Clang has this number.
+#define LANES_LAUNCH_SCOPE "!2000000000"
+
 // A variable that crosses from one stretch to another (lanes_stretches.h) exists for each unit, unless it is common.
 // The function is written twice, and the first time finds out which ones cross.
 struct lanes_variable {
@@ -49,7 +53,11 @@ struct lanes_value {
     // a vector, or a copy for each unit. 0: it isn't derived in that way.
     uint32_t derivation;
     enum lanes_trend trend;
-    bool is_shared;  // its vector is saved in the variable of another value (lanes_stretches.h)
+    bool is_shared;        // its vector is saved in the variable of another value (lanes_stretches.h)
+    const char *foreseen;  // lane 0's value, while the vector code of a guarded region is written; or NULL
+    // ---- of a load or store (lanes_bounds.h) ----
+    uint32_t lead, tail;  // bytes in front of it and behind it that its check covers, too
+    bool is_covered;      // by the check of an earlier one
 };
 
 // The state of a block.
@@ -65,6 +73,7 @@ struct lanes_block {
     uint32_t scalar_most;  // lanes up to which the region that begins here runs its scalar copy; 0: it has none
     uint32_t region_last;  // its last place
     bool is_scalar_only;   // it has no vector code
+    bool is_guarded;       // its vector code is only for all lanes, in one row of a flat index
     bool has_no_gaps;      // its lanes are neighbours
     bool is_in_region;     // the block has a scalar copy
 };
@@ -73,11 +82,13 @@ struct lanes_code {
     struct ir *m;
     struct flow flow;
     uint32_t width, threads;  // of a unit, and of a block
+    uint32_t row;             // threads in a row of the block
     uint32_t register_bytes;  // of the target's vectors
     bool has_masks;           // the target has a masked instruction for any access, as AVX-512 does
     bool is_long;             // an access gets no second way for when all lanes are there, to spare Clang's time
     bool has_shared;          // the function uses variables of the image, such as shared memory
-    bool runs_block;          // the function runs all units of a block, and not one
+    bool has_barriers;
+    bool runs_block;  // the function runs all units of a block, and not one
     FILE *body, *slots;
     const char *declarations;
     uint32_t rows_loaded;        // number of loads whose lanes lie apart
@@ -92,6 +103,7 @@ struct lanes_code {
     const char *unit;               // NULL: none is open
     const char *first, *all;        // the unit's first thread, and its lanes
     const struct flow_block *loop;  // the outermost one within the stretch that is being written; or NULL
+    const struct flow_block *full;  // a block that is known to have all lanes, within a guarded region; or NULL
     // ---- of the block that is being written ----
     const struct flow_block *block;
     const char *lanes, *masks[2];  // as `bits`, and as vectors of i1 for narrow values and for those of 64 bits

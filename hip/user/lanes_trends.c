@@ -35,6 +35,10 @@ static enum lanes_trend trend_of_varying(const struct lanes_code *c, const struc
         consecutive += trend_of(c, &i->operands[k], i->block) == LANES_CONSECUTIVE;
     }
     const bool chooses = flow_is(i, "select phi") || ir_among(ir_intrinsic(c->m, i->detail), "smin smax umin umax");
+    int64_t row;
+    const bool has_short_rows =
+        flow_is(i, FLOW_DIVISIONS) && flow_constant(&i->operands[1], &row) && row < 2 * (int64_t)c->width;
+    if (all == LANES_CONSECUTIVE && has_short_rows) return LANES_APART;
     if (all == LANES_SAME || chooses || flow_is(i, "zext sext trunc freeze and or urem srem")) return all;
     if (flow_is(i, "add sub getelementptr")) return consecutive > 1 ? LANES_APART : all;
     if (flow_is(i, "udiv sdiv lshr ashr icmp")) return all == LANES_CONSECUTIVE ? LANES_SAME : LANES_UNKNOWN;

@@ -9,13 +9,13 @@ static const struct flow_shape varying_shape = {.known = true, .varying = true};
 
 static struct flow_shape shape_with(int64_t stride, bool exact, uint32_t zeros)
 {
-    if (stride > STRIDE_MAX || stride < -STRIDE_MAX || (!stride && !exact)) return varying_shape;
+    if (stride > STRIDE_MAX || stride < -STRIDE_MAX) return varying_shape;
     return (struct flow_shape){.known = true, .stride = stride, .exact = exact, .zeros = zeros};
 }
 
 bool uniformity_is_uniform(struct flow_shape s)
 {
-    return !s.varying && !s.stride;
+    return !s.known || (s.exact && !s.stride);  // the analysis begins with the best case
 }
 
 bool uniformity_is_aligned(struct flow_shape s, uint32_t width)
@@ -25,7 +25,12 @@ bool uniformity_is_aligned(struct flow_shape s, uint32_t width)
 
 bool uniformity_may_wrap(const struct flow_instruction *i)
 {
-    return flow_is(i, "zext sext and lshr ashr");
+    return flow_is(i, "zext sext and lshr ashr " FLOW_DIVISIONS);
+}
+
+bool uniformity_splits_index(const struct flow_instruction *i)
+{
+    return flow_is(i, FLOW_DIVISIONS) && !i->shape.varying && !i->shape.exact;
 }
 
 struct flow_block *uniformity_scatters(const struct flow_block *from, const struct flow_block *to)
@@ -211,11 +216,11 @@ static struct flow_shape shape_of_address(struct ir *m, const struct flow_instru
         const struct flow_shape s = uniformity_of(&i->operands[k], i->block);
         int64_t index, step;
         if (k > 1) type = ir_inner(m, type, flow_constant(&i->operands[k], &index) ? (uint64_t)index : 0);
+        sum.exact &= s.exact;
         if (!s.stride) continue;
         if (bits_of(i->operands[k].type) != 64 || __builtin_mul_overflow(s.stride, ir_size(m, type), &step) ||
             __builtin_add_overflow(sum.stride, step, &sum.stride))
             return varying_shape;
-        sum.exact &= s.exact;
     }
     return shape_with(sum.stride, sum.exact, 0);
 }
@@ -254,6 +259,25 @@ static struct flow_shape shape_of_strided(const struct flow_instruction *i, stru
                                                             : shape_with(a.stride / (INT64_C(1) << c), false, 0);
 }
 
+// Of a flat index that is split into row and column. Short rows would end between the lanes too often.
+static struct flow_shape shape_of_division(const struct flow_instruction *i, struct flow_shape index, uint32_t width)
+{
+    enum { INDEX_STRIDE_MAX = 16 };
+    int64_t length;
+    const bool is_index = ir_among(i->type, "i32 i64") && index.stride >= 0 && index.stride <= INDEX_STRIDE_MAX;
+    if (!is_index || !uniformity_is_uniform(uniformity_of(&i->operands[1], i->block))) return varying_shape;
+    if (flow_constant(&i->operands[1], &length) && length <= 2 * index.stride * width) return varying_shape;
+    return shape_with(flow_is(i, "urem srem") ? index.stride : 0, false, 0);
+}
+
+// Whether an instruction passes an inexact stride of 0 on. It must give a number for any operands, and not poison.
+static bool is_index_arithmetic(const struct flow_instruction *i)
+{
+    if (strcmp(i->type, "i1") == 0) return false;
+    if (flow_is(i, "shl lshr ashr")) return !i->operands[1].made;
+    return flow_is(i, "mul and or xor zext sext trunc freeze");
+}
+
 static uint32_t zeros_of_uniform(const struct flow_instruction *i, struct flow_shape a, struct flow_shape b, int64_t c)
 {
     if (flow_is(i, "mul and")) return a.zeros > b.zeros ? a.zeros : b.zeros;
@@ -277,7 +301,7 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
     for (uint32_t k = 0; k < i->count; k++) {
         const struct flow_shape s = uniformity_of(&i->operands[k], i->block);
         if (s.varying) return varying_shape;
-        uniform &= !s.stride;
+        uniform &= uniformity_is_uniform(s);
         if (k < 2) two[k] = s;
     }
     const struct flow_shape a = two[0], b = two[1];
@@ -289,12 +313,15 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
     if (flow_is(i, "getelementptr")) return shape_of_address(m, i);
     if (flow_is(i, "select")) {
         const struct flow_shape other = uniformity_of(&i->operands[2], i->block);
-        return !a.stride && b.stride == other.stride ? shape_with(b.stride, b.exact && other.exact, 0) : varying_shape;
+        return uniformity_is_uniform(a) && b.stride == other.stride ? shape_with(b.stride, b.exact && other.exact, 0)
+                                                                    : varying_shape;
     }
-    if (!simple) return varying_shape;
     const struct flow_shape aligned =
-        uniformity_is_aligned(a, width) ? shape_of_aligned(i, c, width) : (struct flow_shape){0};
-    return aligned.known ? aligned : shape_of_strided(i, a, c, width);
+        simple && uniformity_is_aligned(a, width) ? shape_of_aligned(i, c, width) : (struct flow_shape){0};
+    if (aligned.known) return aligned;
+    if (flow_is(i, FLOW_DIVISIONS)) return shape_of_division(i, a, width);
+    if (!a.stride && !b.stride) return is_index_arithmetic(i) ? shape_with(0, false, 0) : varying_shape;
+    return simple ? shape_of_strided(i, a, c, width) : varying_shape;
 }
 
 // Returns whether a fact was given up or found.

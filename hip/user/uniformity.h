@@ -17,6 +17,8 @@ bool uniformity_branches_alike(const struct flow_block *b);  // whether all its 
 bool uniformity_is_aligned(struct flow_shape s, uint32_t width);
 // Whether the instruction keeps a stride only if its first operand doesn't wrap between the first lane and the last.
 bool uniformity_may_wrap(const struct flow_instruction *i);
+// Whether it is `i / n` or `i % n` with a uniform n, and has a stride as long as the lanes stay in one row of n.
+bool uniformity_splits_index(const struct flow_instruction *i);
 // Whether an address is `buffer[i]`, or a field of it, with an int that grows from lane to lane. Lanes in which
 // that has wrapped would access memory in front of the buffer. So for a load or store that isn't stray, the stride
 // holds without a check.

@@ -490,6 +490,7 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
 #if MYCEL_ROWS && MYCEL_LANES > 1 && !defined(MYCEL_FIBERS)
     if (!mycel_has_loops()) return mycel_run_abreast(count, stacks, reverse);
 #endif
+#pragma clang loop unroll(disable)  // or Clang copies the kernel for the first block
     for (unsigned k = 0, x = 0, y = 0, z = 0; k < count; k++) {
         mycel_this_block = mycel_this.first_block + (reverse ? count - 1 - k : k);
         *(volatile unsigned *)stacks = mycel_this_block;  // for the report of a fault

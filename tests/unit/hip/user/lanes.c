@@ -9,8 +9,11 @@
 
 enum { THREADS_MOST = 256, PAGE = 65536, DYNAMIC_BYTES = 256 };
 
+#define QUOTED(code) #code
+#define TEXT(code)   QUOTED(code)
+
 static struct built b;
-static int out[THREADS_MOST];
+static _Alignas(double) int out[THREADS_MOST];
 
 static uint32_t rows = 1;  // of the block
 
@@ -120,6 +123,85 @@ static void an_index_that_wraps_is_not_consecutive(void **state)
                     32, 250, expected);
 }
 
+// The numbers lie around the multiples of the divisor, and around the ends of what doubles and ints hold. The third
+// body has one lane at a time, and so is scalar code.
+static void a_uniform_divisor_gives_exact_quotients(void **state)
+{
+#define DIVIDE(T, x) ((unsigned)((T)(x) / (T)n) * 3 + (unsigned)((T)(x) % (T)n))
+#define ALL_TYPES(x) (DIVIDE(int, x) ^ DIVIDE(unsigned, x) * 5 ^ DIVIDE(long, x) * 7 ^ DIVIDE(unsigned long, x) * 9)
+#define IN_ROWS      ((1ul << (n & 63)) - 100 + t)
+#define AT_MULTIPLES ((~0ul >> (63 - t / 4)) / (unsigned)n * (unsigned)n + t % 4 - 2)
+    static const int divisors[] = {1,   3,    7,     49,      95,        96, 112, 117,
+                                   127, 1000, 65535, 1000003, INT32_MAX, -2, -49, INT32_MIN};
+    static const char *const bodies[] = {
+        "out[t] = " TEXT(ALL_TYPES(IN_ROWS)) ";", "out[t] = " TEXT(ALL_TYPES(AT_MULTIPLES)) ";",
+        "for (int k = 0; k < 256; k++) if (t == k) out[t] += " TEXT(ALL_TYPES(AT_MULTIPLES)) ";"};
+    for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
+        build_body(bodies[k], THREADS_MOST);
+        for (size_t d = 0; d < b.bundle.image_count * sizeof divisors / sizeof *divisors; d++) {
+            const int n = divisors[d / b.bundle.image_count];
+            run_block((uint32_t)(d % b.bundle.image_count), n);
+            for (unsigned t = 0; t < THREADS_MOST; t++)
+                assert_int_equal(out[t], (int)(k ? ALL_TYPES(AT_MULTIPLES) : ALL_TYPES(IN_ROWS)));
+        }
+        built_free(&b);
+    }
+}
+
+// Rows of n cells lie n + 2 apart, so lanes that took the end of a row for its middle would write into the padding.
+static void a_flat_index_ends_its_rows_between_any_lanes(void **state)
+{
+    enum { CELLS = 85 };
+    static const char *const bodies[] = {
+        "if (t < 85) out[t / n * (n + 2) + t % n] += t + 1;",
+        "const size_t i = t; if (i < 85) out[(int)(i / n) * (n + 2l) + (int)(i % n)] += t + 1;",
+        "if (t < 32) for (int i = t; i < 85; i += 32) out[i / n * (n + 2) + i % n] += i + 1;",
+        "const int row = t / n, column = t % n; __syncthreads(); if (t < 85) out[row * (n + 2) + column] += t + 1;"};
+    for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
+        build_body(bodies[k], 128);
+        for (int n = 1; n <= CELLS; n++) {
+            int expected[THREADS_MOST] = {0};
+            for (int i = 0; i < CELLS; i++) expected[i + 2 * (i / n)] = i + 1;
+            for (uint32_t image = 0; image < b.bundle.image_count; image++) {
+                run_block(image, n);
+                assert_memory_equal(out, expected, sizeof out);
+            }
+        }
+        built_free(&b);
+    }
+}
+
+// Its many doubles give it the narrowest vectors, whose masks have less than a byte. The last unit isn't whole.
+static void a_long_kernel_takes_narrow_units_through_barriers(void **state)
+{
+    enum { THREADS = 50, IDLE = 3, STEPS = 60 };
+    int expected[THREADS] = {0};
+    for (int t = IDLE; t < THREADS; t++) expected[t] = 2 * t * STEPS * (STEPS - 1) / 2;
+    require_results("double *d = (double *)(out + 64) + t, *same = d + n / 99; if (t < n) return;\n"
+                    "for (int round = 1; round < n; round++) {\n"
+                    "    _Pragma(\"unroll\") for (int k = 0; k < 60; k++) *d = *same + k * t;\n"
+                    "    __syncthreads(); }\n"
+                    "out[t] = *d;",
+                    THREADS, IDLE, expected);
+}
+
+// Each thread's piece of the array ends one element into its neighbour's, or a column has several threads of the warp.
+static void pieces_that_overlap_keep_step(void **state)
+{
+    int expected[32];
+    for (int t = 0; t < 32; t++) expected[t] = 4 * 9 * t + 6;
+    require_results("__shared__ int s[300]; for (int k = t; k < 300; k += 32) s[k] = k; __syncthreads();\n"
+                    "int *p = s + 9 * t; p[9] = p[0] + p[1] + p[2] + p[3]; __syncthreads(); out[t] = p[9];",
+                    32, 0, expected);
+    rows = 2;
+    for (int t = 0; t < 32; t++) expected[t] = 3 * 9 * (t % 16) + 3;
+    require_results(
+        "__shared__ int s[300]; for (int k = t; k < 300; k += 32) s[k] = k; __syncthreads();\n"
+        "int *p = s + 9 * threadIdx.x; p[t % 3u] = p[0] + p[1] + p[2]; __syncthreads(); out[t] = p[t % 3u];",
+        32, 0, expected);
+    rows = 1;
+}
+
 static bool traps(uint32_t image, int n)
 {
     int status;
@@ -149,7 +231,9 @@ static void each_way_checks_its_bounds(void **state)
         {SHARED(64) "if (t == 5) out[0] = s[s[n + 8] + n];", {-4, 27}, {-5, 28}},  // within one
         {SHARED(64) "out[t] = s[min(t, 99 + n) + n];", {0, 32}, {-1, 33}},         // found to be consecutive
         {SHARED(64) "if (t % 3) s[t + n] = 1; __syncthreads(); out[t] = s[t];", {-1, 32}, {-2, 33}},  // with idle lanes
-        {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},                                                  // interleaved
+        {SHARED(64) "const int *p = s + t + n; out[t] = p[0] + p[-3] + p[5];", {3, 27}, {2, 28}},  // one check for all
+        {SHARED(64) "const int *p = s + (t ^ 9) + n; out[t] = p[0] + p[-3] + p[5];", {3, 27}, {2, 28}},
+        {OWN "out[t] = own[n];", {0, 39}, {-1, 40}},  // interleaved
         {OWN "out[t] = own[t + n];", {0, 8}, {-1, 9}},
         {OWN "__builtin_memset(own + n, 0, 16); out[t] = own[t];", {0, 36}, {-1, 37}},
         {DYNAMIC "if (n < 1 || n > 9) d[64] = t; else out[0] = d[63];", {1, 9}, {0, 10}},  // at a constant index
@@ -173,9 +257,14 @@ static void each_way_checks_its_bounds(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one),
-        cmocka_unit_test(a_wavefront_gives_the_edit_distance), cmocka_unit_test(a_warp_keeps_step_without_a_barrier),
-        cmocka_unit_test(an_index_that_wraps_is_not_consecutive), cmocka_unit_test(each_way_checks_its_bounds)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_uniform_divisor_gives_exact_quotients),
+                                       cmocka_unit_test(a_flat_index_ends_its_rows_between_any_lanes),
+                                       cmocka_unit_test(a_long_kernel_takes_narrow_units_through_barriers),
+                                       cmocka_unit_test(pieces_that_overlap_keep_step),
+                                       cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one),
+                                       cmocka_unit_test(a_wavefront_gives_the_edit_distance),
+                                       cmocka_unit_test(a_warp_keeps_step_without_a_barrier),
+                                       cmocka_unit_test(an_index_that_wraps_is_not_consecutive),
+                                       cmocka_unit_test(each_way_checks_its_bounds)};
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }

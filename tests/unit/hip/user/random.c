@@ -69,6 +69,8 @@ static const char *form_of(struct author *a, char kind, int depth)
             "(uint)__float2int_rn($F)", "(((const uint4 *)in)[$I % 256] + $I).z", "(uint)((const uchar4 *)in)[i].y",
             "std::max<uint>($I, $I)", "cells[i].count", "(unsigned)((short *)in)[i + $U]", "in[i ? i - 1 : 0]",
             "in[min(i + $U, 200u)]", "in[i / n]", "in[i / n * n + i % n]", "in[$U & 1 ? i : i + 9]", "in[i * n % 1024]",
+            "in[i / (5 * n) * 64 + i % (5 * n)]", "in[(int)i % 100 + (int)i / 100 / (int)n]",
+            "(uint)((size_t)i / (n + 60ul))", "(uint)(((int)i - 70) % (int)(9 * n))", "($I / n)", "(uint)($L % n)",
             "row[$U % 12]", "row[$I % 12]", "pairs[$U % 3].x", "(unsigned)wide[$U % 2][n % 3]");
     case 'L':
         if (!depth) return ONE_OF(a, "l", "mycel_index()", "(uint64_t)$I");
@@ -143,6 +145,8 @@ static const char *statement_of(struct author *a, struct place p)
             "for (int $K = 0; $K < n % 4 + 20; $K++) { const int r = $K - (int)t; if (r >= 0 && r < 4) "
             "grid[r + 1][t + 1] = grid[r][t] * 3 + (grid[r][t + 1] ^ grid[r + 1][t]); block.sync(); } "
             "y += grid[$U % 5][t + 1]; block.sync();",
+            "{ unsigned *piece = &grid[0][0] + 5 * t; for (int $K = 0; $K < 5; $K++) piece[$K] = $I; block.sync(); "
+            "if ($C) piece[$I % 5] += piece[$I % 5]; x += piece[$U % 5]; block.sync(); }",
             "if (t == $U % THREADS) { common[0] = $I; x++; } block.sync(); z ^= common[0]; block.sync();");
     if (choice == 16 && p.converged && a->barriers && a->shuffles) return "z += __syncthreads_count($C);";
     // Those of a warp that get here together take part. Which they are may differ behind a loop's exit. The shuffle
