@@ -41,7 +41,7 @@ enum { NPY_SHAPE = 128 };  // bytes of a .npy file that have its type and shape
 
 struct mycel_kernel {
     struct mycel *m;  // NULL: it runs on this machine, without a peer
-    char *source, *name;
+    char *source, *name, *title;
     char *program, *clang;  // of mycel_kernel_tools; the latter as a word of the environment
     uint64_t identity;
     struct kernel_shape *shapes;
@@ -74,6 +74,17 @@ static uint64_t new_identity(void)
 uint64_t kernel_identity(const struct mycel_kernel *k)
 {
     return k->identity;
+}
+
+const char *kernel_title(const struct mycel_kernel *k)
+{
+    return k->title ? k->title : k->name;
+}
+
+void kernel_set_title(struct mycel_kernel *k, char *title)
+{
+    free(k->title);
+    k->title = title;
 }
 
 int mycel_kernel_open(struct mycel *m, const char *source, const char *name, struct mycel_kernel **out)
@@ -116,6 +127,7 @@ void mycel_kernel_close(struct mycel_kernel *k)
     while (k && k->option_count) free(k->options[--k->option_count]);
     if (k) free(k->source);
     if (k) free(k->name);
+    if (k) free(k->title);
     if (k) free(k->program);
     if (k) free(k->clang);
     free(k);

@@ -11,6 +11,9 @@ uint64_t kernel_identity(const struct mycel_kernel *k);
 int kernel_compile_bundle(const struct mycel_kernel *k, struct mycel *m, struct mycel_launch like, const char *variable,
                           void **bundle, size_t *bytes);
 const char *kernel_program(const struct mycel_kernel *k);  // the mycel that compiles it without a peer
+// Its name in the profile, which is the one that it was opened with until another is set; or NULL.
+const char *kernel_title(const struct mycel_kernel *k);
+void kernel_set_title(struct mycel_kernel *k, char *title);  // takes it over; it may be NULL
 // Names the program mycel and its compiler, for when MYCEL_PROGRAM and MYCEL_CLANG don't. Each may be NULL.
 int mycel_kernel_tools(struct mycel_kernel *k, const char *program, const char *clang);
 

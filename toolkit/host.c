@@ -16,6 +16,7 @@
 #include "arrays/cores/cores.h"
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/queue.h"
+#include "client/profiler.h"
 #include "toolkit/host_memory.h"
 
 enum {
@@ -121,6 +122,7 @@ static void end_process(int status, void *unused)
     is_exiting = true;
     await_last_launches();
     if (!has_failed && !has_unasked_error) return;
+    profiler_print();
     fflush(NULL);
     _exit(EXIT_FAULT);
 }

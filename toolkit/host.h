@@ -103,6 +103,10 @@ bool host_has_references(const struct host_kernel *k);  // to textures
 int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *k, bool rounds_sums);
 int host_run_launch(struct host *h, struct host_saved_launch *saved);  // whose kernel and shape are valid
 
+// ---- host_titles.c ----
+
+char *host_make_title(const struct host *h, const struct host_kernel *k);  // of malloc; NULL: no memory
+
 // ---- host_held.c ----
 
 // False: the launch must run now, behind the held ones. `compiled`: what `shape` means for the kernel's code.

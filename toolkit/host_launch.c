@@ -15,6 +15,7 @@
 #include "arrays/common/totals.h"
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/queue.h"
+#include "client/profiler.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
 #include "hip/user/reach.h"
@@ -85,6 +86,7 @@ int host_open_kernel(const struct host *h, const struct host_unit *u, struct hos
     if (!failure)
         failure = mycel_kernel_tools(*k, access(u->program, X_OK) ? NULL : u->program,
                                      access(u->compiler, X_OK) ? NULL : u->compiler);
+    if (!failure && profiler_is_on()) kernel_set_title(*k, host_make_title(h, kernel));
     if (!failure && rounds_sums) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
     if (!failure) failure = mycel_kernel_option(*k, "-DMYCEL_RUNTIME_1_4");
     // Holders also need the traced image to fetch single elements.

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/profiler.h"
 #include "hip/user/queued.h"
 
 _Static_assert(sizeof((struct mycel_call){0}).values / sizeof(struct mycel_value) == KERNEL_PARAMETERS_MAX,
@@ -135,6 +136,18 @@ struct array_operation *array_operation_new(enum array_operation_kind kind, uint
     op->blocks = 1;
     if (room) op->room = (uint8_t *)op + (aligned_size((uintptr_t)op + head) - (uintptr_t)op);
     return op;
+}
+
+void array_operation_count(const struct array_operation *op, uint64_t took_ns)
+{
+    static const enum profiler_traffic traffics[] = {[ARRAY_FILL] = PROFILER_FILLED,
+                                                     [ARRAY_COPY] = PROFILER_ON_DEVICE,
+                                                     [ARRAY_WRITE] = PROFILER_TO_DEVICE,
+                                                     [ARRAY_READ] = PROFILER_TO_HOST};
+    if (op->kind == ARRAY_LAUNCH)
+        mycel_profiler_add_launch(op->code->profile, took_ns);
+    else if (op->kind <= ARRAY_READ)
+        mycel_profiler_add_traffic(traffics[op->kind], op->size, took_ns);
 }
 
 void array_operation_free(struct array_operation *op)

@@ -76,8 +76,9 @@ struct mycel_code {
     struct kernel_bundle bundle;
     struct slice image, traced;  // for this machine; each may be empty
     struct array_use uses[KERNEL_PARAMETERS_MAX];
-    uint16_t traits;  // enum kernel_trait
-    bool traces_all;  // `traced` has KERNEL_TRACES_ALL_SECTION
+    uint16_t traits;               // enum kernel_trait
+    bool traces_all;               // `traced` has KERNEL_TRACES_ALL_SECTION
+    struct profiler_row *profile;  // NULL: its launches aren't counted
     // ---- the engine's, or the leader's ----
     struct kernel_cpu *loaded;  // by core
     uint32_t cores;
@@ -148,12 +149,13 @@ struct array_operation {
     struct leader_piece *pieces;          // a WRITE's bytes, if they lie with keepers
     uint64_t step;                        // 1 more than the step that ends it; 0: it isn't sent
     uint64_t expected_ns;
-    double took_ns;    // of all holders
-    uint32_t answers;  // reads and totals that haven't come
-    bool is_saved;     // it needs no holder: it is an event, or has written or read the caller's checkpoint
-    bool concludes;    // a RESERVE that waits for the audit of all before it, if one is due (audits.h)
-    bool is_probed;    // a probe follows it, in the original run and in the repetition
-    uint16_t slot;     // in a traced run
+    double took_ns;       // of all holders
+    uint64_t slowest_ns;  // of one of them
+    uint32_t answers;     // reads and totals that haven't come
+    bool is_saved;        // it needs no holder: it is an event, or has written or read the caller's checkpoint
+    bool concludes;       // a RESERVE that waits for the audit of all before it, if one is due (audits.h)
+    bool is_probed;       // a probe follows it, in the original run and in the repetition
+    uint16_t slot;        // in a traced run
     // ----
     uint32_t count;
     struct array_operand operands[];
@@ -190,6 +192,8 @@ struct kernel_call array_launch_call(const struct array_operation *op, const str
                                      const uint64_t *addresses, const void *table);
 // Whether the margins of an operand's array must be zeros while the launch runs. Otherwise a pattern shows more writes.
 bool array_launch_needs_zeros(const struct array_operation *op, uint32_t operand);
+// Counts an operation that has run (client/profiler.h).
+void array_operation_count(const struct array_operation *op, uint64_t took_ns);
 // "launch 7 of kernel heat", or "a copy".
 void array_operation_name(const struct array_operation *op, char name[2 * KERNEL_NAME_SIZE]);
 // Names a byte of an operand's array, such as "next[7]".

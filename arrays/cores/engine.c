@@ -10,6 +10,7 @@
 #include "arrays/common/totals.h"
 #include "arrays/cores/engine_parts.h"
 #include "arrays/cores/placement.h"
+#include "client/profiler.h"
 #include "hip/user/device/operations.inc"
 #include "hip/user/guards.h"
 #include "hip/user/printed.h"
@@ -147,7 +148,10 @@ static bool begin_blocks(void *context, uint32_t core)
     struct kernel_cpu *image = &e->op->code->loaded[core];
     struct engine_core *c = &e->of[core];
     if (c->run != e->runs && !prepare_call(e, core)) return false;
-    if (!image->entry && kernel_cpu_open_on(image, e->op->code->image, c->stacks)) return false;
+    if (!image->entry) {
+        if (kernel_cpu_open_on(image, e->op->code->image, c->stacks)) return false;
+        profiler_name_code(e->op->code->profile, image->memory, image->size);
+    }
     own_sums = &c->sums;
     kernel_cpu_adder = add_to_element;
     ((struct mycel_block_turn *)(void *)c->stacks)->locks_atomics = e->is_shared && !e->copies.count;
@@ -407,7 +411,9 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
     e->trial.reads = &e->reads;
     e->trial.elements = e->slice.elements;
     struct array_job ended;
+    const uint64_t began_ns = array_clock_ns();
     const bool passed = array_trial_run(&e->trial, e->cores, &ended);
+    profiler_add_race_check(e->op->code->profile, array_clock_ns() - began_ns);
     e->op->code->untraced_ns = 0;
     e->stray = e->trial.stray;
     if (passed) e->of->run = 0;  // the trial's totals don't count, also if this core gets no block
@@ -469,6 +475,7 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
         return explain_end(e, job, out->why);
     }
     array_launch_describe(e->op, &e->launch);
+    mycel_profiler_add_place(code->profile, "cpu");
     code->runs++;
     job->begin = begin_blocks;
     job->run = code->traits & KERNEL_TRAIT_MAY_WAIT ? run_waiting_blocks : run_blocks;

@@ -68,6 +68,7 @@ struct array_slice {
 struct array_outcome {
     struct slice totals;  // of these blocks (totals.h); valid until the next run
     uint64_t took_ns;     // without the search for races
+    uint64_t kernel_ns;   // beside GPUs: of a launch's slowest device, without the copies
     uint64_t accesses;    // of fibers
     char why[ARRAY_WHY_SIZE];
 };

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <sys/param.h>
 
+#include "client/profiler.h"
 #include "hip/user/device/operations.inc"
 
 // A launch is stuck after both, if blocks can't begin for lack of room.
@@ -16,14 +17,15 @@ static struct mycel_block_turn *turn_of(const struct kernel_cpu *seat)
 }
 
 // A signal's handler may leave the job by a jump, but mustn't lose a mapping so.
-static void open_seat(struct waiting_blocks *w, struct slice image)
+static void open_seat(struct waiting_blocks *w, const struct mycel_code *code)
 {
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, &before);
     uint8_t *stacks = kernel_memory_map(w->stack_bytes, false);
     if (stacks) (void)madvise(stacks, w->stack_bytes, MADV_NOHUGEPAGE);  // a thread uses a page or two
-    const bool is_open = stacks && !kernel_cpu_open_on(&w->seats[w->seat_count], image, stacks);
+    const bool is_open = stacks && !kernel_cpu_open_on(&w->seats[w->seat_count], code->image, stacks);
+    if (is_open) profiler_name_code(code->profile, w->seats[w->seat_count].memory, w->seats[w->seat_count].size);
     if (!is_open) kernel_memory_unmap(stacks, w->stack_bytes);
     w->seat_count += is_open;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -69,7 +71,7 @@ void waiting_blocks_run(struct waiting_blocks *w, const struct array_operation *
             if (turn_of(&w->seats[seat])->is_waiting) take_turn(w, seat, call, &r);
         for (uint32_t seat = 0; begun < blocks->count && r.waiting < w->room; begun++) {
             while (seat < w->seat_count && turn_of(&w->seats[seat])->is_waiting) seat++;
-            if (seat == w->seat_count) open_seat(w, op->code->image);
+            if (seat == w->seat_count) open_seat(w, op->code);
             call->first_block = array_block_at(blocks, begun);
             if (!seat) w->first_block = call->first_block;
             take_turn(w, seat, call, &r);

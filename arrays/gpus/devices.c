@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "arrays/gpus/devices_parts.h"
+#include "client/profiler.h"
 #include "core/check.h"
 #include "hip/launcher/gpu_list.h"
 
@@ -400,6 +401,7 @@ int array_devices_run(struct array_devices *d, const struct array_operation *op,
                                        MIN(op->size, ((uint64_t)first + count) * ARRAY_PIECE)};
     char name[2 * KERNEL_NAME_SIZE];
     out->totals = (struct slice){0};
+    out->kernel_ns = 0;
     out->why[0] = 0;
     pthread_mutex_lock(&d->lock);
     check(!d->busy);
@@ -425,6 +427,7 @@ static bool queue_read(struct array_places *p, const struct array_operation *op,
         if (!(array_places_first(a, left).places >> gpu & 1)) return false;
     if (!array_gpu_queue_read(&p->gpus[gpu], op, &a->record->copies[gpu])) return false;
     p->moved += op->size;
+    mycel_profiler_add_traffic(PROFILER_BUS, op->size, 0);
     return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "arrays/common/totals.h"
 #include "arrays/gpus/devices_parts.h"
+#include "client/profiler.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
 
@@ -320,6 +321,10 @@ static int run_shares(struct array_devices *d, struct array_outcome *out)
     }
     pthread_mutex_lock(&d->lock);
     if (cores < end) cores->took_ns = out->took_ns;
+    for (const struct array_gpu_share *s = d->shares; s < end; s++) {
+        out->kernel_ns = MAX(out->kernel_ns, s->took_ns);
+        if (s->gpu) mycel_profiler_add_place(s->op->code->profile, s->gpu->name);
+    }
     return err;
 }
 
@@ -402,7 +407,8 @@ bool devices_queue_launch(struct array_devices *d, const struct array_operation 
 {
     struct array_gpu_share *s = d->shares;
     const bool is_loaded = op->code->modules && op->code->modules->of[d->spread.plan.holders[0]].image.function;
-    const bool has_results = op->has_totals || prints(op->code);
+    // The profiler needs the time of each launch, and a flight times only some.
+    const bool has_results = op->has_totals || prints(op->code) || op->code->profile;
     if (!is_loaded || has_results || op->flags & ARRAY_CORES_ONLY || reason_for_cores(d, op)) return false;
     array_launch_describe(op, &d->launch);
     if (!spread_fits(&d->spread, &d->spread.plan, devices_pool_load(d, op))) return false;

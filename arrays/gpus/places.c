@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/profiler.h"
 #include "core/check.h"
 
 static struct kernel_range whole(const struct mycel_array *a)
@@ -91,6 +92,7 @@ static bool move(struct array_places *p, uint32_t gpu, bool to_gpu, const struct
     if (!array_places_select(p, gpu)) return false;
     uint8_t *home = a->memory.bytes + r.begin, *copy = a->record->copies[gpu].bytes + r.begin;
     p->moved += r.end - r.begin;
+    mycel_profiler_add_traffic(PROFILER_BUS, r.end - r.begin, 0);
     if (to_gpu)
         gpu_session_upload(session, copy, home, r.end - r.begin);
     else

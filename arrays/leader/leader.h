@@ -22,6 +22,9 @@ struct leader_calls {
     void *context;
     void (*warned)(void *context, const char *text);    // by a holder's engine, or of a kernel; may be NULL
     void (*reported)(void *context, const char *text);  // an audit's finding, after which the loop goes on; may be NULL
+    // For the profiler; each may be NULL. A holder has spent time on the operation, and the caller is about to get it.
+    void (*worked)(void *context, const struct array_operation *op, uint32_t rank);
+    void (*ran)(void *context, const struct array_operation *op);
 };
 
 enum leader_lack {

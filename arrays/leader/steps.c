@@ -159,6 +159,7 @@ static void deliver_next(struct leader *l)
     l->counts.launches += op->kind == ARRAY_LAUNCH;
     if (op->pieces) leader_note_kept_write(l, op);
     if (op->kind == ARRAY_MARK && op->data) time_event(l, op->data);
+    if (l->calls.ran) l->calls.ran(l->calls.context, op);
     leader_log_deliver(l);
 }
 
@@ -290,6 +291,7 @@ static bool send_to_holders(struct leader *l, struct array_operation *op)
     op->answers = 0;
     op->new_digest = 0;
     op->took_ns = 0;
+    op->slowest_ns = 0;
     s->is_midway = true;
     if (!send_instructions(l, op)) return false;
     s->streamed = 0;
@@ -407,6 +409,8 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         const bool owes_totals = op && op->totals && p->tells_totals && p->totals_step < p->done;
         if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
         if (op) op->took_ns += took_ns;
+        if (op) op->slowest_ns = MAX(op->slowest_ns, (uint64_t)took_ns);
+        if (op && claimed_ns && l->calls.worked) l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks));
         if (leader_is_steady(l)) leader_measure_holder(l, (uint32_t)(p - l->ranks), took_ns);
     }
     p->held = message->done.held;

@@ -14,6 +14,7 @@
 #include "arrays/leader/plan.h"
 #include "arrays/queue/crew_parts.h"
 #include "client/explain.h"
+#include "client/profiler.h"
 
 enum {
     READ_SIZE = 256 << 10,
@@ -166,6 +167,24 @@ static void on_finished(void *context, uint64_t serial)
     queue_finish(c->q, serial);
 }
 
+static void on_worked(void *context, const struct array_operation *op, uint32_t rank)
+{
+    const struct leader *l = &((struct crew *)context)->leader;
+    char place[LEADER_NAME_SIZE + 8];
+    if (op->kind != ARRAY_LAUNCH || !op->code->profile) return;
+    snprintf(place, sizeof place, "%s %s", l->ranks[rank].member.name,
+             leader_spread(l)->holders[rank].has_gpu ? "gpu" : "cpu");
+    mycel_profiler_add_place(op->code->profile, place);
+}
+
+static void on_ran(void *context, const struct array_operation *op)
+{
+    struct crew *c = context;
+    array_operation_count(op, op->kind <= ARRAY_COPY ? op->slowest_ns : 0);
+    mycel_profiler_add_traffic(PROFILER_EXCHANGED, c->leader.counts.exchanged - c->profiled_bytes, 0);
+    c->profiled_bytes = c->leader.counts.exchanged;
+}
+
 static void on_failed(void *context, struct array_operation *ops, enum queue_loss loss, int err, const char *why)
 {
     struct mycel_queue *q = ((struct crew *)context)->q;
@@ -307,7 +326,7 @@ struct crew *crew_open(struct mycel_queue *q)
     memcpy(&c->leader.epoch, random + 32, 8);
     c->q = q;
     c->leader.epoch >>= 1;
-    c->leader.calls = (struct leader_calls){on_finished, on_failed, c, on_warned, on_reported};
+    c->leader.calls = (struct leader_calls){on_finished, on_failed, c, on_warned, on_reported, on_worked, on_ran};
     c->leader.room = array_memory_available() / ROOM_PART;
     const uint32_t holders = forced ? (uint32_t)MIN(strtoul(forced, NULL, 10), ARRAY_HOLDERS_MAX) : 0;
     leader_force_holders(&c->leader, holders, holders > 1);

@@ -9,6 +9,7 @@
 #include "client/explain.h"
 #include "client/gpu_note.h"
 #include "client/kernel_compile.h"
+#include "client/profiler.h"
 #include "hip/gpu/gpu_system.h"
 #include "hip/user/queued.h"
 
@@ -91,11 +92,15 @@ int mycel_kernel_code(struct mycel_queue *q, struct mycel_kernel *k, const struc
     void *bundle;
     size_t bytes;
     if (q->choice.is_missing && isatty(STDERR_FILENO) && gpu_system_has_driver()) gpu_note_start(kernel_program(k));
+    const uint64_t began_ns = array_clock_ns();
     if ((err = kernel_compile_bundle(k, q->m, like, q->m ? NULL : q->choice.variable, &bundle, &bytes))) return err;
     err = mycel_code_open(q, bundle, bytes, out);
     free(bundle);
-    if (!err) keep_code(q, kernel_identity(k), shape, *out);
-    return err;
+    if (err) return err;
+    (*out)->profile = mycel_profiler_row(kernel_title(k) ? kernel_title(k) : (*out)->bundle.signature.name);
+    mycel_profiler_add_compiling((*out)->profile, array_clock_ns() - began_ns);
+    keep_code(q, kernel_identity(k), shape, *out);
+    return MYCEL_OK;
 }
 
 // ---- the signature, for Python ----

@@ -88,6 +88,7 @@ static bool settle(struct mycel_queue *q, struct flight *f, struct array_operati
 static bool join_flight(struct mycel_queue *q, struct flight *f, struct array_operation *op)
 {
     if (!q->devices || op->serial <= q->cancelled || !array_devices_queue(q->devices, op)) return false;
+    array_operation_count(op, 0);
     op->next = NULL;
     *(f->first ? &f->last->next : &f->first) = op;
     f->last = op;
@@ -110,6 +111,8 @@ static int run_operation(struct mycel_queue *q, const struct array_operation *op
         atomic_store_explicit(&q->is_crowded, had_all_cores, memory_order_relaxed);
     }
     const bool is_declined = op->flags & ARRAY_GPU_ONLY && *(bool *)op->data;
+    // Most of a GPU's copies stay in flight, and so have no time.
+    if (!err && !is_declined) array_operation_count(op, q->devices ? out->kernel_ns : out->took_ns);
     if (err || !op->has_totals || is_declined) return err;
     array_launch_describe(op, &l);
     array_totals_deliver(op, &l, out->totals.data);

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mycel import _array_launch, _conversions, _kept, _kernel_steps, _program, _scratch
+from mycel import _array_launch, _conversions, _kept, _kernel_steps, _profiler, _program, _scratch
 from mycel._advice import install_command
 from mycel._arrays import DeviceArray, origin_of
 from mycel._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
@@ -394,6 +394,7 @@ class Kernel:
         self._shapes: _kernel_steps.Shapes | None = None
         self._launcher: _array_launch.Launcher | None = None
         self._described: tuple[Any, dict[str, dict[str, Any]]] | None = None  # what was compiled, and its parameters by name
+        self._profile: int | None = None  # its row
         folders = [include] if isinstance(include, str | os.PathLike) else include
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
                         *(f"--include={os.path.abspath(folder)}" for folder in folders)]
@@ -435,6 +436,9 @@ class Kernel:
         if kept and not self.mesh:
             raise UsageError("arrays that stay need a mesh")
         results = self._launch(_given(self.mesh, asked, has_rows, bool(kept) and replicas == 1), flags)
+        if self._profile:
+            inputs = [one.array if isinstance(one, InOut) else one for one in asked.values()]
+            _profiler.add_launch(self._profile, results.devices, inputs, results._results.values())
         for name in kept:
             if self.mesh and not isinstance(results[name], Collection):
                 results._results[name] = results.__dict__[name] = _kept.keep(self.mesh, _kept.Elements(results[name]))
@@ -481,9 +485,11 @@ class Kernel:
         with tempfile.TemporaryDirectory(prefix="mycel-kernel-") as folder, _scratch.guarded(folder) as guard:
             pathlib.Path(folder, "kernel.hip").write_text(self.source)
             flags = {**flags, "name": self.name, "output": folder, "home": home and os.path.abspath(os.fsdecode(home))}
-            yield _run([_program.program(), "kernel", verb, "kernel.hip", "--json", "--quiet", "--attached", *self.options, *([] if self.mesh else ["--here"]),
-                        *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
-                        *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard), pathlib.Path(folder)
+            answer = _run([_program.program(), "kernel", verb, "kernel.hip", "--json", "--quiet", "--attached", *self.options, *([] if self.mesh else ["--here"]),
+                           *(f"--{flag}={value}" for flag, value in flags.items() if value is not None),
+                           *(_word(name, value, pathlib.Path(folder)) for name, value in given.items())], folder, guard)
+            self._profile = _profiler.add_command(self.name, answer)
+            yield answer, pathlib.Path(folder)
 
     def _logged(self) -> bytes:
         """Without folders of headers, whose paths are no business of an offer's owner."""

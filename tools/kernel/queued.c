@@ -79,6 +79,8 @@ int command_kernel_describe(struct call *call)
     json_t *answer = text ? json_loads(text, 0, NULL) : NULL;
     if (answer) {
         json_object_set_new(answer, "results", json_object());
+        json_object_set_new(answer, "kernel", json_string(run.bundle.signature.name));
+        json_object_set_new(answer, "compile_seconds", json_real(run.compile_seconds));
         output_json(answer);
     } else if (!status) {
         output_error(&call->out, "NO_MEMORY", "out of memory for the kernel's signature");

@@ -71,7 +71,9 @@ int kernel_run_compile(struct call *call, struct kernel_run *run, uint32_t targe
     const bool is_attached = args_has(&call->args, "attached");
     struct compile_note note = {0};
     if (!call->out.quiet || is_attached) compile_note_begin(&note, r->name, is_attached ? NULL : r->file);
+    const double began = kernel_run_clock();
     enum core_err err = run->is_queued ? kernel_compile_for_queue(r) : kernel_compile(r);
+    run->compile_seconds += kernel_run_clock() - began;
     compile_note_end(&note);
     if (!err) err = kernel_bundle_read(&run->bundle, r->bundle);
     if (!err && r->lacking[0]) output_note(&call->out, "%s", r->lacking);
@@ -435,6 +437,8 @@ static void print_results(const struct call *call, const struct kernel_run *run,
     }
     json_t *object = json_pack("{s:i,s:s,s:I,s:s,s:f,s:O?}", "schema", 1, "kernel", run->bundle.signature.name, "over",
                                (json_int_t)run->launch.over, "hash", hex, "seconds", seconds, "devices", run->devices);
+    if (args_has(&call->args, "attached"))
+        json_object_set_new(object, "compile_seconds", json_real(run->compile_seconds));
     if (run->warnings) json_object_set(object, "warnings", run->warnings);
     if (kernel_record_json(run)) json_object_set(object, "record", kernel_record_json(run));
     if (run->more) json_object_update(object, run->more);

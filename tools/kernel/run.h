@@ -21,6 +21,7 @@ struct kernel_run {
     char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
     char *given;                                // the request's; malloc'd
     bool is_queued;                             // its bundle is one of hip/user/queued.h
+    double compile_seconds;                     // for the profile of a library that has attached the command
     struct kernel_recording *recording;         // for --record, or NULL
     json_t *warnings;                           // texts for --json, or NULL
     struct {                                    // for steps.c; each by argument

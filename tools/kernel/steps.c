@@ -210,7 +210,9 @@ int command_kernel_prepare(struct call *call)
     if (!status && (fd < 0 || file_write(fd, (struct slice){prepared.data, prepared.size})))
         status = fail(call, CORE_ERR_IO, "can't write the prepared launch to its temporary folder");
     if (fd >= 0) close(fd);
-    json_t *answer = status ? NULL : json_pack("{s:i, s:{}, s:O*}", "schema", 1, "results", "warnings", run.warnings);
+    json_t *answer = status ? NULL
+                            : json_pack("{s:i, s:{}, s:O*, s:s, s:f}", "schema", 1, "results", "warnings", run.warnings,
+                                        "kernel", run.bundle.signature.name, "compile_seconds", run.compile_seconds);
     if (answer) json_dumpf(answer, stdout, JSON_COMPACT), putchar('\n');
     json_decref(answer);
     free(prepared.data);

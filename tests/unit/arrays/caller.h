@@ -181,7 +181,7 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     w.block_ns = block_ns;
     w.now_ns = 1;
     l->room = w.memory = UINT64_C(1) << 30;
-    l->calls = (struct leader_calls){on_finished, on_failed, NULL, on_warned, on_reported};
+    l->calls = (struct leader_calls){on_finished, on_failed, NULL, on_warned, on_reported, NULL, NULL};
     l->patience_ns = 600000 * MS;
     assert_true(leader_open(l));
     leader_force_holders(l, is_forced ? count : 0, is_forced);
