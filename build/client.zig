@@ -9,9 +9,9 @@ const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
 const own_folders = [_][]const u8{ "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader", "arrays/queue", "toolkit" }; // beside client/
-const of_core = [_][]const u8{ "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
+const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
-const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cpu_image.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c" };
+const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c" };
 const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };
 
 const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
@@ -26,7 +26,7 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     for (own_folders) |folder| for (sources.filesIn(b, folder, ".h")) |file| prefix(b, b.fmt("{s}/{s}", .{ folder, file }), &flags);
     for (of_kernels) |file| prefix(b, b.fmt("{s}h", .{file[0 .. file.len - 1]}), &flags);
     for (of_variables) |name| flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
-    for ([_][]const u8{ "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
+    for ([_][]const u8{ "core/blake2b.h", "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
     flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");

@@ -13,8 +13,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "client/blake2b.h"
 #include "client/home_path.h"
+#include "core/blake2b.h"
 #include "core/bytes.h"
 
 // ---- the socket's places ----

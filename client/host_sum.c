@@ -9,9 +9,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/blake2b.h"
 #include "client/explain.h"
 #include "client/host_meeting.h"
+#include "core/blake2b.h"
 #include "gossip/reduce/exchange.h"
 
 enum {

@@ -52,9 +52,9 @@ struct mycel_kernel {
 struct launching {
     const struct mycel_kernel *k;
     struct mycel *m;
-    struct slice *prepared;  // gets malloc'd bytes; NULL: the command runs the launch
-    bool only_compiles;      // `prepared` is then a bundle
-    const char *variable;    // of the command's environment, or NULL
+    struct slice *prepared;            // gets malloc'd bytes; NULL: the command runs the launch
+    struct kernel_compiled *compiled;  // unless NULL, the command only compiles, and `prepared` is its bundle
+    const char *variable;              // of the command's environment, or NULL
     char folder[PATH_SIZE];
     char *words[WORDS_MAX + 1];
     size_t count;
@@ -216,11 +216,30 @@ const char *kernel_program(const struct mycel_kernel *k)
 }
 
 // The program of the peer fits it best.
+static const char *choose_program(const struct mycel_kernel *k, struct mycel *m, char path[PATH_SIZE])
+{
+    return !named_program(k) && m && find_peers_program(m, path) ? path : kernel_program(k);
+}
+
+void kernel_write_request(FILE *to, const struct mycel_kernel *k, struct mycel *m,
+                          void (*write_program)(FILE *to, const char *name))
+{
+    char path[PATH_SIZE] = "";
+    const char *clang = getenv("MYCEL_CLANG"), *folders = getenv("PATH");
+    if (!clang) clang = k->clang ? strchr(k->clang, '=') + 1 : "";
+    fprintf(to, "%s%c%s%c%zu ", k->source, 0, k->name ? k->name : "", 0, k->option_count);
+    for (size_t i = 0; i < k->option_count; i++) fprintf(to, "%s%c", k->options[i], 0);
+    write_program(to, choose_program(k, m, path));
+    if (*clang)
+        write_program(to, clang);
+    else if (folders)  // in which the child seeks a compiler
+        fputs(folders, to);
+}
+
 static void add_program(struct launching *l)
 {
     char path[PATH_SIZE] = "";
-    const bool is_peers = !named_program(l->k) && l->m && find_peers_program(l->m, path);
-    add_word(l, "%s", is_peers ? path : kernel_program(l->k));
+    add_word(l, "%s", choose_program(l->k, l->m, path));
     if (l->m) add_word(l, "--home");
     if (l->m) add_word(l, "%s", l->m->home);
 }
@@ -265,7 +284,8 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     snprintf(path, sizeof path, "%s/kernel.hip", l->folder);
     int err = write_file(path, l->k->source, strlen(l->k->source));
     add_program(l);
-    const char *verb = l->only_compiles ? "compile" : l->prepared ? "prepare" : "run";
+    const char *verb = l->prepared ? "prepare" : "run";
+    if (l->compiled) verb = "compile";
     const char *const words[] = {"kernel", verb, path, "--json", "--quiet", "--attached", "-o", l->folder};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
     if (!l->m) add_word(l, "--here");
@@ -411,20 +431,27 @@ static int take_numbers(const char *list, struct mycel_kernel_argument *a)
     return err;
 }
 
-static int take_prepared(const struct launching *l)
+static bool take_file(const struct launching *l, const char *name, struct slice *bytes)
 {
     char path[PATH_SIZE + 16];
-    snprintf(path, sizeof path, "%s/prepared", l->folder);
+    snprintf(path, sizeof path, "%s/%s", l->folder, name);
     FILE *file = fopen(path, "re");
     const long size = file && !fseek(file, 0, SEEK_END) ? ftell(file) : -1;
     uint8_t *data = size >= 0 ? malloc((size_t)size + 1) : NULL;
     const bool is_read = data && !fseek(file, 0, SEEK_SET) && fread(data, 1, (size_t)size, file) == (size_t)size;
     if (file) fclose(file);
-    if (is_read) {
-        *l->prepared = (struct slice){data, (size_t)size};
-        return MYCEL_OK;
-    }
-    free(data);
+    if (is_read)
+        *bytes = (struct slice){data, (size_t)size};
+    else
+        free(data);
+    return is_read;
+}
+
+static int take_prepared(const struct launching *l, const char *json)
+{
+    if (l->compiled && json_field_number(json, "member_targets", &l->compiled->member_targets))
+        (void)take_file(l, "dependencies", &l->compiled->dependencies);
+    if (take_file(l, "prepared", l->prepared)) return MYCEL_OK;
     return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
 }
 
@@ -439,7 +466,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     // The launch succeeds, so no caller would ask mycel_explain for these.
     for (size_t i = 0; json_field_item(json, "warnings", i, text, sizeof text); i++)
         fprintf(stderr, "mycel: warning: %s\n", text);
-    if (l->prepared) return take_prepared(l);
+    if (l->prepared) return take_prepared(l, json);
     if (!results || !json_field_text(json, "hash", hex, sizeof hex) ||
         !hex_decode(launch->hash, sizeof launch->hash, hex))
         return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel 1.1 or later?", l->words[0]);
@@ -475,14 +502,10 @@ static int run_child(struct launching l, struct mycel_launch *launch)
 }
 
 int kernel_compile_bundle(const struct mycel_kernel *k, struct mycel *m, struct mycel_launch like, const char *variable,
-                          void **bundle, size_t *bytes)
+                          struct kernel_compiled *made)
 {
-    struct slice made = {0};
-    const int err = run_child(
-        (struct launching){.k = k, .m = m, .prepared = &made, .only_compiles = true, .variable = variable}, &like);
-    *bundle = (void *)made.data;
-    *bytes = made.size;
-    return err;
+    return run_child(
+        (struct launching){.k = k, .m = m, .prepared = &made->bundle, .compiled = made, .variable = variable}, &like);
 }
 
 // ---- shapes ----

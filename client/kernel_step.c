@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/blake2b.h"
 #include "client/connection.h"
 #include "client/explain.h"
 #include "client/kernel_arrays.h"
+#include "core/blake2b.h"
 #include "core/bytes.h"
 #include "gossip/reduce/patch.h"
 

@@ -13,7 +13,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
 #include "arrays/leader/steps.h"
-#include "client/blake2b.h"
+#include "core/blake2b.h"
 #include "core/check.h"
 #include "hip/user/queued.h"
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "arrays/queue/bundles.h"
 #include "arrays/queue/queue.h"
 #include "client/explain.h"
 #include "client/gpu_note.h"
@@ -81,22 +82,9 @@ int mycel_kernel_code(struct mycel_queue *q, struct mycel_kernel *k, const struc
         return explain(MYCEL_USAGE, "mycel_kernel_code needs a queue, a kernel, a shape with 1 to 3 axes, and a place");
     int err = queue_check(q);
     if (err || (*out = find_code(q, kernel_identity(k), shape))) return err;
-    const struct mycel_launch like = {.size = sizeof like,
-                                      .over = 1,
-                                      .over_y = shape->axes > 1,
-                                      .over_z = shape->axes > 2,
-                                      .block_x = shape->block[0],
-                                      .block_y = shape->block[1],
-                                      .block_z = shape->block[2],
-                                      .shared = shape->shared};
-    void *bundle;
-    size_t bytes;
     if (q->choice.is_missing && isatty(STDERR_FILENO) && gpu_system_has_driver()) gpu_note_start(kernel_program(k));
     const uint64_t began_ns = array_clock_ns();
-    if ((err = kernel_compile_bundle(k, q->m, like, q->m ? NULL : q->choice.variable, &bundle, &bytes))) return err;
-    err = mycel_code_open(q, bundle, bytes, out);
-    free(bundle);
-    if (err) return err;
+    if ((err = queue_open_bundle(q, k, shape, out))) return err;
     (*out)->profile = mycel_profiler_row(kernel_title(k) ? kernel_title(k) : (*out)->bundle.signature.name);
     mycel_profiler_add_compiling((*out)->profile, array_clock_ns() - began_ns);
     keep_code(q, kernel_identity(k), shape, *out);

@@ -12,9 +12,9 @@
 
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/crew.h"
-#include "client/blake2b.h"
 #include "client/connection.h"
 #include "client/explain.h"
+#include "core/blake2b.h"
 #include "core/check.h"
 #include "core/pool.h"
 

@@ -2,8 +2,9 @@
 #include <chrono>
 #include <stdio.h>
 #include <string.h>
+#include <utility>
 
-enum { COUNT = 1024, SIZES = 16 };
+enum { COUNT = 1024, LARGE = 1 << 18, SIZES = 16 };
 
 template <int factor> __global__ void saxpy(int n, const float *x, float *y)
 {
@@ -22,12 +23,18 @@ __global__ void block_sum(const float *x, float *y)
     if (!threadIdx.x) *y = partial[0];
 }
 
+template <int... factors> static void launch_each(int n, const float *x, float *y, std::integer_sequence<int, factors...>)
+{
+    const int errors[] = {(saxpy<factors + 3><<<n / 256, 256>>>(n, x, y), cudaDeviceSynchronize())...};
+    (void)errors;
+}
+
 int main(int, char **words)
 {
     const bool has_sizes = !strcmp(words[1], "sizes");
     float *x, *y;
-    cudaMalloc(&x, COUNT * sizeof *x);
-    cudaMalloc(&y, COUNT * sizeof *y);
+    cudaMalloc(&x, LARGE * sizeof *x);
+    cudaMalloc(&y, LARGE * sizeof *y);
     if (has_sizes) block_sum<<<1, 256, 1024>>>(x, y);
     cudaDeviceSynchronize();
     const auto began = std::chrono::steady_clock::now();
@@ -38,6 +45,8 @@ int main(int, char **words)
         saxpy<4><<<4, 256>>>(COUNT, x, y);
         saxpy<5><<<4, 256>>>(COUNT, x, y);
     }
+    if (!strcmp(words[1], "hundred")) launch_each(COUNT, x, y, std::make_integer_sequence<int, 99>());
+    if (!strcmp(words[1], "large")) launch_each(LARGE, x, y, std::make_integer_sequence<int, 99>());
     cudaDeviceSynchronize();
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
     printf("%.4f\n", took.count() / (has_sizes ? SIZES : 1));

@@ -2,19 +2,26 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
-#include "core/file.h"
-#include "hip/user/toolchain.h"
+#include "core/blake2b.h"
 
-enum { CACHE_FILES_MAX = 1000, CACHE_BYTES_MAX = 256 << 20, KEY_TEXT = 2 * CORE_HASH_SIZE + 1 };
+enum {
+    TRIMMED_BYTES = KERNEL_CACHE_BYTES_MAX / 8 * 7,
+    DISK_BLOCK = 4096,  // a file counts with whole ones
+    KEY_TEXT = 2 * CORE_HASH_SIZE + 1,
+};
 
-// Makes the folder if it is missing. -1: there is none, or others could put code into it.
-static int open_cache(void)
+// -1: there is no folder, or others could put code into it.
+static int open_cache(bool creates)
 {
     const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
     const bool own = cache && *cache == '/';
@@ -23,7 +30,7 @@ static int open_cache(void)
     if (!own && !(home && *home == '/')) return -1;
     if (snprintf(path, sizeof path, "%s%s/mycel/kernels/", own ? cache : home, own ? "" : "/.cache") >= PATH_MAX)
         return -1;
-    for (char *slash = path; (slash = strchr(slash + 1, '/')); *slash = '/') {
+    for (char *slash = path; creates && (slash = strchr(slash + 1, '/')); *slash = '/') {
         *slash = 0;
         (void)mkdir(path, 0700);
     }
@@ -33,48 +40,51 @@ static int open_cache(void)
     return -1;
 }
 
-static int open_entry(const struct core_hash *key, int flags)
+static int open_entry(int folder, const struct core_hash *key, int flags)
 {
     char name[KEY_TEXT];
-    const int folder = open_cache();
-    if (folder < 0) return -1;
     hex_encode(name, key->bytes, sizeof key->bytes);
-    const int fd = openat(folder, name, flags | O_CLOEXEC, 0600);
-    close(folder);
-    return fd;
+    return openat(folder, name, flags | O_CLOEXEC, 0600);
+}
+
+// A file that is still being written has another hash.
+static bool read_entry(int fd, struct slice *bytes)
+{
+    struct stat facts;
+    uint8_t stored[CORE_HASH_SIZE], found[CORE_HASH_SIZE];
+    if (fstat(fd, &facts) || facts.st_size < CORE_HASH_SIZE || facts.st_size > KERNEL_CACHE_BYTES_MAX) return false;
+    const size_t size = (size_t)facts.st_size - CORE_HASH_SIZE;
+    uint8_t *data = malloc(size + 1);
+    const bool is_read = data && readv(fd, (struct iovec[]){{stored, sizeof stored}, {data, size}}, 2) == facts.st_size;
+    if (is_read) blake2b_256(found, data, size);
+    if (!is_read || memcmp(stored, found, sizeof found) != 0) {
+        free(data);
+        return false;
+    }
+    data[size] = 0;
+    *bytes = (struct slice){data, size};
+    return true;
 }
 
 bool kernel_cache_get(const struct core_hash *key, struct slice *bytes)
 {
-    struct slice file = {0};
-    const int fd = open_entry(key, O_RDONLY);
+    const int folder = open_cache(false);
+    if (folder < 0) return false;
+    const int fd = open_entry(folder, key, O_RDONLY);
+    close(folder);
     if (fd < 0) return false;
-    bool whole = !toolchain_read(fd, CACHE_BYTES_MAX, &file) && file.size >= CORE_HASH_SIZE;
-    uint8_t *data = (uint8_t *)(uintptr_t)file.data;
-    const size_t size = file.size - CORE_HASH_SIZE;
-    whole = whole && memcmp(data, hash_bytes(data + CORE_HASH_SIZE, size).bytes, CORE_HASH_SIZE) == 0;
+    const bool is_whole = read_entry(fd, bytes);
     (void)futimens(fd, NULL);
     close(fd);
-    if (whole)
-        *bytes = (struct slice){memmove(data, data + CORE_HASH_SIZE, size), size};
-    else
-        free(data);
-    return whole;
+    return is_whole;
 }
 
-// A reader tells a file that is still being written by its hash.
-void kernel_cache_put(const struct core_hash *key, struct slice bytes)
-{
-    const struct core_hash hash = hash_bytes(bytes.data, bytes.size);
-    const int fd = open_entry(key, O_WRONLY | O_CREAT | O_TRUNC);
-    if (fd < 0) return;
-    if (!file_write(fd, (struct slice){hash.bytes, sizeof hash.bytes})) (void)!file_write(fd, bytes);
-    close(fd);
-}
+// ---- the limit ----
 
 struct cached_file {
     char name[KEY_TEXT];
-    int64_t used, size;
+    int64_t used;
+    uint64_t size;
 };
 
 static int newest_first(const void *a, const void *b)
@@ -83,28 +93,68 @@ static int newest_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-void kernel_cache_trim(void)
+static size_t list_cached_files(int folder, struct cached_file **files)
 {
-    enum { ROOM = 2 * CACHE_FILES_MAX };
-    const int fd = open_cache();
-    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
-    struct cached_file *files = folder ? calloc(ROOM, sizeof *files) : NULL;
-    size_t count = 0;
-    for (const struct dirent *entry; files && count < ROOM && (entry = readdir(folder));) {
+    const int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *listing = fd < 0 ? NULL : fdopendir(fd);
+    size_t count = 0, room = 0;
+    for (const struct dirent *entry; listing && (entry = readdir(listing));) {
         struct stat facts;
-        if (strlen(entry->d_name) != KEY_TEXT - 1 || fstatat(fd, entry->d_name, &facts, 0)) continue;
-        files[count] = (struct cached_file){.used = facts.st_mtime, .size = facts.st_size};
-        memcpy(files[count++].name, entry->d_name, KEY_TEXT);
+        if (strlen(entry->d_name) != KEY_TEXT - 1 || fstatat(folder, entry->d_name, &facts, 0)) continue;
+        if (count == room) {
+            room = 2 * room + 256;
+            struct cached_file *grown = realloc(*files, room * sizeof *grown);
+            if (!grown) break;
+            *files = grown;
+        }
+        struct cached_file *file = &(*files)[count++];
+        *file = (struct cached_file){.used = facts.st_mtime, .size = roundup((uint64_t)facts.st_size, DISK_BLOCK)};
+        memcpy(file->name, entry->d_name, KEY_TEXT);
     }
-    if (count) qsort(files, count, sizeof *files, newest_first);
-    int64_t bytes = 0;
-    for (size_t i = 0; i < count; i++) {
-        bytes += files[i].size;
-        if (i >= CACHE_FILES_MAX || bytes > CACHE_BYTES_MAX) unlinkat(fd, files[i].name, 0);
-    }
-    free(files);
-    if (folder)
-        closedir(folder);
+    if (listing)
+        closedir(listing);
     else if (fd >= 0)
         close(fd);
+    return count;
+}
+
+// Returns the bytes that stay.
+static uint64_t trim_cache(int folder)
+{
+    struct cached_file *files = NULL;
+    size_t count = list_cached_files(folder, &files), kept = 0;
+    uint64_t bytes = 0;
+    if (count) qsort(files, count, sizeof *files, newest_first);
+    while (kept < count && bytes + files[kept].size <= TRIMMED_BYTES) bytes += files[kept++].size;
+    while (count > kept) unlinkat(folder, files[--count].name, 0);
+    free(files);
+    return bytes;
+}
+
+static void count_cached_bytes(int folder, uint64_t more)
+{
+    uint64_t bytes = 0;
+    const int fd = openat(folder, "size", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) return;
+    (void)flock(fd, LOCK_EX);
+    const bool is_known = read(fd, &bytes, sizeof bytes) == sizeof bytes && bytes <= KERNEL_CACHE_BYTES_MAX;
+    bytes = is_known && bytes + more <= KERNEL_CACHE_BYTES_MAX ? bytes + more : trim_cache(folder);
+    (void)!pwrite(fd, &bytes, sizeof bytes, 0);
+    (void)flock(fd, LOCK_UN);  // a forked child may have the descriptor, too
+    close(fd);
+}
+
+void kernel_cache_put(const struct core_hash *key, struct slice bytes)
+{
+    uint8_t hash[CORE_HASH_SIZE];
+    const int folder = open_cache(true);
+    if (folder < 0) return;
+    blake2b_256(hash, bytes.data, bytes.size);
+    const int fd = open_entry(folder, key, O_WRONLY | O_CREAT | O_TRUNC);
+    if (fd >= 0) {
+        (void)!writev(fd, (struct iovec[]){{hash, sizeof hash}, {(void *)(uintptr_t)bytes.data, bytes.size}}, 2);
+        close(fd);
+        count_cached_bytes(folder, roundup(sizeof hash + bytes.size, DISK_BLOCK));
+    }
+    close(folder);
 }

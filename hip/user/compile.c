@@ -23,6 +23,7 @@
 #include "hip/user/compilation.h"
 #include "hip/user/dynamic_memory.h"
 #include "hip/user/gpu_code.h"
+#include "hip/user/includes.h"
 #include "hip/user/lanes.h"
 #include "hip/user/marks.h"
 #include "hip/user/races.h"
@@ -468,6 +469,21 @@ static enum core_err find_images_and_traced_bundle(struct compilation *c)
 
 // ---- the request ----
 
+static void begin_dependencies(const struct compilation *c)
+{
+    const struct kernel_request *r = c->request;
+    toolchain_write_dependencies(&c->tools, r->dependencies);
+    if (!module_is(r->source))
+        (void)kernel_includes_hash(&c->tools, r->source, &(struct core_hash){0}, r->dependencies);
+}
+
+// A header may have been edited while the compiler ran.
+static void end_dependencies(const struct compilation *c)
+{
+    if (module_is(c->request->source) || kernel_source_is_current(&c->source, &c->tools))
+        fputc(0, c->request->dependencies);
+}
+
 enum core_err kernel_compile(struct kernel_request *r)
 {
     r->bundle = r->traced_bundle = (struct slice){0};
@@ -488,6 +504,7 @@ enum core_err kernel_compile(struct kernel_request *r)
         err = kernel_source_open(&c->source, &c->tools, r);
     if (!err) snprintf(r->missing, sizeof r->missing, "%s", c->source.missing);
     r->has_setters = !err && *c->source.overwritten;
+    if (!err && r->dependencies) begin_dependencies(c);
     if (!err) err = compilation_find_signature(c);
     if (!err && c->source.launches && r->block_is_guessed) {
         snprintf(
@@ -500,10 +517,10 @@ enum core_err kernel_compile(struct kernel_request *r)
     if (!err) drop_lacking_targets(c);
     if (!err) err = r->traced_too && !r->usage.may_wait ? find_images_and_traced_bundle(c) : find_images(c);
     if (!err) err = write_bundle(c);
+    if (!err && r->dependencies) end_dependencies(c);
     if (err) release(&r->traced_bundle);
     if (err && !r->log[0]) snprintf(r->log, sizeof r->log, "%s", core_error_text(err));
     if (!c) return err;
-    if (c->tools.folder[0]) kernel_cache_trim();
     toolchain_close(&c->tools);
     release(&c->module);
     release(&c->source.bytes);

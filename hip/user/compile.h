@@ -3,6 +3,8 @@
 #ifndef HIP_USER_COMPILE_H
 #define HIP_USER_COMPILE_H
 
+#include <stdio.h>
+
 #include "hip/user/binding.h"
 
 enum { KERNEL_LOG_SIZE = 8192, KERNEL_OPTIONS_MAX = 64 };
@@ -28,6 +30,7 @@ struct kernel_request {
     bool traced_too;                       // such images are made side by side with the others, unless threads may wait
     uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
     bool cut;                              // only the cutter is tried, also if the file compiles whole
+    FILE *dependencies;  // gets their list (dependencies.h), which has its end only if all are known; or NULL
     // ---- found ----
     bool is_whole;     // Clang's HIP mode has compiled the file
     bool needs_cores;  // a program's kernel keeps a function's address, so the bundle lacks an image for a GPU

@@ -7,12 +7,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "hip/user/dependencies.h"
 #include "hip/user/headers.h"
 
 enum { HEADERS_MAX = 256 };
 
 struct search {
     const struct kernel_request *request;
+    FILE *dependencies;
     struct hash_state state;
     uint32_t count;
     struct {
@@ -36,6 +38,7 @@ static bool scan_file(struct search *s, const char *folder, const char *name, in
     while (found && place < s->count && (s->seen[place].device != facts.st_dev || s->seen[place].inode != facts.st_ino))
         place++;
     hash_add(&s->state, &(uint32_t){found ? place + 1 : 0}, sizeof(uint32_t));
+    if (s->dependencies) kernel_dependency_write(s->dependencies, KERNEL_DEPENDS_ON_HEADER, path);
     if (!found || place < s->count) return true;
     if (s->count == HEADERS_MAX || !S_ISREG(facts.st_mode)) return false;
     s->seen[place].device = facts.st_dev;
@@ -112,10 +115,11 @@ static bool scan_text(struct search *s, const char *folder, struct slice text)
     return true;
 }
 
-bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash)
+bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash, FILE *dependencies)
 {
     struct search *s = calloc(1, sizeof *s);
     if (s) s->request = t->request;
+    if (s) s->dependencies = dependencies;
     if (s) hash_begin(&s->state);
     const bool known = s && scan_text(s, t->sources, source);
     if (known) *hash = hash_end(&s->state);

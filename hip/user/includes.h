@@ -8,7 +8,8 @@
 
 // A header is looked for beside the file that names it, in the working folder and in those of -I, as the compiler does.
 // False: the headers can't be known, as where a macro names one.
-bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash);
+// `dependencies`, unless NULL, gets each path that was tried (dependencies.h).
+bool kernel_includes_hash(const struct toolchain *t, struct slice source, struct core_hash *hash, FILE *dependencies);
 // Calls `each` with the absolute path of every header of the user that the text may include, on any side of an #if.
 // If `each` returns the header's text, that is searched, too.
 typedef struct slice kernel_header_fn(void *context, const char *path);

@@ -195,7 +195,7 @@ static bool find_key(const struct toolchain *t, const struct kernel_request *r, 
 {
     struct hash_state state;
     // The compiler would look for headers in these folders, too.
-    if (getenv("CPATH") || getenv("CPLUS_INCLUDE_PATH") || !kernel_includes_hash(t, r->source, key)) return false;
+    if (getenv("CPATH") || getenv("CPLUS_INCLUDE_PATH") || !kernel_includes_hash(t, r->source, key, NULL)) return false;
     hash_begin(&state);
     hash_add(&state, t->identity.bytes, CORE_HASH_SIZE);
     hash_add(&state, key->bytes, CORE_HASH_SIZE);

@@ -18,6 +18,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
+#include "hip/user/dependencies.h"
 #include "hip/user/headers.h"
 
 enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 128 + 2 * KERNEL_OPTIONS_MAX, OUTPUT_MAX = 256 << 20 };
@@ -187,6 +188,21 @@ enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r)
         return CORE_ERR_USAGE;
     }
     return CORE_ERR_OK;
+}
+
+void toolchain_write_dependencies(const struct toolchain *t, FILE *to)
+{
+    char path[PATH_MAX] = "";
+    const char *home = getenv("HOME");
+    kernel_dependency_write(to, KERNEL_DEPENDS_ON_PROGRAM, t->clang);
+    kernel_dependency_write(to, KERNEL_DEPENDS_ON_PROGRAM, t->linker);
+    if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
+        kernel_dependency_write(to, KERNEL_DEPENDS_ON_PROGRAM, path);
+    // TOOLCHAIN_INSTALL may bring a better compiler.
+    snprintf(path, sizeof path, "%s/.local/share/mycel/ziglang/zig", home ? home : "");
+    if (!t->is_zig) kernel_dependency_write(to, KERNEL_DEPENDS_ON_PROGRAM, path);
+    for (uint32_t i = 0; i < t->request->folder_count; i++)
+        kernel_dependency_write(to, KERNEL_DEPENDS_ON_HEADER, t->request->folders[i]);
 }
 
 // ---- running ----

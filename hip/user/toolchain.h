@@ -49,6 +49,7 @@ enum toolchain_program {     // with the folders of headers.h that it sees
 const char *toolchain_choose(struct toolchain *t);
 // Chooses them for a request, which must outlive `t`. UNSUPPORTED, with its `log`.
 CORE_MUST_USE enum core_err toolchain_find(struct toolchain *t, struct kernel_request *r);
+void toolchain_write_dependencies(const struct toolchain *t, FILE *to);                         // dependencies.h
 CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE]);  // makes the folder
 void toolchain_close(struct toolchain *t);                                                      // removes it
 

@@ -6,10 +6,13 @@ import subprocess
 from pathlib import Path
 
 from cases_array_gpus import emulated
+from cases_arrays import PYTHON, prepare
 from cases_cc import start
+from cases_task import lenders
 from harness import GUARD, ROOT, World, case, equal, expect, until
 
-COVERS = ("toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c")
+COVERS = ("toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c", "hip/user/cache.c",
+          "hip/user/dependencies.c", "arrays/queue/bundles.c")
 
 # It logs each step. While the file "closed" exists, a kernel's first step waits, and its two images wait for each other.
 COMPILER = r"""#!/bin/sh
@@ -65,6 +68,31 @@ int main(int, char **words)
     cudaMemcpy(&first, to, sizeof first, cudaMemcpyDeviceToHost);
     printf("%d\n", first);
 }
+"""
+
+# Every child process has page faults.
+HEADERS = r"""import os, pathlib, resource, mycel, numpy
+def launch(where=mycel, source='#include "value.h"', **defines):
+    a = where.zeros(1, "i4")
+    before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+    where.kernel(source + "\n__global__ void k(int *a) { *a = VALUE; }", include=["headers"], defines=defines).launch(over=1, block=1, a=a)
+    return int(numpy.asarray(a)[0]), resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt > before
+def expect(value, what, is_found=True, **how):
+    assert (got := [launch(**how), launch(**how)]) == [(value, True), (value, not is_found)], (what, got)
+os.mkdir("headers")
+for value, path in enumerate(("headers/value.h", "headers/value.h", "value.h")):
+    pathlib.Path(path).write_text(f"#ifndef VALUE\n#define VALUE {value}\n#endif\n")
+    expect(value, path)
+expect(7, "a macro", VALUE=7)
+for entry in pathlib.Path("cache/mycel/kernels").iterdir():
+    entry.write_bytes(entry.read_bytes()[:-1] + b"?")
+expect(2, "a damaged cache")
+os.utime("zig")
+expect(2, "another compiler")
+expect(2, "a mesh", where=mycel.connect())
+os.environ["MYCEL_ISA"] = "portable"
+assert launch()[0] == 2
+expect(2, "a header that a macro names", is_found=False, source='#define NAME "value.h"\n#include NAME')
 """
 
 
@@ -136,3 +164,16 @@ def one_image_serves_all_sizes_of_dynamic_memory(world: World) -> None:
     for size, last in ((256, 63), (4096, 1023)):
         ran = start(world, "./a.out", str(size), str(last), "0", **emulated(1, "CUDA"), MYCEL_ON="gpu", **env)
         equal((ran.stdout, ran.stderr), ("31\n", ""), f"{size} bytes on a GPU")
+
+
+@case
+def a_warm_start_starts_no_process(world: World) -> None:
+    """On the cores, a GPU and a mesh. An edited header, one that hides it, a macro and a new compiler are noticed."""
+    start(world, world.binary, "cc", world.file("two.cu", TWO_KERNELS))
+    os.chmod(child := world.file("child", f'#!/bin/sh\necho child >>{world.path("steps")}\nexec {world.binary} "$@"\n'), 0o755)
+    env = watched_compiler(world) | {"MYCEL_PROGRAM": child, "MYCEL_HOME": lenders(world, 2)[0].home}
+    for place in ({}, emulated(1, "CUDA") | {"MYCEL_ON": "gpu"}):
+        for children in (2, 0):
+            world.file("steps", "")
+            equal((start(world, "./a.out", **env, **place).stdout, steps(world).count("child\n")), ("in order\n", children), f"a run with {place}")
+    start(world, PYTHON, world.file("headers.py", HEADERS), **(prepare(world) | env))

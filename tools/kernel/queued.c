@@ -28,7 +28,7 @@ static uint32_t find_own_gpu_targets(void)
 }
 
 // The plainest target of this kind of processor serves members that come later.
-static int find_targets(struct call *call, uint32_t *targets)
+static int find_targets(struct call *call, uint32_t *targets, uint32_t *of_members)
 {
     const uint32_t own = kernel_cpu_targets(), cpus = kernel_targets_of(KERNEL_CPU);
     json_t *answer;
@@ -40,8 +40,9 @@ static int find_targets(struct call *call, uint32_t *targets)
     }
     const int status = client_ask(call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
                                   CLIENT_PATIENCE_MS, &answer);
-    *targets |= (own & -own) | ((uint32_t)field_number(answer, "targets", 0) & wished);
-    if (field_number(answer, "silent", 0) > 0) *targets = wished;
+    *of_members =
+        field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : (uint32_t)field_number(answer, "targets", 0);
+    *targets |= (own & -own) | (*of_members & wished);
     json_decref(answer);
     return status;
 }
@@ -51,10 +52,12 @@ int command_kernel_compile(struct call *call)
     static struct kernel_run run = {.is_queued = true};
     struct kernel_grid grid;
     char path[HOME_PATH_SIZE + 16];
-    uint32_t targets = 0;
+    uint32_t targets = 0, of_members = 0;
+    snprintf(path, sizeof path, "%s/dependencies", args_text(&call->args, "output", "."));
+    if (args_has(&call->args, "attached")) run.request.dependencies = fopen(path, "wxe");
     snprintf(path, sizeof path, "%s/prepared", args_text(&call->args, "output", "."));
     int status = kernel_run_read_source(call, &run, 1, &grid);
-    if (!status) status = find_targets(call, &targets);
+    if (!status) status = find_targets(call, &targets, &of_members);
     if (!status) status = kernel_run_compile(call, &run, targets);
     const int fd = status ? -1 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (!status && (fd < 0 || file_write(fd, run.request.bundle))) {
@@ -62,7 +65,8 @@ int command_kernel_compile(struct call *call)
         status = core_error_exit(CORE_ERR_IO);
     }
     if (fd >= 0) close(fd);
-    if (!status) output_json(json_pack("{s:{}}", "results"));
+    if (run.request.dependencies) fclose(run.request.dependencies);
+    if (!status) output_json(json_pack("{s:{}, s:I}", "results", "member_targets", (json_int_t)of_members));
     kernel_run_close(&run);
     return status;
 }

@@ -8,8 +8,8 @@
 
 #include "unit_test.h"
 
-#include "client/blake2b.h"
 #include "client/json_field.h"
+#include "core/blake2b.h"
 
 static size_t encode(uint8_t out[FRAME_LIMIT], const struct client_frame *f)
 {

@@ -1,4 +1,4 @@
-#include "client/blake2b.h"
+#include "core/blake2b.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -20,7 +20,8 @@ static uint64_t rotate(uint64_t x, int by)
     return x >> by | x << (64 - by);
 }
 
-static void mix(uint64_t v[16], int a, int b, int c, int d, uint64_t x, uint64_t y)
+__attribute__((always_inline)) static inline void mix(uint64_t v[16], int a, int b, int c, int d, uint64_t x,
+                                                      uint64_t y)
 {
     v[a] += v[b] + x;
     v[d] = rotate(v[d] ^ v[a], 32);
@@ -35,17 +36,19 @@ static void mix(uint64_t v[16], int a, int b, int c, int d, uint64_t x, uint64_t
 static void compress(uint64_t h[WORDS], const uint8_t *block, uint64_t counted, bool last)
 {
     uint64_t v[16], m[16];
-    for (int i = 0; i < 16; i++) {
-        m[i] = 0;
-        for (int k = 0; k < 8; k++) m[i] |= (uint64_t)block[8 * i + k] << (8 * k);
-    }
+    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "a block's words are read as they lie");
+    memcpy(m, block, sizeof m);
     memcpy(v, h, WORDS * sizeof *h);
     memcpy(v + WORDS, start, sizeof start);
     v[12] ^= counted;
     if (last) v[14] = ~v[14];
+        // Unrolled, the words stay in registers.
+#pragma GCC unroll 12
     for (int round = 0; round < ROUNDS; round++) {
         const uint8_t *s = order[round % 10];
+#pragma GCC unroll 4
         for (int i = 0; i < 4; i++) mix(v, i, 4 + i, 8 + i, 12 + i, m[s[2 * i]], m[s[2 * i + 1]]);
+#pragma GCC unroll 4
         for (int i = 0; i < 4; i++)
             mix(v, i, 4 + (i + 1) % 4, 8 + (i + 2) % 4, 12 + (i + 3) % 4, m[s[8 + 2 * i]], m[s[9 + 2 * i]]);
     }

@@ -1,7 +1,7 @@
-// BLAKE2b-256 (RFC 7693) for the library, which computes the name of its peer's socket and a kernel's hash with it, and
-// so needs no other library than libc; everything else uses core/hash.h. Any thread.
-#ifndef CLIENT_BLAKE2B_H
-#define CLIENT_BLAKE2B_H
+// BLAKE2b-256 (RFC 7693) for the code that is part of libmycel, which needs no other library than libc. Everything else
+// uses core/hash.h. Any thread.
+#ifndef CORE_BLAKE2B_H
+#define CORE_BLAKE2B_H
 
 #include <stddef.h>
 #include <stdint.h>
