@@ -1,6 +1,6 @@
 // Held launches, by which a program's kernels are compiled side by side. A kernel can be compiled only when a launch
-// has told its blocks' size. So its first launch starts a compiler and returns, and further launches line up behind it.
-// Any other call of the runtime, a full list and the exit run them all, in order.
+// has told its blocks' size. So its first launch with each size starts a compiler and returns, and further launches
+// line up behind it. Any other call of the runtime, a full list and the exit run them all, in order.
 //
 // Invariants
 //   1. A held launch has no effect that the program could see before that call. So no launch is held that prints or
@@ -10,7 +10,9 @@
 //   3. Compiling threads use only the queue's cache of kernels, and never the runtime's lock.
 #include <sched.h>
 #include <semaphore.h>
+#include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "arrays/cores/threads.h"
 #include "arrays/queue/queue.h"
@@ -60,6 +62,16 @@ static bool prints(const struct host_unit *u, const struct host_kernel *k)
     return false;
 }
 
+// One image serves all sizes of dynamic memory, so a second compiler for another size would repeat the first one's work.
+static bool needs_compiler(struct host *h, const struct host_kernel *k, const struct mycel_shape *shape)
+{
+    if (!k->opened[0]) return true;
+    for (const struct held_launch *l = held; l < held + held_count; l++)
+        if (l->kernel == k->opened[0] && memcmp(&l->shape, shape, offsetof(struct mycel_shape, shared)) == 0)
+            return false;
+    return !queue_has_code(h->queue, k->opened[0], shape);
+}
+
 bool host_has_held_launches(void)
 {
     return held_count;
@@ -68,16 +80,16 @@ bool host_has_held_launches(void)
 bool host_hold_launch(struct host *h, struct host_unit *u, struct host_kernel *k, const struct mycel_host_shape *shape,
                       const struct mycel_shape *compiled, void **arguments)
 {
-    const bool is_first = !k->opened[0];
+    const bool is_first = has_several_cores() && needs_compiler(h, k, compiled);
     if (!is_first && !held_count) return false;
     const bool is_unseen = !prints(u, k) && !host_has_references(k) && !host_has_shared_memory();
-    if (!is_unseen || held_count == HELD_MAX || !host_is_backlog_empty() || !has_several_cores()) return false;
+    if (!is_unseen || held_count == HELD_MAX || !host_is_backlog_empty()) return false;
     struct held_launch *l = &held[held_count];
     *l =
         (struct held_launch){.launch = host_save_launch(u, k, shape, arguments), .queue = h->queue, .shape = *compiled};
     if (!l->launch) return false;
     held_count++;
-    if (is_first && !host_open_kernel(h, u, k, false)) {
+    if (is_first && (k->opened[0] || !host_open_kernel(h, u, k, false))) {
         l->kernel = k->opened[0];
         l->is_compiling = array_thread_start(&l->thread, compile_kernel, l);
     }

@@ -74,6 +74,14 @@ static void keep_code(struct mycel_queue *q, uint64_t kernel, const struct mycel
     close_codes(oldest);
 }
 
+bool queue_has_code(struct mycel_queue *q, const struct mycel_kernel *k, const struct mycel_shape *shape)
+{
+    struct mycel_code *code = queue_is_inherited(q) ? NULL : find_code(q, kernel_identity(k), shape);
+    if (!code) return false;
+    mycel_code_close(code);
+    return true;
+}
+
 int mycel_kernel_code(struct mycel_queue *q, struct mycel_kernel *k, const struct mycel_shape *shape,
                       struct mycel_code **out)
 {

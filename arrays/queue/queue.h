@@ -127,6 +127,10 @@ CORE_MUST_USE int queue_mark(struct mycel_queue *q, double *ms, void *freed);
 void queue_forget_warnings(struct mycel_queue *q);
 // Opens an array in the caller's memory, which must outlast its operations. On a mesh it only takes that address.
 CORE_MUST_USE int queue_adopt(struct mycel_queue *q, const struct array_memory *memory, struct mycel_array **out);
-void queue_forget_codes(struct mycel_queue *q);  // named.c
+
+// ---- named.c ----
+void queue_forget_codes(struct mycel_queue *q);
+// True: mycel_kernel_code will find it without compiling.
+bool queue_has_code(struct mycel_queue *q, const struct mycel_kernel *k, const struct mycel_shape *shape);
 
 #endif

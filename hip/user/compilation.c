@@ -87,6 +87,7 @@ enum core_err compilation_write_text(struct compilation *c)
     fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
+    if (c->module.data && whole_needs_only_threads(c->module)) fputs("#define MYCEL_ONLY_THREADS\n", to);
     if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
     if (has_runtime_1_4(r)) fputs("#define MYCEL_CUDA_GRID\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
@@ -124,7 +125,7 @@ enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor
 {
     struct slice text = {0}, bitcode = {0};
     char flags[FLAGS_SIZE];
-    if (!c->module.data || c->placed >> vendor & 1) return CORE_ERR_OK;
+    if (!c->module.data || c->borrows_bitcode || c->placed >> vendor & 1) return CORE_ERR_OK;
     snprintf(flags, sizeof flags, "-x ir --target=%s -nogpulib -w -O0 -c -emit-llvm", module_forms[vendor].target);
     enum core_err err = module_place(c->module, vendor, c->request->shared, traces_threads(c->request), &text);
     if (!err)
@@ -138,7 +139,10 @@ enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor
 
 const char *compilation_linking(const struct compilation *c, enum kernel_vendor vendor)
 {
-    return c->module.data ? module_forms[vendor].linking : "";
+    if (!c->module.data) return "";
+    const bool has_own_bitcode = c->tools.job_prefix[0] && !c->borrows_bitcode;
+    return has_own_bitcode ? "-Xclang -mlink-builtin-bitcode -Xclang @" TRACED_JOBS "cpu"
+                           : module_forms[vendor].linking;
 }
 
 // ---- the signature; as it is cached: a bundle without images, whose source is the struct findings ----

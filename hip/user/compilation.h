@@ -13,6 +13,8 @@
 
 enum { FLAGS_SIZE = 1536 };
 
+#define TRACED_JOBS "traced-"  // the prefix of the jobs that make traced images beside the others
+
 static const char language_flags[] = TOOLCHAIN_LANGUAGE;
 static const char float_pair[] = "<2 x float>";
 static const char inline_all[] = "-mllvm -inline-threshold=1000000";
@@ -34,6 +36,7 @@ struct compilation {
     enum excerpt_reach reach;  // of the text that compiles
     struct slice module;       // of a whole file; else the cut text is the source
     uint32_t placed;           // a bit for each vendor whose bitcode of the module has been written
+    bool borrows_bitcode;      // its jobs are TRACED_JOBS, and the others' bitcode serves them
     struct slice text;         // the source, between the runtime and the entry
     struct kernel_convergence convergence;
     struct compiled images[KERNEL_TARGETS];

@@ -449,7 +449,9 @@ static enum core_err find_images_and_traced_bundle(struct compilation *c)
     t->compilation.request = &t->request;
     t->compilation.text = (struct slice){0};
     t->compilation.placed = 0;
-    snprintf(t->compilation.tools.job_prefix, sizeof t->compilation.tools.job_prefix, "traced-");
+    t->compilation.borrows_bitcode =
+        c->module.data && c->placed >> KERNEL_CPU & 1 && !module_has_shared_memory(c->module);
+    snprintf(t->compilation.tools.job_prefix, sizeof t->compilation.tools.job_prefix, TRACED_JOBS);
     const bool has_thread = !pthread_create(&thread, NULL, compile_traced_bundle, t);
     enum core_err err = find_images(c);
     if (has_thread)

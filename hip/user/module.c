@@ -472,6 +472,11 @@ bool module_has_dynamic_memory(struct slice module)
     return module.data && ir_find((const char *)module.data, dynamic_memory);
 }
 
+bool module_has_shared_memory(struct slice module)
+{
+    return module_has_dynamic_memory(module) || ir_find((const char *)module.data, "addrspace(3)");
+}
+
 struct placing {
     enum kernel_vendor vendor;
     uint32_t shared;  // bytes of the array of dynamic memory

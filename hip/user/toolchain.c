@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,7 @@
 #include "core/file.h"
 #include "hip/user/dependencies.h"
 #include "hip/user/headers.h"
+#include "hip/user/module.h"
 
 enum { CLANG_NEWEST = 30, CLANG_OLDEST = 14, WORDS_MAX = 128 + 2 * KERNEL_OPTIONS_MAX, OUTPUT_MAX = 256 << 20 };
 
@@ -38,6 +40,31 @@ enum core_err toolchain_read(int fd, size_t most, struct slice *bytes)
     return err;
 }
 
+// ---- children ----
+
+static _Atomic pid_t children[2 * KERNEL_TARGETS];  // that run; 0: the place is free
+static _Atomic bool is_cancelled;
+
+void toolchain_cancel(void)
+{
+    is_cancelled = true;
+    for (size_t i = 0; i < sizeof children / sizeof *children; i++) {
+        const pid_t pid = children[i];
+        if (pid) kill(pid, SIGKILL);
+    }
+}
+
+// The child stays a zombie, so that its number is no other process's while it is listed.
+static void await_child(pid_t pid)
+{
+    const size_t count = sizeof children / sizeof *children;
+    size_t place = 0;
+    while (place < count && !atomic_compare_exchange_strong(&children[place], &(pid_t){0}, pid)) place++;
+    if (is_cancelled) kill(pid, SIGKILL);
+    while (waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT) && errno == EINTR) continue;
+    if (place < count) children[place] = 0;
+}
+
 // Returns a status of waitpid.
 static int spawn(char *const *words, const int files[3])
 {
@@ -50,6 +77,7 @@ static int spawn(char *const *words, const int files[3])
     if (!error) error = posix_spawn(&pid, words[0], &actions, NULL, words, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (error) dprintf(files[2], "can't start %s: %s\n", words[0], strerror(error));
+    if (!error) await_child(pid);
     while (!error && waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
     return status;
 }
@@ -224,7 +252,9 @@ enum core_err toolchain_prepare(struct toolchain *t, char log[KERNEL_LOG_SIZE])
              *base == '/' ? "" : "/", base);
     if (!mkdtemp(t->folder)) t->folder[0] = 0;
     enum core_err err = t->folder[0] ? CORE_ERR_OK : CORE_ERR_IO;
+    const bool is_for_module = t->request && module_is(t->request->source);
     for (const struct kernel_header *h = kernel_headers; h->name && !err; h++) {
+        if (is_for_module && h == kernel_headers + KERNEL_MODULE_HEADERS) break;
         int fd = open_in_folder(t, h->folder, h->name, path);
         for (char *slash = path + strlen(t->folder); fd < 0 && (slash = strchr(slash + 1, '/'));) {
             *slash = 0;
@@ -303,7 +333,7 @@ static void add_flags(struct command *c, const struct toolchain *t, const char *
     for (int size; *flags; flags += size + strspn(flags + size, " ")) {
         size = (int)strcspn(flags, " ");
         if (*flags == '@')
-            add_word(c, "%s/%s%.*s.out", t->folder, t->job_prefix, size - 1, flags + 1);
+            add_word(c, "%s/%.*s.out", t->folder, size - 1, flags + 1);
         else if (size)
             add_word(c, "%.*s", size, flags);
     }

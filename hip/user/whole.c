@@ -176,9 +176,23 @@ void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bo
     }
 }
 
+bool whole_needs_only_threads(struct slice module)
+{
+    static const char *const of_threads[] = {"thread",   "size_",    "block",   "number", "over",  "barrier",
+                                             "partners", "own_warp", "shuffle", "clock",  "assert"};
+    for (const char *at = (const char *)module.data; (at = ir_behind(at, "\ndeclare "));) {
+        const char *name = ir_next_name(at, '@');
+        bool is_known = !name || !ir_starts(name, "@mycel_link_");
+        for (size_t i = 0; i < sizeof of_threads / sizeof *of_threads && !is_known; i++)
+            is_known = ir_starts(name + strlen("@mycel_link_"), of_threads[i]);
+        if (!is_known) return false;
+    }
+    return true;
+}
+
 void whole_write_launch(FILE *to, struct slice module, const struct kernel_signature *s)
 {
-    fputs("#include <mycel_link.h>\n#include <mycel_half_link.h>\n", to);
+    fputs("#include <mycel_link.h>\n", to);
     for (const struct kernel_parameter *p = s->parameters; p < s->parameters + s->count; p++)
         if (p->symbol)
             fprintf(to, "extern \"C\" MYCEL_ON_DEVICE char mycel_symbol_%td[%llu];\n", p - s->parameters,

@@ -34,5 +34,7 @@ void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bo
 
 // Writes the text between the runtime and the entry: it declares the module, and defines MYCEL_LAUNCH as its call.
 void whole_write_launch(FILE *to, struct slice module, const struct kernel_signature *s);
+// The module has no atomics, fences, halves or printf, so Clang needn't parse half of the runtime for it.
+bool whole_needs_only_threads(struct slice module);
 
 #endif

@@ -48,6 +48,15 @@ int main(int count, char **)
 }
 """
 
+TWO_SHAPES = """__global__ void fill(int *n) { n[threadIdx.x] = 1; }
+int main()
+{
+    int *n;
+    cudaMalloc(&n, 64 * sizeof *n);
+    fill<<<1, 32>>>(n), fill<<<1, 64>>>(n);
+}
+"""
+
 SIZES = r"""#include <stdio.h>
 #include <stdlib.h>
 __global__ void turn(int *to, int last, int constant)
@@ -177,3 +186,22 @@ def a_warm_start_starts_no_process(world: World) -> None:
             world.file("steps", "")
             equal((start(world, "./a.out", **env, **place).stdout, steps(world).count("child\n")), ("in order\n", children), f"a run with {place}")
     start(world, PYTHON, world.file("headers.py", HEADERS), **(prepare(world) | env))
+
+
+@case
+def compilers_end_with_their_program(world: World) -> None:
+    """One kernel is compiled for two sizes of blocks at once. After a kill, no process and no temporary file is left."""
+    start(world, world.binary, "cc", world.file("shapes.cu", TWO_SHAPES))
+    os.mkdir(scratch := world.path("scratch"))
+    env = world.env | watched_compiler(world) | {"TMPDIR": scratch}
+    world.file("closed", "")
+    ours, inherited = os.pipe()
+    with subprocess.Popen(["./a.out"], cwd=world.folder, env=env, pass_fds=[inherited]) as program, open(ours, "rb") as pipe:
+        os.close(inherited)
+        try:
+            until(lambda: steps(world).count("MYCEL_USAGE") == min(2, len(os.sched_getaffinity(0))), "a compiler runs for each size")
+            program.kill()
+            expect(bool(select.select([pipe], [], [], GUARD)[0]), "a process has outlived the program")
+        finally:
+            os.remove(world.path("closed"))
+    equal(os.listdir(scratch), [], "the temporary files")

@@ -3,6 +3,7 @@
 #include "hip/user/queued.h"
 
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -12,9 +13,11 @@
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/toolchain.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"
+#include "tools/task/input_watch.h"
 
 enum { TARGETS_MS = 1000 };
 
@@ -47,6 +50,20 @@ static int find_targets(struct call *call, uint32_t *targets, uint32_t *of_membe
     return status;
 }
 
+static void cancel_compiling(int number)
+{
+    (void)number;
+    toolchain_cancel();
+}
+
+// The compilers end with the program that waits for them, and this command then removes their files.
+static void watch_caller(void)
+{
+    if (signal(SIGINT, cancel_compiling) == SIG_IGN) (void)signal(SIGINT, SIG_IGN);
+    (void)signal(SIGTERM, cancel_compiling);
+    input_watch_begin();
+}
+
 int command_kernel_compile(struct call *call)
 {
     static struct kernel_run run = {.is_queued = true};
@@ -58,6 +75,7 @@ int command_kernel_compile(struct call *call)
     snprintf(path, sizeof path, "%s/prepared", args_text(&call->args, "output", "."));
     int status = kernel_run_read_source(call, &run, 1, &grid);
     if (!status) status = find_targets(call, &targets, &of_members);
+    if (!status && args_has(&call->args, "attached")) watch_caller();
     if (!status) status = kernel_run_compile(call, &run, targets);
     const int fd = status ? -1 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (!status && (fd < 0 || file_write(fd, run.request.bundle))) {

@@ -36,8 +36,6 @@ MYCEL_LINK void mycel_link_barrier() { mycel_barrier(); }
 MYCEL_LINK void mycel_link_partners(unsigned mask) { mycel_name_partners(mask); }
 MYCEL_LINK void mycel_link_own_warp(int inside) { mycel_require_own_warp(inside); }
 MYCEL_LINK int mycel_link_shuffle(int value, unsigned lane) { return mycel_shuffle(value, lane); }
-MYCEL_LINK void mycel_link_add(mycel_fsum *sum, double x) { mycel_add(sum, x); }
-MYCEL_LINK void mycel_link_hit(mycel_hits *hits, uint64_t value) { mycel_hit(hits, value); }
 
 #ifdef MYCEL_GPU
 MYCEL_LINK uint64_t mycel_link_clock() { __builtin_trap(); }  // a GPU leaves such a launch to the cores
@@ -78,6 +76,12 @@ MYCEL_LINK void mycel_link_assert(unsigned number)
 #endif
     __builtin_trap();
 }
+
+#ifndef MYCEL_ONLY_THREADS
+#include "mycel_half_link.h"
+
+MYCEL_LINK void mycel_link_add(mycel_fsum *sum, double x) { mycel_add(sum, x); }
+MYCEL_LINK void mycel_link_hit(mycel_hits *hits, uint64_t value) { mycel_hit(hits, value); }
 
 // ---- atomics. On a CPU they are plain changes, of an array or a core's copy (arrays/cores/engine_atomics.c) ----
 
@@ -304,4 +308,5 @@ MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_
     const uint64_t place = (uint64_t)mycel_block_rank() << 32 | mycel_thread();
     mycel_print((uint64_t *)buffer, format, values, count, strings, place);
 }
+#endif
 #endif

@@ -1,7 +1,8 @@
 // The runtime that users' kernels see, for AMD, NVIDIA and CPUs. Every function has one result, to the bit. The driver
 // defines a request's fields (compile.h), such as MYCEL_BLOCK_X; MYCEL_PROBE while it reads the signature;
 // MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser. A whole file's front end
-// (whole.inc) takes only what is the same for all targets.
+// (whole.inc) takes only what is the same for all targets. MYCEL_ONLY_THREADS leaves out all but threads and their
+// meetings, for a module that calls nothing else (whole.h).
 #pragma once
 
 #ifndef MYCEL_WHOLE
@@ -16,7 +17,9 @@ using uint32_t = unsigned;
 using uint64_t = unsigned long;
 using size_t = unsigned long;
 using uintptr_t = unsigned long;
+#ifndef MYCEL_ONLY_THREADS
 #include "mycel_constants.h"
+#endif
 
 #define __host__
 #define __noinline__
@@ -329,6 +332,7 @@ MYCEL_INLINE void mycel_require_own_warp(bool inside)
 #endif
 }
 #endif
+#ifndef MYCEL_ONLY_THREADS
 MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
 template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width = 32)
 {
@@ -604,3 +608,4 @@ MYCEL_INLINE auto abs(T x)
     if constexpr (__is_integral(T)) return x < 0 ? -x : +x;
     else return fabs(x);
 }
+#endif
