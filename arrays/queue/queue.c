@@ -263,6 +263,7 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     const bool is_repeated = op->flags & ARRAY_CORES_ONLY;  // after a GPU has declined it
     if (!err && op->kind == ARRAY_LAUNCH) op->launch = op->code->queued += !is_repeated;
     if (!err && op->kind == ARRAY_LAUNCH && q->takes_help && !q->first_launch_ns) q->first_launch_ns = array_clock_ns();
+    if (!err && q->takes_help && op->launch == 1) q->untried_serial = serial;
     if (!err) {
         note_changes(op);
         queue_append(q, op);

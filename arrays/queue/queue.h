@@ -4,6 +4,7 @@
 // A whole program's main thread *helps*: when it waits for operations that the queue's thread hasn't taken, it runs
 // them itself. While it keeps waiting soon after its launches, the queue's thread leaves them to it for a millisecond.
 // Such a loop then wakes no thread. Other callers don't help, since they may cancel a kernel or need control back.
+// Nobody helps with a kernel's first launch: the caller sleeps, with a full cache as with an empty one.
 //
 // Invariants
 //   1. Serials ascend. All operations up to `finished` have run or were dropped, and none of these still uses a
@@ -51,6 +52,7 @@ struct mycel_queue {
     _Atomic int caller_cpu;         // at the last submission. Neither side spins on the CPU that the other one needs
     _Atomic uint32_t prompt_waits;  // in a row: waits of a helping thread soon after its launches
     uint64_t first_launch_ns;       // since its last wait; 0: there is none
+    uint64_t untried_serial;        // of its last launch that was a kernel's first
     _Alignas(128) _Atomic uint64_t finished;
     _Atomic uint64_t taken;   // the last serial that is
     _Atomic bool is_crowded;  // the last launch had all cores, so a caller that spins would keep one from the next

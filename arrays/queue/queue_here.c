@@ -214,7 +214,7 @@ static void count_wait(struct mycel_queue *q)
 bool queue_help(struct mycel_queue *q)
 {
     if (!q->first_launch_ns && q->taken == q->submitted) return false;
-    if (!array_thread_can_be_borrowed()) {
+    if (q->finished < q->untried_serial || !array_thread_can_be_borrowed()) {
         queue_decline_help(q);
         return false;
     }
