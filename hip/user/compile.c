@@ -196,7 +196,10 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     const bool shares = c->request->usage.shared || c->request->shared;
     if (!err) err = rewrite(shares ? kernel_races_instrument : kernel_races_instrument_unshared, code);
     // The functions' attributes no longer tell what they access, so the optimiser stays away.
-    snprintf(flags, sizeof flags, "-x ir %s -O1 -w -ffp-contract=off -Xclang -disable-llvm-passes -c", target);
+    // With a call before each access, the code generator's slowest passes gain nothing.
+    const char *quick = "-mllvm -enable-misched=false -mllvm -disable-cgp -mllvm -disable-lsr";
+    snprintf(flags, sizeof flags, "-x ir %s -O1 -w -ffp-contract=off -Xclang -disable-llvm-passes %s -c", target,
+             quick);
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
 }
 

@@ -4,11 +4,14 @@
 #include <string.h>
 
 #include "hip/user/cpu_image.h"
+#include "hip/user/ir_names.h"
 #include "hip/user/module.h"
 #include "hip/user/printed.h"
 #include "hip/user/race_detector.h"
 
 // ---- the image ----
+
+enum { ENTRY_STATE_DEPTH = 3 };  // indices into an array of structs of arrays
 
 // Only pointers in registers may lead to an argument.
 static void write_call(FILE *to, const struct ir_operand *pointer, const char *size, int kind)
@@ -41,25 +44,43 @@ static bool escapes_tracing(const char *line)
     return false;
 }
 
+// The entry keeps its threads' turns in arrays (device/entry.inc), which the detector would ignore. In a program's
+// module, no variable of the user has such a name.
+static bool is_entry_state(struct ir *m, const struct ir_names *names, const char *pointer)
+{
+    const struct ir_instruction *i = ir_names_find(names, pointer);
+    for (int steps = 0; steps < ENTRY_STATE_DEPTH && i && ir_among(i->op, "getelementptr"); steps++) {
+        const char *base = i->operands[0].text;
+        if (*base == '@') return ir_starts(base, "@_ZL") && ir_starts(ir_identifier(m, base), "mycel_");
+        i = ir_names_find(names, base);
+    }
+    return false;
+}
+
 static void write_traced(struct ir *m, FILE *to, const void *context)
 {
     const bool has_threads = ir_function(m, "declare ", "@mycel_trace") >= 0;
     const int entry = ir_function(m, "define ", "@" KERNEL_ENTRY);
     const char *shared = "";
     bool traces_all = *(const bool *)context;
+    struct ir_instruction *code = ir_allocate(m, m->count, sizeof *code);
+    struct ir_names names = {0};  // of the present function
+    for (uint32_t line = 0; line < m->count; line++) code[line] = ir_instruction(m, line);
     for (uint32_t line = 0; line < m->count; line++) {
+        if (ir_starts(m->lines[line], "define ")) names = ir_names_of(m, code + line, ir_function_end(m, line) - line);
         if (ir_starts(m->lines[line], MODULE_TRACED)) {
             shared = ir_format(m, "%s%s", shared, define_shared(m, to, m->lines[line]));
             continue;
         }
-        const struct ir_instruction i = ir_instruction(m, line);
+        const struct ir_instruction i = code[line];
         traces_all &= !escapes_tracing(m->lines[line]);
         const bool stores = ir_among(i.op, "store");
         if (stores || ir_among(i.op, "load")) {
             const char *type = stores ? i.operands[0].type : i.type;
-            write_call(to, &i.operands[stores],
-                       ir_format(m, "ptrtoint (ptr getelementptr (%s, ptr null, i32 1) to i64)", type),
-                       stores + (has_threads && ir_among("volatile", i.flags) ? MYCEL_TRACE_VOLATILE : 0));
+            if (!has_threads || !is_entry_state(m, &names, i.operands[stores].text))
+                write_call(to, &i.operands[stores],
+                           ir_format(m, "ptrtoint (ptr getelementptr (%s, ptr null, i32 1) to i64)", type),
+                           stores + (has_threads && ir_among("volatile", i.flags) ? MYCEL_TRACE_VOLATILE : 0));
         } else if (ir_starts(i.detail, "@llvm.mem") && i.count >= 3) {
             write_call(to, &i.operands[1], i.operands[2].text, false);
             write_call(to, &i.operands[0], i.operands[2].text, true);
