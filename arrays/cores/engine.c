@@ -54,6 +54,7 @@ void array_engine_close(struct array_engine *e)
         for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++)
             kernel_memory_unmap(e->of[k].totals[i].memory, e->of[k].totals[i].room);
     }
+    trial_program_free(&e->trial_memory);
     private_copies_close(&e->copies);
     array_cores_close(e->cores);
     free(e->totals.data);
@@ -408,6 +409,7 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
     e->trial = (struct array_trial){
         .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->slice.searched, .budget_ns = budget_ns};
     e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
+    e->trial.memory = &e->trial_memory;
     e->trial.reads = &e->reads;
     e->trial.elements = e->slice.elements;
     struct array_job ended;

@@ -22,6 +22,7 @@ struct array_trial {
     bool is_frugal;                         // it ends when it has taken a few MiB of memory
     struct stray_reads *reads;              // gets those that it finds
     const struct element_source *elements;  // or NULL
+    struct program_trial **memory;          // stays for the next trial, unless this one is frugal; NULL at first
     // ---- found ----
     char warning[KERNEL_WHY_SIZE];
     // ---- found, if its job ends as LEFT ----
@@ -34,6 +35,7 @@ struct array_trial {
     uint32_t operands[KERNEL_PARAMETERS_MAX];  // by region
     uint32_t start, jump;
     uint32_t finished_blocks;
+    uint64_t checked_reports;  // of a program's image, without those of a thread's own memory
     bool samples;
     uint64_t until_ns, until_thread_ns, until_faults;
 };
@@ -47,6 +49,7 @@ void trial_program_sample_block(struct array_trial *t);                    // in
 void trial_program_end_block(struct array_trial *t);
 void trial_program_undo(struct array_trial *t);
 void trial_program_close(struct array_trial *t);
+void trial_program_free(struct program_trial **memory);
 
 // ---- trial.c ----
 // The time that the kernel's present run may spend on a trial; 0: it has none.

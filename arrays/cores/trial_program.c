@@ -1,5 +1,6 @@
 // The part of a trial (trial.h) that only a whole program's kernel has. It sorts the image's reports by their memory.
 #include <setjmp.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -9,15 +10,25 @@
 #include "hip/user/device/operations.inc"
 #include "hip/user/thread_races.h"
 
-enum { WRITES_MAX = 1 << 17, STACK_USED_MAX = 1 << 20, TICK_REPORTS = 32 };
+enum { WRITES_MAX = 1 << 17, STACK_USED_MAX = 1 << 20, KNOWN_ARRAYS = 256 };
+// Reports between two looks at the clock. On a holder, each may wait for another member.
+enum { TICK_REPORTS = 256, HOLDER_TICK_REPORTS = 32 };
 // A sample's limits: accesses in a turn of a chosen thread, in one of another thread, and in all; a turn's kept writes.
 enum { LONG_TURN = 1 << 18, SHORT_TURN = 64, SAMPLE_ACCESSES = 12 * LONG_TURN, TURN_WRITES = WRITES_MAX / 16 };
 
+// The bytes of an operand's array.
+struct known_array {
+    const uint8_t *bytes;
+    uint64_t size;
+    bool is_input;  // no thread writes it, so its reads can't race
+};
+
+// A trial clears all in front of `threads`.
 struct program_trial {
     void (*tick)(void *trial);
     void (*block_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);  // or NULL
     uintptr_t frame, shared, shared_end;
-    uint32_t reports, write_count;
+    uint32_t until_tick, write_count;
     const uint8_t *kept;  // by the last write
     uint64_t kept_size;
     struct {
@@ -25,11 +36,13 @@ struct program_trial {
         uint32_t last_access, last_write;  // the counts at which the running thread's turn ends
         sigjmp_buf next_thread;
     } sample;
+    struct known_array arrays[KNOWN_ARRAYS];  // a cache, by a hash of the address
     struct thread_races threads;
     struct trial_write {
         uint8_t *at;
-        uint8_t size, before[7];
+        uint8_t before[8];
     } writes[WRITES_MAX];
+    uint8_t write_sizes[WRITES_MAX];
 };
 
 static _Thread_local struct array_trial *trial;  // the image's calls have no argument for it
@@ -78,9 +91,10 @@ static void keep_bytes(struct program_trial *p, const uint8_t *at, uint64_t size
     for (uint64_t done = 0; done < size; done += sizeof p->writes->before) {
         if (p->write_count == WRITES_MAX) array_cores_leave();
         struct trial_write *w = &p->writes[p->write_count];
-        *w = (struct trial_write){.at = (uint8_t *)(uintptr_t)at + done,
-                                  .size = (uint8_t)MIN(size - done, sizeof w->before)};
-        memcpy(w->before, w->at, w->size);
+        const size_t part = MIN(size - done, sizeof w->before);
+        p->write_sizes[p->write_count] = (uint8_t)part;
+        w->at = (uint8_t *)(uintptr_t)at + done;
+        trace_bytes_copy(w->before, at + done, part);
         p->write_count++;
     }
 }
@@ -125,19 +139,6 @@ static void count_access(struct array_trial *t, uint32_t kind)
     block_turn_of(t)->yield();
 }
 
-// Most accesses of a long thread read such an array, and can't race.
-static bool is_in_input(const struct array_operation *op, uintptr_t at)
-{
-    bool is_found = false;
-    for (uint32_t i = 0; i < op->count; i++) {
-        const struct mycel_array *a = op->operands[i].array;
-        if (!a || !is_within(at, a->memory.bytes, a->memory.size)) continue;
-        if (op->written >> i & 1) return false;
-        is_found = true;
-    }
-    return is_found && !(op->flags & MYCEL_CALL_STORED_POINTERS);
-}
-
 static void run_chosen_thread(struct array_trial *t, uint32_t thread)
 {
     block_turn_of(t)->only_thread = thread + 1;
@@ -156,11 +157,55 @@ void trial_program_sample_block(struct array_trial *t)
 
 // ---- reports ----
 
-static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
+static struct known_array find_known_array(const struct array_operation *op, uintptr_t at)
 {
-    struct array_trial *t = trial;
+    struct known_array found = {.is_input = !(op->flags & MYCEL_CALL_STORED_POINTERS)};
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct mycel_array *a = op->operands[i].array;
+        if (!a || !is_within(at, a->memory.bytes, a->memory.size)) continue;
+        found.bytes = a->memory.bytes;
+        found.size = a->memory.size;
+        found.is_input &= !(op->written >> i & 1);
+    }
+    return found;
+}
+
+static struct known_array *cached_array(struct program_trial *p, const uint8_t *at)
+{
+    const uint64_t gibibyte = (uintptr_t)at >> 30;  // arrays lie further apart (memory.c)
+    return &p->arrays[(gibibyte ^ gibibyte / KNOWN_ARRAYS) % KNOWN_ARRAYS];
+}
+
+static bool has_all_bytes(const struct known_array *a, const uint8_t *at, uint64_t size)
+{
+    return is_within((uintptr_t)at, a->bytes, a->size) && size <= a->size - (uint64_t)(at - a->bytes);
+}
+
+// False: the access can't race.
+static bool note_global_access(struct array_trial *t, const uint8_t *at, uint64_t size, uint32_t kind)
+{
     struct program_trial *p = t->program;
-    if (++p->reports % TICK_REPORTS == 0) p->tick(t);
+    struct known_array *a = cached_array(p, at);
+    const bool writes = kind & MYCEL_TRACE_WRITE;
+    if (!has_all_bytes(a, at, size)) {
+        *a = find_known_array(t->op, (uintptr_t)at);
+        check_margins(t, at, size, writes);
+    }
+    if (p->block_tracer)
+        p->block_tracer(at, size, writes);
+    else if (writes)
+        keep_bytes(p, at, size);
+    return kind != MYCEL_TRACE_READ || !a->size || !a->is_input;
+}
+
+__attribute__((noinline)) static void note_any_report(const uint8_t *at, uint64_t size, uint32_t kind,
+                                                      struct array_trial *t)
+{
+    struct program_trial *p = t->program;
+    if (!p->until_tick) {
+        p->until_tick = t->is_frugal ? HOLDER_TICK_REPORTS : TICK_REPORTS;
+        p->tick(t);
+    }
     if (kind == MYCEL_TRACE_SHARED) {
         p->shared = MIN(p->shared, (uintptr_t)at);
         p->shared_end = MAX(p->shared_end, (uintptr_t)at + size);
@@ -169,25 +214,45 @@ static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
     const bool is_access = kind < MYCEL_TRACE_THREAD && size;
     const bool is_global = is_access && !is_shared(p, (uintptr_t)at);
     if (is_global && is_private(t, (uintptr_t)at)) return;
+    t->checked_reports++;
     if (t->samples && is_access) count_access(t, kind);
     if (t->samples && kind == MYCEL_TRACE_THREAD) begin_thread_turn(t, (uint32_t)size);
-    if (t->samples && kind == MYCEL_TRACE_READ && is_in_input(t->op, (uintptr_t)at)) return;
-    if (is_global) {
-        const bool writes = kind & MYCEL_TRACE_WRITE;
-        check_margins(t, at, size, writes);
-        if (p->block_tracer)
-            p->block_tracer(at, size, writes);
-        else if (writes)
-            keep_bytes(p, at, size);
-    }
+    if (is_global && !note_global_access(t, at, size, kind)) return;
     if (!p->threads.found.at) thread_races_note(&p->threads, at, size, kind);
+}
+
+// Most reports are of a thread's own memory, or are reads of an input. They take a short way.
+static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
+{
+    struct array_trial *t = trial;
+    struct program_trial *p = t->program;
+    if (--p->until_tick && kind <= MYCEL_TRACE_WRITE && !is_shared(p, (uintptr_t)at)) {
+        const struct known_array *a = cached_array(p, at);
+        const bool reads_input = kind == MYCEL_TRACE_READ && a->is_input && has_all_bytes(a, at, size);
+        if (reads_input && !t->samples && !p->block_tracer) {
+            t->checked_reports++;
+            return;
+        }
+        if (is_private(t, (uintptr_t)at)) return;
+    }
+    note_any_report(at, size, kind, t);
+}
+
+void trial_program_free(struct program_trial **memory)
+{
+    if (*memory) munmap(*memory, sizeof **memory);
+    *memory = NULL;
 }
 
 bool trial_program_open(struct array_trial *t, void (*tick)(void *trial))
 {
-    struct program_trial *p = mmap(NULL, sizeof *p, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    struct program_trial *p = *t->memory;
+    if (!p) p = mmap(NULL, sizeof *p, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED) return false;
+    *t->memory = memset(p, 0, offsetof(struct program_trial, threads));
+    thread_races_reset(&p->threads);
     p->tick = tick;
+    p->until_tick = HOLDER_TICK_REPORTS;
     p->block_tracer = kernel_cpu_tracer;
     p->shared = UINTPTR_MAX;
     t->program = p;
@@ -212,7 +277,8 @@ void trial_program_undo(struct array_trial *t)
 {
     for (struct program_trial *p = t->program; p->write_count;) {
         const struct trial_write *w = &p->writes[--p->write_count];
-        if (memcmp(w->at, w->before, w->size) != 0) memcpy(w->at, w->before, w->size);
+        const size_t size = p->write_sizes[p->write_count];
+        if (trace_bytes_differ(w->at, w->before, size)) trace_bytes_copy(w->at, w->before, size);
     }
 }
 
@@ -238,7 +304,7 @@ void trial_program_close(struct array_trial *t)
     if (!t->program) return;
     if (t->program->threads.found.at) describe_race(t, &t->program->threads.found);
     block_turn_of(t)->only_thread = 0;
-    munmap(t->program, sizeof *t->program);
+    if (t->is_frugal) trial_program_free(t->memory);
     kernel_cpu_tracer = NULL;
     t->program = NULL;
 }

@@ -1,22 +1,17 @@
 #include "hip/user/thread_races.h"
 
-#include <string.h>
 #include <sys/param.h>
 
 #include "hip/user/device/operations.inc"
 
-enum { WORD = 4, WARP = 32 };
+enum { WORD = 4, WARP = 32, RUN = 128 };
 
+// The words of each RUN bytes have neighbouring slots, since the table is larger than the nearest caches.
 static struct thread_word *slot_of(struct thread_races *d, const uint8_t *at)
 {
-    return &d->words[((uintptr_t)at * UINT64_C(0x9e3779b97f4a7c15) >> 40) % THREAD_RACES_WORDS];
-}
-
-static struct thread_word *word_at(struct thread_races *d, const uint8_t *at)
-{
-    struct thread_word *w = slot_of(d, at);
-    if (w->at != at) *w = (struct thread_word){.at = at};
-    return w;
+    const uint64_t address = (uintptr_t)at, run = address / RUN + (address % WORD << 40);
+    const uint64_t first = run * UINT64_C(0x9e3779b97f4a7c15) / (UINT64_MAX / THREAD_RACES_WORDS + 1);
+    return &d->words[(first + address % RUN / WORD) % THREAD_RACES_WORDS];
 }
 
 // Whether an earlier access may also happen after the present thread's.
@@ -35,9 +30,12 @@ static void report(struct thread_races *d, struct thread_race race)
 static void note_read(struct thread_races *d, const uint8_t *at)
 {
     // A long thread's reads would drive all writes out of the table.
-    const struct thread_word *held = slot_of(d, at);
-    if (held->at != at && held->write.time > d->barrier) return;
-    struct thread_word *w = word_at(d, at);
+    struct thread_word *w = slot_of(d, at);
+    if (w->at != at && w->write.time > d->barrier) return;
+    if (w->at != at) {
+        *w = (struct thread_word){.at = at, .read = {d->now, d->thread}};
+        return;
+    }
     if (w->has_changed && is_unordered(d, w->write))
         report(d, (struct thread_race){at, w->write.thread, d->thread, true});
     if (!is_unordered(d, w->read)) w->read = (struct thread_access){d->now, d->thread};
@@ -45,7 +43,11 @@ static void note_read(struct thread_races *d, const uint8_t *at)
 
 static void note_write(struct thread_races *d, const uint8_t *at, bool changes)
 {
-    struct thread_word *w = word_at(d, at);
+    struct thread_word *w = slot_of(d, at);
+    if (w->at != at) {
+        *w = (struct thread_word){.at = at, .write = {d->now, d->thread}, .has_changed = changes};
+        return;
+    }
     const bool has_rival = is_unordered(d, w->write);
     if (changes && has_rival) report(d, (struct thread_race){at, w->write.thread, d->thread, false});
     if (changes && is_unordered(d, w->read)) report(d, (struct thread_race){at, d->thread, w->read.thread, true});
@@ -55,14 +57,24 @@ static void note_write(struct thread_races *d, const uint8_t *at, bool changes)
 
 static void finish_write(struct thread_races *d)
 {
-    for (uint32_t k = 0; d->written && k < d->written_size; k += WORD)
-        note_write(d, d->written + k, memcmp(d->written + k, d->before + k, MIN(WORD, d->written_size - k)) != 0);
+    const uint8_t *at = d->written;
+    const uint32_t size = d->written_size;
+    for (uint32_t k = 0; k < size; k += WORD)
+        note_write(d, at + k, trace_bytes_differ(at + k, d->before + k, MIN(WORD, size - k)));
     d->written = NULL;
+}
+
+void thread_races_reset(struct thread_races *d)
+{
+    d->found = (struct thread_race){0};
+    d->thread = 0;
+    d->written = NULL;
+    d->barrier = ++d->now;
 }
 
 void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size, uint32_t kind)
 {
-    finish_write(d);
+    if (d->written) finish_write(d);
     d->now++;
     switch (kind) {
     case MYCEL_TRACE_READ:
@@ -70,7 +82,7 @@ void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size,
         break;
     case MYCEL_TRACE_WRITE:
         d->written_size = (uint32_t)MIN(size, THREAD_RACES_WRITE_MAX);
-        memcpy(d->before, at, d->written_size);
+        trace_bytes_copy(d->before, at, d->written_size);
         d->written = at;
         break;
     case MYCEL_TRACE_THREAD: d->thread = (uint32_t)(size % KERNEL_BLOCK_MAX); break;

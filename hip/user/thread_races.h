@@ -13,6 +13,8 @@
 #ifndef HIP_USER_THREAD_RACES_H
 #define HIP_USER_THREAD_RACES_H
 
+#include <string.h>
+
 #include "hip/user/bundle.h"
 
 enum { THREAD_RACES_WORDS = 1 << 15, THREAD_RACES_WRITE_MAX = 64 };
@@ -45,5 +47,32 @@ struct thread_races {
 
 // Takes a report of the image, but none of a thread's own memory. A barrier ends each block.
 void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size, uint32_t kind);
+void thread_races_reset(struct thread_races *d);  // as zeroing it, in constant time
+
+// As memcpy and memcmp. Nearly every traced access has 4 or 8 bytes, which need no call.
+static inline void trace_bytes_copy(uint8_t *to, const uint8_t *from, size_t size)
+{
+    if (size == 4)
+        memcpy(to, from, 4);
+    else if (size == 8)
+        memcpy(to, from, 8);
+    else
+        memcpy(to, from, size);
+}
+
+static inline bool trace_bytes_differ(const uint8_t *a, const uint8_t *b, size_t size)
+{
+    uint64_t x = 0, y = 0;
+    if (size == 4) {
+        memcpy(&x, a, 4);
+        memcpy(&y, b, 4);
+    } else if (size == 8) {
+        memcpy(&x, a, 8);
+        memcpy(&y, b, 8);
+    } else {
+        return memcmp(a, b, size) != 0;
+    }
+    return x != y;
+}
 
 #endif
