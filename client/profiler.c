@@ -203,7 +203,7 @@ static void print_kernels(void)
         all.checking_ns += rows[i]->counts.checking_ns;
     }
     if (!all.launches && !all.compiling_ns) return;
-    qsort((void *)rows, row_count, sizeof *rows, slowest_first);
+    qsort((void *)rows, row_count, sizeof(struct profiler_row *), slowest_first);
     fprintf(stderr, "mycel: kernels of process %d\n%5s %11s %9s %11s %11s %11s  kernel [place]\n", (int)getpid(),
             "share", "time ms", "launches", "each us", "compile ms", "check ms");
     for (uint32_t i = 0; i < row_count; i++) {

@@ -62,7 +62,7 @@ static bool prints(const struct host_unit *u, const struct host_kernel *k)
     return false;
 }
 
-// One image serves all sizes of dynamic memory, so a second compiler for another size would repeat the first one's work.
+// One image serves all sizes of dynamic memory, so a compiler for another size would repeat the work.
 static bool needs_compiler(struct host *h, const struct host_kernel *k, const struct mycel_shape *shape)
 {
     if (!k->opened[0]) return true;

@@ -1,5 +1,5 @@
-// Titles of a program's kernels in the profile (client/profiler.h). Kernels that share a name, as a template's instances
-// do, are told apart by their demangled names.
+// Titles of a program's kernels in the profile (client/profiler.h). Kernels that share a name, as a template's
+// instances do, are told apart by their demangled names.
 #include <ctype.h>
 #include <dlfcn.h>
 #include <stdlib.h>

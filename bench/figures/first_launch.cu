@@ -23,9 +23,15 @@ __global__ void block_sum(const float *x, float *y)
     if (!threadIdx.x) *y = partial[0];
 }
 
+template <int factor> static int launch_and_wait(int n, const float *x, float *y)
+{
+    saxpy<factor><<<n / 256, 256>>>(n, x, y);
+    return cudaDeviceSynchronize();
+}
+
 template <int... factors> static void launch_each(int n, const float *x, float *y, std::integer_sequence<int, factors...>)
 {
-    const int errors[] = {(saxpy<factors + 3><<<n / 256, 256>>>(n, x, y), cudaDeviceSynchronize())...};
+    const int errors[] = {launch_and_wait<factors + 3>(n, x, y)...};
     (void)errors;
 }
 

@@ -54,13 +54,13 @@ CORE_MUST_USE enum core_err toolchain_prepare(struct toolchain *t, char log[KERN
 void toolchain_close(struct toolchain *t);                                                      // removes it
 
 // Runs a program on `input` with `flags`, which are separated by spaces. `job` is a name that no other thread uses at
-// the time; a flag @JOB is the file that such a job has made, named with its prefix. `output` gets what it made, followed by a NUL; the caller
-// frees it. USAGE, with the program's words in `log`; IO, NO_MEMORY.
+// the time; a flag @JOB is the file that such a job has made, named with its prefix. `output` gets what it made,
+// followed by a NUL; the caller frees it. USAGE, with the program's words in `log`; IO, NO_MEMORY.
 CORE_MUST_USE enum core_err toolchain_run(const struct toolchain *t, enum toolchain_program program, const char *job,
                                           const char *flags, struct slice input, struct slice *output,
                                           char log[KERNEL_LOG_SIZE]);
 
-// Kills this process's running programs and all later ones, so that compiling fails with IO. Safe in a signal's handler.
+// Kills the running programs and all later ones, so that compiling fails with IO. Safe in a signal's handler.
 void toolchain_cancel(void);
 // Runs any program with these three files. False: it failed.
 bool toolchain_spawn(char *const *words, const int files[3]);

@@ -59,8 +59,10 @@ static void cancel_compiling(int number)
 // The compilers end with the program that waits for them, and this command then removes their files.
 static void watch_caller(void)
 {
-    if (signal(SIGINT, cancel_compiling) == SIG_IGN) (void)signal(SIGINT, SIG_IGN);
-    (void)signal(SIGTERM, cancel_compiling);
+    const struct sigaction cancel = {.sa_handler = cancel_compiling, .sa_flags = SA_RESTART};
+    struct sigaction inherited;
+    if (!sigaction(SIGINT, NULL, &inherited) && inherited.sa_handler != SIG_IGN) sigaction(SIGINT, &cancel, NULL);
+    sigaction(SIGTERM, &cancel, NULL);
     input_watch_begin();
 }
 

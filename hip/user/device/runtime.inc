@@ -1,8 +1,7 @@
 // The runtime that users' kernels see, for AMD, NVIDIA and CPUs. Every function has one result, to the bit. The driver
 // defines a request's fields (compile.h), such as MYCEL_BLOCK_X; MYCEL_PROBE while it reads the signature;
 // MYCEL_USAGE for usage.h; MYCEL_LANES for code that goes through the vectoriser. A whole file's front end
-// (whole.inc) takes only what is the same for all targets. MYCEL_ONLY_THREADS leaves out all but threads and their
-// meetings, for a module that calls nothing else (whole.h).
+// (whole.inc) takes only what is the same for all targets.
 #pragma once
 
 #ifndef MYCEL_WHOLE
@@ -17,9 +16,7 @@ using uint32_t = unsigned;
 using uint64_t = unsigned long;
 using size_t = unsigned long;
 using uintptr_t = unsigned long;
-#ifndef MYCEL_ONLY_THREADS
 #include "mycel_constants.h"
-#endif
 
 #define __host__
 #define __noinline__
@@ -332,7 +329,7 @@ MYCEL_INLINE void mycel_require_own_warp(bool inside)
 #endif
 }
 #endif
-#ifndef MYCEL_ONLY_THREADS
+#ifndef MYCEL_ONLY_THREADS  // the driver defines it for a module that needs none of the rest (whole.h)
 MYCEL_INLINE unsigned __lane_id() { return mycel_thread() & 31; }
 template <class T> MYCEL_INLINE T __shfl(T value, unsigned lane, unsigned width = 32)
 {
@@ -587,7 +584,6 @@ MYCEL_INLINE long long __double_as_longlong(double x) { return __builtin_bit_cas
 MYCEL_INLINE double __longlong_as_double(long long x) { return __builtin_bit_cast(double, x); }
 
 #include "mycel_math.h"
-
 template <class A, class B> MYCEL_ANYWHERE auto min(A a, B b)
 {
     const decltype(a + b) x = a, y = b;
