@@ -76,6 +76,11 @@ uint64_t kernel_identity(const struct mycel_kernel *k)
     return k->identity;
 }
 
+const char *kernel_source_text(const struct mycel_kernel *k)
+{
+    return k->source;
+}
+
 const char *kernel_title(const struct mycel_kernel *k)
 {
     return k->title ? k->title : k->name;

@@ -10,6 +10,7 @@
 #include "core/blake2b.h"
 #include "hip/user/cache.h"
 #include "hip/user/dependencies.h"
+#include "hip/user/module.h"
 
 static void take_member_targets(void *targets, const char *json)
 {
@@ -43,6 +44,12 @@ static void write_program(FILE *to, const char *name)
     }
 }
 
+// Of dynamic shared memory. The images of a program's kernel do, but only on the cores.
+static bool serves_all_sizes(const struct mycel_queue *q, const struct mycel_kernel *k)
+{
+    return !q->m && !q->devices && strncmp(kernel_source_text(k), MODULE_START, strlen(MODULE_START)) == 0;
+}
+
 // False: no memory.
 static bool find_bundle_key(const struct mycel_queue *q, const struct mycel_kernel *k, const struct mycel_shape *shape,
                             long member_targets, struct core_hash *key)
@@ -54,7 +61,8 @@ static bool find_bundle_key(const struct mycel_queue *q, const struct mycel_kern
     if (!to) return false;
     fprintf(to, "bundle %u %ld %d %d %s\n", kernel_cpu_targets(), member_targets, has_header_paths,
             q->m ? (int)array_devices_wished() : -1, q->m ? "" : q->choice.variable);
-    fwrite(shape, sizeof *shape, 1, to);
+    fprintf(to, "%u %u %u %u %u\n", shape->axes, shape->block[0], shape->block[1], shape->block[2],
+            serves_all_sizes(q, k) ? 0 : shape->shared);
     kernel_write_request(to, k, q->m, write_program);
     const bool is_written = !fclose(to);
     if (is_written) blake2b_256(key->bytes, text, size);
@@ -91,7 +99,10 @@ int queue_open_bundle(struct mycel_queue *q, const struct mycel_kernel *k, const
     int err = q->m ? ask_member_targets(q->m, &member_targets) : MYCEL_OK;
     if (err) return err;
     if (!find_bundle_key(q, k, shape, member_targets, &key)) return explain(MYCEL_NO_MEMORY, "out of memory");
-    if (open_cached_bundle(q, &key, out)) return MYCEL_OK;
+    if (open_cached_bundle(q, &key, out)) {
+        kernel_cpu_set_dynamic_size((*out)->image, shape->shared);
+        return MYCEL_OK;
+    }
     const struct mycel_launch like = {.size = sizeof like,
                                       .over = 1,
                                       .over_y = shape->axes > 1,

@@ -21,6 +21,7 @@
 
 #include "hip/user/cache.h"
 #include "hip/user/compilation.h"
+#include "hip/user/cpu_image.h"
 #include "hip/user/dynamic_memory.h"
 #include "hip/user/gpu_code.h"
 #include "hip/user/includes.h"
@@ -400,8 +401,7 @@ static enum core_err write_bundle(struct compilation *c)
         if (bytes.size == head) continue;
         struct kernel_image *image = &c->bundle.images[c->bundle.image_count++];
         *image = (struct kernel_image){.vectorised = bytes.data[0], .code = {bytes.data + head, bytes.size - head}};
-        if (kernel_targets[row].vendor == KERNEL_CPU)
-            dynamic_memory_set_size(image->code, c->request->shared ? c->request->shared : 1);
+        if (kernel_targets[row].vendor == KERNEL_CPU) kernel_cpu_set_dynamic_size(image->code, c->request->shared);
         image->takes_boxes = kernel_targets[row].vendor != KERNEL_CPU && takes_boxes(c);
         snprintf(image->target, sizeof image->target, "%s", kernel_targets[row].name);
         if (*scalar) snprintf(c->request->scalar, KERNEL_WHY_SIZE, "%s", scalar);

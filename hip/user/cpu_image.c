@@ -92,6 +92,13 @@ struct slice kernel_cpu_section(struct slice code, const char *name)
     return (struct slice){0};
 }
 
+void kernel_cpu_set_dynamic_size(struct slice code, uint32_t bytes)
+{
+    const struct slice constant = kernel_cpu_section(code, KERNEL_DYNAMIC_SECTION);
+    const uint64_t size = bytes ? bytes : 1;
+    if (constant.size == sizeof size) memcpy((void *)(uintptr_t)constant.data, &size, sizeof size);
+}
+
 // Symbol `index` of the section `symbols`: an import's address, or 0.
 static uint64_t import_of(struct slice code, const Elf64_Ehdr *head, uint32_t symbols, uint64_t index)
 {

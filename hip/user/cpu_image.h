@@ -10,6 +10,7 @@ enum { KERNEL_CPU_STACKS = KERNEL_BLOCK_MAX * (64 << 10) };  // bytes, as in dev
 
 // A traced image with this section reports every access to an argument, and its threads may run in any order.
 #define KERNEL_TRACES_ALL_SECTION ".mycel.traces_all"
+#define KERNEL_DYNAMIC_SECTION    ".mycel.dynamic"  // has the size of `extern __shared__` (dynamic_memory.h)
 
 struct kernel_cpu {
     uint8_t *memory, *stacks;
@@ -29,6 +30,7 @@ extern _Thread_local void (*kernel_cpu_adder)(void *element, double x, uint32_t 
 uint32_t kernel_cpu_targets(void);
 
 struct slice kernel_cpu_section(struct slice code, const char *name);  // its bytes in the image; empty: there is none
+void kernel_cpu_set_dynamic_size(struct slice code, uint32_t bytes);   // in place, if the image has that section
 
 // MALFORMED, NO_MEMORY, REFUSED: the system allows no executable memory.
 CORE_MUST_USE enum core_err kernel_cpu_open(struct kernel_cpu *k, struct slice code);

@@ -5,22 +5,15 @@
 #include "hip/user/cpu_image.h"
 #include "hip/user/module.h"
 
-#define SECTION ".mycel.dynamic"
-
 // Nothing reads the constant before the checks are added, so it is marked as used. So is the array, or Clang would
 // split one that has only constant indices into variables.
 void dynamic_memory_define_size(FILE *to)
 {
-    fputs(DYNAMIC_MEMORY_BYTES " = internal externally_initialized constant i64 0, section \"" SECTION "\", align 8\n"
-                               "@llvm.compiler.used = appending global [2 x ptr] [ptr " DYNAMIC_MEMORY
-                               ", ptr " DYNAMIC_MEMORY_BYTES "], section \"llvm.metadata\"\n",
+    fputs(DYNAMIC_MEMORY_BYTES
+          " = internal externally_initialized constant i64 0, section \"" KERNEL_DYNAMIC_SECTION "\", align 8\n"
+          "@llvm.compiler.used = appending global [2 x ptr] [ptr " DYNAMIC_MEMORY ", ptr " DYNAMIC_MEMORY_BYTES
+          "], section \"llvm.metadata\"\n",
           to);
-}
-
-void dynamic_memory_set_size(struct slice image, uint64_t bytes)
-{
-    const struct slice constant = kernel_cpu_section(image, SECTION);
-    if (constant.size == sizeof bytes) memcpy((void *)(uintptr_t)constant.data, &bytes, sizeof bytes);
 }
 
 // ---- the plain build ----

@@ -13,7 +13,5 @@ void dynamic_memory_define_size(FILE *to);  // writes that constant into a modul
 // Gives the array its size for Clang's checks in the plain build, which know only objects. It takes an unoptimised
 // module. The caller frees the text. NO_MEMORY.
 CORE_MUST_USE enum core_err dynamic_memory_bound(struct slice module, struct slice *text);
-// Changes a linked image in place, if it has the constant.
-void dynamic_memory_set_size(struct slice image, uint64_t bytes);
 
 #endif
