@@ -19,13 +19,21 @@ MYCEL_INLINE void mycel_mark_progress() {}
 MYCEL_INLINE void mycel_mark_swap() {}
 #endif
 
+MYCEL_INLINE unsigned mycel_grid_row(unsigned row)
+{
+#if defined(MYCEL_CUDA_GRID) && defined(MYCEL_LANES)
+    __builtin_assume(row < 65535);  // toolkit/host_launch.c refuses more, so an int made of it isn't negative
+#endif
+    return row;
+}
+
 #define MYCEL_ANSWERS(name, x_, y_, z_)                   \
     MYCEL_LINK unsigned mycel_link_##name##x() { return x_; } \
     MYCEL_LINK unsigned mycel_link_##name##y() { return y_; } \
     MYCEL_LINK unsigned mycel_link_##name##z() { return z_; }
 MYCEL_ANSWERS(thread_, mycel_x(), mycel_y(), mycel_z())
 MYCEL_ANSWERS(size_, MYCEL_BLOCK_X, MYCEL_BLOCK_Y, MYCEL_BLOCK_Z)
-MYCEL_ANSWERS(block_, mycel_block_x(), mycel_block_y(), mycel_block_z())
+MYCEL_ANSWERS(block_, mycel_block_x(), mycel_grid_row(mycel_block_y()), mycel_grid_row(mycel_block_z()))
 MYCEL_ANSWERS(blocks_, mycel_blocks_x(), mycel_blocks_y(), mycel_blocks_z())
 MYCEL_LINK unsigned mycel_link_thread() { return mycel_thread(); }
 MYCEL_LINK unsigned mycel_link_threads() { return MYCEL_THREADS; }

@@ -253,15 +253,8 @@ MYCEL_INLINE unsigned mycel_block_y() { return mycel_block() / mycel_blocks_x() 
 MYCEL_INLINE unsigned mycel_block_z() { return mycel_block() / mycel_blocks_x() / mycel_blocks_y() + MYCEL_INDEX_Z; }
 #else
 MYCEL_INLINE unsigned mycel_block_x() { return mycel_this_x; }
-MYCEL_INLINE unsigned mycel_grid_row(unsigned row)
-{
-#if defined(MYCEL_CUDA_GRID) && defined(MYCEL_LANES)
-    __builtin_assume(row < 65535);  // toolkit/host_launch.c refuses more, so an int made of it isn't negative
-#endif
-    return row;
-}
-MYCEL_INLINE unsigned mycel_block_y() { return mycel_grid_row(mycel_this_y); }
-MYCEL_INLINE unsigned mycel_block_z() { return mycel_grid_row(mycel_this_z) + MYCEL_INDEX_Z; }
+MYCEL_INLINE unsigned mycel_block_y() { return mycel_this_y; }
+MYCEL_INLINE unsigned mycel_block_z() { return mycel_this_z + MYCEL_INDEX_Z; }
 #endif
 #else
 MYCEL_INLINE unsigned mycel_block_x() { return mycel_block(); }
