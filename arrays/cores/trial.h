@@ -35,7 +35,6 @@ struct array_trial {
     uint32_t operands[KERNEL_PARAMETERS_MAX];  // by region
     uint32_t start, jump;
     uint32_t finished_blocks;
-    uint64_t checked_reports;  // of a program's image, without those of a thread's own memory
     bool samples;
     uint64_t until_ns, until_thread_ns, until_faults;
 };

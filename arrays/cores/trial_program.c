@@ -214,7 +214,6 @@ __attribute__((noinline)) static void note_any_report(const uint8_t *at, uint64_
     const bool is_access = kind < MYCEL_TRACE_THREAD && size;
     const bool is_global = is_access && !is_shared(p, (uintptr_t)at);
     if (is_global && is_private(t, (uintptr_t)at)) return;
-    t->checked_reports++;
     if (t->samples && is_access) count_access(t, kind);
     if (t->samples && kind == MYCEL_TRACE_THREAD) begin_thread_turn(t, (uint32_t)size);
     if (is_global && !note_global_access(t, at, size, kind)) return;
@@ -229,10 +228,7 @@ static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
     if (--p->until_tick && kind <= MYCEL_TRACE_WRITE && !is_shared(p, (uintptr_t)at)) {
         const struct known_array *a = cached_array(p, at);
         const bool reads_input = kind == MYCEL_TRACE_READ && a->is_input && has_all_bytes(a, at, size);
-        if (reads_input && !t->samples && !p->block_tracer) {
-            t->checked_reports++;
-            return;
-        }
+        if (reads_input && !t->samples && !p->block_tracer) return;
         if (is_private(t, (uintptr_t)at)) return;
     }
     note_any_report(at, size, kind, t);
