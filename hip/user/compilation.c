@@ -5,7 +5,7 @@
 #include "hip/user/advice.h"
 #include "hip/user/cache.h"
 #include "hip/user/defaults.h"
-#include "hip/user/lanes.h"
+#include "hip/user/lanes_width.h"
 #include "hip/user/steady_loops.h"
 #include "hip/user/waiting.h"
 
@@ -198,8 +198,8 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) r->usage.has_running_sums = r->usage.rounds_sums && has_runtime_1_4(r);
     if (!err) prove_reach(c, module);
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");
-    if (!err) c->needs.crowding = kernel_lanes_crowding(module);
     if (!err) c->needs.clang = (uint8_t)ir_clang_version((const char *)module.data);
+    if (!err && c->needs.clang >= 15) c->needs.crowding = kernel_lanes_crowding(module);
     release(&module);
     if (err || module_is(r->source)) return err ? err : refuse_unknown_targets(c);
     if (r->usage.adds_reals_locally)

@@ -70,6 +70,13 @@ bool flow_in_loop(const struct flow_block *b, const struct flow_block *head)
     return b->place >= head->place && b->place <= head->last;
 }
 
+bool flow_carries_float(const struct flow_block *head)
+{
+    for (const struct flow_instruction *i = head->code; flow_is(i, "phi"); i++)
+        if (ir_among(i->type, "float double")) return true;
+    return false;
+}
+
 const struct flow_operand *flow_base(const struct flow_operand *address)
 {
     while (address->made && flow_is(address->made, "getelementptr")) address = address->made->operands;

@@ -83,6 +83,7 @@ const char *flow_global(struct ir *m, const struct flow_operand *address);  // t
 // If an i1 is `wanted` just when its first operand and another one both are: the other one. Else NULL.
 const struct flow_operand *flow_second_of_joint(const struct flow_instruction *i, bool wanted);
 bool flow_in_loop(const struct flow_block *b, const struct flow_block *head);
+bool flow_carries_float(const struct flow_block *head);                    // from one iteration of its loop to the next
 const struct flow_operand *flow_base(const struct flow_operand *address);  // what its getelementptrs start from
 bool flow_constant(const struct flow_operand *o, int64_t *value);  // false: it is no integer constant of 64 bits
 

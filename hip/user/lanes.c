@@ -235,27 +235,6 @@ static enum core_err rewrite(struct slice module, struct kernel_lanes how, bool 
     return CORE_ERR_UNSUPPORTED;
 }
 
-static uint32_t count_in(struct slice module, const char *tokens)
-{
-    uint32_t count = 0;
-    for (const char *at = (const char *)module.data; (at = ir_behind(at, tokens));) count++;
-    return count;
-}
-
-// One long sum, as of a filter, has few values at a time. Its additions wait for each other, so it needs the width.
-static bool is_crowded(struct slice module, const char *load, const char *store)
-{
-    enum { CROWDED_ACCESSES = 56, CROWDED_STORES = 4 };
-    const uint32_t stores = count_in(module, store);
-    return stores >= CROWDED_STORES && stores + count_in(module, load) >= CROWDED_ACCESSES;
-}
-
-uint8_t kernel_lanes_crowding(struct slice module)
-{
-    if (is_crowded(module, "load double", "store double")) return 4;
-    return is_crowded(module, "load float", "store float") ? 2 : 1;
-}
-
 enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,
                                    char why[KERNEL_WHY_SIZE])
 {

@@ -13,10 +13,6 @@ struct kernel_lanes {
     bool abreast;      // MYCEL_WARPS_ABREAST is defined
 };
 
-// At a target's usual width, a float takes two registers and a double four, which hides their latency. A long kernel
-// would only spill them, and take longer to compile. Returns the number that divides its width: 1, 2 or 4.
-uint8_t kernel_lanes_crowding(struct slice module);
-
 // Replaces mycel_one_thread by mycel_lanes (device/entry.inc). The caller frees the text.
 // UNSUPPORTED: the function has something that the rewriting doesn't know, named in `why`.
 CORE_MUST_USE enum core_err kernel_lanes_rewrite(struct slice module, struct kernel_lanes how, struct slice *text,

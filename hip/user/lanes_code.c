@@ -496,7 +496,9 @@ static void compute_effect(struct lanes_code *c, const struct flow_instruction *
 
 const char *lanes_foresee(struct lanes_code *c, const struct flow_instruction *i)
 {
-    bool is_known = !i->shape.varying && (flow_is_cheap(c->m, i) || flow_is(i, "freeze") || uniformity_splits_index(i));
+    if (i->shape.varying || uniformity_scatters(i->block, c->block)) return NULL;
+    // A later division may lie behind a test of its divisor, and would fail the guard although it never runs.
+    bool is_known = uniformity_splits_index(i) ? i->block == c->block : flow_is_cheap(c->m, i) || flow_is(i, "freeze");
     for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++)
         is_known &= !o->made || o->made->block->place < c->block->place || lanes_value_of(c, o->made)->foreseen;
     if (!is_known) return NULL;

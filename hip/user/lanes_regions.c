@@ -25,9 +25,10 @@ enum {
     ITERATIONS = 8,         // expected of a loop
     IRREGULAR_COST = 60,    // from which a region with gathers pays for a second copy ..
     LONG_COST = 2000,       // .. and any other one, for the case of very few lanes
-    UNLUCKY_FACTOR = 2,     // by which a scalar copy may lose against gathers or masks, and still replace them
-    VECTOR_PERCENT = 75,    // of the scalar cost, below which vector code is worth its time of compiling
-    NESTED_SIZE_MAX = 60,   // instructions of a region that gets both ways within another one that has
+    ROW_END_PERCENT = 70,  // of a scalar copy's cost that counts against gathers, since a guard also spares their tests
+    IDLE_PERCENT = 50,     // .. and against masks, since it skips the idle lanes
+    VECTOR_PERCENT = 75,   // of the scalar cost, below which vector code is worth its time of compiling
+    NESTED_SIZE_MAX = 60,  // instructions of a region that gets both ways within another one that has
 };
 
 struct cost {
@@ -104,13 +105,6 @@ static struct cost cost_of_block(struct lanes_code *c, const struct flow_block *
     return sum;
 }
 
-static bool carries_float(const struct flow_block *head)
-{
-    for (const struct flow_instruction *i = head->code; flow_is(i, "phi"); i++)
-        if (ir_among(i->type, "float double")) return true;
-    return false;
-}
-
 // The plans of the blocks behind `head` are complete.
 static struct cost cost_of_region(const struct plan *plans, const struct flow_block *head)
 {
@@ -124,7 +118,7 @@ static struct cost cost_of_region(const struct plan *plans, const struct flow_bl
     }
     if (head->loop != head) return sum;
     // Loops of different lengths are mostly short, so that a core overlaps them. Their lanes wait for the longest one.
-    if (head->together && carries_float(head) && sum.scalar < CHAIN_COST) sum.scalar = CHAIN_COST;
+    if (head->together && flow_carries_float(head) && sum.scalar < CHAIN_COST) sum.scalar = CHAIN_COST;
     const bool waits = !head->together && sum.scalar < SHORT_BODY_COST;
     return (struct cost){sum.vector * ITERATIONS * (waits ? 1.5 : 1), sum.scalar * ITERATIONS};
 }
@@ -286,7 +280,8 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     const bool is_candidate = find_extent(c, p, head);
     const enum picks picks = picks_of_block(c, head);
     bool exchanges = is_candidate && picks != ONE_LANE && lanes_may_exchange(c, shared, head, p->last);
-    if (exchanges && head->loop != head && !lanes_may_exchange(c, shared, head, head->place)) {
+    const bool pays_alone = head->loop != head && p->own.scalar >= SHORT_BODY_COST;
+    if (exchanges && pays_alone && !lanes_may_exchange(c, shared, head, head->place)) {
         p->last = head->place;
         exchanges = false;
     }
@@ -301,8 +296,8 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
     // A long kernel has no second way for each access, so its vector code would always use masks.
     const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head);
-    p->has_guard = may_have_all && (splits_index(head) || spares_masks) &&
-                   p->most * each <= UNLUCKY_FACTOR * unlucky_cost(c, p, head);
+    const double fallback = p->most * each * (splits_index(head) ? ROW_END_PERCENT : IDLE_PERCENT) / 100.0;
+    p->has_guard = may_have_all && (splits_index(head) || spares_masks) && fallback <= unlucky_cost(c, p, head);
     if (p->even == p->most) p->best.vector = p->most * each;
 }
 

@@ -182,9 +182,13 @@ static bool is_dead_at(const struct lanes_code *c, const struct flow_instruction
     const bool runs_once = first->loop == phi->block;
     for (const struct flow_instruction *i = c->flow.code; i < c->flow.code + c->flow.code_size; i++) {
         for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
+            if (o->made != phi) continue;
             const bool is_earlier = (o->source ? o->source : i->block)->place < first->place ||
                                     (runs_once && !o->source && i->block == first && i <= next);
-            if (o->made == phi && (!is_earlier || lanes_value_of(c, i)->derivation)) return false;
+            // An address or a shuffle looks through these, and reads the phi again.
+            const bool is_read_again =
+                lanes_value_of(c, i)->derivation || flow_is(i, "getelementptr zext sext trunc lshr");
+            if (!is_earlier || is_read_again) return false;
         }
     }
     return true;

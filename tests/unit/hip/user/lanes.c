@@ -156,6 +156,8 @@ static void a_flat_index_ends_its_rows_between_any_lanes(void **state)
         "if (t < 85) out[t / n * (n + 2) + t % n] += t + 1;",
         "const size_t i = t; if (i < 85) out[(int)(i / n) * (n + 2l) + (int)(i % n)] += t + 1;",
         "if (t < 32) for (int i = t; i < 85; i += 32) out[i / n * (n + 2) + i % n] += i + 1;",
+        ("if (t < 85) { int *p = out + t / n * (n + 2) + t % n; *p = 1;\n"
+         "    for (int k = 0; k < t; k++) if (out[255] <= k) *p += out[255 - t / (n + 99)] + 1; }"),
         "const int row = t / n, column = t % n; __syncthreads(); if (t < 85) out[row * (n + 2) + column] += t + 1;"};
     for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
         build_body(bodies[k], 128);
@@ -200,6 +202,23 @@ static void pieces_that_overlap_keep_step(void **state)
         "int *p = s + 9 * threadIdx.x; p[t % 3u] = p[0] + p[1] + p[2]; __syncthreads(); out[t] = p[t % 3u];",
         32, 0, expected);
     rows = 1;
+}
+
+// The number's variable has its next value by the time of the shuffle.
+static void a_shuffle_gives_the_half_of_an_earlier_number(void **state)
+{
+    enum { THREADS = 64, ROUNDS = 5 };
+    int expected[THREADS] = {0};
+    for (int t = 0; t < THREADS; t++) {
+        uint64_t v = (uint64_t)t * (uint64_t)t;
+        for (int round = 0; round < ROUNDS; round++, v = v * 6364136223846793005u + 1) expected[t ^ 1] ^= (int)v;
+        expected[t] ^= (int)(v >> 32);
+    }
+    require_results("unsigned long v = t * t; unsigned all = 0;\n"
+                    "for (int round = 0; round < n; round++) { __syncthreads(); const unsigned low = v;\n"
+                    "    v = v * 6364136223846793005ul + 1; all ^= __shfl_xor(low, 1); __syncthreads(); }\n"
+                    "out[t] = all ^ v >> 32;",
+                    THREADS, ROUNDS, expected);
 }
 
 static bool traps(uint32_t image, int n)
@@ -260,6 +279,7 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_uniform_divisor_gives_exact_quotients),
                                        cmocka_unit_test(a_flat_index_ends_its_rows_between_any_lanes),
                                        cmocka_unit_test(a_long_kernel_takes_narrow_units_through_barriers),
+                                       cmocka_unit_test(a_shuffle_gives_the_half_of_an_earlier_number),
                                        cmocka_unit_test(pieces_that_overlap_keep_step),
                                        cmocka_unit_test(units_leave_a_loop_with_barriers_one_by_one),
                                        cmocka_unit_test(a_wavefront_gives_the_edit_distance),
