@@ -33,6 +33,14 @@ static void build_body(const char *body, uint32_t threads)
     assert_string_equal(b.request.scalar, "");
 }
 
+// A mask that the image doesn't clear then has lanes.
+__attribute__((noinline)) static void soil_stack(void)
+{
+    uint8_t bytes[PAGE];
+    memset(bytes, 0xff, sizeof bytes);
+    __asm__ volatile("" : : "r"(bytes) : "memory");
+}
+
 // One block. Only the first page of the stacks is there, so a fiber would fault.
 static void run_block(uint32_t image, int n)
 {
@@ -42,6 +50,7 @@ static void run_block(uint32_t image, int n)
     assert_int_equal(mprotect(stacks, PAGE, PROT_READ | PROT_WRITE), 0);
     assert_int_equal(kernel_cpu_open_on(&cpu, b.bundle.images[image].code, stacks), CORE_ERR_OK);
     memset(out, 0, sizeof out);
+    soil_stack();
     kernel_cpu_run(&cpu, &call, 1, false);
     kernel_cpu_close(&cpu);
     munmap(stacks, KERNEL_CPU_STACKS);
