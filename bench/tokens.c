@@ -14,13 +14,15 @@
 #include "llm/model/schedule.h"
 #include "llm/model/trainer.h"
 
-enum { MEMBERS = 4, EPOCHS = 2, SMALL_ROUNDS = 32, HELD_OUT_WINDOWS = 500 };
-enum { MEASURING_ROUNDS = 2 };  // a first run's updates are dense until its lines are measured
+enum { MEMBERS = 4, SMALL_ROUNDS = 32, HELD_OUT_WINDOWS = 500 };
+enum { MEASURING_ROUNDS = 2 };                   // a first run's updates are dense until the bandwidth is measured
+enum { PC_STEP_US = 100000, PC_SEND_MS = 400 };  // a sparse round at 20 Mbit/s, with its votes
 
 struct method {
     const char *name;
-    uint32_t members;
+    uint32_t members, epochs;
     bool sparse;
+    bool follows_line;  // sparse rounds are as long as those of PCs; otherwise as long as dense ones
 };
 
 struct run {
@@ -58,17 +60,22 @@ static void describe(struct run *r)
     s->hyper.inner_steps = is_alone ? DEFAULT_LESSON_STEPS_ALONE : DEFAULT_LESSON_STEPS;
     if (is_adapter && !is_alone) s->hyper.bits = LINE_FEW_BITS;
     if (is_adapter && is_alone) s->hyper.inner_rate /= 2;  // the best of three rates (bench/methods/training.md)
-    r->windows = is_adapter ? EPOCHS * (uint32_t)data_windows(&r->base->data, &s->model)
+    r->windows = is_adapter ? r->method.epochs * (uint32_t)data_windows(&r->base->data, &s->model)
                             : SMALL_ROUNDS * MEMBERS * DEFAULT_LESSON_STEPS * s->model.batch;
+    const uint32_t round_windows = r->method.members * s->model.batch * s->hyper.inner_steps;
+    s->rounds = (r->windows + round_windows - 1) / round_windows;
+    s->may_be_sparse = r->method.sparse;
+    s->steps_most = r->method.follows_line ? LINE_STEPS_MOST : 0;
 }
 
 static struct round_steps steps_of(const struct run *r)
 {
     const uint32_t each = r->method.members * r->spec.model.batch;
     struct round_steps steps = {.first = r->read / each, .total = (r->windows + each - 1) / each};
-    const uint32_t left = (uint32_t)(steps.total - steps.first), usual = r->spec.hyper.inner_steps;
-    const uint32_t rounds = (left + usual - 1) / usual;
-    steps.count = rounds ? (left + rounds - 1) / rounds : usual;
+    const struct manifest m = {
+        .sparse = r->work.sparse, .step_us = PC_STEP_US, .send_ms = r->work.sparse ? PC_SEND_MS : 0};
+    const uint64_t left = steps.total - steps.first;
+    steps.count = left ? line_steps(&m, &r->spec, left) : r->spec.hyper.inner_steps;
     return steps;
 }
 
@@ -203,7 +210,12 @@ static bool open_inputs(const struct bench *b, struct bench_base *base)
 
 int bench_tokens(struct bench *b)
 {
-    static const struct method methods[] = {{"one", 1, false}, {"dense", MEMBERS, false}, {"sparse", MEMBERS, true}};
+    static const struct method methods[] = {
+        {.name = "one", .members = 1, .epochs = 2},
+        {.name = "dense", .members = MEMBERS, .epochs = 2},
+        {.name = "sparse", .members = MEMBERS, .epochs = 2, .sparse = true},
+        {.name = "longer", .members = MEMBERS, .epochs = 3, .sparse = true, .follows_line = true},
+    };
     struct bench_base base;
     struct hip_device *device = NULL;
     struct trainer *trainer = NULL;

@@ -4,6 +4,7 @@ FOLDER and its 1,540 rows are those of `banking`. Learning and time are measured
 
 small    tokens to a loss for the preset `small`, by `mycel bench tokens`: no network, and the same bits on every machine
 adapter  the same for the default adapter of SmolLM2-135M; about half an hour of a core for each seed
+longer   four PCs' sparse rounds over three epochs, to reach one PC's loss; 20 minutes for each seed
 pcs      one peer, then four on lines of 20 Mbit/s and 20 ms, train that adapter. They wait 0.1 s in place of a step (MYCEL_FAULT=step=100);
          all else is real, with the default audits. The held-out loss isn't measured
 cards    four such peers with an adapter of 21 million parameters, and half an hour of steps for one
@@ -26,8 +27,9 @@ from figures.banking import Results
 from figures.banking_runs import DELAY, HOMES, PC_MBITS, WAIT_S, Parts, Result
 from figures.common import print_head, print_machine, print_row
 
-ROWS = ("small", "adapter", "pcs", "cards")
+ROWS = ("small", "adapter", "longer", "pcs", "cards")
 CARD = {"step_ms": 250, "epochs": 17, "lora": 69}  # 7,225 steps; 21.1 million parameters
+LONGER_EPOCHS = 3  # as in bench/tokens.c
 Curve = list[tuple[float, float]]  # tokens and the held-out loss after them
 
 
@@ -57,16 +59,16 @@ def tokens_to(curve: Curve, goal: float) -> float:
     return math.inf
 
 
-def compare_tokens(args: argparse.Namespace, results: Results, row: str, parts: Parts | None) -> dict[str, Curve]:
-    """Returns each method's mean curve."""
-    def curve_of(method: str, seed: int) -> Curve:
-        return list(results.get(row, {"method": method, "seed": seed}, lambda: learn(args, parts, method, seed)).get("curve", []))
+def curve_of(results: Results, row: str, parts: Parts | None, method: str, seed: int) -> Curve:
+    return list(results.get(row, {"method": method, "seed": seed}, lambda: learn(results.args, parts, method, seed)).get("curve", []))
 
-    methods = ("one", "dense", "sparse") if parts else ("dense", "sparse")
-    found = {str(seed): {method: curve_of(method, seed) for method in methods} for seed in range(1, args.seeds + 1)}
+
+def compare_tokens(args: argparse.Namespace, results: Results, row: str, parts: Parts | None) -> None:
+    methods = ("dense", "sparse")
+    found = {str(seed): {method: curve_of(results, row, parts, method, seed) for method in methods} for seed in range(1, args.seeds + 1)}
     seeds = {seed: curves for seed, curves in found.items() if all(curves.values())}
     if not seeds:
-        return {}
+        return
     seeds["mean"] = {method: [(points[0][0], mean(loss for _, loss in points)) for points in zip(*(one[method] for one in seeds.values()), strict=True)]
                      for method in methods}
     print_head(f"{row}, seed", *(f"last loss: {method}" for method in methods), "tokens to the higher of both, sparse over dense")
@@ -74,7 +76,6 @@ def compare_tokens(args: argparse.Namespace, results: Results, row: str, parts: 
         goal = max(curves["dense"][-1][1], curves["sparse"][-1][1])
         print_row(name, *(f"{curves[method][-1][1]:.4f}" for method in methods), f"{tokens_to(curves['sparse'], goal) / tokens_to(curves['dense'], goal):.2f}")
     print()
-    return seeds["mean"]
 
 
 # ---- time ----
@@ -108,15 +109,17 @@ def print_times(runs: dict[str, Result]) -> None:
                   f"{rounds[-1]['elapsed_s']:.1f} s", f"{100 * steps_s / rounds[-1]['elapsed_s']:.0f} %", sent)
 
 
-def print_speedup(curves: dict[str, Curve], one: Result, four: Result) -> None:
-    all_tokens, goal = curves["one"][-1]
-    tokens = tokens_to(curves["sparse"], goal)
-    reached = next((each["elapsed_s"] for each in four["rounds"] if each["tokens"] >= tokens), None)
-    if reached:
-        print(f"\nFour reach one PC's {goal:.4f} with {tokens / all_tokens:.2f} times its tokens, after {reached:.1f} s: "
-              f"{one['rounds'][-1]['elapsed_s'] / reached:.2f} times as soon.")
-    else:
-        print(f"\nFour DON'T reach one PC's {goal:.4f} in the same epochs: they end at {curves['sparse'][-1][1]:.4f}.")
+def describe_speedup(alone: Curve, together: Curve, one: Result, four: Result) -> str:
+    """The time counts to the end of the round in which four have read enough."""
+    all_tokens, goal = alone[-1]
+    tokens, text = tokens_to(together, goal), f"Four end {LONGER_EPOCHS} epochs at {together[-1][1]:.4f}"
+    if math.isinf(tokens):
+        return f"{text}, and DON'T reach that."
+    text += f", and reach that with {tokens / all_tokens:.2f} times the tokens"
+    if one and four:
+        reached = next(each["elapsed_s"] for each in four["rounds"] if each["tokens"] >= tokens)
+        text += f", after {reached:.1f} s: {one['rounds'][-1]['elapsed_s'] / reached:.2f} times as soon"
+    return f"{text}."
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
@@ -132,10 +135,15 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     results, parts = Results(args), banking_rows.draw(args.folder, 77, 20, 200, 0)
     print_machine("")
     compare_tokens(args, results, "small", None)
-    curves = compare_tokens(args, results, "adapter", parts)
+    compare_tokens(args, results, "adapter", parts)
     one = results.get("pcs", {"members": 1}, lambda: time_rounds(args, parts, 1, 100, 2, 8))
     four = results.get("pcs", {"members": HOMES}, lambda: time_rounds(args, parts, HOMES, 100, 2, 8))
+    longer = results.get("pcs", {"members": HOMES, "epochs": LONGER_EPOCHS}, lambda: time_rounds(args, parts, HOMES, 100, LONGER_EPOCHS, 8))
     cards = results.get("cards", CARD, lambda: time_rounds(args, parts, HOMES, **CARD))
-    print_times({"one PC": one, "four PCs": four, "four cards": cards})
-    if curves and one and four:
-        print_speedup(curves, one, four)
+    print_times({"one PC": one, "four PCs": four, f"four PCs, {LONGER_EPOCHS} epochs": longer, "four cards": cards})
+    if one and four:
+        print(f"\nFour PCs read two epochs {one['rounds'][-1]['elapsed_s'] / four['rounds'][-1]['elapsed_s']:.2f} times as fast as one.")
+    for seed in range(1, args.seeds + 1):
+        alone, together = curve_of(results, "adapter", parts, "one", seed), curve_of(results, "longer", parts, "longer", seed)
+        if alone:
+            print(f"Seed {seed}: one PC ends at {alone[-1][1]:.4f}.", describe_speedup(alone, together, one, longer) if together else "")

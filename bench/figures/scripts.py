@@ -14,9 +14,10 @@ import time
 
 from cases_apps import environment
 from cases_program_runs import StandIn, counted
+from cases_rounds import slow_down
 from harness import ROOT, Peer, World, expect, until
 
-from figures.common import load, open_world, print_head, print_machine, print_row, start_lab
+from figures.common import load, open_world, print_head, print_machine, print_row
 
 
 def shares_of(peer: Peer, run: str) -> str:
@@ -64,14 +65,21 @@ def train(args: argparse.Namespace, world: World, peers: list[Peer], epochs: int
 
 def measure_loss(args: argparse.Namespace, world: World, speeds: list[float]) -> None:
     alone = train(args, world, [world.peer("none")], args.alone_epochs, [0])
-    peers = world.lab_on_hosts(len(speeds), len(speeds), "--rate", args.rate) if args.thin else start_lab(world, len(speeds))
+    peers = [world.founder()]
+    peers += [world.member(f"p{number + 1}", peers[0]) for number in range(1, len(speeds))]
     for peer in peers:
+        if args.thin:
+            slow_down(peer)  # shaping wouldn't do: these updates are too small to measure the bandwidth
         peer.run("lend", "models")  # the scripts are started by hand
+    until(lambda: all(list(peer.states().values()) == ["alive"] * len(peers) for peer in peers), "all see all")
     epochs = args.epochs or args.alone_epochs
     together = train(args, world, peers, epochs, [args.step * max(speeds) / speed for speed in speeds])
-    print_head("model", "speeds", "rows, against alone", "alone", "together", "ratio", "rounds", "sparse", "shares")
+    rounds = peers[0].round(args.model)
+    sparse = sum(bool(peers[0].closed(args.model, round=number + 1)["sparse"]) for number in range(rounds))
+    expect(sparse or not args.thin, "no round was sparse: the model is too small, or its steps are too long")
+    print_head("model", "speeds", "rows, against alone", "alone", "together", "ratio", "rounds", "sparse ones", "shares")
     print_row(args.model, args.speeds, f"{epochs / args.alone_epochs:.1f}", f"{alone:.4f}", f"{together:.4f}", f"{together / alone:.3f}",
-              peers[0].round(args.model), peers[0].show(args.model)["sparse"], shares_of(peers[0], args.model))
+              rounds, sparse, shares_of(peers[0], args.model))
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
@@ -80,9 +88,9 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--step", type=float, default=0.1, help="seconds of the fastest member's step")
     parser.add_argument("--steps", type=int, default=6000, help="time: of the run")
     parser.add_argument("--parameters", type=int, default=460_800, help="time: as PEFT's default LoRA on SmolLM2-135M")
-    parser.add_argument("--rate", default="20mbit", help="of each line")
-    parser.add_argument("--thin", action="store_true", help="loss: on lines of --rate, so that updates become sparse; needs root")
-    parser.add_argument("--model", choices=("gpt", "batchnorm", "lora"), default="gpt")
+    parser.add_argument("--rate", default="20mbit", help="time: of each connection")
+    parser.add_argument("--thin", action="store_true", help="loss: the peers report 0.5 Mbit/s, so updates are sparse (gpt, wide-lora)")
+    parser.add_argument("--model", choices=("gpt", "batchnorm", "lora", "wide-lora"), default="gpt")
     parser.add_argument("--data", default=os.path.join(ROOT, ".cache", "data"), help="loss: the folder of the plays, Fashion-MNIST or BANKING77")
     parser.add_argument("--alone-epochs", type=int, default=5)
     parser.add_argument("--epochs", type=int)

@@ -67,7 +67,7 @@ class Intents(nn.Module):  # type: ignore[misc, unused-ignore]
         return self.head((self.encoder(input_ids=text, attention_mask=text > 0)[0] * present).sum(1) / present.sum(1))
 
 
-def lora(data: pathlib.Path) -> Setup:
+def lora(data: pathlib.Path, rank: int = 8) -> Setup:
     """LoRA on MiniLM's top two layers, on every fifth row of BANKING77."""
     import peft
     import transformers
@@ -81,8 +81,13 @@ def lora(data: pathlib.Path) -> Setup:
         tokens = tokenizer(list(texts), padding=True, truncation=True, max_length=24, return_tensors="pt")["input_ids"]
         return TensorDataset(tokens, torch.tensor(list(map(sorted(set(intents)).index, intents))))
 
-    model = Intents(peft.get_peft_model(transformers.AutoModel.from_pretrained(name), peft.LoraConfig(layers_to_transform=[4, 5])))
+    model = Intents(peft.get_peft_model(transformers.AutoModel.from_pretrained(name), peft.LoraConfig(r=rank, layers_to_transform=[4, 5])))
     return model, torch.optim.AdamW([p for p in model.parameters() if p.requires_grad], 2e-3), 16, rows("train.csv"), rows("test.csv")
+
+
+def wide_lora(data: pathlib.Path) -> Setup:
+    """With enough parameters for sparse updates."""
+    return lora(data, rank=40)
 
 
 def loss_of(model: nn.Module, inputs: Tensor, labels: Tensor) -> Tensor:
@@ -91,7 +96,7 @@ def loss_of(model: nn.Module, inputs: Tensor, labels: Tensor) -> Tensor:
 
 def main(name: str, data: pathlib.Path, epochs: int, seed: int, seconds: float) -> None:
     torch.manual_seed(seed)
-    model, optimizer, batch, rows, held_out = {"gpt": gpt, "batchnorm": batchnorm, "lora": lora}[name](data)
+    model, optimizer, batch, rows, held_out = {"gpt": gpt, "batchnorm": batchnorm, "lora": lora, "wide-lora": wide_lora}[name](data)
     loader = DataLoader(rows, batch, shuffle=True)
     steps = epochs * len(loader)
     scheduler = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: min((step + 1) / 50, 0.5 + 0.5 * math.cos(math.pi * step / steps)))
