@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 #include "core/signed.h"
+#include "llm/jobs/train/line.h"
 #include "llm/jobs/train/run_parts.h"
 
 void round_begins(const struct run *r, struct round *round, uint64_t now_ms)
@@ -36,7 +37,7 @@ static void open_round(struct run *r, uint64_t now_ms)
     round_begins(r, round, now_ms);
     reduce_begin(&round->sums, round->number, members, r->head.member_count, r->distrusts_sums);
     if (r->head.sparse) reduce_begin_sparse(&round->sums, TREE_SHARD_MAX - commit_hash_count(0, true));
-    reduce_line_set(&round->sums, r->rate);
+    reduce_line_set(&round->sums, line_expected_rate(&r->spec, r->rate));
 }
 
 // Notes how long the last round took until its cut was ready, for the deadlines of later ones.

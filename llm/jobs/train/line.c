@@ -14,6 +14,7 @@ enum {
     ROUND_TRIP_MOST_MS = 1000,
     RESIDUAL_SENDS = 20,  // a residual has ten times the bytes of a sparse update
     RESIDUAL_SLACK_MS = 3000,
+    HOME_RATE = 2500,  // 20 Mbit/s
 };
 
 static uint64_t between(uint64_t least, uint64_t value, uint64_t most)
@@ -62,6 +63,11 @@ uint64_t line_sent(const struct run_spec *spec, uint32_t members)
 uint64_t line_sent_sparse(const struct run_spec *spec, uint32_t members)
 {
     return (members - 1) * sparse_bytes(spec->elements, update_exact_elements(spec));
+}
+
+uint64_t line_expected_rate(const struct run_spec *spec, uint64_t measured)
+{
+    return !measured && spec->may_be_sparse ? HOME_RATE : measured;
 }
 
 // ---- steps of a round ----

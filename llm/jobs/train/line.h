@@ -39,6 +39,9 @@ bool line_suits_sparse(uint64_t elements);
 // Bytes that each of `members` equal members sends in a round.
 uint64_t line_sent(const struct run_spec *spec, uint32_t members);
 uint64_t line_sent_sparse(const struct run_spec *spec, uint32_t members);
+// The upload rate that retries allow for, in bytes a millisecond. Until one is `measured`, a run that may be sparse
+// assumes a home's: an early retry sends the update twice, which also halves the first measurement.
+uint64_t line_expected_rate(const struct run_spec *spec, uint64_t measured);
 
 // Steps that the round which `m` opens should have.
 uint32_t line_wanted(const struct manifest *m, const struct run_spec *spec);

@@ -190,6 +190,58 @@ static void the_plan_knows_when_one_is_quicker(void **state)
     assert_int_equal(speedup_break_even(&s, 10), 0);
 }
 
+// Adds a round of 640 tokens for each of two members, which took these times; 0: the member audited.
+static void add_speeds(struct member_speeds *speeds, const struct core_key keys[2], const uint64_t ms[2])
+{
+    const struct run_spec s = newer_spec_of(64);
+    const struct manifest opened = first_of(&s);
+    uint8_t bytes[2][COMMIT_LIMIT];
+    struct cut cut = {.count = 2};
+    for (uint32_t slot = 0; slot < cut.count; slot++) {
+        const struct commit c = {.trainer = keys[slot].id,
+                                 .slot = slot,
+                                 .tokens = ms[slot] ? 640 : 0,
+                                 .weight = 128,
+                                 .bandwidth = pace_report(&s, HOME_LINE, ms[slot]),
+                                 .shard_count = 1,
+                                 .phase = COMMIT_ACKNOWLEDGED};
+        struct writer w = writer_over(bytes[slot], COMMIT_LIMIT);
+        commit_encode(&w, &c, &keys[slot]);
+        cut.commits[slot] = (struct slice){bytes[slot], w.size};
+    }
+    speedup_add_cut(speeds, &s, &opened, &cut);
+}
+
+static void the_speedup_is_against_the_fastest_member_of_all_rounds(void **state)
+{
+    struct core_key keys[3];
+    for (uint8_t i = 0; i < 3; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
+    const struct manifest from = {.tokens = 1000, .elapsed_ms = 500}, to = {.tokens = 4000, .elapsed_ms = 2500};
+    struct member_speeds speeds = {0};
+    assert_float_equal(speedup_measured(&speeds, &from, &to).times, 0, 0);
+    add_speeds(&speeds, keys, (uint64_t[]){1024, 256});
+    add_speeds(&speeds, keys, (uint64_t[]){1024, 1024});
+    add_speeds(&speeds, keys, (uint64_t[]){1024, 0});
+    struct speedup s = speedup_measured(&speeds, &from, &to);
+    assert_true(id_equal(&s.fastest, &keys[1].id));
+    assert_float_equal(s.times, 1.5, 0.001);  // it read 1,280 tokens in as many milliseconds
+    assert_float_equal(speedup_measured(&speeds, &to, &to).times, 0, 0);
+
+    keys[1] = keys[2];  // a newcomer doesn't inherit the speed of its slot
+    add_speeds(&speeds, keys, (uint64_t[]){1024, 1280});
+    s = speedup_measured(&speeds, &from, &to);
+    assert_true(id_equal(&s.fastest, &keys[0].id));
+    assert_float_equal(s.times, 1.5 * 1024 / 640, 0.001);
+}
+
+static void retries_allow_for_a_home_until_the_rate_is_measured(void **state)
+{
+    const struct run_spec older = spec_of(64), newer = newer_spec_of(64);
+    assert_int_equal(line_expected_rate(&newer, 0), HOME_LINE);
+    assert_int_equal(line_expected_rate(&newer, 100000), 100000);
+    assert_int_equal(line_expected_rate(&older, 0), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +254,8 @@ int main(void)
         cmocka_unit_test(sparse_updates_take_a_twentieth_within_16_rounds),
         cmocka_unit_test(the_choice_follows_the_lines_without_flapping),
         cmocka_unit_test(the_plan_knows_when_one_is_quicker),
+        cmocka_unit_test(the_speedup_is_against_the_fastest_member_of_all_rounds),
+        cmocka_unit_test(retries_allow_for_a_home_until_the_rate_is_measured),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
