@@ -1324,7 +1324,7 @@ static struct {
     uint64_t epochs, epoch_windows; /* each of the text's passages is read so many times; 0: they are drawn */
     uint64_t positions;             /* passages of all epochs, or a script's steps */
     uint64_t step_rows;             /* of a user's script, whose work is only signed; 0: mycel's own trainer */
-    uint64_t updates;               /* 1: audits cover the bytes that a trainer sends; 2: these may also be sparse */
+    uint64_t updates;               /* 1: updates may be sparse, and audits cover the bytes that a trainer sends */
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims; /* of `text` */
     uint8_t text[65535];
@@ -2224,7 +2224,7 @@ static void check_times(const struct manifest *next)
     if (members > 1 && slowest && !run.byzantine)
         send = bytes_of(1) / slowest + (members - 1) * bytes_of(weight_of_cut()) / (summing ? summing : members * slowest);
     int is_thin = (now.sparse ? 16000 : 4000) * send > (uint64_t)settings.steps * next->step_time;
-    if (next->sparse != (run.updates && now.count <= 8 && is_thin)) wrong("its updates don't follow the lines");
+    if (next->sparse != (run.updates && now.count <= 8 && is_thin)) wrong("its updates don't suit the bandwidth");
     if (next->sparse && slowest) send = (members - 1) * ((run.elements / 64 * 52 + 7) / 8) / slowest;
     if (run.updates) send += 4 * longest_round_trip();
     if (next->steps_done != now.steps_done + steps) wrong("its steps aren't the sum of its rounds' steps");

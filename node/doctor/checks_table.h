@@ -146,7 +146,8 @@
       "ICMP through")                                                                                                  \
     X(PATH_ONE_WAY, "path-one-way", MESH, WARN, "packets {way} {others} are lost, but those the other way arrive",     \
       "check the firewalls (`nft list ruleset`) and routes (`ip route get ADDRESS`) of both ends")                     \
-    X(PATH_SLOW, "path-slow", MESH, WARN, "its line is slow: data {way} {others} waits, at {rate} kbit/s or less",     \
+    X(PATH_SLOW, "path-slow", MESH, WARN,                                                                              \
+      "its connection is slow: data {way} {others} waits, at {rate} kbit/s or less",                                   \
       "check its cable or Wi-Fi, and traffic limits (`tc qdisc`); `mycel ping PEER --path` measures the line")         \
     X(PATH_LOSS, "path-loss", MESH, WARN, "packets between it and {others} are lost: {percent} % are sent again",      \
       "check its cable, switch port or Wi-Fi, and the errors of its network card (`ip -s link`)")                      \

@@ -46,7 +46,7 @@ def sparse_updates_learn_and_replay(world):
     """A run tells its updates and its speed-up, sends few bytes, and replays with its residuals in all three places. Audits find cheats."""
     peers = thin_mesh(world)
     said = train(world, peers[0], 14, 30).out
-    for words in ("on slow lines sparse updates", "This peer alone would be quicker", "sparse updates from here"):
+    for words in ("on slow connections: sparse updates", "This peer alone would be quicker", "sparse updates from here"):
         expect(words in " ".join(said.split()), f"train says '{words}':\n{said}")
     run = peers[0].json("runs")["runs"][0]
     expect(run["sparse"] and run["speedup"]["times"] > 0 and run["speedup"]["shared_host"], f"the run: {run}")
@@ -72,11 +72,21 @@ def sparse_updates_learn_and_replay(world):
     find_cheats(world, peers, audit)
 
 
+def replay_after_wrong_unit(world, peer):
+    """Round 2 leaves p3's first residual, which it changes in round 3. So the residual that round 4 adds can't be computed."""
+    record, story = export(world, peer, train(world, peer, 4, 0, "--json").json["run"])
+    slot = next(unit["slot"] for unit in story["history"][3]["units"] if unit["name"] == "p3")
+    told = world.run("record", "verify", record, "--replay", f"4/{slot}")
+    expect(told.status and "comes from round 3, whose unit is wrong" in " ".join(told.err.split()), f"the replay names it: {told.out}{told.err}")
+
+
 def find_cheats(world, peers, audit):
     for fault, found, spared, words in (("residual", "wrong", "withheld", "p3 was wrong"), ("withhold", "withheld", "wrong", "residual that p3 added")):
         peers[2].run("down")
         peers[2].up("--cpus", "1", env={"MYCEL_FAULT": fault})
         until(lambda: all(list(peer.states().values()) == ["alive"] * 3 for peer in peers), "all see all")
+        if fault == "residual":
+            replay_after_wrong_unit(world, peers[0])
         run = train(world, peers[0], 2000, 50, "--detach", "--json").json["run"]
         until(lambda run=run, found=found: peers[0].json("record", "show", run)[found], f"audits find the fault {fault}")
         peers[0].run("runs", "cancel", run)

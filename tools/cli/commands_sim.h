@@ -67,7 +67,7 @@ static const struct flag sim_flags[] = {
     {"line", 0, FLAG_NUMBER, "KB", "kB/s that each peer sends and receives (no limit)", false},
     {"unit", 0, FLAG_NUMBER, "MS", "additional time of a peer's training in a round (0)", false},
     {"programs", 0, FLAG_SWITCH, NULL, "users' scripts train, and come and go", false},
-    {"sparse", 0, FLAG_SWITCH, NULL, "thin lines, on which updates are sparse", false},
+    {"sparse", 0, FLAG_SWITCH, NULL, "slow connections, on which updates are sparse", false},
     {"groups", 0, FLAG_SWITCH, NULL, "programs sum vectors, instead of training a model", false},
     {"apart", 0, FLAG_NUMBER, "MS", "minimum latency of a message (0)", false},
     {"byzantine", 0, FLAG_SWITCH, NULL, "the run's fault model (trusted)", false},

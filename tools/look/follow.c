@@ -86,10 +86,10 @@ static void print_line(const json_t *plan)
     printf("sends      %s a peer and round, updates in %.0f bits\n",
            text_bytes(bytes, field_number(line, "round_bytes", 0)), field_number(line, "bits", 0));
     if (field_number(plan, "sparse_bytes", 0) > 0)
-        printf("           on slow lines sparse updates, %s\n",
+        printf("           on slow connections: sparse updates, %s\n",
                text_bytes(bytes, field_number(plan, "sparse_bytes", 0)));
     if (field_number(line, "steps_most", 0) > field_number(plan, "inner_steps", 0))
-        printf("           on slow lines fewer rounds, of up to about %.0f steps\n",
+        printf("           on slow connections: fewer rounds, of up to about %.0f steps\n",
                field_number(line, "steps_most", 0));
 }
 
@@ -108,7 +108,7 @@ static void print_speedup_plan(const json_t *speedup)
     if (times < 1)
         snprintf(alone, sizeof alone, ". This peer alone would be quicker");
     else if (even_mbits > 0)
-        snprintf(alone, sizeof alone, ". Alone is quicker on lines below %.*f Mbit/s", even_mbits < 10, even_mbits);
+        snprintf(alone, sizeof alone, ". It is quicker alone below %.*f Mbit/s", even_mbits < 10, even_mbits);
     snprintf(text, sizeof text, "%s %.*f times as soon as this peer alone, if all are as fast%s%s%s",
              mbits > 0 ? "about" : "at most", 1 + (times < 1) + (times < 0.1), times, lines, shared_host_note(speedup),
              alone);
@@ -286,7 +286,7 @@ static void print_sparse(const json_t *round)
 {
     const bool next = field_true(round, "next_sparse");
     if (next == field_true(round, "sparse") || field_number(round, "next_steps", 0) <= 0) return;
-    printf("%6s  %s\n", "", next ? "sparse updates from here, since the lines are thin" : "dense updates from here");
+    printf("%6s  %s\n", "", next ? "sparse updates from here, since bandwidth is low" : "dense updates from here");
 }
 
 // Said once it is measured, and again when it has doubled or halved.

@@ -208,7 +208,7 @@ class Member:
     def _tell_lines(self, unit: _training.Unit) -> None:
         """The speed-up is said once it is measured, and again when it has doubled or halved."""
         if unit.sparse:
-            self.say_once("the lines are thin, so the members send sparse updates")
+            self.say_once("bandwidth is low, so the members send sparse updates")
         if not unit.speedup or self._speedup / 2 <= unit.speedup["times"] <= 2 * self._speedup:
             return
         self._speedup, fastest = unit.speedup["times"], unit.speedup["fastest"]
