@@ -27,7 +27,7 @@ enum {
     LONG_COST = 2000,       // .. and any other one, for the case of very few lanes
     ROW_END_PERCENT = 70,  // of a scalar copy's cost that counts against gathers, since a guard also spares their tests
     IDLE_PERCENT = 50,     // .. and against masks, since it skips the idle lanes
-    VECTOR_PERCENT = 75,   // of the scalar cost, below which vector code is worth its time of compiling
+    VECTOR_PERCENT = 75,   // of the scalar cost, below which a long kernel's vector code is worth compiling
     NESTED_SIZE_MAX = 60,  // instructions of a region that gets both ways within another one that has
 };
 
@@ -291,7 +291,7 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     c->blocks[head->place].has_no_gaps = picks == NEIGHBOURS;
     p->most = c->threads < c->width ? c->threads : c->width;
     if (picks == ONE_LANE) p->most = 1;
-    p->even = 100 * even < VECTOR_PERCENT * p->most ? (uint32_t)even : p->most;
+    p->even = 100 * even < (c->is_long ? VECTOR_PERCENT : 100) * p->most ? (uint32_t)even : p->most;
     if (p->most == 1 || (p->even && exchanges)) p->even = 1;
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
     // A long kernel has no second way for each access, so its vector code would always use masks.
