@@ -294,8 +294,9 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     p->even = 100 * even < (c->is_long ? VECTOR_PERCENT : 100) * p->most ? (uint32_t)even : p->most;
     if (p->most == 1 || (p->even && exchanges)) p->even = 1;
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
+    const bool is_scalar_close = 4 * p->even >= c->width;
     // A long kernel has no second way for each access, so its vector code would always use masks.
-    const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head);
+    const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head) && is_scalar_close;
     const double fallback = p->most * each * (splits_index(head) ? ROW_END_PERCENT : IDLE_PERCENT) / 100.0;
     p->has_guard = may_have_all && (splits_index(head) || spares_masks) && fallback <= unlucky_cost(c, p, head);
     if (p->even == p->most) p->best.vector = p->most * each;
