@@ -70,8 +70,8 @@ struct flow {
 
 // Reads a function without parameters.
 void flow_read(struct flow *f, struct ir *m, const char *name);
-// The same with smaller blocks, which the vectoriser can treat apart. A block also ends in front of a barrier and of its
-// first division, and behind the phis of a loop that has a barrier.
+// The same with smaller blocks, which the vectoriser can treat apart. A block also ends in front of a barrier and of
+// its first division, and behind the phis of a loop that has a barrier.
 void flow_read_for_lanes(struct flow *f, struct ir *m, const char *name);
 bool flow_is(const struct flow_instruction *i, const char *ops);  // one of these, separated by spaces
 bool flow_calls(const struct flow_instruction *i, const char *function);

@@ -19,8 +19,9 @@ void lanes_prepare_values(struct lanes_code *c);
 const char *lanes_operand(struct lanes_code *c, const struct flow_operand *o, enum lanes_form form);
 // Writes an instruction that is neither a phi nor a branch, and sets its forms but LANES_KEPT.
 void lanes_compute(struct lanes_code *c, const struct flow_instruction *i);
-// Computes an instruction of the region that begins at `c->block` in front of it, if that has no effect and its operands
-// are known there. Its stride is then taken for granted. Returns an i1 that says whether it holds; NULL: none is needed.
+// Computes an instruction of the region that begins at `c->block` in front of it, if that has no effect and its
+// operands are known there. Its stride is then taken for granted. Returns an i1 that says whether it holds; NULL: none
+// is needed.
 const char *lanes_foresee(struct lanes_code *c, const struct flow_instruction *i);
 // Writes the instruction itself with other operands. `type`: that of its value.
 const char *lanes_repeat_with(struct lanes_code *c, const struct flow_instruction *i, const char *type,

@@ -31,8 +31,8 @@ static bool wraps_only_as_int(const struct lanes_code *c, const struct flow_oper
 
 bool lanes_is_foreseeable(const struct lanes_code *c, const struct flow_block *head, const struct lanes_span *s)
 {
-    return head->loop != head && !s->length.made && !uniformity_of(s->address, head).varying &&
-           is_known_before(c, head, s->address) && wraps_only_as_int(c, s->address);
+    if (head->loop == head || s->length.made || uniformity_of(s->address, head).varying) return false;
+    return is_known_before(c, head, s->address) && wraps_only_as_int(c, s->address);
 }
 
 struct shared_access {

@@ -291,7 +291,8 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     c->blocks[head->place].has_no_gaps = picks == NEIGHBOURS;
     p->most = c->threads < c->width ? c->threads : c->width;
     if (picks == ONE_LANE) p->most = 1;
-    p->even = 100 * even < (c->is_long ? VECTOR_PERCENT : 100) * p->most ? (uint32_t)even : p->most;
+    const uint32_t percent = c->is_long ? VECTOR_PERCENT : 100;
+    p->even = 100 * even < percent * p->most ? (uint32_t)even : p->most;
     if (p->most == 1 || (p->even && exchanges)) p->even = 1;
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
     const bool is_scalar_close = 4 * p->even >= c->width;
