@@ -310,7 +310,7 @@ def texts_may_be_kept_in_fewer_bits(world):
     until(lambda: second.run("serve", "tiny", "--listen", "127.0.0.1:0", status=None).status == 0, "the other one serves it, too", every=1)
     expect("--cache" in second.run("serve", "verify", held, "--request", question, status=None).err, "a peer with f32 checks it")
     second.run("serve", "stop", "tiny")
-    second.run("serve", "tiny", "--cache", "q8")
+    second.run("serve", "tiny", "--cache", "q8", "--listen", "127.0.0.1:0")
     second.run("serve", "verify", held, "--request", question)
     expect("another --cache" in first.run("serve", "tiny", "--cache", "f16", status=None).err, "it is served already")
     expect("f32, f16 or q8" in first.run("serve", "tiny", "--cache", "q4", status=2).err, "no such type")
@@ -324,8 +324,8 @@ def texts_may_be_kept_in_fewer_bits(world):
     add_model(world, second, "long", context=65536, layers=12)  # 200 MB of fp32 for its longest text
     second.run("down")
     second.up("--cpus", "1", "--memory", "80MB")
-    expect("--cache q8 fits" in second.run("serve", "long", "--context", "65536", status=None).err, "which cache fits")
-    equal(second.json("serve", "long", "--context", "65536", "--cache", "q8")["context"], 65536, "how long its texts may be")
+    expect("--cache q8 fits" in second.run("serve", "long", "--context", "65536", "--listen", "127.0.0.1:0", status=None).err, "which cache fits")
+    equal(second.json("serve", "long", "--context", "65536", "--cache", "q8", "--listen", "127.0.0.1:0")["context"], 65536, "how long its texts may be")
 
 
 @case
