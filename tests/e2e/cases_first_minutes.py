@@ -74,8 +74,8 @@ def examples_of_the_help_work(world: World) -> None:
     await_lending(attic)
     world.file("text.txt", sentences(200_000))
     world.file("visits.csv", "day,visits\n1,7\n")
-    for folder in "examples", "bench":
-        os.symlink(os.path.join(ROOT, folder), world.path(folder))
+    os.symlink(os.path.join(ROOT, "examples"), world.path("examples"))
+    os.symlink(os.path.join(ROOT, "bench/records/banking77"), world.path("first-record"))  # in place of `record export`
     commands = """invite, invite ls, lend, lend pause, lend resume, lend drain, lend reset, conf, hw, logs, peers, ping, map, mine, mine ls, mine rm,
         task, task run, task ls, kernel run, kernel check, store put, store get, store ls, council propose, store pin, store unpin, store rm, data add, data show,
         data offer, data log, data ls, data rm, council, council heirs, credits, record verify, model, serve ls, sim tasks, sim steps,
