@@ -266,6 +266,12 @@ static double unlucky_cost(struct lanes_code *c, const struct plan *p, const str
     return cost;
 }
 
+// Whether a scalar copy is the cheaper way for a quarter of the lanes.
+static bool is_scalar_close(const struct lanes_code *c, const struct plan *p)
+{
+    return 4 * p->even >= c->width;
+}
+
 static bool may_lack_lanes(const struct lanes_code *c, const struct flow_block *b)
 {
     return uniformity_lanes_of(b)->place || c->threads % c->width;
@@ -295,9 +301,8 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
     p->even = 100 * even < percent * p->most ? (uint32_t)even : p->most;
     if (p->most == 1 || (p->even && exchanges)) p->even = 1;
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
-    const bool is_scalar_close = 4 * p->even >= c->width;
     // A long kernel has no second way for each access, so its vector code would always use masks.
-    const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head) && is_scalar_close;
+    const bool spares_masks = c->is_long && head->loop != head && may_lack_lanes(c, head) && is_scalar_close(c, p);
     const double fallback = p->most * each * (splits_index(head) ? ROW_END_PERCENT : IDLE_PERCENT) / 100.0;
     p->has_guard = may_have_all && (splits_index(head) || spares_masks) && fallback <= unlucky_cost(c, p, head);
     if (p->even == p->most) p->best.vector = p->most * each;
@@ -327,7 +332,7 @@ void lanes_find_regions(struct lanes_code *c)
         const struct plan *p = &plans[at];
         struct lanes_block *state = &c->blocks[at];
         const bool lanes_vary = may_lack_lanes(c, f->order[at]);
-        const bool is_irregular = 4 * p->even >= c->width && p->best.vector >= IRREGULAR_COST;
+        const bool is_irregular = is_scalar_close(c, p) && p->best.vector >= IRREGULAR_COST;
         const bool is_long = p->best.vector >= LONG_COST && !state->is_in_region;
         const bool has_room = !state->is_in_region || size_of_region(f, at, p->last) <= NESTED_SIZE_MAX;
         const bool pays_for_both = lanes_vary && (is_irregular || is_long) && has_room;
