@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "arrays/cores/trial.h"
+#include "gossip/reduce/tiles.h"
 #include "hip/user/device/operations.inc"
 #include "hip/user/thread_races.h"
 
@@ -91,10 +92,10 @@ static void keep_bytes(struct program_trial *p, const uint8_t *at, uint64_t size
     for (uint64_t done = 0; done < size; done += sizeof p->writes->before) {
         if (p->write_count == WRITES_MAX) array_cores_leave();
         struct trial_write *w = &p->writes[p->write_count];
-        const size_t part = MIN(size - done, sizeof w->before);
+        const uint32_t part = (uint32_t)MIN(size - done, sizeof w->before);
         p->write_sizes[p->write_count] = (uint8_t)part;
         w->at = (uint8_t *)(uintptr_t)at + done;
-        trace_bytes_copy(w->before, at + done, part);
+        tile_copy_granule(w->before, at + done, part);
         p->write_count++;
     }
 }
@@ -273,8 +274,8 @@ void trial_program_undo(struct array_trial *t)
 {
     for (struct program_trial *p = t->program; p->write_count;) {
         const struct trial_write *w = &p->writes[--p->write_count];
-        const size_t size = p->write_sizes[p->write_count];
-        if (trace_bytes_differ(w->at, w->before, size)) trace_bytes_copy(w->at, w->before, size);
+        const uint32_t size = p->write_sizes[p->write_count];
+        if (trace_bytes_differ(w->at, w->before, size)) tile_copy_granule(w->at, w->before, size);
     }
 }
 

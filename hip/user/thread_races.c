@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "gossip/reduce/tiles.h"
 #include "hip/user/device/operations.inc"
 
 enum { WORD = 4, WARP = 32, RUN = 128 };
@@ -82,7 +83,7 @@ void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size,
         break;
     case MYCEL_TRACE_WRITE:
         d->written_size = (uint32_t)MIN(size, THREAD_RACES_WRITE_MAX);
-        trace_bytes_copy(d->before, at, d->written_size);
+        tile_copy_granule(d->before, at, d->written_size);
         d->written = at;
         break;
     case MYCEL_TRACE_THREAD: d->thread = (uint32_t)(size % KERNEL_BLOCK_MAX); break;

@@ -49,17 +49,7 @@ struct thread_races {
 void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size, uint32_t kind);
 void thread_races_reset(struct thread_races *d);  // as zeroing it, in constant time
 
-// As memcpy and memcmp. Nearly every traced access has 4 or 8 bytes, which need no call.
-static inline void trace_bytes_copy(uint8_t *to, const uint8_t *from, size_t size)
-{
-    if (size == 4)
-        memcpy(to, from, 4);
-    else if (size == 8)
-        memcpy(to, from, 8);
-    else
-        memcpy(to, from, size);
-}
-
+// As memcmp. Nearly every traced access has 4 or 8 bytes, which need no call.
 static inline bool trace_bytes_differ(const uint8_t *a, const uint8_t *b, size_t size)
 {
     uint64_t x = 0, y = 0;
