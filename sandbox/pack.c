@@ -59,9 +59,14 @@ static bool add(struct pack *p, const char *path, const struct stat *st)
     return true;
 }
 
+struct filter {
+    const char *folder;
+    pack_filter_fn *leaves_out;  // NULL: everything is listed
+};
+
 // Lists everything in `inside`, a path in the folder or "" for the folder itself; its name in `above` is `name`.
 static enum core_err list(struct pack *p, int above, const char *name, const char *inside, unsigned depth,
-                          char *trouble)
+                          const struct filter *filter, char *trouble)
 {
     int fd = openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
@@ -87,12 +92,13 @@ static enum core_err list(struct pack *p, int above, const char *name, const cha
                 snprintf(p->first_left, sizeof p->first_left, "%.200s", path);
             continue;
         }
+        if (filter->leaves_out && filter->leaves_out(filter->folder, path)) continue;
         if (S_ISREG(st.st_mode) && faccessat(fd, e->d_name, R_OK, AT_EACCESS)) {
             err = troubled(trouble, path, read_error(errno));
             break;
         }
         if (!add(p, path, &st)) err = CORE_ERR_NO_MEMORY;
-        if (!err && S_ISDIR(st.st_mode)) err = list(p, fd, e->d_name, path, depth + 1, trouble);
+        if (!err && S_ISDIR(st.st_mode)) err = list(p, fd, e->d_name, path, depth + 1, filter, trouble);
     }
     closedir(d);
     return err;
@@ -143,11 +149,16 @@ static enum core_err make_head(struct pack *p, const char *top)
 
 enum core_err pack_list(struct pack *p, const char *folder, char *trouble)
 {
+    return pack_list_filtered(p, folder, NULL, trouble);
+}
+
+enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *leaves_out, char *trouble)
+{
     *p = (struct pack){0};
     trouble[0] = 0;
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return troubled(trouble, folder, read_error(errno));
-    enum core_err err = list(p, fd, ".", "", 0, trouble);
+    enum core_err err = list(p, fd, ".", "", 0, &(struct filter){folder, leaves_out}, trouble);
     close(fd);
     if (!err && p->count) qsort(p->entries, p->count, sizeof *p->entries, by_path);
     return err ? err : make_head(p, "");

@@ -34,6 +34,10 @@ struct pack {
 
 // Lists the folder. On an error `trouble` (256 bytes) names the unreadable file; REFUSED: this user may not read it.
 CORE_MUST_USE enum core_err pack_list(struct pack *p, const char *folder, char *trouble);
+// The same without the files and folders for which `leaves_out` is true; `inside` is their path in the folder.
+typedef bool pack_filter_fn(const char *folder, const char *inside);
+CORE_MUST_USE enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *leaves_out,
+                                               char *trouble);
 void pack_free(struct pack *p);
 // Puts all listed entries into one more folder called `name`. NO_MEMORY.
 CORE_MUST_USE enum core_err pack_under(struct pack *p, const char *name);

@@ -73,12 +73,18 @@ static void hide_ssh(struct survey *s, const char *home)
     static const char what[] = "ssh's keys";
     char path[PATH_MAX];
     if (!home || snprintf(path, sizeof path, "%s/.ssh", home) >= PATH_MAX) return;
-    add(s, &s->shown->hidden, path, "", what);
     DIR *dir = opendir(path);
     for (const struct dirent *e; dir && (e = readdir(dir));)
         if (e->d_name[0] != '.' && (e->d_type == DT_LNK || e->d_type == DT_UNKNOWN))
             add(s, &s->shown->hidden, path, e->d_name, what);
     if (dir) closedir(dir);
+}
+
+static void hide_place(struct survey *s, const char *const homes[2], const char *variable, const char *path,
+                       const char *what)
+{
+    add(s, &s->shown->hidden, variable[0] ? getenv(variable) : "", path, what);
+    if (strcmp(variable, "HOME") == 0) add(s, &s->shown->hidden, homes[1], path, what);
 }
 
 static void survey_hidden(struct survey *s, const struct sandbox_reach *reach, const char *const homes[2])
@@ -87,16 +93,11 @@ static void survey_hidden(struct survey *s, const struct sandbox_reach *reach, c
     struct path_list *hidden = &s->shown->hidden;
     char sockets[32];
     for (size_t i = 0; i < reach->hidden_count; i++) add(s, hidden, reach->hidden[i], "", peers);
-    // The usual homes and sockets of this user's other peers (client/home_path.h, client/control.h).
-    for (size_t i = 0; i < 2; i++) {
-        hide_ssh(s, homes[i]);
-        add(s, hidden, homes[i], ".local/state/mycel", peers);
-        add(s, hidden, homes[i], ".local/state/mycel-clusters", peers);
-    }
-    add(s, hidden, getenv("XDG_STATE_HOME"), "mycel", peers);
-    add(s, hidden, getenv("XDG_STATE_HOME"), "mycel-clusters", peers);
-    add(s, hidden, "/var/lib", "mycel", peers);
-    add(s, hidden, "/etc", "mycel", peers);
+#define SECRET_PLACE(variable, path, description) hide_place(s, homes, variable, path, description);
+#include "core/secret_places.def"
+#undef SECRET_PLACE
+    for (size_t i = 0; i < 2; i++) hide_ssh(s, homes[i]);
+    // The sockets of this user's other peers (client/control.h).
     snprintf(sockets, sizeof sockets, "mycel-%lu", (unsigned long)getuid());
     add(s, hidden, "/tmp", sockets, peers);
     const char *runtime = getenv("XDG_RUNTIME_DIR");

@@ -58,6 +58,7 @@ UNSEEN = {
         "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
         "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
     "word lib/libmycel.so.1",  # the archive of `cluster up` has that name still, joined from two literals
+    "word /var/lib",  # a lent folder still hides /var/lib/mycel, which core/secret_places.def has as one literal
     "word -layout",  # an option of pdftotext
     *(f"word hip/cpu/answer_{name}.inc" for name in ("neon", "plain", "x86")),  # files that the compiler includes
     "word -Xclang", "word -iquote", "word -working-directory",  # options of Clang

@@ -7,7 +7,7 @@ import weakref
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from mycel import _holder, _steps
+from mycel import _holder, _secret_files, _steps
 from mycel._calls import dump
 from mycel._errors import UsageError
 from mycel._steps import ITEMS, ROWS, WHOLE, Collection, numpy, open_collection, write_all
@@ -82,6 +82,9 @@ def of_items(mesh: "Mesh", items: Sequence[Any], files: bool = False) -> Collect
     """With `files`, an item that names a file stands for the file's bytes."""
     code: tuple[set[Any], list[bytes]] = set(), []
     sources = [(files and _file_of(item)) or _box(item, code) for item in items]
+    for one in sources:
+        if isinstance(one, pathlib.Path):
+            _secret_files.warn_of_named(one)
 
     def write(first: int, _count: int, file: int) -> None:
         source = sources[first]

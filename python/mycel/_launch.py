@@ -13,7 +13,16 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from mycel import _launch_hub, _launch_modules, _launch_secrets, _launch_store, _launch_variables, _packages, _version
+from mycel import (
+    _launch_hub,
+    _launch_modules,
+    _launch_secrets,
+    _launch_store,
+    _launch_variables,
+    _packages,
+    _secret_files,
+    _version,
+)
 from mycel._errors import Refused, UsageError
 from mycel._launch_member import COMMAND, TREE, Command
 
@@ -51,6 +60,10 @@ def _walk(path: pathlib.Path, above: tuple[pathlib.Path, ...] = ()) -> Iterator[
     """Follows links, except those that lead in a circle."""
     if path.name == "__pycache__" or _is_secret(path):
         return
+    if not above:
+        _secret_files.warn_of_named(path, say)
+    elif _secret_files.leave_out(path, say):
+        return
     if path.is_file():
         yield path
     elif path.is_dir() and (real := path.resolve()) not in above:
@@ -60,6 +73,8 @@ def _walk(path: pathlib.Path, above: tuple[pathlib.Path, ...] = ()) -> Iterator[
 
 def _named_files(send: Place | Iterable[Place]) -> Groups:
     places = [send] if isinstance(send, str | os.PathLike) else list(send)
+    if places and not _secret_files.can_recognise():
+        raise UsageError(_secret_files.OLD_LIBRARY)
     for place in places:
         if not _absolute(place).exists():
             raise UsageError(f"send names {os.fspath(place)}, which doesn't exist")
@@ -111,7 +126,8 @@ def _first_folder(script: pathlib.Path) -> pathlib.Path:
 
 def _say_plan(command: Command, *groups: Groups) -> None:
     words = ["-m", command.module] if command.module else [os.path.basename(command.script)]
-    say(f"members that lend tasks to you run: python {shlex.join(words + command.arguments)}")
+    words += map(_launch_secrets.mask, command.arguments)
+    say(f"members that lend tasks to you run: python {shlex.join(words)}")
     sent = (f"{name} ({amount(sum(path.stat().st_size for path in files))})" for group in groups for name, files in group.items())
     say(f"every member can read what is sent: {', '.join(sent)}")
 
@@ -126,9 +142,11 @@ def prepare(mesh: "Mesh", send: Place | Iterable[Place], subject: Any = None) ->
     script, modules = _absolute(script), _launch_modules.own()
     code = {script.name: [script]} | {name: _module_files(tops) for name, tops in modules.items()}
     data = _named_files(send)
-    _launch_secrets.refuse_tokens(path for files in [*code.values(), *data.values()] for path in files)
-    hub = _launch_hub.used_files({path for files in code.values() for path in files if path.suffix == ".py"} | {script})
     command = _command(script, modules)
+    searched = (path for files in [*code.values(), *data.values()] for path in files)
+    for warning in _launch_secrets.search(command.arguments, searched):
+        say(warning)
+    hub = _launch_hub.used_files({path for files in code.values() for path in files if path.suffix == ".py"} | {script})
     _say_plan(command, code, data, hub)
     try:
         folders = {name: _launch_store.put_folder(mesh, _tree(groups)) for name, groups in (("data", data), ("hub", hub)) if groups}

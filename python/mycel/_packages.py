@@ -29,7 +29,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import ModuleType
 from typing import TYPE_CHECKING
 
-from mycel import _bar, _elf, _imports, _objects, _scratch
+from mycel import _bar, _elf, _imports, _objects, _scratch, _secret_files
 from mycel._errors import Error, Refused, UsageError
 
 if TYPE_CHECKING:
@@ -232,8 +232,12 @@ def _walk(top: pathlib.Path) -> Iterator[pathlib.Path]:
         in_tests = TESTS in folder[len(str(top)):].split(os.sep)
         code_only = bare or in_tests
         folders[:] = sorted(name for name in folders if name.isidentifier() or not code_only)
+        if not installed:
+            folders[:] = [name for name in folders if not _secret_files.leave_out(os.path.join(folder, name))]
         for name in sorted(names):
             is_used = name.endswith(CODE) if code_only else not name.endswith(LEFT_OUT) or name == "__init__.pyi"  # lazy_loader reads this
+            if is_used and not installed and _secret_files.leave_out(os.path.join(folder, name)):
+                continue
             if is_used and not (in_tests and installed and name.startswith("test_")):
                 yield pathlib.Path(folder, name)
 

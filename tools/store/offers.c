@@ -16,6 +16,7 @@
 #include "node/task/offered_files.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+#include "tools/store/secrets.h"
 
 enum { HASH_DIGITS = 12 };
 
@@ -23,6 +24,7 @@ enum { HASH_DIGITS = 12 };
 
 struct walk {
     struct call *call;
+    const char *top;  // the offered path; each name begins with its last part
     json_t *names;
     int files[OFFERED_FILES_MAX];
     uint32_t count, regular, left_out;
@@ -109,6 +111,8 @@ static int add_entries(struct walk *w, uint32_t index)
         if (status) continue;
         if (fstatat(at, own, &st, AT_SYMLINK_NOFOLLOW))
             status = cannot_open(w, name);
+        else if (S_ISREG(st.st_mode) && secrets_leave_out_of(w->top, strchr(name, '/') + 1))
+            continue;
         else if (own[0] != '.' && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
             status = add_file(w, openat(at, own, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), name);
         else if (!w->left_out++)
@@ -135,6 +139,7 @@ static int open_files(struct walk *w, const char *given, char path[PATH_MAX])
     if (here) snprintf(path, PATH_MAX, "%s%s%s", given[0] == '/' ? "" : here, given[0] == '/' ? "" : "/", given);
     free(here);
     int status = add_file(w, file, strrchr(path, '/') + 1);
+    if (!status) secrets_warn_of_named(given);
     for (uint32_t i = 0; !status && i < w->count; i++) status = add_entries(w, i);
     return status || w->regular ? status : refuse(w, given, "has no regular files");
 }
@@ -213,7 +218,7 @@ int command_data_offer(struct call *call)
         output_error(&call->out, "USAGE", "'data offer' needs the members who may compute on it: --to MEMBER");
         return core_error_exit(CORE_ERR_USAGE);
     }
-    struct walk w = {.call = call, .names = json_array()};
+    struct walk w = {.call = call, .top = call->args.words[1], .names = json_array()};
     int status = open_files(&w, call->args.words[1], path);
     output_line(w.example);
     if (!status && w.left_out)

@@ -19,6 +19,7 @@
 #include "tools/store/store_lookup.h"
 #include "tools/cli/output_path.h"
 #include "tools/cli/verbs.h"
+#include "tools/store/secrets.h"
 
 enum { TROUBLE_SIZE = 256, NAME_SIZE = 32, SHORT_HASH = 8 };
 
@@ -232,7 +233,7 @@ static int put_folder(struct call *call, const char *path, int folder, json_t *f
 {
     struct pack p;
     char trouble[TROUBLE_SIZE];
-    enum core_err err = pack_list(&p, path, trouble);
+    enum core_err err = pack_list_filtered(&p, path, secrets_leave_out_of, trouble);
     const char *name = field_text(fields, "name", "");
     if (!err && long_name_is(name)) err = pack_under(&p, name);
     int ends[2] = {-1, -1};
@@ -294,6 +295,7 @@ int command_store_put(struct call *call)
     if (status) {
         json_decref(fields);
     } else {
+        if (!input_is_standard(path)) secrets_warn_of_named(path);
         status = S_ISDIR(st.st_mode) ? put_folder(call, path, fd, fields, &answer)
                                      : store_move(call, "store_put", fields, fd, &answer);
         if (status == core_error_exit(CORE_ERR_INTERRUPTED))

@@ -15,6 +15,7 @@
 #include "node/control/named_files.h"
 #include "node/store/long_name.h"
 #include "tools/cli/client.h"
+#include "tools/store/secrets.h"
 #include "tools/store/store_lookup.h"
 
 struct names {
@@ -40,11 +41,12 @@ static void add_name(struct names *n, const char *name)
     check(n->items[n->count++]);
 }
 
-static void list_names(struct names *n, DIR *d)
+static void list_names(struct names *n, DIR *d, const char *path)
 {
     for (struct dirent *e = readdir(d); e; e = readdir(d)) {
         struct stat st;
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
+        if (secrets_leave_out_of(path, e->d_name)) continue;
         if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode))
             add_name(n, e->d_name);
         else if (n->left_out++ == 0)
@@ -133,7 +135,7 @@ int store_put_folder_each(struct call *call)
         if (folder) closedir(folder);
         return 1;
     }
-    list_names(&names, folder);
+    list_names(&names, folder, path);
     if (names.left_out) {
         output_safe(names.first_left);
         output_note(&call->out, "Left out: %zu that %s, such as %s", names.left_out,

@@ -21,6 +21,7 @@
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/host_list.h"
+#include "tools/store/secrets.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_after.h"
 #include "tools/task/task_audits.h"
@@ -180,6 +181,7 @@ static int check_sent(struct order *o)
         if (stat(path, &st) || (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)) || access(path, R_OK))
             return task_refuse(o->call, "'%s' isn't a readable file or folder", path);
         status = add_sent(o, path);
+        if (!status) secrets_warn_of_named(path);
     }
     o->stored_from = o->sent_count;
     for (size_t i = 0; !status && (path = args_nth(&o->call->args, "stored", i)); i++) {
@@ -221,6 +223,13 @@ static void hint_at_files(const struct order *o)
     if (stat(task_parts_name(&o->parts, 0, name), &st) == 0 && S_ISREG(st.st_mode))
         output_note(&o->call->out,
                     "The lines name files, which --lines doesn't send: give --files, or their --folder.");
+}
+
+// A file in a lent folder isn't sent, and so isn't read here.
+static void warn_of_secret_parts(const struct order *o)
+{
+    for (size_t i = 0; o->parts.paths && i < o->parts.count; i++)
+        if (!o->reach.in_place || !o->reach.in_place[i]) secrets_warn_of_named(o->parts.paths[i]);
 }
 
 // A part's stdin is empty. True: it has warned.
@@ -430,6 +439,7 @@ static int send_and_take(struct order *o)
 {
     int status = task_reach_read(o->call, &o->parts, &o->reach);
     if (!status) hint_at_files(o);
+    if (!status) warn_of_secret_parts(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
     if (!status) status = task_after_find(o->call, &o->after, &o->succeeded);

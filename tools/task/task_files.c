@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "jobs/task/task.h"
 #include "sandbox/pack.h"
+#include "tools/store/secrets.h"
 
 // Adds the files that it names: one that is called so, whatever pattern that may be, or all that fit.
 static bool find_files(struct task_list *found, const char *each)
@@ -21,9 +22,11 @@ static bool find_files(struct task_list *found, const char *each)
         return true;
     }
     const bool fits = glob(each, 0, NULL, &fitting) == 0;
-    for (size_t i = 0; fits && i < fitting.gl_pathc; i++) task_list_add(found, text_slice(fitting.gl_pathv[i]));
+    const size_t before = found->cell_count;
+    for (size_t i = 0; fits && i < fitting.gl_pathc; i++)
+        if (!secrets_leave_out(fitting.gl_pathv[i])) task_list_add(found, text_slice(fitting.gl_pathv[i]));
     globfree(&fitting);
-    return fits;
+    return found->cell_count > before;
 }
 
 // From the root on, without "." and "..".

@@ -12,6 +12,7 @@
 #include "sandbox/pack.h"
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
+#include "tools/store/secrets.h"
 
 bool task_stream_head(int to, uint8_t what, uint64_t size, const char *name)
 {
@@ -47,7 +48,7 @@ int task_stream_pack(const struct call *call, const char *path, int *fd)
 {
     char trouble[256] = "";
     struct pack pack;
-    enum core_err err = pack_list(&pack, path, trouble);
+    enum core_err err = pack_list_filtered(&pack, path, secrets_leave_out_of, trouble);
     if (!err && (*fd = input_new_file()) < 0) err = core_error_from_errno(errno);
     if (!err) err = pack_write(&pack, path, *fd, trouble);
     pack_free(&pack);

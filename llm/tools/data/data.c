@@ -13,6 +13,7 @@
 #include "llm/tools/data/choices.h"
 #include "llm/tools/data/ignored.h"
 #include "llm/tools/data/source.h"
+#include "tools/store/secrets.h"
 
 struct reading {
     struct call *call;
@@ -96,6 +97,13 @@ static bool is_ignored(const struct reading *r, const FTSENT *e)
     return e->fts_level > 0 && (folder || text) && ignored_has(&r->ignored, e->fts_path, folder);
 }
 
+// A file that isn't named like a text is never read, and needs no check.
+static bool leave_out_secret(const FTSENT *e)
+{
+    const bool is_read = e->fts_info == FTS_D || is_text_name(e->fts_name);
+    return e->fts_level > 0 && is_read && secrets_leave_out(e->fts_path);
+}
+
 // All texts below a folder, by name, so that the same folder gives the same data. Hidden files aren't looked at.
 static int walk_folder(struct reading *r, const char *path, bool with_rules)
 {
@@ -111,6 +119,8 @@ static int walk_folder(struct reading *r, const char *path, bool with_rules)
         } else if (hidden || is_ignored(r, e)) {
             r->summary.left_out.counts[LEFT_OUT_IGNORED] += !hidden;
             if (e->fts_info == FTS_D) fts_set(walk, e, FTS_SKIP);
+        } else if (leave_out_secret(e)) {
+            fts_set(walk, e, FTS_SKIP);
         } else if (e->fts_info == FTS_D) {
             if (with_rules) ignored_enter(&r->ignored, e->fts_path);
         } else if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR) {
@@ -151,6 +161,7 @@ static int read_path(struct reading *r, const char *path)
         return err ? fail(r, err, "from standard input", why) : 0;
     }
     if (stat(path, &st) != 0) return fail(r, core_error_from_errno(errno), path, strerror(errno));
+    secrets_warn_of_named(path);
     return S_ISDIR(st.st_mode) ? read_folder(r, path) : read_file(r, path, path, false);
 }
 

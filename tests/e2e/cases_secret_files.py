@@ -1,0 +1,184 @@
+"""Secret files stay behind when a folder is sent or stored (docs/reference/secret-files.md)."""
+import pathlib
+import shutil
+import subprocess
+import sys
+import tarfile
+
+from cases_apps import environment
+from harness import GUARD, Peer, World, await_lending, case, equal, expect, free_port, sentences
+
+COVERS = ("client/secret_files.c", "core/secret_places.def", "tools/store", "tools/task/task_stream.c",
+          "tools/task/task_files.c", "llm/tools/data/data.c", "python/mycel/_secret_files.py",
+          "python/mycel/_launch.py", "python/mycel/_launch_secrets.py", "python/mycel/_packages.py")
+INNOCENT = ["__init__.py", "key", "music/charter", "music/invitations", "music/key", "notes.txt", "notes.tgz",
+            "template.cluster"]
+SECRET = ["backup.tar", "backup.tar.gz", "copy.txt", "edited.txt", "hard-link", "lab.cluster", "other-home"]
+SCRIPT = """import sys, mycel
+from mycel import _launch
+_launch.prepare(mycel.connect(), sys.argv[1].split(","))
+"""
+
+
+def make_project(world: World) -> Peer:
+    """Fills the folder `project` with INNOCENT and SECRET, and returns a running peer."""
+    anna, top = world.founder("anna"), pathlib.Path(world.path("project"))
+    key = pathlib.Path(anna.home, "key")
+    (top / "music").mkdir(parents=True)
+    world.peer("project/other-home").run("cluster", "new", "lab", "--seeds", f"127.0.0.1:{free_port()}",
+                                         "-o", "project/lab.cluster")
+    cluster = (top / "lab.cluster").read_text()
+    for name in INNOCENT:
+        (top / name).write_text("# C major\n" * 20)
+    world.file("project/notes.txt", sentences(2000))
+    (top / "template.cluster").write_text(cluster.partition("\nkey = ")[0] + "\nkey = YOURS\n")
+    (top / "edited.txt").write_bytes(("\ufeff# Ours\n\n" + cluster).replace("\n", "\r\n").encode())
+    (top / "other-home/invitations").write_text("open invitations")
+    (top / "other-home/private.txt").write_text("a private text")
+    (top / "hard-link").hardlink_to(key)
+    shutil.copyfile(key, top / "copy.txt")
+    for name, member in (("backup.tar", key), ("backup.tar.gz", key), ("notes.tgz", top / "key")):
+        with tarfile.open(top / name, "w:gz" if name.endswith("gz") else "w") as archive:
+            archive.add(top / "notes.txt", "notes.txt")
+            archive.add(member, "key")
+    return anna
+
+
+def list_files(folder: str) -> set[str]:
+    return {str(path.relative_to(folder)) for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+
+
+def expect_notices(said: str, phrase: str, names: list[str]) -> None:
+    lines = [line for line in said.splitlines() if phrase in line and " holds " in line]
+    expect(len(lines) == len(names) and all(name in "\n".join(lines) for name in names), f"{phrase} {names}:\n{said}")
+
+
+def run_script(world: World, peer: Peer, code: str, *words: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    done = subprocess.run([sys.executable, "-B", world.file("script.py", code), *words], cwd=world.folder, text=True,
+                          env=environment(world, peer) | variables, capture_output=True, timeout=GUARD, check=False)
+    expect(done.returncode == 0, done.stderr)
+    return done
+
+
+def add_lender(world: World, anna: Peer) -> None:
+    await_lending(world.member("ben", anna, "--lend", "tasks", "--rest", "never"))
+
+
+@case
+def a_stored_folder_keeps_no_secret(world: World) -> None:
+    """`store put` leaves out keys, cluster files and homes under any name, and warns of one that is named."""
+    anna = make_project(world)
+    said = anna.run("store", "put", "project", "--copies", "1").err
+    anna.run("store", "get", "project", "-o", "got")
+    equal(list_files(world.path("got")), set(INNOCENT), "the stored files")
+    expect_notices(said, "Left out", SECRET)
+    named = anna.run("store", "put", "project/lab.cluster", "--copies", "1", "--quiet", "--json")
+    expect_notices(named.err, "Warning", ["lab.cluster"])
+    expect("\nkey = " in anna.run("store", "get", "lab.cluster", "-o", "-").out, "a named file is stored")
+
+
+@case
+def stored_homes_keep_no_secret(world: World) -> None:
+    """A peer's home that is named goes without its credentials, and a user's home without what a lent one hides."""
+    anna = make_project(world)
+    anna.run("store", "put", "project/other-home", "--copies", "1")
+    anna.run("store", "get", "other-home", "-o", "got")
+    equal(list_files(world.path("got")) & {"key", "invitations", "private.txt"}, {"private.txt"}, "of a peer's home")
+    for name in (".ssh/id", ".local/state/mycel/mycel.conf", ".local/share/mycel/house-key", "mycel/house-key"):
+        pathlib.Path(world.path("user", name)).parent.mkdir(parents=True)
+        world.file(f"user/{name}", "text")
+    anna.run("store", "put", "user", "--copies", "1", env={"HOME": world.path("user")})
+    anna.run("store", "get", "user", "-o", "got-user")
+    equal(list_files(world.path("got-user")), {"mycel/house-key"}, "of a user's home")
+
+
+@case
+def files_stored_singly_keep_no_secret(world: World) -> None:
+    """`store put --each` leaves secrets out."""
+    done = make_project(world).run("store", "put", "project", "--each", "--copies", "1")
+    expect(done.out.startswith("5 files"), done.out)
+    expect_notices(done.err, "Left out", SECRET)
+
+
+@case
+def an_offer_keeps_no_secret(world: World) -> None:
+    """`data offer` leaves secrets out."""
+    anna = make_project(world)
+    world.member("ben", anna)
+    for name in ("other-home", "music"):  # an offer refuses all that looks like a home
+        shutil.rmtree(world.path("project", name))
+    said = anna.run("data", "offer", "notes", "project", "--to", "ben").err
+    expect("(5 files" in said, said)
+    expect_notices(said, "Left out", SECRET[:-1])
+
+
+@case
+def training_data_keeps_no_secret(world: World) -> None:
+    """The reader of training data and of documents leaves secrets out, also behind links."""
+    anna = make_project(world)
+    pathlib.Path(world.path("project/link.md")).symlink_to("lab.cluster")
+    said = anna.run("data", "show", "project", "-o", "read.jsonl").err
+    equal(len(pathlib.Path(world.path("read.jsonl")).read_text().splitlines()), 1, "the texts")
+    expect_notices(said, "Left out", ["copy.txt", "edited.txt", "link.md", "other-home"])
+    expect_notices(anna.run("data", "show", "project/copy.txt").err, "Warning", ["copy.txt"])
+
+
+@case
+def a_task_keeps_no_secret(world: World) -> None:
+    """`task run` leaves secrets out of a folder and of a pattern's files, and warns of those that are named."""
+    anna = make_project(world)
+    add_lender(world, anna)
+    done = anna.run("task", "run", "--send", "project", "--", "find", "project", "-type", "f", "-printf", "%P\\n")
+    equal(set(done.out.split()), set(INNOCENT), "the sent files")
+    expect_notices(done.err, "Left out", SECRET)
+    done = anna.run("task", "run", "--each", "project/*.txt", "--each", "project/hard-link",
+                    "--send", "project/lab.cluster", "--", "ls", "{}", "lab.cluster")
+    equal(set(done.out.split()), {"project/notes.txt", "project/hard-link", "lab.cluster"}, "the parts' files")
+    expect_notices(done.err, "Left out", ["copy.txt", "edited.txt"])
+    expect_notices(done.err, "Warning", ["hard-link", "lab.cluster"])
+
+
+@case
+def a_shipped_package_keeps_no_secret(world: World) -> None:
+    """A package of the user's travels without secrets, and `Mesh.load` warns of one among its items."""
+    anna = make_project(world)
+    add_lender(world, anna)
+    world.file("project/__init__.py", "import os\ndef names(_): return os.listdir(os.path.dirname(__file__))\n")
+    done = run_script(world, anna, "import os, mycel, project\nmesh = mycel.connect()\n"
+                      "print(*next(mesh.map(project.names, [0], here=0)))\n"
+                      "mesh.load(os.path.getsize, ['project/lab.cluster'])\n")
+    equal(set(done.stdout.split()) - {"__pycache__"}, {name.split("/")[0] for name in INNOCENT}, "the package's files")
+    expect_notices(done.stderr, "isn't sent", SECRET)
+    expect_notices(done.stderr, "warning", ["lab.cluster"])
+
+
+@case
+def a_started_script_keeps_no_secret(world: World) -> None:
+    """`send=` leaves secrets out, also behind links, and warns of one that is named."""
+    anna = make_project(world)
+    links = {"to-home": anna.home, "to-key": f"{anna.home}/key", "to-invitations": "other-home/invitations"}
+    for name, target in links.items():
+        pathlib.Path(world.path("project", name)).symlink_to(target)
+    shutil.copyfile(world.path("project/lab.cluster"), world.path("named"))
+    said = run_script(world, anna, SCRIPT, "project,named").stderr
+    sent = set()
+    for word in anna.run("store", "ls").out.split():
+        if word.startswith("script-") and word.endswith("/"):
+            anna.run("store", "get", word[:-1])
+            sent |= {name.partition(f"{world.folder}/")[2] for name in list_files(world.path(word))}
+    equal(sent - {""}, {"script.py", "named", *(f"project/{name}" for name in INNOCENT)}, "the sent files")
+    expect_notices(said, "isn't sent", [*SECRET, *links])
+    expect_notices(said, "warning", ["named"])
+
+
+@case
+def a_short_password_gets_a_warning(world: World) -> None:
+    """A password that travels in an argument or a file gets a warning, and no message shows it."""
+    world.file("settings", "password: swordfish\nshuffle: true\nseed: 1\n")
+    said = run_script(world, world.founder(), SCRIPT, "settings", "--db=me:hunter2@db", "--password=sesame",
+                      DB_PASSWORD="hunter2", PGPASSWORD="swordfish", OTHER_PASSWORD="sesame", USE_TOKEN="true",
+                      NO_TOKEN="1").stderr
+    expect("argument 2 contains the value of DB_PASSWORD" in said, said)
+    expect("settings contains the value of PGPASSWORD" in said, said)
+    equal(said.count("warning"), 2, "the warnings")
+    expect(not any(value in said for value in ("hunter2", "swordfish", "sesame")), said)
