@@ -377,6 +377,7 @@ static void set_faults(struct self *self)
     if (fault && !strcmp(fault, "level26")) self->levels_behind = LEVEL_NOW - LEVEL_1_2;
     if (fault && !strcmp(fault, "level27")) self->levels_behind = LEVEL_NOW - LEVEL_1_3;
     if (fault && !strcmp(fault, "level28")) self->levels_behind = LEVEL_NOW - LEVEL_1_4;
+    if (fault && !strcmp(fault, "level29")) self->levels_behind = LEVEL_NOW - LEVEL_1_5;
     self->fault_drowsy = fault && !strcmp(fault, "drowsy");
     self->fault_begun = fault && !strcmp(fault, "begun");
     if (fault && !strcmp(fault, "brief")) self->certificate_ttl_s = BRIEF_S;

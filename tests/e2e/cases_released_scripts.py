@@ -38,6 +38,12 @@ def run_built_programs(world: World, version: str) -> None:
 
 
 @case
+def a_program_built_by_1_5_runs(world: World) -> None:
+    """Linked with that release's library, with today's, and with its toolkit's shared runtime, which is now today's."""
+    run_built_programs(world, "1.5")
+
+
+@case
 def a_program_built_by_1_4_runs(world: World) -> None:
     """Linked with that release's library, with today's, and with its toolkit's shared runtime, which is now today's."""
     run_built_programs(world, "1.4")
