@@ -195,6 +195,11 @@ setup_conda() {
         .venv/bin/python build/conda_install.py "$folder" "$@" && echo "$*" >"$folder/ready"
 }
 
+# conda-forge's Python in .cache/conda-python, for tests/conda-python. It has the version of .venv, so the fetched packages fit.
+setup_conda_python() {
+    setup_conda conda-python "python=$(.venv/bin/python -c 'import sys; print(*sys.version_info[:2], sep=".")')"
+}
+
 # The programs that build/style/tidy.py and lint.py call.
 setup_linters() {
     # shellcheck disable=SC2086

@@ -5,6 +5,7 @@ A *state* is the trainable parameters as fp32, one tensor after the other, follo
 
 from __future__ import annotations
 
+import ctypes
 import dataclasses
 import json
 import math
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 TENSORS_MOST = 1024
 IDENTITY_MOST = 8000  # bytes of compact JSON
+MFD_CLOEXEC = 1
 
 
 @dataclasses.dataclass
@@ -66,9 +68,17 @@ def find(mesh: Mesh, name: str) -> dict[str, Any] | None:
     return found if found["run"] else None
 
 
+def _create_memory_file(name: bytes) -> int:
+    """Calls the C library, since a Python that was built for an old glibc, as conda's is, has no `os.memfd_create`."""
+    file: int = ctypes.CDLL(None, use_errno=True).memfd_create(name, MFD_CLOEXEC)
+    if file < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return file
+
+
 def start(mesh: Mesh, order: Order, state: Iterable[Any]) -> str:
     """Starts a run, and returns its id. `state` yields the first state in pieces that have the buffer protocol."""
-    with open(os.memfd_create("mycel-state"), "wb") as file:
+    with open(_create_memory_file(b"mycel-state"), "wb") as file:
         file.writelines(state)
         file.flush()
         return str(mesh.command("program_start", file=file.fileno(), **dataclasses.asdict(order))["run"])

@@ -1,10 +1,12 @@
 """DiLoCo and DDP from PyTorch. The checks are functions of diloco_program.py, which has PyTorch; `--deep` and `--only long` install that."""
+import glob
 import os
 import re
 import subprocess
 
 from cases_apps import environment
 from harness import GUARD, ROOT, Peer, Skipped, World, case, expect
+from interpreter import OTHER_PYTHON
 from released import RELEASES
 
 COVERS = ("python",)
@@ -19,7 +21,10 @@ def start(world: World, peer: Peer, *words: str, program: str = "diloco_program.
     if not os.path.exists(os.path.join(FOLDER, "ready")):
         raise Skipped("NO PyTorch HERE: ./run-tests --only long fetches it from PyPI")
     env = environment(world, peer) | {"OMP_NUM_THREADS": "1", "GLOO_SOCKET_IFNAME": "lo", "HF_HUB_OFFLINE": "1", "CUDA_VISIBLE_DEVICES": ""}
-    process = subprocess.Popen([f"{FOLDER}/bin/python", os.path.join(ROOT, "tests", "e2e", program), *words], env=env,
+    if OTHER_PYTHON:
+        env["PYTHONPATH"] += os.pathsep + glob.glob(f"{FOLDER}/lib/*/site-packages")[0]
+    python = OTHER_PYTHON or f"{FOLDER}/bin/python"
+    process = subprocess.Popen([python, os.path.join(ROOT, "tests", "e2e", program), *words], env=env,
                                cwd=world.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     world.processes.append(process)
     return process

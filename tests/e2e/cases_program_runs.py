@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from cases_apps import environment
-from harness import GUARD, ROOT, c_compiler, case, equal, expect, tiny_run, until, wait_for_round
+from harness import GUARD, ROOT, World, c_compiler, case, equal, expect, tiny_run, until, wait_for_round
 
 COVERS = ("llm/jobs/train", "llm/node/train", "python")
 ROWS, BATCH, EPOCHS = 4003, 4, 2  # the stand-in's defaults
@@ -211,3 +211,13 @@ def a_program_run_names_who_must_upgrade(world):
     until(lambda: anna.states().get("ben") == "alive", "anna knows ben")
     said = StandIn(world, anna).end(1)
     expect("ben would take part" in said and "1.5" in said, said)
+
+
+@case
+def a_run_starts_without_memfd_create_in_python(world: World) -> None:
+    """conda-forge's Pythons lack os.memfd_create. tests/conda-python runs cases with a real one."""
+    anna = world.founder("anna")
+    script = "import os; vars(os).pop('memfd_create', None); import stand_in; stand_in.join(stand_in.arguments())"
+    ran = subprocess.run([sys.executable, "-c", script, "flowers"], env=environment(world, anna), check=False,
+                         cwd=os.path.join(ROOT, "tests", "e2e"), capture_output=True, text=True, timeout=GUARD)
+    equal(ran.returncode, 0, f"exit status ({ran.stderr})")

@@ -4,6 +4,7 @@ import subprocess
 
 from cases_apps import answer, environment, start
 from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
+from interpreter import PYTHON
 
 COVERS = ("python",)
 ARRAYS = """
@@ -48,7 +49,7 @@ def arrays_of_all_kinds_come_back_whole(world: World) -> None:
     if not os.path.isdir(folder):
         raise Skipped("NO numpy PACKAGE HERE: ./run-tests --only e2e fetches it from PyPI")
     env = environment(world, world.founder())
-    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-c", ARRAYS], capture_output=True, text=True, timeout=GUARD, check=False,
+    ran = subprocess.run([PYTHON, "-c", ARRAYS], capture_output=True, text=True, timeout=GUARD, check=False,
                          cwd=world.folder, env={**env, "PYTHONPATH": f"{folder}:{env['PYTHONPATH']}"})
     equal(ran.returncode, 0, f"exit status ({ran.stderr[-800:]})")
 

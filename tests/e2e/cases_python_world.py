@@ -9,6 +9,7 @@ import sys
 from cases_apps import environment
 from cases_task import lenders
 from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, free_port, until
+from interpreter import PYTHON
 from reach_world import on_disk, own_tun, ready
 
 COVERS = ("python", "node/task/workers")
@@ -24,7 +25,7 @@ def run(world: World, peer: Peer, name: str, *words: str, library: str = "", pac
         shutil.copy(os.path.join(ROOT, "tests", "e2e", file), folder)
     env = {**environment(world, peer), "MYCEL_PROGRAM": world.binary, "PROJECT": "rose"}
     env |= {"MYCEL_LIBRARY": library or env["MYCEL_LIBRARY"], "PYTHONPATH": ":".join([*packages, env["PYTHONPATH"]])}
-    python = os.path.join(ROOT, ".venv", "bin", "python") if packages else sys.executable
+    python = PYTHON if packages else sys.executable
     ran = subprocess.run([python, "world_program.py", name, *words], env=env, cwd=folder, capture_output=True, text=True, timeout=4 * GUARD, check=False)
     equal(ran.returncode, 0, f"exit status of {name} ({ran.stderr[-2000:]})")
 

@@ -6,6 +6,7 @@ import subprocess
 from cases_apps import environment
 from cases_task import lenders
 from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, until
+from interpreter import PYTHON
 from reach_world import on_disk
 
 COVERS = ("node/steps", "sched/steps", "client/steps.c", "python", "examples/steps")
@@ -21,7 +22,7 @@ def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, pac
     shutil.copy(os.path.join(ROOT, "tests", "e2e", program), world.folder)
     env = environment(world, peer)
     path = [world.path("site-packages"), folders[1], os.path.join(ROOT, "examples", "steps"), env["PYTHONPATH"]]
-    ran = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), program, name, *(other.home for other in others)],
+    ran = subprocess.run([PYTHON, program, name, *(other.home for other in others)],
                          env={**env, "PYTHONPATH": ":".join(path), "MYCEL_PROGRAM": world.binary}, cwd=world.folder,
                          capture_output=True, text=True, timeout=6 * GUARD, check=False)
     equal(ran.returncode, status, f"exit status ({ran.stderr[-2500:]})")
