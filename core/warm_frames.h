@@ -19,6 +19,9 @@ enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE, WARM_ROUTE
 //   NOTE     from the program   u64 the loop's finished launches, for the peers' lists of work | optionally u8 enum
 //                               warm_audit, for the standing of the holder's device; workers skip it
 //
+// The notice that a holder waits has an upper bound of its capacity (core/holder_capacity.h) as the text, in decimal
+// bytes. The text is empty unless both peers have level 30.
+//
 // The notice that a holder has started has its device as the text. Its value is that device's standing at the asker's
 // peer (core/standings.h): twice the audits that it has passed, plus 1 if it was wrong.
 //

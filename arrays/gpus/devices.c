@@ -6,10 +6,10 @@
 #include "arrays/gpus/devices_parts.h"
 #include "client/profiler.h"
 #include "core/check.h"
+#include "core/holder_capacity.h"
 #include "hip/launcher/gpu_list.h"
 
 enum { BUS_ROUND_TRIP_NS = 20000, BUS_BYTES_PER_NS = 5 };  // guesses, by which a plan's first trial is timed
-enum { MARGIN_PART = 16 };  // of a GPU's memory, for halos, partly used granules and the scratch
 
 _Static_assert((int)PLACE_HOME < (int)ARRAY_HOLDERS_MAX, "each place is a holder of the plan");
 
@@ -29,7 +29,7 @@ static void take_gpus(struct array_places *p, const struct gpu_list *list)
 
 static uint64_t room_of(const struct array_gpu *g)
 {
-    return g->memory - g->memory / MARGIN_PART;
+    return holder_gpu_room(g->memory);
 }
 
 bool devices_select_gpu(struct array_devices *d, uint32_t gpu)

@@ -12,11 +12,10 @@
 #include <unistd.h>
 
 #include "arrays/holder/holding.h"
+#include "core/holder_capacity.h"
 
-enum { READ_SIZE = 256 << 10, NOTE_NS = 500000000, OWN_MEMORY = 24 << 20, MS = 1000000 };
+enum { READ_SIZE = 256 << 10, NOTE_NS = 500000000, MS = 1000000 };
 enum { SPARE_PART = 32 };  // of the lent memory, for copies of arrays with atomics; the arrays leave a tenth
-
-#define DRIVER_MEMORY (UINT64_C(2) << 30)
 
 struct holder {
     int calls, answers, wake;
@@ -287,10 +286,10 @@ uint64_t array_holder_memory(uint64_t memory, struct array_engine *engine, struc
     struct rlimit limit;
     const uint64_t cores = array_cores_count(array_engine_cores(engine));
     const bool counts_stacks = !getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY;
-    const uint64_t own = OWN_MEMORY + (counts_stacks ? (cores + 1) * (KERNEL_CPU_STACKS + (UINT64_C(9) << 20)) : 0);
-    if (devices) memory -= MIN(memory / 2, DRIVER_MEMORY);
-    memory -= MIN(memory, own);
-    return (devices ? MIN(memory, array_devices_memory(devices)) : memory) / 10 * 9;
+    struct holder_budget budget = {.memory_bytes = memory, .has_gpu = devices != NULL};
+    if (counts_stacks) budget.stack_bytes = (cores + 1) * (KERNEL_CPU_STACKS + (UINT64_C(9) << 20));
+    if (devices) budget.gpu_bytes = array_devices_memory(devices);
+    return holder_capacity_of(budget);
 }
 
 static void open_holder(struct holder *h, uint64_t memory, const char *device, const char *pci)

@@ -171,10 +171,45 @@ static bool has_lost_members(const struct recruiter *r)
     return false;
 }
 
+// An upper bound of the capacity of all holders that were asked for, once their members are free.
+static uint64_t idle_capacity(const struct recruiter *r)
+{
+    uint64_t bytes = leader_lent_memory(r->leader);
+    for (uint32_t rank = 0; rank < r->leader->rank_count; rank++) {
+        const struct leader_rank *h = &r->leader->ranks[rank];
+        if (r->channels[rank].is_open && !h->keeps && h->state != RANK_READY) bytes += r->channels[rank].capacity;
+    }
+    return bytes;
+}
+
+// True: some members are busy, and the arrays wouldn't fit if they were free.
+static bool exceeds_idle_mesh(const struct recruiter *r, struct prospects p)
+{
+    return r->leader->lack == LACKS_MEMORY && p.busy && idle_capacity(r) < r->leader->needed;
+}
+
+// True: a member that has held arrays is away, or refuses a holder at present.
+static bool misses_former_holder(const struct recruiter *r)
+{
+    for (uint32_t i = 0; i < r->member_count; i++)
+        if (r->members[i].has_held && !r->members[i].holders) return true;
+    return false;
+}
+
+// A loop that has lost all its holders can't tell the mesh's capacity until their members are back.
+static bool knows_capacity(const struct recruiter *r, struct prospects p)
+{
+    if (p.ready || !r->has_had_holder) return true;
+    return p.busy && !misses_former_holder(r);
+}
+
 static void explain_memory(const struct recruiter *r, FILE *to)
 {
     const struct prospects p = prospects_of(r);
-    if (p.ready)
+    if (exceeds_idle_mesh(r, p))
+        fprintf(to, "the arrays need %llu MiB, but the members lend at most %llu MiB",
+                (unsigned long long)(r->leader->needed >> 20) + 1, (unsigned long long)idle_capacity(r) >> 20);
+    else if (p.ready)
         fprintf(to, "the arrays need %llu MiB, but the members %slend %llu MiB",
                 (unsigned long long)(r->leader->needed >> 20) + 1, p.busy || p.coming ? "that are ready " : "",
                 (unsigned long long)leader_lent_memory(r->leader) >> 20);
@@ -234,14 +269,14 @@ static bool is_refused(const struct recruiter *r, struct prospects p)
     const struct leader *l = r->leader;
     bool may_come = false;
     const bool is_new_array =
-        l->lack == LACKS_MEMORY && leader_log_next(l)->kind == ARRAY_RESERVE && (p.ready || !r->has_had_holder);
+        l->lack == LACKS_MEMORY && leader_log_next(l)->kind == ARRAY_RESERVE && knows_capacity(r, p);
     const bool is_first_audit = l->lack == LACKS_AUDITORS && !l->counts.audits && r->is_awaited;
     if (!is_new_array && !is_first_audit && l->lack != LACKS_THIRD_MEMBER) return false;
     if (leader_lacks_auditors(l) && (p.busy || p.has_unasked || r->trouble_error)) return false;
     for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count; m++)
         may_come |= refusal_of(m->why) == REFUSAL_STARTING;
     if (p.coming || (p.has_unasked && p.ready < ARRAY_HOLDERS_MAX)) return false;
-    if (p.busy && p.ready < ARRAY_HOLDERS_MAX) return false;
+    if (p.busy && p.ready < ARRAY_HOLDERS_MAX && !exceeds_idle_mesh(r, p)) return false;
     return !may_come || r->now_ns >= r->starved_ns + HOPE_NS;
 }
 
@@ -262,7 +297,8 @@ static bool wait_or_fail(struct recruiter *r)
         r->has_said_why = true;
         return false;
     }
-    const int lack = p.ready && !leader_lacks_auditors(l) ? MYCEL_LIMIT : MYCEL_REFUSED;
+    const bool has_lenders = p.ready || (refuses && p.busy);
+    const int lack = has_lenders && !leader_lacks_auditors(l) ? MYCEL_LIMIT : MYCEL_REFUSED;
     const int refusal = r->trouble_error ? r->trouble_error : lack;
     snprintf(text, sizeof text, "gave up after %llu s (MYCEL_WAIT); the arrays and earlier operations stay: %s",
              (unsigned long long)(l->patience_ns / (1000 * RECRUITER_MS)), why);

@@ -5,6 +5,9 @@
 // members are asked only when the leader lacks memory or auditors, or could use them. A member that has refused is
 // asked again after a pause. Keepers are on the holders' members, and on one more if those are all on one host.
 //
+// A new array waits for busy members only if it could fit once they are free. They announce their holders' capacities
+// for that (core/warm_frames.h). A member of 1.4 or 1.5 doesn't, so any array may fit there.
+//
 // Invariant: each open channel is a rank of the leader, and its member is on the list.
 #ifndef ARRAYS_LEADER_RECRUITER_H
 #define ARRAYS_LEADER_RECRUITER_H
@@ -38,6 +41,7 @@ struct recruiter_member {
 struct recruiter_channel {
     bool is_open, has_started;
     uint64_t opened_ns;
+    uint64_t capacity;  // an upper bound of its holder's, in bytes; ARRAY_BYTES_MAX unless the member has announced one
 };
 
 // It starts zeroed, but for the first fields.

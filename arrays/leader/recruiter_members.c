@@ -115,7 +115,8 @@ bool recruiter_ask(struct recruiter *r, struct recruiter_member *m, bool keeps)
         if (!keeps) pause_member(r, m, why);
         return false;
     }
-    r->channels[rank] = (struct recruiter_channel){.is_open = true, .opened_ns = r->now_ns};
+    r->channels[rank] =
+        (struct recruiter_channel){.is_open = true, .opened_ns = r->now_ns, .capacity = ARRAY_BYTES_MAX};
     m->has_keeper |= keeps;
     m->holders += !keeps;
     return true;
@@ -145,6 +146,14 @@ static void note_start(struct recruiter *r, uint32_t rank, const struct array_me
     who->standing = (struct standing){(uint32_t)(notice->notice.value / 2), notice->notice.value % 2};
 }
 
+// An untrusted text that isn't a number sets no bound.
+static uint64_t parse_capacity(const char *text)
+{
+    if (!text[0] || text[strspn(text, "0123456789")]) return ARRAY_BYTES_MAX;
+    const uint64_t bytes = strtoull(text, NULL, 10);
+    return MIN(bytes, ARRAY_BYTES_MAX);
+}
+
 void recruiter_take_notice(struct recruiter *r, uint32_t rank, const struct array_message *notice)
 {
     const struct leader_rank *p = &r->leader->ranks[rank];
@@ -154,6 +163,7 @@ void recruiter_take_notice(struct recruiter *r, uint32_t rank, const struct arra
     copy_plainly(text, sizeof text, notice->bytes);
     if (state == NOTICE_WAITS && !p->keeps) m->most_holders = (uint32_t)MIN(MAX(notice->notice.value, 1), GPUS_MOST);
     if (state == NOTICE_WAITS && !p->keeps && m->holders < m->most_holders) m->asked_ns = 0;  // for its next GPU
+    if (state == NOTICE_WAITS) r->channels[rank].capacity = parse_capacity(text);
     if (state == NOTICE_STARTED) note_start(r, rank, notice);
     if (state == NOTICE_STARTED && !p->keeps) {
         m->has_held = true;

@@ -235,6 +235,16 @@ raises(mycel.UsageError, "one queue or connection", lambda: mix.launch({"from": 
 os.kill(os.getpid(), signal.SIGKILL)
 """
 
+# Each argument is fits=MIB or refused=MIB.
+SIZES = COMMON + """
+mesh, kept = mycel.connect(), []
+for outcome, mib in (word.split("=") for word in sys.argv[1:]):
+    if outcome == "fits":
+        kept.append(mesh.zeros(int(mib) << 20, "u1"))
+    else:
+        raises(mycel.LimitReached, "the members lend at most", lambda: mesh.zeros(int(mib) << 20, "u1"))
+"""
+
 # For the library of 1.3.
 ONE_HOLDER = COMMON + """
 mesh, plate = mycel.connect(), np.random.default_rng(1).random((512, 500), "f4")

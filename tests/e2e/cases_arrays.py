@@ -6,12 +6,12 @@ import array_scripts
 from cases_kernel_mesh import gpu_lender
 from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
+from interpreter import PYTHON
 
 COVERS = ("arrays", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/keeper", "arrays/leader", "arrays/queue",
           "python/mycel/_arrays.py", "python/mycel/_array_launch.py", "python/mycel/_slices.py", "python/mycel/_conversions.py",
           "hip/user/queued.c", "hip/user/race_detector.c", "node/task/workers/warm_holder.c")
 MAIN_CASES = ("arrays_outlive_a_holder",)
-PYTHON = os.path.join(ROOT, ".venv", "bin", "python")
 
 
 def prepare(world: World) -> dict[str, str]:
@@ -87,3 +87,25 @@ def arrays_lie_on_members_gpus_and_cores(world: World) -> None:
     script = world.file("gpus.py", array_scripts.MESH_GPUS)
     run(world, env | {"MYCEL_ON": "gpu"}, PYTHON, script, "0", "green", "red")
     run(world, env | {"MYCEL_ON": "all"}, PYTHON, script, str(red.pid()), "green", "p2", "red")
+
+
+@case
+def only_arrays_that_could_fit_wait_for_busy_members(world: World) -> None:
+    """A first array and a later one are refused by the lent memory, or by a GPU's. One that fits gets its holder."""
+    first, _ = lenders(world, 2, "--memory", "160MiB")
+    gpu_lender(world, first, "green", "CUDA", "--lend-gpu", "--memory", "2GiB", MYCEL_FAKE_MEMORY=str(64 << 20))
+    task = first.run("task", "run", "--detach", "--host", "green", "--", "sleep", "3600").out.strip()
+    until(lambda: "on green (1)" in first.run("status").out, "the task has green's only slot")
+    env = prepare(world) | {"MYCEL_HOME": first.home, "MYCEL_WAIT": str(int(GUARD))}
+    script = world.file("sizes.py", array_scripts.SIZES)
+    # Each lends half. In MiB, p2 takes 50, and green 900 on its cores or 54 on its GPU.
+    run(world, env | {"MYCEL_ON": "cpu"}, PYTHON, script, "refused=960", "fits=30", "refused=930")
+    run(world, env | {"MYCEL_ON": "gpu"}, PYTHON, script, "refused=56")
+    waiting = subprocess.Popen([PYTHON, script, "refused=110", "fits=100"], env=env | {"MYCEL_ON": "all"},
+                               cwd=world.folder, stderr=subprocess.PIPE, text=True)
+    world.processes.append(waiting)
+    assert waiting.stderr
+    expect("green is busy with other work" in (said := waiting.stderr.readline()), said)
+    first.run("task", "cancel", task)
+    said = waiting.communicate(timeout=GUARD)[1]
+    equal(waiting.returncode, 0, f"exit status ({said})")

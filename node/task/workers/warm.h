@@ -235,6 +235,8 @@ enum warm_role warm_role_of(struct slice program);
 // of its loop's holders that have a GPU here, or 0. `why`, of TASK_WHY_SIZE bytes, gets a text if it must be refused.
 uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *why);
 void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders);
+// At the lender: the holder's capacity if this peer and its GPU had no other work, which is an upper bound.
+uint64_t warm_holder_idle_capacity(const struct warm_channel *c);
 // At the asker: takes the untrusted name of a holder's device, and returns the value of the notice of its start.
 uint32_t warm_holder_started(struct warm_channel *c, const char *device);
 void warm_holder_audited(struct warm_channel *c, struct slice note);  // at both ends: a note of the loop's program

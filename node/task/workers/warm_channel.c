@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
+#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -82,7 +83,10 @@ static void lose(struct warm_channel *c, const char *why)
 
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value)
 {
-    const char *text = state == WARM_STARTED && c->role == WARM_HOLDER ? c->device_name : "";
+    char text[WARM_TEXT] = "";
+    if (c->role == WARM_HOLDER && state == WARM_STARTED) snprintf(text, sizeof text, "%s", c->device_name);
+    if (c->role == WARM_HOLDER && state == WARM_WAITS && warm_has_level(c->all, &c->peer, LEVEL_1_6))
+        snprintf(text, sizeof text, "%llu", (unsigned long long)warm_holder_idle_capacity(c));
     if (!send_state(c, state, value, text)) lose(c, "the link's queue is full");
 }
 
@@ -343,7 +347,8 @@ static enum core_err take_state(struct warm_channel *c, const struct message *m)
     if (state == WARM_STARTED) c->phase = CHANNEL_RUNNING;
     const bool is_holder_up = state == WARM_STARTED && c->role == WARM_HOLDER;
     const uint32_t told = is_holder_up ? warm_holder_started(c, text) : value;
-    if (!notify(c, (enum warm_state)state, told, c->device_name)) stream_failed(c, CORE_ERR_IO);
+    const bool has_capacity = state == WARM_WAITS && c->role == WARM_HOLDER;
+    if (!notify(c, (enum warm_state)state, told, has_capacity ? text : c->device_name)) stream_failed(c, CORE_ERR_IO);
     return CORE_ERR_OK;
 }
 

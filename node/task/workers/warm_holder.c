@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/holder_capacity.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
@@ -95,6 +96,14 @@ void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, u
     c->gpu_holders = gpu_holders;
     c->run = kernel_launcher_run;
     snprintf(c->device_name, sizeof c->device_name, "%s", c->all->devices->device[c->device].name);
+}
+
+uint64_t warm_holder_idle_capacity(const struct warm_channel *c)
+{
+    struct holder_budget budget = {.memory_bytes = part_room_memory(c->all) / MAX(c->gpu_holders, 1),
+                                   .has_gpu = c->device != DEVICE_CPU};
+    if (budget.has_gpu) budget.gpu_bytes = holder_gpu_room(c->all->devices->device[c->device].facts.memory_bytes);
+    return holder_capacity_of(budget);
 }
 
 uint32_t warm_holder_started(struct warm_channel *c, const char *device)

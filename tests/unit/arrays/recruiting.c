@@ -149,6 +149,79 @@ static void a_new_array_waits_for_busy_members(void **state)
     world_close();
 }
 
+static void an_array_that_no_idle_mesh_could_hold_is_refused_at_once(void **state)
+{
+    for (uint32_t busy = 1; busy < 8; busy++) {  // a bit for each member
+        open_recruiting(3, 10 << 20);
+        for (uint32_t k = 0; k < 3; k++) w.members[k].busy_until_ns = (busy >> k & 1) * (100000 * MS);
+        reserve((30 << 20) + 1, false);
+        run_all();
+        assert_true(w.now_ns < 2000 * MS);
+        assert_says(w.failure, "the arrays need 31 MiB, but the members lend at most 30 MiB");
+        world_close();
+    }
+}
+
+// The first of two members gets a holder, and the second one is busy.
+static void open_with_holder(void)
+{
+    open_recruiting(2, 10 << 20);
+    w.members[1].busy_until_ns = 100000 * MS;
+    reserve(1 << 20, false);
+    run_all();
+    w.recruiter.has_had_holder = true;
+}
+
+static void later_growth_is_refused_at_once_too(void **state)
+{
+    for (int loses_slot = 0; loses_slot < 2; loses_slot++) {
+        open_with_holder();
+        if (loses_slot) {
+            w.members->busy_until_ns = 100000 * MS;
+            kill_node(w.members->ranks[0], 0);
+        }
+        reserve(21 << 20, false);
+        run_all();
+        assert_true(w.now_ns < 5000 * MS);
+        assert_says(w.failure, "but the members lend at most 20 MiB");
+        world_close();
+    }
+}
+
+static void an_array_that_just_fits_waits(void **state)
+{
+    open_with_holder();
+    reserve(20 << 20, false);
+    run_all();
+    assert_string_equal(w.failure, "");
+    world_close();
+}
+
+static void growth_waits_for_a_lost_holder(void **state)
+{
+    open_with_holder();
+    kill_member(w.members, 20000 * MS, false);
+    reserve(15 << 20, false);
+    run_all();
+    assert_string_equal(w.failure, "");
+    world_close();
+}
+
+// Members of 1.4 and 1.5 send the first text.
+static void a_member_without_a_valid_bound_is_awaited(void **state)
+{
+    const char *texts[] = {"", "1 MiB", "-1", "18446744073709551615", "99999999999999999999999"};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        open_recruiting(2, 10 << 20);
+        w.members[1].busy_until_ns = 100000 * MS;
+        w.members[1].announced = texts[i];
+        reserve(15 << 20, false);
+        run_all();
+        assert_string_equal(w.failure, "");
+        world_close();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +231,11 @@ int main(void)
         cmocka_unit_test(a_call_says_why_it_waits_and_then_gives_up),
         cmocka_unit_test(random_worlds_equal_a_serial_run),
         cmocka_unit_test(a_new_array_waits_for_busy_members),
+        cmocka_unit_test(an_array_that_no_idle_mesh_could_hold_is_refused_at_once),
+        cmocka_unit_test(later_growth_is_refused_at_once_too),
+        cmocka_unit_test(an_array_that_just_fits_waits),
+        cmocka_unit_test(growth_waits_for_a_lost_holder),
+        cmocka_unit_test(a_member_without_a_valid_bound_is_awaited),
     };
     // Otherwise most of the time goes for the pages of the long PINGs.
     (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);

@@ -96,6 +96,18 @@ static void lose(uint32_t rank)
     leader_lose(&w.leader, rank, p->is_garbled ? "is garbled" : NULL);
 }
 
+static void announce_holder(uint32_t rank)
+{
+    struct node *n = &w.nodes[rank];
+    char capacity[24];
+    snprintf(capacity, sizeof capacity, "%llu", (unsigned long long)w.memory);
+    const char *text = n->member->announced ? n->member->announced : capacity;
+    const struct array_message notice = {MESSAGE_NOTICE, .notice = {NOTICE_WAITS, 1},
+                                         .bytes = {(const uint8_t *)text, strlen(text)}};
+    n->is_announced = true;
+    recruiter_take_notice(&w.recruiter, rank, &notice);
+}
+
 // A worker gets its messages once it has a slot.
 static bool has_started(uint32_t rank)
 {
@@ -103,6 +115,7 @@ static bool has_started(uint32_t rank)
     const struct array_message notice = {MESSAGE_NOTICE, .notice.state = NOTICE_STARTED,
                                          .bytes = {(const uint8_t *)"cpu", 3}};
     if (!w.recruits || w.recruiter.channels[rank].has_started) return true;
+    if (!n->keeps && !n->is_announced) announce_holder(rank);
     if (!n->keeps && w.now_ns < n->member->busy_until_ns) return false;
     recruiter_take_notice(&w.recruiter, rank, &notice);
     return true;

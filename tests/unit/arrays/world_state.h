@@ -32,6 +32,7 @@ struct member {
     uint64_t away_until_ns, sending_ns, receiving_ns, stored;
     struct stored_blob *blobs;
     uint64_t busy_until_ns;  // it has no slot for a holder
+    const char *announced;   // the text of the notice that its holder waits; NULL: its true capacity
     bool is_full, has_no_keeper;
     bool is_mute;  // its holder gets no message, although its peer answers
     // It computes wrongly in each launch with a number from `wrong_from` to `wrong_until`, by the odds; 0: never.
@@ -43,7 +44,7 @@ struct member {
 struct node {
     struct member *member;
     uint64_t life, epoch, wake_ns;  // the second: of its peer's roster
-    bool is_alive, keeps, is_busy;
+    bool is_alive, keeps, is_busy, is_announced;
     uint8_t listed[NODES], broken[NODES];
     struct array_holding holding;
     struct array_keeper keeper;
