@@ -31,6 +31,7 @@ const compile_commands = @import("build/compile_commands.zig");
 const device = @import("build/device.zig");
 const fake = @import("build/fake.zig");
 const gpu = @import("build/gpu.zig");
+const jobs = @import("build/jobs.zig");
 const page = @import("build/page.zig");
 const sandbox_runner = @import("build/runner.zig");
 const toolkit = @import("build/toolkit.zig");
@@ -60,13 +61,16 @@ pub const Context = struct {
     images: std.Build.LazyPath,
     page: std.Build.LazyPath,
     fake_driver: std.Build.LazyPath,
+    /// Programs take the sources that libmycel has from it. Null: the modules compile those, too.
+    libmycel: ?client.Libraries = null,
     libraries: std.StringHashMapUnmanaged(*std.Build.Step.Compile) = .empty,
 
     fn library(c: *Context, module: layers.Module) *std.Build.Step.Compile {
         if (c.libraries.get(module.name)) |found| return found;
         const b = c.b;
         const root = c.moduleOf(module);
-        sources.addModule(b, root, module, if (module.light) c.lightFlags() else c.flags(), c.optimize != .Debug and !(c.tsan and sources.full(b)));
+        const files = if (c.libmycel == null) sources.plainFilesOf(b, module) else client.filesOutside(b, module);
+        sources.addFiles(b, root, module, files, if (module.light) c.lightFlags() else c.flags(), c.optimize != .Debug and !(c.tsan and sources.full(b)));
         if (module.images) root.addObjectFile(c.images);
         if (module.page) root.addObjectFile(c.page);
         if (module.toolkit) root.addObjectFile(toolkit.object(b, c.target.result.cpu.arch));
@@ -161,6 +165,7 @@ pub const Context = struct {
     fn executable(c: *Context, name: []const u8, root: *std.Build.Module) *std.Build.Step.Compile {
         const exe = c.b.addExecutable(.{ .name = name, .root_module = root });
         exe.pie = true;
+        if (c.libmycel) |made| made.linkInto(exe);
         return exe;
     }
 
@@ -224,6 +229,8 @@ pub fn build(b: *std.Build) void {
     const place_fake = b.addInstallFile(fake_driver, "tests/libfakegpu.so");
     b.step("fake", "The library that plays a GPU's driver, into zig-out/tests").dependOn(&place_fake.step);
     var c = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .llm = llm, .optimize = if (debug) .Debug else .ReleaseFast };
+    const libmycel = client.libraries(&c, false);
+    if (!debug) c.libmycel = libmycel;
     c.tier = tier;
     if (tier == .deep) c.suite = "unit-deep";
 
@@ -232,7 +239,7 @@ pub fn build(b: *std.Build) void {
         const tour = b.step("tour", "What the tour of ./quickstart needs on a machine without a GPU");
         installProgram(b, b.getInstallStep(), e);
         installProgram(b, tour, tourProgram(&c));
-        client.install(&c, &.{ b.getInstallStep(), tour });
+        client.install(b, libmycel, &.{ b.getInstallStep(), tour });
         const bench = mycelBench(&c, false);
         if (llm) b.getInstallStep().dependOn(&b.addInstallArtifact(bench, .{ .dest_dir = .{ .override = .{ .custom = "lib/mycel" } } }).step);
         const run = b.addRunArtifact(e);
@@ -267,7 +274,7 @@ pub fn build(b: *std.Build) void {
     sources.needTests(b, tests, only);
     for ([_][]const u8{ "build/units.zig", "build/only.zig" }) |file| {
         const own = b.addTest(.{ .root_module = b.createModule(.{ .root_source_file = b.path(file), .target = b.graph.host }) });
-        if (only == null) tests.dependOn(&b.addRunArtifact(own).step);
+        if (only == null and tier != .main) tests.dependOn(&b.addRunArtifact(own).step);
     }
 
     var t = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .optimize = .ReleaseSafe, .tsan = true, .suite = "tsan" };
@@ -291,10 +298,10 @@ pub fn build(b: *std.Build) void {
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b), only);
 
     const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
-    clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, held, fake_driver);
+    clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, tier, held, fake_driver);
     clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, mainOf(&c), held);
     const coverage = b.step("coverage", "Unit tests and the program, counting the lines that they run (tests/coverage.py)");
-    clang.tests(b, coverage, .coverage, only, held, fake_driver);
+    clang.tests(b, coverage, .coverage, only, tier, held, fake_driver);
     if (only == null) clang.wholeProgram(b, coverage, .coverage, mainOf(&c), held);
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 
@@ -309,8 +316,7 @@ pub fn build(b: *std.Build) void {
     fmt.has_side_effects = true;
     b.step("fmt", "Check the formatting").dependOn(&fmt.step);
 
-    if (b.option(bool, "queued", "Each step claims 1 TiB, so that --maxrss counts jobs (zig.sh)") orelse false)
-        for (b.top_level_steps.values()) |top| queue(&top.step);
+    if (b.option(usize, "jobs", "The number of cores to keep busy (zig.sh)")) |count| jobs.limit(b, count);
 }
 
 /// Makes `step` install bin/mycel with its manual pages and completions.
@@ -333,16 +339,6 @@ fn tourProgram(c: *const Context) *std.Build.Step.Compile {
     if (c.llm) _ = tour.library(layers.named("llm/hip"));
     tour.without_avx512 = false;
     return mycel(&tour, false);
-}
-
-/// At the limit of -j, the thread that hands out steps runs one itself, and the others idle until it is done. Steps that
-/// wait for memory are in a real queue instead.
-fn queue(step: *std.Build.Step) void {
-    if (step.max_rss != 0) return;
-    if (step.id == .compile or step.id == .run) step.max_rss = 1 << 40;
-    for (step.dependencies.items) |below| queue(below);
-    const compile = step.cast(std.Build.Step.Compile) orelse return;
-    for (compile.root_module.link_objects.items) |object| if (object == .other_step) queue(&object.other_step.step);
 }
 
 /// Tests of kernels and sums, and the golden trajectory, as an aarch64 machine runs them; `full`: all tests of models.

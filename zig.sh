@@ -9,16 +9,10 @@ case $* in
 *) [ ! -e "$here/.zig-cache/without-cc" ] || export CC=without-cc ;;
 esac
 
-# Zig 0.16 leaves cores idle at any -j, so its queue for memory limits the jobs instead (`queue` in build.zig). A build
-# gets one more job than there are cores, since a job may wait for another; tests want a core each. MYCEL_ASIDE=1 keeps
-# Zig's own limit, which leaves a core to other work.
-if [ "${1:-}" = build ] && [ -z "${MYCEL_ASIDE:-}" ]; then
+# build/jobs.zig limits the jobs, in place of -j: one for each core, or MYCEL_JOBS.
+if [ "${1:-}" = build ]; then
     shift
-    case " $* " in
-    *" test "* | *" tsan "* | *" asan "* | *" aarch64 "*) more=0 ;;
-    *) more=1 ;;
-    esac
-    jobs=$(($(nproc) + more))
-    set -- build -Dqueued --maxrss $((jobs << 40)) "-j$((jobs + 64))" "$@"
+    jobs=${MYCEL_JOBS:-$(OMP_NUM_THREADS='' nproc)}
+    set -- build "-Djobs=$jobs" "-j$((2 * jobs + 64))" "$@"
 fi
 exec "$here/.venv/bin/python" -m ziglang "$@"

@@ -4,6 +4,7 @@ const layers = @import("layers.zig");
 const nearest = @import("only.zig");
 const sources = @import("sources.zig");
 const system = @import("system.zig");
+const unit_tests = @import("unit_tests.zig");
 const units = @import("units.zig");
 
 const compiler = "clang";
@@ -65,7 +66,7 @@ const Objects = struct {
         const headers = sources.headersOf(b, m);
         // Joining saves the time for headers, which is most of it where nothing is optimised.
         const joined = m.light and !sources.full(b);
-        if (joined) for (units.join(b, m)) |unit|
+        if (joined) for (units.join(b, m, sources.plainFilesOf(b, m))) |unit|
             list.append(b.allocator, o.compile(b.fmt("{s}/", .{m.name}), unit, true, headers).?) catch @panic("OOM");
         for (sources.filesOf(b, m)) |file| {
             if (joined and sources.isaOf(file) == null) continue;
@@ -113,13 +114,14 @@ const Objects = struct {
     }
 };
 
-pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]const u8, held: Held, fake_driver: std.Build.LazyPath) void {
+pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]const u8, tier: ?unit_tests.Tier, held: Held, fake_driver: std.Build.LazyPath) void {
     sources.needTests(b, step, only);
     var o = Objects{ .b = b, .held = held, .flavour = flavour };
     for (layers.modules ++ layers.programs) |m| {
         const folder = b.fmt("tests/unit/{s}", .{m.name});
         for (sources.programsIn(b, folder)) |test_program| {
             if (!sources.chosen(b, only, m.name, test_program.name)) continue;
+            if (tier) |wanted| if (unit_tests.tierOf(b, m.name, test_program.name) != wanted) continue;
             if (sources.leftOut(b, step, @tagName(flavour), m.name, test_program.name)) continue;
             const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ m.name, "sim" }, m.sees }) catch @panic("OOM");
             const run = b.addSystemCommand(&.{ "tests/run-unit", @tagName(flavour), m.name, test_program.name });

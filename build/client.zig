@@ -1,5 +1,6 @@
 //! libmycel: client/, arrays/ and toolkit/ with what they use of other modules, as a shared and a static library that need libc and libm alone. All functions but those
 //! of client/mycel.h get a prefix, so that they never meet a program's own names in the static one.
+//! Our own programs link the static one, too, so that each source is compiled once.
 const std = @import("std");
 const build = @import("../build.zig");
 const layers = @import("layers.zig");
@@ -14,20 +15,51 @@ const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_
 const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c" };
 const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };
 
-const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
+const whole_modules = [_][]const u8{"client"} ++ own_folders;
+const single_files = of_core ++ of_sums ++ of_kernels;
 
-fn libraries(c: *build.Context, strip: bool) Libraries {
+pub const Libraries = struct {
+    shared: *std.Build.Step.Compile,
+    static: *std.Build.Step.Compile,
+    /// A linker script that resolves each name without the prefix.
+    aliases: std.Build.LazyPath,
+
+    pub fn linkInto(made: Libraries, program: *std.Build.Step.Compile) void {
+        program.root_module.linkLibrary(made.static);
+        program.setLinkerScript(made.aliases);
+    }
+};
+
+/// The module's sources for the baseline machine that libmycel doesn't have.
+pub fn filesOutside(b: *std.Build, module: layers.Module) []const []const u8 {
+    if (sources.contains(&whole_modules, module.name)) return &.{};
+    var files = std.ArrayList([]const u8).empty;
+    for (sources.plainFilesOf(b, module)) |file| {
+        if (!sources.contains(&single_files, file)) files.append(b.allocator, file) catch @panic("OOM");
+    }
+    return files.items;
+}
+
+fn prefixedNames(b: *std.Build) []const []const u8 {
+    var names = std.ArrayList([]const u8).empty;
+    names.appendSlice(b.allocator, &(of_variables ++ .{"core_check_failed"})) catch @panic("OOM");
+    for (whole_modules) |folder| for (sources.filesIn(b, folder, ".h")) |file| {
+        if (!std.mem.eql(u8, file, "mycel.h")) addDeclared(b, b.fmt("{s}/{s}", .{ folder, file }), &names);
+    };
+    for (of_kernels) |file| addDeclared(b, b.fmt("{s}h", .{file[0 .. file.len - 1]}), &names);
+    for ([_][]const u8{ "core/blake2b.h", "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| addDeclared(b, file, &names);
+    return names.items;
+}
+
+pub fn libraries(c: *build.Context, strip: bool) Libraries {
     const b = c.b;
     var flags = std.ArrayList([]const u8).empty;
-    flags.appendSlice(b.allocator, &(layers.flags ++ .{ "-gline-tables-only", "-Os" })) catch @panic("OOM");
-    for (sources.filesIn(b, "client", ".h")) |file| {
-        if (!std.mem.eql(u8, file, "mycel.h")) prefix(b, b.fmt("client/{s}", .{file}), &flags);
+    var aliases = std.ArrayList(u8).empty;
+    flags.appendSlice(b.allocator, &(layers.flags ++ .{"-gline-tables-only"})) catch @panic("OOM");
+    for (prefixedNames(b)) |name| {
+        flags.append(b.allocator, b.fmt("-D{0s}=libmycel_{0s}", .{name})) catch @panic("OOM");
+        aliases.print(b.allocator, "PROVIDE_HIDDEN({0s} = libmycel_{0s});\n", .{name}) catch @panic("OOM");
     }
-    for (own_folders) |folder| for (sources.filesIn(b, folder, ".h")) |file| prefix(b, b.fmt("{s}/{s}", .{ folder, file }), &flags);
-    for (of_kernels) |file| prefix(b, b.fmt("{s}h", .{file[0 .. file.len - 1]}), &flags);
-    for (of_variables) |name| flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
-    for ([_][]const u8{ "core/blake2b.h", "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| prefix(b, file, &flags);
-    flags.append(b.allocator, "-Dcore_check_failed=libmycel_core_check_failed") catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
     const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
@@ -36,10 +68,10 @@ fn libraries(c: *build.Context, strip: bool) Libraries {
     linked.strip = strip;
     linked.linkLibrary(static);
     const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = linked });
-    for ([_][]const u8{"client"} ++ own_folders) |name| for (sources.filesOf(b, layers.named(name))) |file| keepExported(b, file, shared);
+    for (whole_modules) |name| for (sources.filesOf(b, layers.named(name))) |file| keepExported(b, file, shared);
     shared.setVersionScript(b.path("client/libmycel.map"));
     if (!c.whole) system.omitCompilerLibrary(shared);
-    return .{ .shared = shared, .static = static };
+    return .{ .shared = shared, .static = static, .aliases = b.addWriteFiles().add("aliases.ld", aliases.items) };
 }
 
 /// The same without symbols, for packages, beside the programs that lie in `folder`.
@@ -50,9 +82,7 @@ pub fn copyInto(c: *build.Context, folder: *std.Build.Step.WriteFile) void {
 }
 
 /// Makes `steps` install lib/, include/mycel.h and pkg-config's file.
-pub fn install(c: *build.Context, steps: []const *std.Build.Step) void {
-    const b = c.b;
-    const made = libraries(c, false);
+pub fn install(b: *std.Build, made: Libraries, steps: []const *std.Build.Step) void {
     const described = std.mem.replaceOwned(u8, b.allocator, sources.textOf(b, "build/package/mycel.pc"), "@VERSION@", version.text(b)) catch @panic("OOM");
     for ([_]*std.Build.Step{
         &b.addInstallArtifact(made.shared, .{}).step,
@@ -64,14 +94,18 @@ pub fn install(c: *build.Context, steps: []const *std.Build.Step) void {
 
 fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.Module {
     const b = c.b;
-    const root = c.moduleFor(.{ .name = "client", .sees = comptime layers.named("arrays/queue").sees ++ own_folders }, c.target);
+    const root = c.moduleFor(layers.named("core"), c.target);
     root.strip = strip;
-    for (sources.filesOf(b, layers.named("client"))) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
-    for (of_core) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
-    const fast = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{"-O2"} }) catch @panic("OOM");
-    // A program that links the static library takes whole objects. One that uses arrays needs nearly all of arrays/, so only those are joined.
-    for (own_folders) |name| sources.addModule(b, root, layers.named(name), fast, std.mem.startsWith(u8, name, "arrays/"));
-    for (of_sums ++ of_kernels) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = fast });
+    for (layers.runtime) |module| {
+        // Each source sees only the headers that its own module may include.
+        const level = if (std.mem.eql(u8, module.name, "client")) "-Os" else "-O2";
+        const own = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{ level, "-I", sources.headersOf(b, module).cwd_relative } }) catch @panic("OOM");
+        // A program that links the static library takes whole objects. One that uses arrays needs nearly all of arrays/, so only those are joined.
+        if (sources.contains(&whole_modules, module.name)) sources.addModule(b, root, module, own, std.mem.startsWith(u8, module.name, "arrays/"));
+        for (sources.plainFilesOf(b, module)) |file| {
+            if (sources.contains(&single_files, file)) root.addCSourceFile(.{ .file = b.path(file), .flags = own });
+        }
+    }
     root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "toolkit/include" })), .flags = flags });
     return root;
 }
@@ -96,12 +130,12 @@ fn keepExported(b: *std.Build, file: []const u8, shared: *std.Build.Step.Compile
     }
 }
 
-/// A -D for each function that the header declares.
-fn prefix(b: *std.Build, file: []const u8, flags: *std.ArrayList([]const u8)) void {
+/// Adds the functions that the header declares.
+fn addDeclared(b: *std.Build, file: []const u8, names: *std.ArrayList([]const u8)) void {
     var lines = std.mem.splitScalar(u8, sources.textOf(b, file), '\n');
     while (lines.next()) |line| {
         const name = functionOf(line) orelse continue;
         if (std.mem.startsWith(u8, name, "mycel_")) continue; // exported for the Python package
-        flags.append(b.allocator, b.fmt("-D{s}=libmycel_{s}", .{ name, name })) catch @panic("OOM");
+        names.append(b.allocator, name) catch @panic("OOM");
     }
 }

@@ -234,9 +234,13 @@ var hashes: std.StringHashMapUnmanaged(u64) = .empty;
 
 /// Adds the module's sources that are built for the baseline machine; `joined`: several as one (build/units.zig).
 pub fn addModule(b: *std.Build, root: *std.Build.Module, module: layers.Module, flags: []const []const u8, joined: bool) void {
-    const plain = plainFilesOf(b, module);
+    addFiles(b, root, module, plainFilesOf(b, module), flags, joined);
+}
+
+/// The same for some of them.
+pub fn addFiles(b: *std.Build, root: *std.Build.Module, module: layers.Module, plain: []const []const u8, flags: []const []const u8, joined: bool) void {
     if (joined) {
-        for (units.join(b, module)) |unit| root.addCSourceFile(.{ .file = unit, .flags = flags });
+        for (units.join(b, module, plain)) |unit| root.addCSourceFile(.{ .file = unit, .flags = flags });
     } else {
         for (plain) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = flags });
     }
@@ -281,7 +285,7 @@ pub fn closure(names: []const []const u8) [layers.modules.len]bool {
     return needed;
 }
 
-fn contains(names: []const []const u8, name: []const u8) bool {
+pub fn contains(names: []const []const u8, name: []const u8) bool {
     for (names) |one| if (std.mem.eql(u8, one, name)) return true;
     return false;
 }

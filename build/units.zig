@@ -100,14 +100,13 @@ const Unit = struct {
     }
 };
 
-/// What was joined, by its first source: most programs of a build are made of the same modules.
+/// What was joined, by its sources: most programs of a build are made of the same modules.
 var known: std.StringHashMapUnmanaged([]const std.Build.LazyPath) = .empty;
 
-/// A module's sources for the baseline machine, as generated ones that include them.
-pub fn join(b: *std.Build, module: layers.Module) []const std.Build.LazyPath {
-    const files = sources.plainFilesOf(b, module);
+/// Sources of the module, as generated ones that include them.
+pub fn join(b: *std.Build, module: layers.Module, files: []const []const u8) []const std.Build.LazyPath {
     if (files.len == 0) return &.{};
-    const found = known.getOrPut(b.allocator, files[0]) catch @panic("OOM");
+    const found = known.getOrPut(b.allocator, b.pathJoin(files)) catch @panic("OOM");
     if (!found.found_existing) found.value_ptr.* = joined(b, files, sources.seenBy(b, module));
     return found.value_ptr.*;
 }
