@@ -11,15 +11,21 @@ import sys
 
 import rattler
 
-DOWNLOADS = pathlib.Path(__file__).resolve().parent.parent / ".cache" / "conda"
+CLONE = pathlib.Path(__file__).resolve().parent.parent
+USERS_CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"))
 
 
-async def install(folder: str, packages: list[str]) -> None:
-    records = await rattler.solve(["conda-forge"], packages, gateway=rattler.Gateway(cache_dir=DOWNLOADS / "index"),
+async def install(folder: str, packages: list[str], downloads: pathlib.Path) -> None:
+    records = await rattler.solve(["conda-forge"], packages, gateway=rattler.Gateway(cache_dir=downloads / "index"),
                                   virtual_packages=rattler.VirtualPackage.detect())
-    await rattler.install(records, pathlib.Path(folder).resolve(), cache_dir=DOWNLOADS / "packages", show_progress=False)
+    await rattler.install(records, pathlib.Path(folder).resolve(), cache_dir=downloads / "packages", show_progress=False)
 
 
 if __name__ == "__main__":
-    asyncio.run(install(sys.argv[1], sys.argv[2:]))
+    # An environment contains its own path, so clones share the packages, and not the folder as with build/cache.
+    try:
+        asyncio.run(install(sys.argv[1], sys.argv[2:], USERS_CACHE / "mycel-build" / "conda"))
+    except Exception as error:  # rattler's errors have no common class
+        print(f"{error}; trying again without the shared cache", file=sys.stderr)
+        asyncio.run(install(sys.argv[1], sys.argv[2:], CLONE / ".cache" / "conda"))
     os._exit(0)  # rattler's threads may abort an interpreter that is shutting down

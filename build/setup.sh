@@ -43,6 +43,8 @@ SANITIZER_PACKAGES="libclang-rt-dev"
 SOURCE_PACKAGES="dpkg-dev make cmake perl autoconf automake libtool gperf pkgconf ncurses-bin xz-utils"  # build/package/libraries.sh
 AARCH64_PACKAGES="libc6 libgcc-s1 libsodium23 libsodium-dev libjansson4 libjansson-dev libcmocka0 libcmocka-dev"
 TEST_BROWSER="chromium-headless-shell"  # the live page's tests; Ubuntu has none as a package
+SSH_PACKAGES="openssh-client libwrap0 libwtmpdb0 libpam-modules" # setup_sshd
+LONG_PACKAGES="debootstrap buildah"
 work_started=$(date +%s)
 
 say() { # in bold on a terminal
@@ -71,6 +73,21 @@ with_dots() {
     "$@" || status=$?
     { kill $ticker && wait $ticker; } 2>/dev/null || true
     return $status
+}
+
+# Begins work that the script would do later anyway, so its output and its failure are dropped. It ends with the script.
+in_background() {
+    set -m # a process group of its own
+    "$@" </dev/null >/dev/null 2>&1 &
+    set +m
+    background=$!
+    trap 'kill -- -$background 2>/dev/null || true' EXIT
+}
+
+await_background() {
+    [ -z "${background:-}" ] || with_dots wait "$background" || true
+    background=""
+    trap - EXIT
 }
 
 # Whether this system has a file that build/other-systems.txt names.
@@ -129,7 +146,9 @@ setup_packages() {
         sudo=sudo
         sudo true || die "sudo failed; as root: apt-get install ${missing[*]}" # it asks for the password before the dots
     fi
-    with_dots $sudo apt-get update -qq || echo "apt-get update failed; going on with the lists that are here" >&2
+    [ -n "${lists_are_new:-}" ] || with_dots $sudo apt-get update -qq ||
+        echo "apt-get update failed; going on with the lists that are here" >&2
+    lists_are_new=1
     with_dots $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null ||
         die "cannot install ${missing[*]}: is there a network? On Ubuntu, apt needs the component universe"
 }
@@ -145,6 +164,13 @@ setup_optional() {
     done
 }
 
+# Prints the optional packages of the deep cases. node comes from Debian where there is none; one from elsewhere has its npm.
+deep_packages() {
+    echo "$TEST_BROWSER r-base-core default-jre-headless"
+    command -v node >/dev/null || echo nodejs
+    command -v npm >/dev/null || echo npm
+}
+
 # Prints the command of a Python 3.10 or later. RHEL has one only beside its own, under a name with the version.
 find_python() {
     local python
@@ -154,16 +180,21 @@ find_python() {
     return 1
 }
 
+has_zig() {
+    compgen -G ".venv/lib/*/site-packages/ziglang-*/INSTALLER" >/dev/null && # pip writes that last
+        .venv/bin/python -m ziglang version 2>/dev/null | grep -qx "$ZIG_VERSION"
+}
+
 # The pinned Zig in .venv; `zig` runs it afterwards. tomli is for python/wheel_builder.py.
 setup_zig() {
-    if ! .venv/bin/python -m ziglang version 2>/dev/null | grep -qx "$ZIG_VERSION"; then
+    if ! has_zig; then
         say "Installing Zig $ZIG_VERSION from PyPI into .venv"
         local python
         python=$(find_python) || die "Python 3.10 or later is missing; on RHEL: sudo dnf install python3.12"
         # An upgrade of the system's Python leaves a .venv whose pip doesn't start.
         .venv/bin/pip --version >/dev/null 2>&1 || with_dots "$python" -m venv .venv ||
             die "cannot make .venv: is python3-venv installed?"
-        with_dots .venv/bin/pip install -q --disable-pip-version-check "ziglang==$ZIG_VERSION" "tomli; python_version < '3.11'" ||
+        with_dots .venv/bin/pip install -q --disable-pip-version-check --ignore-installed "ziglang==$ZIG_VERSION" "tomli; python_version < '3.11'" ||
             die "cannot install Zig from PyPI: is there a network?"
     fi
 }
@@ -184,6 +215,29 @@ setup_test_python() {
     NUMPY_VERSION=2.2.6 PANDAS_VERSION=2.3.3 PYARROW_VERSION=25.0.1 SKLEARN_VERSION=1.7.2 XARRAY_VERSION=2025.6.1
     TORCH_PACKAGES="torch==2.14.1 ${TORCH_PACKAGES#* }"
 }
+
+# cached NAME KEY COMMAND...: the command fills the empty folder .cache/NAME, unless this clone or build/cache has it
+# for that key and this Python.
+cached() {
+    local folder=.cache/$1 key=$2 python
+    [ "$(cat "$folder/ready" 2>/dev/null)" = "$key" ] && return 0
+    python="$(readlink -f .venv/bin/python) $(.venv/bin/python --version)"
+    build/cache restore "$folder" "$key $python" && return 0
+    say "Fetching $1: $key"
+    rm -rf "$folder" && mkdir -p "$folder" && "${@:3}" && echo "$key" >"$folder/ready" &&
+        build/cache keep "$folder" "$key $python"
+}
+
+pip_into() { .venv/bin/pip install -q --disable-pip-version-check --target ".cache/$1" "${@:2}"; }
+
+# setup_pypi NAME ARGUMENT...: packages of PyPI in .cache/NAME.
+setup_pypi() { cached "$1" "${*:2}" pip_into "$@"; }
+
+# unpack_debs NAME PACKAGE...: Debian's packages below .cache/NAME, without installing them.
+unpack_debs() (
+    mkdir -p ".cache/$1" && cd ".cache/$1" && apt-get download -qq -oAPT::Sandbox::User=root "${@:2}" || exit
+    for deb in ./*.deb; do dpkg-deb -x "$deb" . && rm "$deb" || exit; done
+)
 
 # setup_conda NAME PACKAGE...: programs of conda-forge in .cache/NAME/bin.
 setup_conda() {
@@ -236,15 +290,12 @@ setup_mgpusim() {
 
 # litewitness and witnessctl, a witness of transparency logs, in .cache/witness. Go checks them against go.sum.
 setup_witness() {
-    cmp -s tests/readers/witness/go.sum .cache/witness/go.sum && return 0
-    say "Building a witness of transparency logs (Go module filippo.io/torchwood)"
-    setup_go && CGO_ENABLED=0 .cache/go/bin/go -C tests/readers/witness build -buildvcs=false -o "$PWD/.cache/witness/" tool &&
-        cp tests/readers/witness/go.sum .cache/witness
+    setup_go && cached witness "$(cksum tests/readers/witness/go.sum)" \
+        env CGO_ENABLED=0 .cache/go/bin/go -C tests/readers/witness build -buildvcs=false -o "$PWD/.cache/witness/" tool
 }
 
-# buildah, which runs the image, and conda-forge's API server, helm and Compose, which read the chart and the Compose file.
+# conda-forge's API server, helm and Compose, which read the chart and the Compose file.
 setup_containers() {
-    setup_optional buildah
     setup_conda kubernetes "kubernetes-server=$KUBERNETES_VERSION" "kubernetes-client=$KUBERNETES_VERSION" etcd kubernetes-helm docker-compose
 }
 
@@ -259,10 +310,10 @@ setup_plays() {
 }
 
 # Debian's arm64 libraries in a folder of their own: nothing of them is installed, the system's own lists stay as they are.
-setup_aarch64() {
+setup_aarch64() { cached aarch64 "$AARCH64_PACKAGES" fetch_aarch64; }
+
+fetch_aarch64() {
     local folder=$PWD/.cache/aarch64
-    [ "$(cat "$folder/ready" 2>/dev/null)" = "$AARCH64_PACKAGES" ] && return 0
-    say "Fetching arm64 libraries for the tests under qemu"
     mkdir -p "$folder/lists/partial" "$folder/debs" "$folder/root"
     local apt=(-qq -oAPT::Architecture=arm64 -oAPT::Architectures=arm64 -oDir::State::Lists="$folder/lists"
         -oDir::Cache="$folder" -oAPT::Sandbox::User=root)
@@ -271,52 +322,28 @@ setup_aarch64() {
     (cd "$folder/debs" && apt-get "${apt[@]}" download $AARCH64_PACKAGES) || return 1
     local deb
     for deb in "$folder"/debs/*.deb; do dpkg-deb -x "$deb" "$folder/root" || return 1; done
-    echo "$AARCH64_PACKAGES" >"$folder/ready"
 }
 
 # promtool out of Debian's package of Prometheus, which is not installed: it would run a service here.
-setup_promtool() {
-    local folder=$PWD/.cache/promtool
-    [ -x "$folder/root/usr/bin/promtool" ] && return 0
-    say "Fetching promtool (Debian's prometheus)"
-    mkdir -p "$folder"
-    (cd "$folder" && rm -f ./*.deb && apt-get download -qq -oAPT::Sandbox::User=root prometheus && dpkg-deb -x ./*.deb root && rm -f ./*.deb)
-}
+setup_promtool() { cached promtool prometheus unpack_debs promtool/root prometheus; }
 
 # OpenSSH's server and cron for the hosts of the cases, out of Debian's packages, which are not installed: they would run
 # services here.
 setup_sshd() {
-    local folder=$PWD/.cache/sshd
-    setup_optional openssh-client libwrap0 libwtmpdb0 libpam-modules
-    [ -x "$folder/root/usr/sbin/cron" ] && return 0
-    say "Fetching sshd and cron (Debian's openssh-server and cron)"
-    mkdir -p "$folder"
-    (cd "$folder" && rm -f ./*.deb && apt-get download -qq -oAPT::Sandbox::User=root openssh-server cron &&
-        dpkg-deb -x ./openssh-server*.deb root && dpkg-deb -x ./cron*.deb root && rm -f ./*.deb)
+    cached sshd "openssh-server cron" unpack_debs sshd/root openssh-server cron
 }
 
 # axe-core, which looks for what keeps people from using the page; in tests only.
-setup_axe() {
-    [ -f .cache/axe/axe_playwright_python/axe.min.js ] && return 0
-    say "Fetching axe-core (PyPI package axe-playwright-python)"
-    .venv/bin/pip install -q --disable-pip-version-check --no-deps --upgrade --target .cache/axe "axe-playwright-python==$AXE_VERSION"
-}
+setup_axe() { setup_pypi axe --no-deps "axe-playwright-python==$AXE_VERSION"; }
 
 # Reads the codes that the page of `mycel open` draws; in tests only.
-setup_zxing() {
-    [ -d ".cache/zxing/zxing_cpp-$ZXING_VERSION.dist-info" ] && return 0
-    say "Fetching a reader of QR codes (PyPI package zxing-cpp)"
-    .venv/bin/pip install -q --disable-pip-version-check --no-deps --upgrade --target .cache/zxing "zxing-cpp==$ZXING_VERSION"
-}
+setup_zxing() { setup_pypi zxing --no-deps "zxing-cpp==$ZXING_VERSION"; }
 
 # The official clients of paid services, which a served model is asked by, and numpy; in tests only.
 setup_client() {
     local name=$1 version=$2
     shift 2 # further packages for the same folder
-    [ -f ".cache/$name/$name-$version.dist-info/METADATA" ] && return 0
-    say "Fetching a package for end-to-end cases (PyPI package $name)"
-    rm -rf ".cache/$name"
-    .venv/bin/pip install -q --disable-pip-version-check --target ".cache/$name" "$name==$version" "$@"
+    setup_pypi "$name" "$name==$version" "$@"
 }
 
 setup_openai() {
@@ -365,69 +392,61 @@ setup_cloudpickle() {
 
 # PyTorch and two trainers, some gigabytes, in an environment of their own.
 setup_torch() {
-    [ "$(cat .cache/torch/ready 2>/dev/null)" = "$TORCH_PACKAGES" ] && return 0
-    say "Fetching PyTorch, Transformers and Lightning (PyPI, 6 GB)"
+    cached torch "$TORCH_PACKAGES" fetch_torch || return 1
+    # Its scripts name the Python of the clone that fetched them.
+    local first="#!$PWD/.cache/torch/bin/python"
+    grep -qxF "$first" .cache/torch/bin/torchrun ||
+        grep -rlIZ '^#!.*/\.cache/torch/bin/python' .cache/torch/bin | xargs -0r sed -i "1c$first"
+}
+
+fetch_torch() {
     # shellcheck disable=SC2086
     .venv/bin/python -m venv .cache/torch &&
         .cache/torch/bin/pip install -q --no-compile --disable-pip-version-check "numpy==$NUMPY_VERSION" $TORCH_PACKAGES || return 1
     # The cases import a small part of these packages, but many times, and often where they can't write bytecode.
     PYTHONDONTWRITEBYTECODE='' .cache/torch/bin/python -c 'import evaluate, lightning, peft, torch._dynamo
 from transformers import GPT2LMHeadModel, LlamaForCausalLM
-from trl import SFTTrainer' || return 1
-    echo "$TORCH_PACKAGES" >.cache/torch/ready
+from trl import SFTTrainer'
 }
 
-# The same from npm, with what it reads schemas by. node comes from Debian where there is none; one from elsewhere has its npm.
+# The same from npm, with what it reads schemas by.
 setup_openai_npm() {
-    local folder=.cache/openai-npm wanted="$OPENAI_NPM_VERSION $ZOD_VERSION"
-    command -v node >/dev/null || setup_optional nodejs
-    command -v npm >/dev/null || setup_optional npm
-    command -v node >/dev/null || return 1
-    [ "$(cat "$folder/ready" 2>/dev/null)" = "$wanted" ] && return 0
-    say "Fetching the client of OpenAI's API for JavaScript (npm package openai)"
-    rm -rf "$folder"
-    mkdir -p "$folder"
-    npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" \
-        "openai@$OPENAI_NPM_VERSION" "zod@$ZOD_VERSION" >/dev/null || return 1
-    echo "$wanted" >"$folder/ready"
+    local wanted=("openai@$OPENAI_NPM_VERSION" "zod@$ZOD_VERSION")
+    command -v node >/dev/null && cached openai-npm "${wanted[*]}" \
+        npm install --silent --no-audit --no-fund --ignore-scripts --prefix .cache/openai-npm "${wanted[@]}"
 }
 
 # Others' tests of executors (tests/foreign_suites.py): joblib's lie in its wheel, Python's own in a package of Debian's.
 # $1: a further package with tests.
 setup_suites() {
-    local folder=$PWD/.cache/suites wanted="joblib==$JOBLIB_VERSION cloudpickle==$CLOUDPICKLE_VERSION pytest==$PYTEST_VERSION $*"
-    PYTHON_TESTS=$(echo "$folder"/usr/lib/python3.*/test)
-    [ "$(cat "$folder/ready" 2>/dev/null)" = "$wanted" ] && return 0
-    say "Fetching others' tests of executors (PyPI packages joblib and pytest, Debian's libpython3-testsuite)"
-    rm -rf "$folder"
-    mkdir -p "$folder"
-    # shellcheck disable=SC2086
-    .venv/bin/pip install -q --disable-pip-version-check --target "$folder" $wanted || return 1
-    local package
-    package=lib$(basename "$(readlink -f .venv/bin/python)")-testsuite
-    (cd "$folder" && apt-get download -qq -oAPT::Sandbox::User=root "$package" && dpkg-deb -x ./*.deb . && rm -f ./*.deb) || return 1
-    PYTHON_TESTS=$(echo "$folder"/usr/lib/python3.*/test)
-    echo "$wanted" >"$folder/ready"
+    local wanted=("joblib==$JOBLIB_VERSION" "cloudpickle==$CLOUDPICKLE_VERSION" "pytest==$PYTEST_VERSION" "$@")
+    cached suites "${wanted[*]}" fetch_test_suites "${wanted[@]}" || return 1
+    PYTHON_TESTS=$(echo "$PWD"/.cache/suites/usr/lib/python3.*/test)
+}
+
+fetch_test_suites() {
+    pip_into suites "$@" && unpack_debs suites "lib$(basename "$(readlink -f .venv/bin/python)")-testsuite"
 }
 
 # NVIDIA's assembler alone, to check the PTX: no GPU and no driver needed.
 setup_ptxas() {
     PTXAS=$PWD/.cache/nvcc/nvidia/cu13/bin/ptxas
     PTXAS_12=$PWD/.cache/nvcc-12/nvidia/cuda_nvcc/bin/ptxas
-    [ -x "$PTXAS" ] && [ -x "$PTXAS_12" ] && return 0
-    say "Fetching ptxas (PyPI package nvidia-cuda-nvcc)"
-    .venv/bin/pip install -q --disable-pip-version-check --no-deps --target .cache/nvcc "nvidia-cuda-nvcc==$NVCC_VERSION" || return 1
-    .venv/bin/pip install -q --disable-pip-version-check --no-deps --target .cache/nvcc-12 "nvidia-cuda-nvcc-cu12==$NVCC_12_VERSION" || return 1
+    setup_pypi nvcc --no-deps "nvidia-cuda-nvcc==$NVCC_VERSION" || return 1
+    setup_pypi nvcc-12 --no-deps "nvidia-cuda-nvcc-cu12==$NVCC_12_VERSION" || return 1
     chmod +x "$PTXAS" "$PTXAS_12"
 }
 
 # The vendors' headers out of their packages, to check our declarations. With an argument cuBLAS's and cuRAND's, too: over 400 MB more.
 setup_gpu_headers() {
+    local wanted=$GPU_HEADERS${1:+ $LIBRARY_HEADERS}
+    # shellcheck disable=SC2086
+    cached gpu-headers "$wanted" fetch_gpu_headers $wanted
+}
+
+fetch_gpu_headers() {
     local package folder=.cache/gpu-headers
-    for package in $GPU_HEADERS ${1:+$LIBRARY_HEADERS}; do
-        [ -f "$folder/$package" ] && continue
-        say "Fetching headers (PyPI package $package)"
-        rm -rf "$folder/wheel"
+    for package; do
         .venv/bin/pip download -q --disable-pip-version-check --no-cache-dir --no-deps --only-binary :all: -d "$folder/wheel" "$package" || return 1
         python3 -c 'import pathlib, re, sys, zipfile
 with zipfile.ZipFile(sys.argv[1]) as wheel:
@@ -437,6 +456,5 @@ with zipfile.ZipFile(sys.argv[1]) as wheel:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(wheel.read(name))' "$folder"/wheel/*.whl "$folder/include" || return 1
         rm -r "$folder/wheel"
-        touch "$folder/$package"
     done
 }

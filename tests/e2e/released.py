@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """The programs as they were released: tests/e2e/released.py [VERSION...] prints their paths, of all without a version.
 
-Each is built once out of this repository's history, with the Zig of .venv, into .cache/released/. That takes minutes, so
-the cases that need one are long ones, but for two with the last release.
+Each is built once out of this repository's history, with the Zig of .venv, into .cache/released/, and kept
+for other clones by build/cache. A build takes minutes, so the cases that need one are long ones, but for two with the last release.
 """
+import contextlib
 import fcntl
 import os
 import shutil
@@ -47,8 +48,15 @@ def build(version: str) -> None:
         done = subprocess.run([os.path.join(ROOT, ".venv", "bin", "python"), "-m", "ziglang", "build", "-j4"], cwd=tree, capture_output=True, text=True)
         if done.returncode:
             raise RuntimeError(f"version {version} does not build:\n{done.stderr[-3000:]}")
-        shutil.copytree(tree, tree_of(version), symlinks=True, ignore=shutil.ignore_patterns(".zig-cache", "source.tar"))
-        os.symlink(os.path.join(ROOT, ".venv"), os.path.join(tree_of(version), ".venv"))  # it finds its compiler there
+        shutil.rmtree(os.path.join(tree, ".zig-cache"))
+        os.remove(archive)
+        shutil.rmtree(tree_of(version), ignore_errors=True)
+        os.rename(tree, tree_of(version))  # at once, so that an interrupted build leaves no half of a release
+
+
+def use_cache(verb: str, version: str) -> bool:
+    command = [os.path.join(ROOT, "build", "cache"), verb, tree_of(version), RELEASES[version]]
+    return subprocess.run(command, check=False).returncode == 0
 
 
 def released(version: str) -> str:
@@ -56,8 +64,11 @@ def released(version: str) -> str:
     os.makedirs(FOLDER, exist_ok=True)
     with open(tree_of(version) + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(place_of(version)):
+        if not os.path.exists(place_of(version)) and not use_cache("restore", version):
             build(version)
+            use_cache("keep", version)
+        with contextlib.suppress(FileExistsError):  # it finds its compiler there
+            os.symlink(os.path.join(ROOT, ".venv"), os.path.join(tree_of(version), ".venv"))
     return place_of(version)
 
 
