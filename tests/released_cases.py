@@ -15,6 +15,7 @@ Nobody can mend a released case that fails by chance, so each failed one runs on
 import argparse
 import compileall
 import importlib
+import itertools
 import os
 import pathlib
 import re
@@ -111,6 +112,10 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
     if unknown := [word for word, found in wanted.items() if not found]:
         raise ValueError(f"release {options.version} has no case for {' or '.join(unknown)}")
     chosen = [case for case in cases if any(case in found for found in wanted.values())] if wanted else runner.choose(cases, [], tiers)
+    if options.list:
+        for file, own in itertools.groupby(chosen, key=lambda case: case.file):
+            print(file, *(case.name for case in own))
+        return []
     for case in chosen:
         shutil.rmtree(options.out / case.name, ignore_errors=True)
 
@@ -141,6 +146,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--covering", nargs="+", default=[], metavar="FOLDER")
     parser.add_argument("--tier", action="append", help="these only; without it all but the long ones")
+    parser.add_argument("--list", action="store_true", help="print each file with its cases, and run none")
     parser.add_argument("--jobs", type=int, default=3, help="so many at a time")
     parser.add_argument("--out", type=pathlib.Path, help="the folder for counts and logs")
     options = parser.parse_intermixed_args()
@@ -163,7 +169,7 @@ def main() -> int:
             outcomes = run_cases(pathlib.Path(folder), options, rows)
         except ValueError as why:
             parser.error(str(why))
-    return report(outcomes, options.version, options.out)
+    return 0 if options.list else report(outcomes, options.version, options.out)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# What .ci/run does one after the other, side by side. Each step installs what it needs.
+# The steps of .ci/run side by side, without its deadline. Each step installs what it needs.
 name: tests
 
 on:

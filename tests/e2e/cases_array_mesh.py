@@ -12,6 +12,8 @@ from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, await_lending, case, equal, expect, until
 
 COVERS = ("arrays", "sched/spread.c", "node/task/workers", "examples/kernels/large_plate.cu")
+MAIN_CASES = ("members_pool_their_memory",)
+GATE_CASES = ("arrays_are_larger_than_any_member",)
 LONG_CASES = ("the_search_for_races_fits_a_full_holder",)
 HERE = os.path.dirname(os.path.abspath(__file__))
 SMALL = ("--memory", "96MiB", "--lend-share", "100")
@@ -21,6 +23,11 @@ PLACES = """import mycel
 a = mycel.connect().zeros(1 << 20, "i4")
 a[...] = 0x01010101
 print(*sorted(holder["member"] + " gpu" * holder["gpu"] for holder in a.places()["holders"]), sep=",")
+"""
+POOLED = """import mycel
+a = mycel.connect().zeros(25 << 20, "i4")
+a[...] = 0x01010101
+print(hex(a[0]), hex(a[-1]), len(a.places()["holders"]) > 1)
 """
 
 
@@ -63,6 +70,14 @@ def arrays_are_larger_than_any_member(world: World) -> None:
                                    lambda peer: peer.up("--lend", "tasks", *SMALL))
     expect(used < 64 << 20, f"the caller has used {used} bytes")
     until(lambda: not any(map(folders, members[2:])), "the checkpoints have gone")
+
+
+@case
+def members_pool_their_memory(world: World) -> None:
+    """An array of 100 MiB lies on members of 96 MiB, and has its value at both ends."""
+    first, _ = lenders(world, 4, *SMALL)
+    equal(run(world, prepare(world) | {"MYCEL_HOME": first.home}, PYTHON, "-c", POOLED).split(), ["0x1010101"] * 2 + ["True"],
+          "its ends, and whether it has several holders")
 
 
 @case

@@ -9,7 +9,7 @@ import cc_sources
 from cases_task import lenders
 from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 
-COVERS = ("tools/cc", "toolkit/host.c", "toolkit/host_launch.c", "hip/user/printed.c", "toolkit/host_units.c",
+COVERS = ("tools/cc", "toolkit", "toolkit/host.c", "toolkit/host_launch.c", "hip/user/printed.c", "toolkit/host_units.c",
           "hip/user/unit.c", "hip/user/lanes_bounds.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
 
 

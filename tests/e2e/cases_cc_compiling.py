@@ -13,6 +13,8 @@ from harness import GUARD, ROOT, World, case, equal, expect, until
 
 COVERS = ("toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c", "hip/user/cache.c",
           "hip/user/dependencies.c", "arrays/queue/bundles.c")
+MAIN_CASES = ()
+GATE_CASES = ("kernels_are_compiled_side_by_side",)
 
 # It logs each step. While the file "closed" exists, a kernel's first step waits, and its two images wait for each other.
 COMPILER = r"""#!/bin/sh

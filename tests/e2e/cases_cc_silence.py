@@ -11,6 +11,8 @@ from harness import GUARD, ROOT, World, case, equal, expect
 
 COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "arrays/cores/poll_watch.c", "arrays/queue/queue_writers.c", "arrays/cores/trial_program.c",
           "tools/cc/respelling.c", "toolkit/include/mycel_shifts.h", "toolkit/include/mycel_thrust")
+MAIN_CASES = ()
+GATE_CASES = ("wide_shifts_and_missing_returns_have_one_result",)
 
 
 def build(world: World, name: str, *flags: str) -> str:

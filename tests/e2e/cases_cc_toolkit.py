@@ -10,6 +10,8 @@ from cases_task import lenders
 from harness import World, case, equal, expect
 
 COVERS = ("tools/cc", "toolkit")
+MAIN_CASES = ()
+GATE_CASES = ("cmake_builds_a_cuda_project",)
 
 
 def toolkit(world: World, program: str = "") -> tuple[str, dict[str, str]]:

@@ -9,7 +9,8 @@ from harness import GUARD, ROOT, Result, Skipped, World, case, equal, expect
 
 COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py",
           "tests/released_cases.py")
-MAIN_CASES = ("quick_finds_fitting_cases", "ci_counts_both_parts", "cases_run_under_pytest")
+MAIN_CASES = ("ci_counts_both_parts", "cases_run_under_pytest")
+GATE_CASES = ("quick_finds_fitting_cases",)
 
 
 def run(*words: str, cwd: str = ROOT) -> Result:

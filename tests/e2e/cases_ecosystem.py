@@ -12,7 +12,8 @@ from cases_task import lenders
 from harness import GUARD, ROOT, Peer, World, case, equal, expect
 
 COVERS = ("python",)
-MAIN_CASES = ("initializers_futures_and_timeouts", "help_has_the_table_from_ray_and_dask")
+MAIN_CASES = ("help_has_the_table_from_ray_and_dask",)
+GATE_CASES = ("initializers_futures_and_timeouts",)
 LONG_CASES = ("dask_on_a_local_mesh",)
 DASK = os.path.join(ROOT, ".cache", "dask")
 

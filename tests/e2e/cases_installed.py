@@ -13,6 +13,8 @@ from harness import GUARD, ROOT, World, c_compiler, case, equal, expect
 from ssh_hosts import ssh_hosts
 
 COVERS = ("build/package", "hip/user/toolchain.c", "python/mycel/_advice.py", "tests/installed-examples", "tools/cluster/program_archive.c")
+MAIN_CASES = ()
+GATE_CASES = ("an_installation_is_complete_and_can_be_removed", "examples_after_installing")
 LONG_CASES = ("examples_from_a_wheel",)
 KERNEL = ("kernel", "run", "examples/kernels/primes.hip", "--over", "1000", "count=sum:1")
 

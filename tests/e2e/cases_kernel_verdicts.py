@@ -9,6 +9,8 @@ from cases_task import lenders
 from harness import GUARD, ROOT, World, case, equal, expect
 
 COVERS = ("hip/user", "hip/launcher", "tools/kernel")
+MAIN_CASES = ()
+GATE_CASES = ("a_kernel_has_one_result_or_one_refusal",)
 
 # One kernel for many launches, since compiling takes most of the time.
 SHAPES = """__global__ void k(const uint8_t *in, int *out, int64_t *sums, int shape)

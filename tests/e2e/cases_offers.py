@@ -7,7 +7,8 @@ from cases_steps import run
 from harness import ROOT, Peer, World, c_compiler, case, equal, expect, free_port, until
 
 COVERS = ("node/steps", "sched/steps", "node/task/offered_files.c", "tools/store/offers.c", "python", "hip/launcher", "client/kernel_step.c")
-MAIN_CASES = ("offers_give_the_pooled_answer", "offers_keep_secrets_from_third_members")
+MAIN_CASES = ("offers_give_the_pooled_answer",)
+GATE_CASES = ("offers_keep_secrets_from_third_members",)
 
 
 def analyse(world: World, analyst: Peer, name: str, *others: Peer) -> "subprocess.CompletedProcess[str]":

@@ -13,7 +13,8 @@ from interpreter import PYTHON
 from reach_world import on_disk, own_tun, ready
 
 COVERS = ("python", "node/task/workers")
-MAIN_CASES = ("calls_that_need_this_machine_stay_or_raise", "local_calls_see_the_callers_machine")
+MAIN_CASES = ("calls_that_need_this_machine_stay_or_raise",)
+GATE_CASES = ("local_calls_see_the_callers_machine",)
 
 
 def run(world: World, peer: Peer, name: str, *words: str, library: str = "", packages: tuple[str, ...] = ()) -> None:

@@ -8,6 +8,8 @@ from fresh_system import need_sandbox, with_own_programs, without_sandbox
 from harness import GUARD, ROOT, Peer, World, case, equal, expect, next_line, sentences
 
 COVERS = ("quickstart", "build/demo.sh", "build/tour.py", "build/tour_heat.py", "examples/plays")
+MAIN_CASES = ()
+GATE_CASES = ("quickstart_tours_the_mesh",)
 SANDBOXED, UNCONFINED = "Each program runs in a sandbox", "This system allows no sandbox"
 
 

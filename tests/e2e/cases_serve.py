@@ -12,7 +12,8 @@ from cases_models import add_model, teach
 from harness import GUARD, case, equal, expect, size_of, until, wait_for_round
 
 COVERS = ("llm/node/serve", "llm/node/inference", "llm/jobs/serve", "llm/model/answer")
-MAIN_CASES = ("a_served_model_is_there_after_a_restart", "a_model_lies_on_three_peers")
+MAIN_CASES = ("a_served_model_is_there_after_a_restart", "a_model_lies_on_two_peers")
+GATE_CASES = ("a_model_lies_on_three_peers",)
 ASK = {"model": "tiny", "messages": [{"role": "user", "content": "an unusual question 4711"}], "max_tokens": 16, "seed": 3}
 
 
@@ -410,6 +411,14 @@ def spread(peer, *more):
     served = until(serves, lambda: f"it is served: exit {tried[0].status}, {tried[0].err}", every=1)
     host, port = served["url"].removeprefix("http://").split(":")
     return (host, int(port)), {p["peer"]: p["layers"] for p in served["parts"]}
+
+
+@case
+def a_model_lies_on_two_peers(world):
+    """Each has half of the layers, and the answers are those of one peer."""
+    peers, alone = spread_mesh(world, 2)
+    at, parts = spread(peers[0], "--spread", "2")
+    equal((sorted(parts.values()), many_answers(at)), ([[0, 2], [3, 5]], alone), "layers and answers")
 
 
 @case

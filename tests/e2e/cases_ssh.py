@@ -9,7 +9,8 @@ from harness import GUARD, ROOT, TINY_MODEL, Result, Skipped, World, case, equal
 from ssh_hosts import Hosts, ssh_hosts
 
 COVERS = ("tools/cluster", "tools/login.c")
-MAIN_CASES = ("one_command_makes_a_cluster", "bad_hosts_found_no_cluster")
+MAIN_CASES = ("one_command_starts_two_hosts", "bad_hosts_found_no_cluster")
+GATE_CASES = ("one_command_makes_a_cluster",)
 LONG_CASES = ("a_failed_upgrade_spares_the_other_hosts", "new_settings_and_down_say_what_they_end")
 COUNT = 12 if os.environ.get("MYCEL_FULL") else 3
 PATIENT = ("--timeout", f"{GUARD}s")
@@ -90,6 +91,17 @@ def one_command_makes_a_cluster(world: World) -> None:
         print(f"     {lines[off]}\n     {lines[locked]}", flush=True)
         equal([name for name in names if lines[name].split()[1] == "up"], names[1:-1], "the others")
         until(lambda: sees(hosts, names[1]) >= set(names[1:-1]), "the others see each other", every=0.3)
+
+
+@case
+def one_command_starts_two_hosts(world: World) -> None:
+    """Each gets the program, and they see each other."""
+    with ssh_hosts(world, 2) as hosts:
+        for name in hosts.names:
+            hosts.boot(name)
+        made = hosts.on_head(world.binary, "cluster", "up", "lab", "n[1-2]", "--set", "no-lan=yes", *PATIENT, "--json").good()
+        equal(rows(made, "cause", "copied"), dict.fromkeys(hosts.names, (None, True)), "the hosts")
+        until(lambda: "n2" in sees(hosts, "n1"), "n1 sees n2", every=0.3)
 
 
 @case

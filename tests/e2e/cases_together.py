@@ -13,8 +13,8 @@ from together_notes import Note, count_rows, parse_notes, result_hash
 
 COVERS = ("python/mycel/torch", "python/mycel/_training.py", "examples/shapes")
 MAIN_CASES = ()
-LONG_CASES = ("together_survives_a_kill_and_takes_a_joiner", "together_example_of_the_manual", "together_script_of_the_readme",
-              "together_in_the_hardware_test")
+GATE_CASES = ("together_survives_a_kill_and_takes_a_joiner", "together_script_of_the_readme")
+LONG_CASES = ("together_example_of_the_manual", "together_in_the_hardware_test")
 
 
 def output_of(script: subprocess.Popen[str], status: int = 0) -> str:

@@ -16,6 +16,8 @@ from cases_serve import request
 from harness import ROOT, Skipped, case, equal, expect, until
 
 COVERS = ("llm/node/inference", "llm/model/answer")
+MAIN_CASES = ()
+GATE_CASES = ("vectors_are_those_of_sentence_transformers",)
 CACHE = os.path.join(ROOT, ".cache", "huggingface")
 
 

@@ -18,7 +18,8 @@ from cases_task import lenders
 from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
 
 COVERS = ("python", "node/task", "sandbox")
-MAIN_CASES = ("workers_stay_warm", "calls_begin_in_child_processes")
+MAIN_CASES = ("calls_begin_in_child_processes", "workers_reduce_as_tasks_do")
+GATE_CASES = ("workers_stay_warm",)
 LONG_CASES = ("a_busy_worker_takes_turns", "older_members_share_a_map_with_workers")
 
 

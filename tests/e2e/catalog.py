@@ -2,7 +2,10 @@
 
     COVERS = ("api", "llm/node/serve")  folders, or files, whose changes its cases would notice: `./run-tests --quick` goes by them
     MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep, unless it is FROZEN
+    GATE_CASES = ("a_slow_one",)    its cases of --deep that CI always runs
     LONG_CASES = ("another",)       its cases that only --full runs
+    BESIDE_LAST_RELEASE = ("one",)  its deep cases that need the last release's program, which --deep builds first
+    SHARES_A_MESH = True            its cases use harness.SHARED, so they run in one process
 """
 import glob
 import importlib
@@ -14,10 +17,13 @@ from typing import NamedTuple
 from harness import CASES, ROOT, World
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TIERS = ("main", "deep", "frozen", "long")
+TIERS = ("main", "gate", "deep", "frozen", "long")
 # Files about the serving, documents and search of llm/, which get no new work. What would be their deep cases runs only with --full.
 FROZEN = tuple(f"cases_{name}" for name in ("agents", "answers", "chat", "clients", "dialects", "documents", "finding", "formatting", "from", "memory",
                                             "mine", "pdf", "serve", "vectors"))
+# The files that take longest begin first, so that no process is left with one at the end.
+FIRST = ("cases_group", "cases_attacks", "cases_life", "cases_homes", "cases_hosts", "cases_doctor", "cases_docs", "cases_package",
+         "cases_together", "cases_task", "cases_warm", "cases_work_list")
 
 
 class Case(NamedTuple):
@@ -31,13 +37,19 @@ def files() -> list[str]:
     return [name.removesuffix(".py") for name in sorted(glob.glob("cases_*.py", root_dir=HERE))]
 
 
+def turn(file: str) -> int:
+    """The place of the file in the order of a run."""
+    return FIRST.index(file) if file in FIRST else len(FIRST)
+
+
 def cases_of(file: str) -> list[Case]:
     module = importlib.import_module(file)
     own = [function for function in CASES if function.__module__ == file]
     main = getattr(module, "MAIN_CASES", [function.__name__ for function in own[:1]])
-    long = getattr(module, "LONG_CASES", ())
+    listed = {"main": main, "gate": getattr(module, "GATE_CASES", ()), "long": getattr(module, "LONG_CASES", ())}
+    tiers = {name: tier for tier, names in listed.items() for name in names}
     other = "frozen" if file in FROZEN else "deep"
-    return [Case(f.__name__, file, "long" if f.__name__ in long else "main" if f.__name__ in main else other, f) for f in own]
+    return [Case(f.__name__, file, tiers.get(f.__name__, other), f) for f in own]
 
 
 def every_case() -> list[Case]:
@@ -58,7 +70,7 @@ def mistakes() -> Iterator[str]:
             yield f'{said} names no folders that it covers: write COVERS = ("FOLDER",) below its imports (tests/e2e/catalog.py)'
             continue
         yield from (f"{said} COVERS names {path}, which isn't there" for path in covers(file) if not os.path.exists(os.path.join(ROOT, path)))
-        for tier in ("MAIN_CASES", "LONG_CASES"):
+        for tier in ("MAIN_CASES", "GATE_CASES", "LONG_CASES", "BESIDE_LAST_RELEASE"):
             yield from (f"{said} {tier} names {name}, which is no case of it" for name in getattr(sys.modules[file], tier, ()) if name not in names)
         yield from (f"{said} {case.name} has no docstring, which --list shows" for case in cases_of(file) if not case.function.__doc__)
         yield from (f"{said} another file has a case {name}, too" for name in names if name in seen)

@@ -22,13 +22,12 @@ import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
 
-from catalog import TIERS, every_case
+import catalog
+from catalog import TIERS, cases_of, every_case
 from harness import CASES, ROOT, Failed, Skipped, World, drop_shared, system_has
 
 PROGRAM = os.path.join(ROOT, "zig-out", "bin", "mycel")
 OUT = os.path.join(ROOT, ".cache", "tests", "e2e")
-# The files that take longest begin first, so that no process is left with one at the end.
-FIRST = ("cases_group", "cases_attacks", "cases_life", "cases_homes", "cases_hosts", "cases_doctor", "cases_docs", "cases_package")
 
 
 @contextlib.contextmanager
@@ -120,7 +119,7 @@ def busy_processors(count):
 
 def turn(case):
     """When the case's file begins: lower ones first."""
-    return FIRST.index(case.file) if case.file in FIRST else len(FIRST)
+    return catalog.turn(case.file)
 
 
 def choose(cases, names, tiers):
@@ -150,6 +149,7 @@ def main():
     parser.add_argument("--binary", default=PROGRAM)
     parser.add_argument("--list", action="store_true", help="names of the cases")
     parser.add_argument("--tier", action="append", choices=TIERS, help="these only; without it all but the long ones")
+    parser.add_argument("--file", choices=catalog.files(), metavar="cases_NAME", help="load only this file of cases")
     parser.add_argument("--full", action="store_true", help="larger sizes, and each case but the long ones three times, for chance's sake")
     parser.add_argument("--jobs", type=int, default=1, help="so many at a time")
     parser.add_argument("--repeat", type=int, default=1, metavar="N", help="run each case N times")
@@ -161,7 +161,7 @@ def main():
         parser.error("--repeat must be at least 1")
     if args.full:
         os.environ["MYCEL_FULL"] = "1"  # read by cases as they are loaded
-    cases = sorted(every_case(), key=turn)
+    cases = cases_of(args.file) if args.file else sorted(every_case(), key=turn)
     tiers = args.tier or (TIERS if args.list else TIERS[:-1])
     chosen = choose(cases, args.names, tiers)
     unknown = [n for n in args.names if not choose(cases, [n], tiers)]

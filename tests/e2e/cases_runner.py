@@ -1,0 +1,221 @@
+"""The runner of ./run-tests, on tables of made-up steps; the cache of tools; and the build's limit on jobs."""
+import os
+import pathlib
+import random
+import runpy
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+from harness import GUARD, ROOT, World, case, equal, expect, until
+
+COVERS = ("run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
+MAIN_CASES = ("ci_leaves_out_what_would_end_late", "a_clone_never_depends_on_the_cache")
+GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt", "no_broken_step_counts_as_passed",
+              "edited_tests_go_first")
+HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
+
+
+class Clone:
+    """A repository with the real runner. Each step notes its name when it begins."""
+
+    def __init__(self, world: World, *rows: str) -> None:
+        self.world, self.root = world, pathlib.Path(world.folder)
+        shutil.copytree(f"{ROOT}/tests/runner", self.root / "tests/runner", ignore=shutil.ignore_patterns("__pycache__"))
+        (self.root / "tests/e2e").mkdir()
+        for name in (".gitignore", "tests/skips.py", "tests/skips.txt", "tests/e2e/released.py"):
+            shutil.copy(f"{ROOT}/{name}", self.root / name)
+        world.file("tests/runner/steps.py", f"""from schedule import Lane, Part, Step
+def step(name, command="true", part="QUEUE", limit=10, **more):
+    return Step(name, Part[part], Lane.ALONE, limit, f"echo {{name}} >>.cache/begun; {{command}}", **more)
+STEPS = [{", ".join(rows)}]
+""")
+        subprocess.run(["git", "init", "-q"], cwd=self.root, check=True)
+        self.commit("2020-01-01T00:00")
+
+    def commit(self, date: str) -> None:
+        env = self.world.env | {"GIT_COMMITTER_DATE": f"{date}:00Z"}
+        subprocess.run("git add . && git -c user.name=a -c user.email=a@invalid commit --allow-empty -qm a", shell=True,
+                       cwd=self.root, env=env, check=True)
+
+    def start(self, ci_minute: int | None = None) -> "subprocess.Popen[str]":
+        (self.root / ".cache/begun").unlink(missing_ok=True)
+        ci = {} if ci_minute is None else {"MYCEL_CI_BEGAN": str(time.time() - 60 * ci_minute)}
+        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep"], cwd=self.root, env=self.world.env | ci,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.world.processes.append(runner)
+        return runner
+
+    def run(self, last_line: str, ci_minute: int | None = None) -> str:
+        runner = self.start(ci_minute)
+        said = runner.communicate(timeout=GUARD)[0]
+        equal((said.splitlines()[-1], runner.returncode), (last_line, int(" 0 failed" not in last_line)), said)
+        return said
+
+    def begun(self) -> list[str]:
+        return (self.root / ".cache/begun").read_text().split()
+
+    def await_end_of_child(self) -> None:
+        def is_running() -> bool:
+            return "sleep 1000" in subprocess.run(["ps", "-o", "args=", pid], capture_output=True, text=True).stdout
+
+        pid = (self.root / ".cache/child").read_text().strip()
+        until(lambda: not is_running(), "the step's child ends")
+        (self.root / ".cache/child").unlink()
+
+
+@case
+def ci_leaves_out_what_would_end_late(world: World) -> None:
+    """The gate always runs. The queue ends at minute 60, and begins nothing that may pass minute 80. --deep runs the rest."""
+    clone = Clone(world, "step('a/short')", "step('a/long', limit=31)", "step('gate', part='GATE', limit=50)")
+    said = clone.run("2 passed, 0 failed", ci_minute=50)
+    equal(clone.begun(), ["gate", "a/short"], "steps at minute 50")
+    expect("LEFT OUT of a: long\n" in said, said)
+    said = clone.run("1 passed, 0 failed", ci_minute=60)
+    equal(clone.begun(), ["gate"], "steps at minute 60")
+    expect("LEFT OUT of a: long, short\n" in said and "2 tests were left out" in said, said)
+    clone.run("3 passed, 0 failed")
+    equal(sorted(clone.begun()), ["a/long", "a/short"], "steps without a deadline")
+
+
+@case
+def no_broken_step_counts_as_passed(world: World) -> None:
+    """A hang, an unlisted skip, counts of an earlier run, a crash after the counts, and a test whose build has failed."""
+    clone = Clone(world, "step('hangs', 'trap \"exit 0\" TERM; sleep 1000 & wait', limit=0.01)",
+                  "step('skips', 'echo SKIPPED: no reason; exit 77')", "step('silent', 'exit 77')",
+                  "step('stale', counts='old')", "step('crashes', 'echo 4 0 0 >.cache/tests/new.count; exit 1', counts='new')",
+                  "step('build', 'false', part='PREPARATION')", "step('unbuilt', needs=('build',))",
+                  "step('unneeded', 'false', part='PREPARATION')")
+    os.makedirs(world.path(".cache/tests"))
+    world.file(".cache/tests/old.count", "100 0 0\n")
+    said = clone.run("4 passed, 6 failed, 1 skipped")
+    for line in ("FAILED: hangs: it didn't end", "FAILED: skips: a skip", "FAILED: stale:", "LEFT OUT of unbuilt"):
+        expect(line in said, f"no '{line}' in:\n{said}")
+
+
+@case
+def deep_tests_go_on_after_an_interrupt(world: World) -> None:
+    """Ctrl-C ends the step's children. Earlier failures still count. An edit, or a run to the end, makes it begin anew."""
+    clone = Clone(world, "step('good', part='GATE')", "step('bad', 'false', part='GATE')",
+                  f"step('slow', 'rm .cache/hang || exit 0; {HANGS}')")
+
+    def interrupt() -> None:
+        os.makedirs(world.path(".cache"), exist_ok=True)
+        world.file(".cache/hang", "")
+        runner = clone.start()
+        until(lambda: os.path.exists(world.path(".cache/child")), "the slow step begins")
+        runner.send_signal(signal.SIGINT)
+        said = runner.communicate(timeout=GUARD)[0]
+        expect(runner.returncode == 130 and "passed" not in said, said)
+        equal(clone.begun(), ["good", "bad", "slow"], "steps of a new run")
+        clone.await_end_of_child()
+
+    interrupt()
+    clone.run("2 passed, 1 failed")
+    equal(clone.begun(), ["slow"], "steps in the same tree")
+    interrupt()
+    world.file("new.c", "")
+    clone.run("2 passed, 1 failed")
+    equal(clone.begun(), ["good", "bad", "slow"], "steps after an edit")
+
+
+@case
+def edited_tests_go_first(world: World) -> None:
+    """The newest edit leads. The order of the others is the same for one commit, and differs for the next."""
+    clone = Clone(world, *(f"step('{name}', sources=('tests/{name}.c',))" for name in "abcdefghijklmnopqrst"))
+    for name, date in (("k", "2020-02-01T01:00"), ("d", "2020-02-01T02:00")):
+        world.file(f"tests/{name}.c", name)
+        clone.commit(date)
+    world.file("tests/p.c", "")
+
+    def order() -> list[str]:
+        clone.run("20 passed, 0 failed")
+        equal(clone.begun()[:3], ["p", "d", "k"], "the first steps")
+        return clone.begun()
+
+    first = order()
+    equal(order(), first, "the order for the same commit")
+    clone.commit("2020-02-01T03:00")
+    expect(order() != first, "another commit has the same order")
+
+
+@case
+def the_schedule_keeps_its_invariants(world: World) -> None:
+    """Seeded tables on simulated time: lanes, groups, needs and the deadline hold, and each test runs once or is listed."""
+    module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
+    Lane, Part, Schedule, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Step"))
+    for seed in range(100):
+        draw, has_deadline = random.Random(seed), seed % 2
+        builds = [Step(f"build{n}", Part.PREPARATION, draw.choice(list(Lane)), 5) for n in range(3)]
+        tests = [Step(f"test{n}", Part.GATE if n < 4 else Part.QUEUE, draw.choice(list(Lane)), draw.randint(1, 30),
+                      needs=(draw.choice(builds).name,), group=draw.choice(("", "file"))) for n in range(30)]
+        tests = [test for test in tests if test.lane != Lane.FETCH]
+        schedule, now, ends, ended = Schedule(builds + tests, 2, str(seed), {}), 0.0, {}, []
+        while True:
+            while step := schedule.begin_next(now if has_deadline else None):
+                ends[step] = now + 60 * step.limit_minutes * draw.choice((0.1, 1))
+                lanes = [one.lane for one in ends if one.lane != Lane.FETCH]
+                expect(set(step.needs) <= set(ended), f"seed {seed}: {step} begins before its build")
+                expect(lanes.count(Lane.PEERS) <= 3 and lanes.count(Lane.CORE) <= 2, f"seed {seed}: {lanes}")
+                expect(Lane.ALONE not in lanes or len(lanes) == 1, f"seed {seed}: {lanes}")
+                expect(sum(bool(one.group) for one in ends) <= 1, f"seed {seed}: two of one group")
+                if has_deadline and step.part == Part.QUEUE:
+                    expect(now < 3600 and ends[step] <= 4800, f"seed {seed}: {step} begins at {now} s")
+            if not ends:
+                break
+            step = min(ends, key=ends.get)
+            now = ends.pop(step)
+            ended.append(step.name)
+            schedule.end(step, has_passed=True)
+        left = schedule.left_out()
+        expect(all(has_deadline and step.part == Part.QUEUE for step in left), f"seed {seed}: left out: {left}")
+        accounted = [name for name in ended if name.startswith("test")] + [step.name for step in left]
+        equal(sorted(accounted), sorted(test.name for test in tests), f"seed {seed}: tests")
+
+
+@case
+def a_clone_never_depends_on_the_cache(world: World) -> None:
+    """A second clone fetches nothing, and keeps its files without the cache. A damaged or unwritable cache only costs time."""
+    def fetches(clone: str, key: str = "1.0") -> bool:
+        os.makedirs(world.path(clone), exist_ok=True)
+        script = f"""ln -sf '{ROOT}/build' '{ROOT}/.venv' . && . build/setup.sh
+            cached tool {key} sh -c 'echo {key} >.cache/tool/file; echo fetched'"""
+        done = subprocess.run(["bash", "-euc", script], cwd=world.path(clone), env=world.env, capture_output=True, check=True)
+        equal(pathlib.Path(world.path(clone, ".cache/tool/file")).read_text(), f"{key}\n", f"the file of {clone}")
+        return b"fetched" in done.stdout
+
+    equal([fetches("a"), fetches("b"), fetches("b", "2.0")], [True, False, True], "downloads")
+    world.file("a/.cache/tool/file", "edited through a link")
+    equal([fetches("c"), fetches("d")], [True, False], "downloads after damage")
+    shutil.rmtree(world.path(".cache"))
+    world.file(".cache", "no folder")
+    equal([fetches("d"), fetches("e")], [False, True], "downloads without a cache")
+
+
+@case
+def a_build_keeps_its_limit_on_jobs(world: World) -> None:
+    """On one core, a first build has two compile steps at a time."""
+    def compilers() -> int:
+        command = ["pgrep", "-c", "-g", str(build.pid), "-f", "zig (build-lib|build-obj)", "-P", f"{runner()}"]
+        return int(subprocess.run(command, capture_output=True, check=False).stdout)
+
+    def runner() -> int:  # A compile step's own children have its name until they call exec.
+        return int(subprocess.run(["pgrep", "-o", "-g", str(build.pid), "-x", "build"], capture_output=True).stdout or 1)
+
+    def has_compiled_some() -> bool:
+        expect(build.poll() is None, "the build has ended")
+        seen.append(compilers())
+        return max(seen) > 3 or len(list(pathlib.Path(world.folder).glob("cache/o/*/*.o"))) >= 20
+
+    seen = []
+    command = ["taskset", "-c", str(max(os.sched_getaffinity(0))), "./zig.sh", "build", "tour",
+               "--cache-dir", world.path("cache"), "--prefix", world.path("out")]
+    with subprocess.Popen(command, cwd=ROOT, preexec_fn=os.setpgrp) as build:
+        try:
+            until(has_compiled_some, "20 objects", guard=4 * GUARD, every=0.5)
+        finally:
+            os.killpg(build.pid, signal.SIGKILL)
+    # pgrep's list is no snapshot, so it may have a step that ends and its successor.
+    expect(1 <= max(seen) <= 3, f"compile steps at a time: {seen}")

@@ -1,0 +1,52 @@
+"""The output of ./run-tests: a line for each test as it ends, and the summary."""
+import collections
+import shutil
+import textwrap
+from collections.abc import Iterable
+
+from process import LOGS, Result, log_of
+from schedule import Step
+
+LINES_OF_A_FAILURE = 60
+FULL_DISK_MB = 500
+
+
+def print_result(result: Result) -> None:
+    if result.failed:
+        print(*log_of(result.name).read_text(errors="replace").splitlines()[-LINES_OF_A_FAILURE:], sep="\n")
+        print(f"FAIL {result.name} ({result.seconds:.1f} s); its log: {log_of(result.name)}")
+        return
+    verdict = "SKIP" if result.skipped and not result.passed else "OK"
+    print(f"{verdict:4} {result.name} ({result.seconds:.1f} s)")
+    for skip in result.skips:
+        print(f"     skipped: {skip}")
+
+
+def print_list(title: str, items: Iterable[str]) -> None:
+    print(textwrap.fill(f"{title}: {', '.join(items)}", 80, subsequent_indent="     ", break_long_words=False,
+                        break_on_hyphens=False))
+
+
+def print_left_out(steps: list[Step]) -> None:
+    by_suite = collections.defaultdict(list)
+    for step in steps:
+        by_suite[step.suite].append(step.name.partition("/")[2] or "all")
+    for suite, names in sorted(by_suite.items()):
+        print_list(f"LEFT OUT of {suite}", sorted(names))
+
+
+def summarize(results: list[Result], left_out: list[Step], reason: str) -> bool:
+    """Prints the last lines, and writes those that .ci/run repeats and adds up. Returns whether nothing failed."""
+    passed, failed, skipped = (sum(getattr(one, kind) for one in results) for kind in ("passed", "failed", "skipped"))
+    notes = [f"FAILED: {result.name}: {'; '.join(result.causes)}" for result in results if result.failed]
+    free_mb = shutil.disk_usage(".").free >> 20
+    if notes and free_mb < FULL_DISK_MB:
+        notes.append(f"The disk is full ({free_mb} MB are free), which may be the cause.")
+    if left_out:
+        notes.append(f"{len(left_out)} tests were left out, since {reason}.")
+    slowest = sorted(results, key=lambda result: -result.seconds)[:5]
+    print("\nThe slowest:", *(f"{result.seconds:5.0f} s  {result.name}" for result in slowest), "", sep="\n")
+    print(*notes, f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""), sep="\n")
+    (LOGS / "all.notes").write_text("".join(f"{note}\n" for note in notes))
+    (LOGS / "all.count").write_text(f"{passed} {failed} {skipped}\n")
+    return passed + skipped > 0 and failed == 0

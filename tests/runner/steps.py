@@ -1,0 +1,123 @@
+"""The table of all steps of ./run-tests and .ci/run. schedule.py explains parts and lanes, and suites.py lists tests.
+
+A row has a name, a part, a lane, a time limit in minutes, and a command. The limit holds for each test of a row that
+expands, and is several times what two slow cores need: it finds hangs, and judges no speed. In the queue it is at most
+20 minutes, so that a test may begin until minute 60. `./run-tests --only STEP` goes by the names' beginnings.
+"""
+from dataclasses import replace
+
+import released
+import suites
+from schedule import Lane, Part, Step
+from suites import CALL, IS_FULL
+
+QUICK, MAIN, GATE, QUEUE, FULL, PREPARATION = Part
+PEERS, CORE, ALONE, FETCH = Lane
+FULL_LIMITS = 6  # --full has larger sizes, and runs each case three times.
+
+
+def size(usual: object, full: object) -> object:
+    return full if IS_FULL else usual
+
+
+FEW_SEEDS, ALL_SEEDS = 10, 1500 if IS_FULL else 150
+SIM = "zig-out/bin/mycel sim"
+BUILT = ("build",)
+MAIN_CASES = ("build", "fetch-main")
+DEEP_CASES = ("build", "fetch-deep")
+LINTERS = ("fetch-linters",)
+UNITS = ("tests/unit/",)
+
+
+def seeds(prefix: str, part: Part, first: int, count: int) -> list[Step]:
+    """So many histories with faults of each kind of world."""
+    some = f"--seed {first} --seeds {count} --jobs 1"
+    worlds = {"rounds": f"--vary {some}", "copies": f"--nodes 2 --rounds 24 --yields --nights {some}",
+              "groups": f"--groups --vary {some}", "mesh": f"mesh --vary {some}",
+              "steps": f"steps --seed {first} --seeds {count * 3 // 2}"}
+    return [Step(f"{prefix}/{name}", part, CORE, 20, f"{SIM} {words}", BUILT) for name, words in worlds.items()]
+
+
+def style(prefix: str, part: Part) -> list[Step]:
+    return [Step(f"{prefix}-style", part, CORE, 20, "python3 build/style/tidy.py"),
+            Step(f"{prefix}-promises", part, CORE, 20, "python3 tests/promised.py"),
+            Step(f"{prefix}-covers", part, CORE, 20, "python3 tests/quick.py check")]
+
+
+STEPS = [
+    Step("fetch-main", PREPARATION, FETCH, 60, f"{CALL} fetch_for_main_cases"),
+    Step("fetch-linters", PREPARATION, FETCH, 30, f"{CALL} fetch_linters"),
+    Step("fetch-deep", PREPARATION, FETCH, 120, f"{CALL} fetch_for_deep_cases", ("fetch-main",)),
+    Step("fetch-gpu", PREPARATION, FETCH, 20, f"{CALL} fetch_for_images"),
+    Step("fetch-aarch64", PREPARATION, FETCH, 20, f"{CALL} setup_aarch64 || true"),
+    Step("fetch-long", PREPARATION, FETCH, 120, f"{CALL} fetch_for_long_cases", ("fetch-deep",)),
+    Step("build", PREPARATION, ALONE, 60, "./zig.sh build install fake hostile"),
+    Step("build-unit", PREPARATION, CORE, 60, f"MYCEL_JOBS=1 {CALL} build_programs unit test -Dtier=main", BUILT),
+    Step("build-unit-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs unit-deep test -Dtier=deep", BUILT),
+    Step("build-asan", PREPARATION, ALONE, 40, f"{CALL} build_programs asan asan -Dtier=main"),
+    Step("build-asan-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs asan-deep asan asan-program -Dtier=deep"),
+    Step("build-fuzz", PREPARATION, ALONE, 40, "./zig.sh build fuzz"),
+    Step("build-tsan", PREPARATION, ALONE, 20, f"{CALL} build_programs tsan tsan tsan-program"),
+    Step("build-aarch64", PREPARATION, ALONE, 20, f"{CALL} build_aarch64", ("fetch-aarch64",)),
+    Step("release", PREPARATION, ALONE, 20, f"python3 tests/e2e/released.py {released.LAST}"),
+    Step("list-released", PREPARATION, PEERS, 10,
+         f"python3 tests/released_cases.py {released.LAST} --list {size('--covering python tools/cc toolkit', '')}"),
+
+    Step("e2e-main", MAIN, PEERS, 15, needs=MAIN_CASES, expand=suites.cases),
+    Step("unit", MAIN, CORE, 20, needs=("build-unit",), expand=suites.programs),
+    *seeds("sim-few", MAIN, 1, FEW_SEEDS),
+
+    *style("tidy", GATE),
+    Step("tidy-format", GATE, ALONE, 15, "python3 build/style/tidy.py --format", LINTERS),
+    Step("tidy-linters", GATE, ALONE, 30, f"python3 build/style/lint.py {size('', '--all')}", LINTERS),
+    Step("tidy-workflow", GATE, CORE, 10, f"{CALL} lint_workflow", LINTERS),
+    Step("tidy-go", GATE, CORE, 20, f"{CALL} lint_go", LINTERS),
+    Step("asan", GATE, CORE, 20, needs=("build-asan",), expand=suites.programs),
+    Step("fuzz-corpus", GATE, CORE, 10, needs=("build-fuzz",), expand=suites.corpora),
+    Step("e2e-gate", GATE, PEERS, 15, needs=DEEP_CASES, expand=suites.cases),
+
+    Step("e2e-deep", QUEUE, PEERS, 20, needs=DEEP_CASES, expand=suites.cases),
+    Step("e2e-released", QUEUE, PEERS, 20, needs=(*DEEP_CASES, "list-released"), expand=suites.released_cases),
+    Step("e2e-conda", QUEUE, ALONE, 20, "tests/conda-python", DEEP_CASES, counts="conda-python/e2e",
+         sources=("tests/conda-python", "tests/missing_names.py")),
+    Step("e2e-suites", QUEUE, ALONE, 20, f"{CALL} foreign_suites", DEEP_CASES, sources=("tests/foreign_suites.py",)),
+    Step("e2e-runtime", QUEUE, ALONE, 15, f"{CALL} runtime_alone", MAIN_CASES),
+    Step("e2e-audit", QUEUE, PEERS, 20, f"python3 tests/audit.py --cc clang {size('', '--flips 60')}", BUILT,
+         sources=("tests/audit.py",)),
+    Step("unit-deep", QUEUE, CORE, 20, needs=("build-unit-deep",), expand=suites.programs, sources=UNITS),
+    Step("asan-deep", QUEUE, CORE, 20, needs=("build-asan-deep",), expand=suites.programs, sources=UNITS),
+    Step("tsan", QUEUE, CORE, 20, needs=("build-tsan",), expand=suites.programs, sources=UNITS),
+    Step("aarch64", QUEUE, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
+    Step("fuzz", QUEUE, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),
+    Step("asan-peers", QUEUE, ALONE, 20, "python3 tests/sanitized_peers.py asan", (*MAIN_CASES, "build-asan-deep"),
+         sources=("tests/sanitized_",)),
+    Step("tsan-peers", QUEUE, ALONE, 20, "python3 tests/sanitized_peers.py tsan", (*MAIN_CASES, "build-tsan"),
+         sources=("tests/sanitized_",)),
+    Step("images-check", QUEUE, CORE, 20, f"{CALL} check_images", ("fetch-gpu",), sources=("tests/gpu/",)),
+    Step("images-declarations", QUEUE, CORE, 20, f"{CALL} check_declarations", ("fetch-gpu",), sources=("tests/gpu/",)),
+    Step("images-device", QUEUE, CORE, 20, f"{CALL} device_tests", sources=("tests/device/",)),
+    Step("images-counts", QUEUE, CORE, 20, "./zig.sh build gpu-counts"),
+    *seeds("sim-many", QUEUE, FEW_SEEDS + 1, ALL_SEEDS - FEW_SEEDS),
+    Step("sim-known", QUEUE, CORE, 20, f"{CALL} known_seeds", BUILT, sources=("tests/sim/seeds.txt",)),
+    Step("sim-same-rounds", QUEUE, CORE, 10, f"{CALL} same_trace --vary --seeds 10", BUILT),
+    Step("sim-same-mesh", QUEUE, CORE, 10, f"{CALL} same_trace mesh --vary --seeds 10", BUILT),
+    Step("sim-life", QUEUE, CORE, 20, f"{SIM} life --count {size(2000, 100000)}", BUILT),
+    Step("sim-fidelity", QUEUE, ALONE, 15, "python3 tests/sim/fidelity.py", BUILT, sources=("tests/sim/fidelity.py",)),
+    Step("sim-audits", QUEUE, CORE, 20, f"{SIM} audits {size('--jobs 1', '--jobs 2 --full')}", BUILT),
+    Step("sim-store", QUEUE, CORE, 20, f"{SIM} store --seeds {ALL_SEEDS // 30} --jobs 1", BUILT),
+    Step("sim-steps-large", QUEUE, CORE, 20, f"{SIM} steps --nodes 1000 --steps {size(4, 20)}", BUILT),
+    Step("sim-large", QUEUE, CORE, 20, f"{SIM} mesh --nodes {size(2500, 10000)} --scenario broadcast --seconds 10", BUILT),
+
+    Step("sim-store-large", FULL, CORE, 20, f"{SIM} store --nodes 1000 --objects 1000 --days 3", BUILT),
+    Step("e2e-frozen", FULL, PEERS, 15, needs=DEEP_CASES, expand=suites.cases),
+    Step("long", FULL, ALONE, 180, needs=("build", "fetch-long"), expand=suites.cases),
+
+    Step("e2e-quick", QUICK, PEERS, 60, f"{CALL} quick_cases", BUILT, counts="e2e/e2e"),
+    Step("e2e-load", QUICK, ALONE, 120, f"{CALL} edited_cases_under_load", (*BUILT, "e2e-quick")),
+    Step("unit-quick", QUICK, CORE, 60, f"{CALL} quick_units", BUILT, counts="unit/*"),
+    *style("tidy-quick", QUICK),
+    Step("tidy-quick-format", QUICK, CORE, 20, "[ ! -e .cache/linters/ready ] || python3 build/style/tidy.py --format"),
+    *seeds("sim-quick", QUICK, 1, 2 * FEW_SEEDS),
+]
+if IS_FULL:
+    STEPS = [replace(step, limit_minutes=FULL_LIMITS * step.limit_minutes) for step in STEPS]
