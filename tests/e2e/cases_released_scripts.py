@@ -14,6 +14,8 @@ from fresh_system import need_sandbox
 from harness import ROOT, Skipped, World, case, equal, expect
 
 COVERS = ("python", "tools/task", "tools/kernel", "hip/user", "arrays", "tests/everyday", "tests/fixtures/programs")
+MAIN_CASES = ()
+GATE_CASES = ("a_program_built_by_1_5_runs",)
 PROGRAMS = pathlib.Path(ROOT, "tests", "fixtures", "programs")
 # The sum of 1 to 1,000, of which the kernel has tripled each, and then the 20th number of Fibonacci.
 PRINTED = f"thread 7 of block 1\nsum {3 * 1000 * 1001 // 2}\nfibonacci 6765\n"

@@ -4,7 +4,7 @@
     MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep, unless it is FROZEN
     GATE_CASES = ("a_slow_one",)    its cases of --deep that CI always runs
     LONG_CASES = ("another",)       its cases that only --full runs
-    BESIDE_LAST_RELEASE = ("one",)  its deep cases that need the last release's program, which --deep builds first
+    RELEASES_NEEDED = {"a": "1.5"}  its deep cases that need a release's program, which --deep builds first
     SHARES_A_MESH = True            its cases use harness.SHARED, so they run in one process
 """
 import glob
@@ -70,7 +70,7 @@ def mistakes() -> Iterator[str]:
             yield f'{said} names no folders that it covers: write COVERS = ("FOLDER",) below its imports (tests/e2e/catalog.py)'
             continue
         yield from (f"{said} COVERS names {path}, which isn't there" for path in covers(file) if not os.path.exists(os.path.join(ROOT, path)))
-        for tier in ("MAIN_CASES", "GATE_CASES", "LONG_CASES", "BESIDE_LAST_RELEASE"):
+        for tier in ("MAIN_CASES", "GATE_CASES", "LONG_CASES", "RELEASES_NEEDED"):
             yield from (f"{said} {tier} names {name}, which is no case of it" for name in getattr(sys.modules[file], tier, ()) if name not in names)
         yield from (f"{said} {case.name} has no docstring, which --list shows" for case in cases_of(file) if not case.function.__doc__)
         yield from (f"{said} another file has a case {name}, too" for name in names if name in seen)

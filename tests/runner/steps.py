@@ -59,7 +59,8 @@ STEPS = [
     Step("build-fuzz", PREPARATION, ALONE, 40, "./zig.sh build fuzz"),
     Step("build-tsan", PREPARATION, ALONE, 20, f"{CALL} build_programs tsan tsan tsan-program"),
     Step("build-aarch64", PREPARATION, ALONE, 20, f"{CALL} build_aarch64", ("fetch-aarch64",)),
-    Step("release", PREPARATION, ALONE, 20, f"python3 tests/e2e/released.py {released.LAST}"),
+    *(Step(f"build-release-{version}", PREPARATION, ALONE, 20, f"python3 tests/e2e/released.py {version}")
+      for version in released.RELEASES),
     Step("list-released", PREPARATION, PEERS, 10,
          f"python3 tests/released_cases.py {released.LAST} --list {size('--covering python tools/cc toolkit', '')}"),
 

@@ -29,7 +29,8 @@ def cases(row: Step) -> Iterator[Step]:
             tests = {file: " ".join(names)}
         for test, words in tests.items():
             name = f"{row.name}/{test}"
-            release = ("release",) if test in getattr(module, "BESIDE_LAST_RELEASE", ()) else ()
+            version = getattr(module, "RELEASES_NEEDED", {}).get(test)
+            release = (f"build-release-{version}",) if version else ()
             yield replace(row, name=name, group=file, counts=f"{name}/e2e", sources=(f"tests/e2e/{file}.py",),
                           needs=row.needs + release,
                           command=f"{PYTHON} tests/e2e/run.py {full} --file {file} --out {LOGS / name} {words}")
