@@ -13,8 +13,8 @@ from harness import GUARD, ROOT, World, case, equal, expect, until
 
 COVERS = ("run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
 MAIN_CASES = ("ci_leaves_out_what_would_end_late", "a_clone_never_depends_on_the_cache")
-GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt", "no_broken_step_counts_as_passed",
-              "edited_tests_go_first")
+GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt",
+              "no_broken_step_counts_as_passed", "edited_tests_go_first")
 HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
 
 
@@ -23,7 +23,8 @@ class Clone:
 
     def __init__(self, world: World, *rows: str) -> None:
         self.world, self.root = world, pathlib.Path(world.folder)
-        shutil.copytree(f"{ROOT}/tests/runner", self.root / "tests/runner", ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree(f"{ROOT}/tests/runner", self.root / "tests/runner",
+                        ignore=shutil.ignore_patterns("__pycache__"))
         (self.root / "tests/e2e").mkdir()
         for name in (".gitignore", "tests/skips.py", "tests/skips.txt", "tests/e2e/released.py"):
             shutil.copy(f"{ROOT}/{name}", self.root / name)
@@ -43,8 +44,8 @@ STEPS = [{", ".join(rows)}]
     def start(self, ci_minute: int | None = None) -> "subprocess.Popen[str]":
         (self.root / ".cache/begun").unlink(missing_ok=True)
         ci = {} if ci_minute is None else {"MYCEL_CI_BEGAN": str(time.time() - 60 * ci_minute)}
-        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep"], cwd=self.root, env=self.world.env | ci,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep"], cwd=self.root, text=True,
+                                  env=self.world.env | ci, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.world.processes.append(runner)
         return runner
 
@@ -68,7 +69,7 @@ STEPS = [{", ".join(rows)}]
 
 @case
 def ci_leaves_out_what_would_end_late(world: World) -> None:
-    """The gate always runs. The queue ends at minute 60, and begins nothing that may pass minute 80. --deep runs the rest."""
+    """The gate always runs. The queue ends at minute 60, and begins nothing that may pass minute 80."""
     clone = Clone(world, "step('a/short')", "step('a/long', limit=31)", "step('gate', part='GATE', limit=50)")
     said = clone.run("2 passed, 0 failed", ci_minute=50)
     equal(clone.begun(), ["gate", "a/short"], "steps at minute 50")
@@ -82,10 +83,11 @@ def ci_leaves_out_what_would_end_late(world: World) -> None:
 
 @case
 def no_broken_step_counts_as_passed(world: World) -> None:
-    """A hang, an unlisted skip, counts of an earlier run, a crash after the counts, and a test whose build has failed."""
+    """A hang, an unlisted skip, counts of an earlier run, a crash after the counts, and a failed build."""
     clone = Clone(world, "step('hangs', 'trap \"exit 0\" TERM; sleep 1000 & wait', limit=0.01)",
                   "step('skips', 'echo SKIPPED: no reason; exit 77')", "step('silent', 'exit 77')",
-                  "step('stale', counts='old')", "step('crashes', 'echo 4 0 0 >.cache/tests/new.count; exit 1', counts='new')",
+                  "step('stale', counts='old')",
+                  "step('crashes', 'echo 4 0 0 >.cache/tests/new.count; exit 1', counts='new')",
                   "step('build', 'false', part='PREPARATION')", "step('unbuilt', needs=('build',))",
                   "step('unneeded', 'false', part='PREPARATION')")
     os.makedirs(world.path(".cache/tests"))
@@ -97,7 +99,7 @@ def no_broken_step_counts_as_passed(world: World) -> None:
 
 @case
 def deep_tests_go_on_after_an_interrupt(world: World) -> None:
-    """Ctrl-C ends the step's children. Earlier failures still count. An edit, or a run to the end, makes it begin anew."""
+    """Ctrl-C ends the step's children. Earlier failures still count. After an edit it begins anew."""
     clone = Clone(world, "step('good', part='GATE')", "step('bad', 'false', part='GATE')",
                   f"step('slow', 'rm .cache/hang || exit 0; {HANGS}')")
 
@@ -143,7 +145,7 @@ def edited_tests_go_first(world: World) -> None:
 
 @case
 def the_schedule_keeps_its_invariants(world: World) -> None:
-    """Seeded tables on simulated time: lanes, groups, needs and the deadline hold, and each test runs once or is listed."""
+    """Seeded tables on simulated time: lanes, groups, needs and the deadline hold, and no test is lost."""
     module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
     Lane, Part, Schedule, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Step"))
     for seed in range(100):
@@ -177,12 +179,13 @@ def the_schedule_keeps_its_invariants(world: World) -> None:
 
 @case
 def a_clone_never_depends_on_the_cache(world: World) -> None:
-    """A second clone fetches nothing, and keeps its files without the cache. A damaged or unwritable cache only costs time."""
+    """A second clone fetches nothing, and keeps its files without the cache. A damaged cache only costs time."""
     def fetches(clone: str, key: str = "1.0") -> bool:
         os.makedirs(world.path(clone), exist_ok=True)
         script = f"""ln -sf '{ROOT}/build' '{ROOT}/.venv' . && . build/setup.sh
             cached tool {key} sh -c 'echo {key} >.cache/tool/file; echo fetched'"""
-        done = subprocess.run(["bash", "-euc", script], cwd=world.path(clone), env=world.env, capture_output=True, check=True)
+        done = subprocess.run(["bash", "-euc", script], cwd=world.path(clone), env=world.env, capture_output=True,
+                              check=True)
         equal(pathlib.Path(world.path(clone, ".cache/tool/file")).read_text(), f"{key}\n", f"the file of {clone}")
         return b"fetched" in done.stdout
 
@@ -202,7 +205,8 @@ def a_build_keeps_its_limit_on_jobs(world: World) -> None:
         return int(subprocess.run(command, capture_output=True, check=False).stdout)
 
     def runner() -> int:  # A compile step's own children have its name until they call exec.
-        return int(subprocess.run(["pgrep", "-o", "-g", str(build.pid), "-x", "build"], capture_output=True).stdout or 1)
+        found = subprocess.run(["pgrep", "-o", "-g", str(build.pid), "-x", "build"], capture_output=True, check=False)
+        return int(found.stdout or 1)
 
     def has_compiled_some() -> bool:
         expect(build.poll() is None, "the build has ended")

@@ -33,7 +33,8 @@ def recent_edits(last_release: str) -> dict[str, float]:
     for entry in log.split("\0")[1:]:
         time, *paths = filter(None, entry.splitlines())
         edits |= dict.fromkeys(paths, float(time))
-    uncommitted = git("diff", "--name-only", "HEAD", "--", "tests") + git("ls-files", "-o", "--exclude-standard", "tests")
+    uncommitted = git("diff", "--name-only", "HEAD", "--", "tests")
+    uncommitted += git("ls-files", "-o", "--exclude-standard", "tests")
     return edits | dict.fromkeys(uncommitted.splitlines(), math.inf)
 
 
@@ -49,7 +50,7 @@ def tree_hash() -> str:
 
 
 class Journal:
-    """The tree's hash on a line, and then a line for each test that has ended. A run that left nothing out deletes it."""
+    """The tree's hash on a line, and a line for each finished test. A run that leaves nothing out deletes it."""
 
     def __init__(self, name: str, may_resume: bool) -> None:
         self.path, tree = LOGS / f"{name}.journal", tree_hash()

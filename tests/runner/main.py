@@ -37,8 +37,8 @@ def choose_steps(mode: str, only: str) -> list[Step]:
 class Run:
     def __init__(self, mode: str, only: str) -> None:
         self.ci_began = os.environ.pop("MYCEL_CI_BEGAN", "")
-        self.is_resumable = mode in ("deep", "full") and not only
-        self.journal = history.Journal(mode, may_resume=not self.ci_began) if self.is_resumable else None
+        is_resumable = mode in ("deep", "full") and not only
+        self.journal = history.Journal(mode, may_resume=not self.ci_began) if is_resumable else None
         self.results: list[Result] = list(self.journal.earlier) if self.journal else []
         if self.results:
             print(f"Going on after {len(self.results)} tests. To begin anew, delete {self.journal.path}.")
@@ -47,7 +47,6 @@ class Run:
                                  done=(result.name for result in self.results))
         self.processes: list[Process] = []
         self.interrupt = 0
-        self.is_unprepared = False
 
     def note_interrupt(self, number: int, _: object) -> None:
         self.interrupt = number
@@ -80,7 +79,6 @@ class Run:
                 self.journal.add(result)
         elif result.failed:
             self.results.append(result)
-            self.is_unprepared = True
         report.print_result(result)
         self.schedule.end(process.step, has_passed=not result.failed)
 
@@ -99,15 +97,16 @@ class Run:
 
     def finish(self) -> int:
         if self.interrupt:
-            advice = " The same command goes on from here, unless you change a file." if self.is_resumable else ""
+            advice = " The same command goes on from here, unless you change a file." if self.journal else ""
             print(f"\nInterrupted after {len(self.results)} tests.{advice}")
             return 128 + self.interrupt
         left_out = self.schedule.left_out()
-        assert not left_out or self.is_unprepared or self.ci_began, f"{left_out[0].name} never began"
+        is_blocked = self.schedule.has_failed_need()
+        assert not left_out or is_blocked or self.ci_began, f"{left_out[0].name} never began"
         if self.journal and not left_out:
             self.journal.path.unlink()
         report.print_left_out(left_out)
-        reason = "a build or a download failed" if self.is_unprepared else "CI's time is over; --deep runs them"
+        reason = "a step that they need has failed" if is_blocked else "CI's time is over; --deep runs them"
         return 0 if report.summarize(self.results, left_out, reason) else 1
 
 

@@ -158,6 +158,9 @@ class Schedule:
     def is_test(self, step: Step) -> bool:
         return any(other.name == step.name and other.part != Part.PREPARATION for other in self.steps)
 
+    def has_failed_need(self) -> bool:
+        return any(self.has_passed.get(name) is False for step in self.pending for name in step.needs)
+
     def left_out(self) -> list[Step]:
         return [step for step in self.pending if self.is_test(step)]
 

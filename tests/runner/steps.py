@@ -107,7 +107,8 @@ STEPS = [
     Step("sim-audits", QUEUE, CORE, 20, f"{SIM} audits {size('--jobs 1', '--jobs 2 --full')}", BUILT),
     Step("sim-store", QUEUE, CORE, 20, f"{SIM} store --seeds {ALL_SEEDS // 30} --jobs 1", BUILT),
     Step("sim-steps-large", QUEUE, CORE, 20, f"{SIM} steps --nodes 1000 --steps {size(4, 20)}", BUILT),
-    Step("sim-large", QUEUE, CORE, 20, f"{SIM} mesh --nodes {size(2500, 10000)} --scenario broadcast --seconds 10", BUILT),
+    Step("sim-large", QUEUE, CORE, 20,
+         f"{SIM} mesh --nodes {size(2500, 10000)} --scenario broadcast --seconds 10", BUILT),
 
     Step("sim-store-large", FULL, CORE, 20, f"{SIM} store --nodes 1000 --objects 1000 --days 3", BUILT),
     Step("e2e-frozen", FULL, PEERS, 15, needs=DEEP_CASES, expand=suites.cases),

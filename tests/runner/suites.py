@@ -38,7 +38,8 @@ def cases(row: Step) -> Iterator[Step]:
 
 def released_cases(row: Step) -> Iterator[Step]:
     """The last release's own cases, file by file, as the row's last need has listed them."""
-    listed = [line.split(" ", 1) for line in log_of(row.needs[-1]).read_text().splitlines() if line.startswith("cases_")]
+    lines = log_of(row.needs[-1]).read_text().splitlines()
+    listed = [line.split(" ", 1) for line in lines if line.startswith("cases_")]
     for file, names in listed or [("all", "")]:  # A clone without the release lists none, and skips all.
         name = f"{row.name}/{file}"
         yield replace(row, name=name, group=file, counts=f"{name}/released",
