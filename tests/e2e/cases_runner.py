@@ -211,14 +211,14 @@ def a_build_keeps_its_limit_on_jobs(world: World) -> None:
     def has_compiled_some() -> bool:
         expect(build.poll() is None, "the build has ended")
         seen.append(compilers())
-        return max(seen) > 3 or len(list(pathlib.Path(world.folder).glob("cache/o/*/*.o"))) >= 20
+        return max(seen) > 3 or len(list(pathlib.Path(world.folder).glob("cache/o/*/*.a"))) >= 4
 
     seen = []
     command = ["taskset", "-c", str(max(os.sched_getaffinity(0))), "./zig.sh", "build", "tour",
                "--cache-dir", world.path("cache"), "--prefix", world.path("out")]
     with subprocess.Popen(command, cwd=ROOT, preexec_fn=os.setpgrp) as build:
         try:
-            until(has_compiled_some, "20 objects", guard=4 * GUARD, every=0.5)
+            until(has_compiled_some, "four libraries", guard=4 * GUARD, every=0.5)
         finally:
             os.killpg(build.pid, signal.SIGKILL)
     # pgrep's list is no snapshot, so it may have a step that ends and its successor.
