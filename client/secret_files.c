@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 enum {
-    HEAD_BYTES = 4096,           // a secret's first line lies within these
+    HEAD_BYTES = 4096,           // enough to tell most files from secrets
     SEARCHED_BYTES = 256 << 10,  // of an archive; also more than any cluster file has
     KEY_FILE_BYTES = 150,        // no secret file is smaller
     VALUE_CHARACTERS = 32,       // a shorter value is a template's placeholder
@@ -28,11 +28,6 @@ static const char peer_key[] = "a peer's secret key", peer_files[] = "a peer's o
 static bool starts_with(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
-}
-
-static bool ends_with(const char *text, const char *end)
-{
-    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
 }
 
 static const char *last_name(const char *path)
@@ -54,10 +49,16 @@ static const char *skip_blanks(const char *text)
 }
 
 // An editor may have added a byte order mark, blank lines and comments, and a cluster file still works with them.
-static const struct format *find_format(const char *text)
+static const char *skip_comments(const char *text)
 {
     text = skip_blanks(starts_with(text, "\xef\xbb\xbf") ? text + 3 : text);
     while (*text == '#') text = skip_blanks(strchrnul(text, '\n'));
+    return text;
+}
+
+static const struct format *find_format(const char *text)
+{
+    text = skip_comments(text);
     for (size_t i = 0; i < COUNT(formats); i++)
         if (starts_with(text, formats[i].first_line)) return &formats[i];
     return NULL;
@@ -98,13 +99,15 @@ static const char *describe_open_file(int fd, bool is_archive, secret_gunzip_fn 
     char head[HEAD_BYTES + 1];
     head[read_plain(fd, head, HEAD_BYTES)] = 0;
     const struct format *format = find_format(head);
-    if (!format && !is_archive) return NULL;
+    const bool has_long_comment = skip_comments(head) > head + HEAD_BYTES / 2;
+    const bool is_text = format || has_long_comment;
+    if (!is_text && !is_archive) return NULL;
     char *bytes = malloc(SEARCHED_BYTES + 1);
     if (!bytes) return format ? format->description : NULL;
     const bool is_gzip = gunzip && starts_with(head, "\x1f\x8b");
     const size_t size = is_gzip ? gunzip(fd, bytes, SEARCHED_BYTES) : read_plain(fd, bytes, SEARCHED_BYTES);
     bytes[size] = 0;
-    const char *description = format ? describe_text(bytes) : describe_tar(bytes, size);
+    const char *description = is_text ? describe_text(bytes) : describe_tar(bytes, size);
     free(bytes);
     return description;
 }
@@ -112,7 +115,7 @@ static const char *describe_open_file(int fd, bool is_archive, secret_gunzip_fn 
 static const char *describe_content(const char *path, const struct stat *st, secret_gunzip_fn *gunzip)
 {
     // The manual's backup of a peer is such an archive (docs/howto/back-up-and-move.md).
-    const bool is_archive = strstr(last_name(path), ".tar") || ends_with(path, ".tgz");
+    const bool is_archive = strcasestr(last_name(path), ".tar") || strcasestr(last_name(path), ".tgz");
     if (!S_ISREG(st->st_mode) || st->st_size < KEY_FILE_BYTES) return NULL;
     if (st->st_size > SEARCHED_BYTES && !is_archive) return NULL;
     const int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);

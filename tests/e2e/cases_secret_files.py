@@ -32,7 +32,7 @@ def make_project(world: World) -> Peer:
         (top / name).write_text("# C major\n" * 20)
     world.file("project/notes.txt", sentences(2000))
     (top / "template.cluster").write_text(cluster.partition("\nkey = ")[0] + "\nkey = YOURS\n")
-    (top / "edited.txt").write_bytes(("\ufeff# Ours\n\n" + cluster).replace("\n", "\r\n").encode())
+    (top / "edited.txt").write_bytes(("\ufeff" + "# Ours\n\n" * 1000 + cluster).replace("\n", "\r\n").encode())
     (top / "other-home/invitations").write_text("open invitations")
     (top / "other-home/private.txt").write_text("a private text")
     (top / "hard-link").hardlink_to(key)
@@ -94,8 +94,11 @@ def stored_homes_keep_no_secret(world: World) -> None:
 
 @case
 def files_stored_singly_keep_no_secret(world: World) -> None:
-    """`store put --each` leaves secrets out."""
-    done = make_project(world).run("store", "put", "project", "--each", "--copies", "1")
+    """`store put --each` leaves secrets out, and warns of a home that is named."""
+    anna = make_project(world)
+    named = anna.run("store", "put", "project/other-home", "--each", "--copies", "1")
+    expect_notices(named.err, "Warning", ["other-home"])
+    done = anna.run("store", "put", "project", "--each", "--copies", "1")
     expect(done.out.startswith("5 files"), done.out)
     expect_notices(done.err, "Left out", SECRET)
 

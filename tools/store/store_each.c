@@ -135,6 +135,7 @@ int store_put_folder_each(struct call *call)
         if (folder) closedir(folder);
         return 1;
     }
+    secrets_warn_of_named(path);
     list_names(&names, folder, path);
     if (names.left_out) {
         output_safe(names.first_left);
