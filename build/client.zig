@@ -51,14 +51,32 @@ fn prefixedNames(b: *std.Build) []const []const u8 {
     return names.items;
 }
 
+/// The functions that libmycel lacks of the modules that it has in part. One header may declare both kinds.
+fn definedOutside(b: *std.Build) std.StringHashMapUnmanaged(void) {
+    var names = std.StringHashMapUnmanaged(void).empty;
+    for (layers.runtime) |module| {
+        const files = filesOutside(b, module);
+        if (files.len == sources.plainFilesOf(b, module).len) continue;
+        for (files) |file| {
+            var lines = std.mem.splitScalar(u8, sources.textOf(b, file), '\n');
+            while (lines.next()) |line| {
+                const name = functionOf(line) orelse continue;
+                if (std.mem.indexOf(u8, line, "static ") == null) names.put(b.allocator, name, {}) catch @panic("OOM");
+            }
+        }
+    }
+    return names;
+}
+
 pub fn libraries(c: *build.Context, strip: bool) Libraries {
     const b = c.b;
     var flags = std.ArrayList([]const u8).empty;
     var aliases = std.ArrayList(u8).empty;
     flags.appendSlice(b.allocator, &(layers.flags ++ .{"-gline-tables-only"})) catch @panic("OOM");
+    const foreign = definedOutside(b);
     for (prefixedNames(b)) |name| {
         flags.append(b.allocator, b.fmt("-D{0s}=libmycel_{0s}", .{name})) catch @panic("OOM");
-        aliases.print(b.allocator, "PROVIDE_HIDDEN({0s} = libmycel_{0s});\n", .{name}) catch @panic("OOM");
+        if (!foreign.contains(name)) aliases.print(b.allocator, "PROVIDE_HIDDEN({0s} = libmycel_{0s});\n", .{name}) catch @panic("OOM");
     }
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");

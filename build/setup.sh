@@ -85,7 +85,7 @@ in_background() {
 }
 
 await_background() {
-    [ -z "${background:-}" ] || with_dots wait "$background" || true
+    if kill -0 "${background:-}" 2>/dev/null; then with_dots wait "$background" || true; fi
     background=""
     trap - EXIT
 }
