@@ -5,7 +5,7 @@
 //!   zig build -Dllm=false          the runtime alone, for developers: without llm/, the simulator and the benchmarks
 //!   zig build program              bin/mycel alone, without symbols, as `pip install` builds it
 //!   zig build run -- ARGS          builds and runs it
-//!   zig build test [-Donly=NAME]   unit tests, tests/unit/MODULE/*.c (NAME: MODULE or MODULE/FILE); -Dtier=main|deep: a part of them
+//!   zig build test [-Donly=NAME]   unit tests, tests/unit/MODULE/*.c (NAME: MODULE or MODULE/FILE); -Dtier=main|gate|deep: a part of them
 //!   zig build images               the GPUs' images into zig-out/images
 //!   zig build aarch64 -Daarch64=D  those of kernels, sums and training as an aarch64 machine runs them (qemu-user); all with MYCEL_FULL=1
 //!   zig build asan|tsan            the same tests under ASan+UBSan (clang) or TSan (Zig)
@@ -51,8 +51,7 @@ pub const Context = struct {
     /// Of the tour's llm/hip on a processor without AVX-512: where another one would run those kernels, AVX2's stand in.
     without_avx512: bool = false,
     suite: []const u8 = "unit",
-    /// Null: the unit tests of both tiers.
-    tier: ?unit_tests.Tier = null,
+    tiers: []const unit_tests.Tier = unit_tests.all_tiers,
     /// Another architecture's libraries, and who runs its programs.
     sysroot: ?std.Build.LazyPath = null,
     /// Its libraries are linked in, also those that are otherwise opened when they are needed (core/library.h).
@@ -62,7 +61,7 @@ pub const Context = struct {
     page: std.Build.LazyPath,
     fake_driver: std.Build.LazyPath,
     /// Programs take the sources that libmycel has from it. Null: the modules compile those, too.
-    libmycel: ?client.Libraries = null,
+    libmycel: ?client.Linkage = null,
     libraries: std.StringHashMapUnmanaged(*std.Build.Step.Compile) = .empty,
 
     fn library(c: *Context, module: layers.Module) *std.Build.Step.Compile {
@@ -96,18 +95,23 @@ pub const Context = struct {
         return lib;
     }
 
-    /// An optimised build knows lines for backtraces, not variables: those take a fifth of the time to compile.
-    fn flags(c: *Context) []const []const u8 {
-        return if (c.optimize == .Debug) &layers.flags else &(layers.flags ++ .{"-gline-tables-only"});
+    /// The usual build has only the names of functions for backtraces. Variables take a fifth of the time to compile, and
+    /// lines a twelfth.
+    pub fn flags(c: *Context) []const []const u8 {
+        return switch (c.optimize) {
+            .Debug => &layers.flags,
+            .ReleaseFast => &(layers.flags ++ .{"-g0"}),
+            else => &(layers.flags ++ .{"-gline-tables-only"}),
+        };
     }
 
     fn lightFlags(c: *Context) []const []const u8 {
-        return if (c.optimize == .ReleaseFast) &(layers.flags ++ .{ "-gline-tables-only", "-Os" }) else c.flags();
+        return if (c.optimize == .ReleaseFast) &(layers.flags ++ .{ "-g0", "-Os" }) else c.flags();
     }
 
     /// Tests of a module that computes little take longer to optimise than to run.
     fn testFlags(c: *Context, module: layers.Module) []const []const u8 {
-        return if (module.light and c.optimize == .ReleaseFast) &(layers.flags ++ .{ "-gline-tables-only", "-O0" }) else c.flags();
+        return if (module.light and c.optimize == .ReleaseFast) &(layers.flags ++ .{ "-g0", "-O0" }) else c.flags();
     }
 
     fn moduleOf(c: *Context, module: layers.Module) *std.Build.Module {
@@ -165,7 +169,7 @@ pub const Context = struct {
     fn executable(c: *Context, name: []const u8, root: *std.Build.Module) *std.Build.Step.Compile {
         const exe = c.b.addExecutable(.{ .name = name, .root_module = root });
         exe.pie = true;
-        if (c.libmycel) |made| made.linkInto(exe);
+        if (c.libmycel) |linkage| linkage.addTo(exe);
         return exe;
     }
 
@@ -178,7 +182,7 @@ pub const Context = struct {
             var shared = std.ArrayList(sources.Program).empty;
             for (sources.programsIn(b, b.fmt("tests/unit/{s}", .{module.name}))) |program| {
                 if (!sources.chosen(b, only, module.name, program.name)) continue;
-                if (c.tier) |tier| if (unit_tests.tierOf(b, module.name, program.name) != tier) continue;
+                if (!unit_tests.isInTiers(b, c.tiers, module.name, program.name)) continue;
                 if (sources.leftOut(b, step, c.suite, module.name, program.name)) continue;
                 if (unit_tests.needsOwnExecutable(b, program)) c.runTests(step, module, &.{program}) else shared.append(b.allocator, program) catch @panic("OOM");
             }
@@ -217,7 +221,7 @@ pub fn build(b: *std.Build) void {
     const debug = b.option(bool, "debug", "Debug build with UBSan (default: ReleaseFast)") orelse false;
     const only = b.option([]const u8, "only", "Run the tests, or build the fuzzers, of this module only, or the tests of MODULE/FILE");
     const llm = b.option(bool, "llm", "False: the runtime alone, without the language-model application") orelse true;
-    const tier = b.option(unit_tests.Tier, "tier", "Run the unit tests of ./run-tests (main) or of its --deep only");
+    const tiers = b.option([]const unit_tests.Tier, "tier", "Run only the unit tests of this tier (tests/unit/long.txt); may be repeated") orelse unit_tests.all_tiers;
     // The baseline machine: kernels for wider vectors are separate files, picked at start.
     const target = b.resolveTargetQuery(.{ .cpu_model = .baseline });
     const image_files = gpu.folder(b, .model);
@@ -230,9 +234,8 @@ pub fn build(b: *std.Build) void {
     b.step("fake", "The library that plays a GPU's driver, into zig-out/tests").dependOn(&place_fake.step);
     var c = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .llm = llm, .optimize = if (debug) .Debug else .ReleaseFast };
     const libmycel = client.libraries(&c, false);
-    if (!debug) c.libmycel = libmycel;
-    c.tier = tier;
-    if (tier == .deep) c.suite = "unit-deep";
+    if (!debug) c.libmycel = .of(b, libmycel);
+    c.tiers = tiers;
 
     const exe = if (only == null) mycel(&c, false) else null;
     if (exe) |e| {
@@ -274,7 +277,7 @@ pub fn build(b: *std.Build) void {
     sources.needTests(b, tests, only);
     for ([_][]const u8{ "build/units.zig", "build/only.zig" }) |file| {
         const own = b.addTest(.{ .root_module = b.createModule(.{ .root_source_file = b.path(file), .target = b.graph.host }) });
-        if (only == null and tier != .main) tests.dependOn(&b.addRunArtifact(own).step);
+        if (only == null and unit_tests.hasTier(tiers, .gate)) tests.dependOn(&b.addRunArtifact(own).step);
     }
 
     var t = Context{ .b = b, .target = target, .images = images, .page = live_page, .fake_driver = fake_driver, .optimize = .ReleaseSafe, .tsan = true, .suite = "tsan" };
@@ -298,10 +301,10 @@ pub fn build(b: *std.Build) void {
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b), only);
 
     const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
-    clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, tier, held, fake_driver);
+    clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, tiers, held, fake_driver);
     clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, mainOf(&c), held);
     const coverage = b.step("coverage", "Unit tests and the program, counting the lines that they run (tests/coverage.py)");
-    clang.tests(b, coverage, .coverage, only, tier, held, fake_driver);
+    clang.tests(b, coverage, .coverage, only, tiers, held, fake_driver);
     if (only == null) clang.wholeProgram(b, coverage, .coverage, mainOf(&c), held);
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 

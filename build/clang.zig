@@ -114,14 +114,14 @@ const Objects = struct {
     }
 };
 
-pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]const u8, tier: ?unit_tests.Tier, held: Held, fake_driver: std.Build.LazyPath) void {
+pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]const u8, tiers: []const unit_tests.Tier, held: Held, fake_driver: std.Build.LazyPath) void {
     sources.needTests(b, step, only);
     var o = Objects{ .b = b, .held = held, .flavour = flavour };
     for (layers.modules ++ layers.programs) |m| {
         const folder = b.fmt("tests/unit/{s}", .{m.name});
         for (sources.programsIn(b, folder)) |test_program| {
             if (!sources.chosen(b, only, m.name, test_program.name)) continue;
-            if (tier) |wanted| if (unit_tests.tierOf(b, m.name, test_program.name) != wanted) continue;
+            if (!unit_tests.isInTiers(b, tiers, m.name, test_program.name)) continue;
             if (sources.leftOut(b, step, @tagName(flavour), m.name, test_program.name)) continue;
             const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ m.name, "sim" }, m.sees }) catch @panic("OOM");
             const run = b.addSystemCommand(&.{ "tests/run-unit", @tagName(flavour), m.name, test_program.name });

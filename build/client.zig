@@ -18,15 +18,25 @@ const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "ke
 const whole_modules = [_][]const u8{"client"} ++ own_folders;
 const single_files = of_core ++ of_sums ++ of_kernels;
 
-pub const Libraries = struct {
-    shared: *std.Build.Step.Compile,
+const Libraries = struct { shared: *std.Build.Step.Compile, static: *std.Build.Step.Compile };
+
+/// The static library for our own programs, with a linker script that resolves its names without the prefix.
+pub const Linkage = struct {
     static: *std.Build.Step.Compile,
-    /// A linker script that resolves each name without the prefix.
     aliases: std.Build.LazyPath,
 
-    pub fn linkInto(made: Libraries, program: *std.Build.Step.Compile) void {
-        program.root_module.linkLibrary(made.static);
-        program.setLinkerScript(made.aliases);
+    pub fn of(b: *std.Build, made: Libraries) Linkage {
+        var script = std.ArrayList(u8).empty;
+        const foreign = definedOutside(b);
+        for (prefixedNames(b)) |name| {
+            if (!foreign.contains(name)) script.print(b.allocator, "PROVIDE_HIDDEN({0s} = libmycel_{0s});\n", .{name}) catch @panic("OOM");
+        }
+        return .{ .static = made.static, .aliases = b.addWriteFiles().add("aliases.ld", script.items) };
+    }
+
+    pub fn addTo(linkage: Linkage, program: *std.Build.Step.Compile) void {
+        program.root_module.linkLibrary(linkage.static);
+        program.setLinkerScript(linkage.aliases);
     }
 };
 
@@ -71,13 +81,8 @@ fn definedOutside(b: *std.Build) std.StringHashMapUnmanaged(void) {
 pub fn libraries(c: *build.Context, strip: bool) Libraries {
     const b = c.b;
     var flags = std.ArrayList([]const u8).empty;
-    var aliases = std.ArrayList(u8).empty;
-    flags.appendSlice(b.allocator, &(layers.flags ++ .{"-gline-tables-only"})) catch @panic("OOM");
-    const foreign = definedOutside(b);
-    for (prefixedNames(b)) |name| {
-        flags.append(b.allocator, b.fmt("-D{0s}=libmycel_{0s}", .{name})) catch @panic("OOM");
-        if (!foreign.contains(name)) aliases.print(b.allocator, "PROVIDE_HIDDEN({0s} = libmycel_{0s});\n", .{name}) catch @panic("OOM");
-    }
+    flags.appendSlice(b.allocator, c.flags()) catch @panic("OOM");
+    for (prefixedNames(b)) |name| flags.append(b.allocator, b.fmt("-D{0s}=libmycel_{0s}", .{name})) catch @panic("OOM");
     // The first number is the soname's. Functions are added, none is removed.
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
     const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
@@ -89,7 +94,7 @@ pub fn libraries(c: *build.Context, strip: bool) Libraries {
     for (whole_modules) |name| for (sources.filesOf(b, layers.named(name))) |file| keepExported(b, file, shared);
     shared.setVersionScript(b.path("client/libmycel.map"));
     if (!c.whole) system.omitCompilerLibrary(shared);
-    return .{ .shared = shared, .static = static, .aliases = b.addWriteFiles().add("aliases.ld", aliases.items) };
+    return .{ .shared = shared, .static = static };
 }
 
 /// The same without symbols, for packages, beside the programs that lie in `folder`.

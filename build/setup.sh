@@ -342,20 +342,20 @@ setup_zxing() { setup_pypi zxing --no-deps "zxing-cpp==$ZXING_VERSION"; }
 # The official clients of paid services, which a served model is asked by, and numpy; in tests only.
 setup_client() {
     local name=$1 version=$2
-    shift 2 # further packages for the same folder
+    shift 2 # further packages for the same folder; --no-compile for one that no sandbox imports
     setup_pypi "$name" "$name==$version" "$@"
 }
 
 setup_openai() {
-    setup_client openai "$OPENAI_VERSION"
+    setup_client openai "$OPENAI_VERSION" --no-compile
 }
 
 setup_anthropic() {
-    setup_client anthropic "$ANTHROPIC_VERSION"
+    setup_client anthropic "$ANTHROPIC_VERSION" --no-compile
 }
 
 setup_ollama() {
-    setup_client ollama "$OLLAMA_VERSION"
+    setup_client ollama "$OLLAMA_VERSION" --no-compile
 }
 
 setup_numpy() {
@@ -363,7 +363,7 @@ setup_numpy() {
 }
 
 setup_mpmath() {
-    setup_client mpmath "$MPMATH_VERSION"
+    setup_client mpmath "$MPMATH_VERSION" --no-compile
 }
 
 setup_pandas() {
@@ -379,7 +379,7 @@ setup_dask() {
 }
 
 setup_pyarrow() {
-    setup_client pyarrow "$PYARROW_VERSION"
+    setup_client pyarrow "$PYARROW_VERSION" --no-compile
 }
 
 setup_old_joblib() {

@@ -3,11 +3,20 @@
 const std = @import("std");
 const sources = @import("sources.zig");
 
-/// ./run-tests runs `main`, and its --deep the programs that tests/unit/long.txt lists for `deep`.
-pub const Tier = enum { main, deep };
+/// ./run-tests runs `main`, and its --deep the programs that tests/unit/long.txt lists for the others.
+pub const Tier = enum { main, gate, deep };
+pub const all_tiers = std.enums.values(Tier);
 
-pub fn tierOf(b: *std.Build, module: []const u8, program: []const u8) Tier {
-    return if (sources.isListed(b, "deep", module, program)) .deep else .main;
+pub fn hasTier(tiers: []const Tier, tier: Tier) bool {
+    return std.mem.indexOfScalar(Tier, tiers, tier) != null;
+}
+
+pub fn isInTiers(b: *std.Build, tiers: []const Tier, module: []const u8, program: []const u8) bool {
+    if (std.mem.eql(Tier, tiers, all_tiers)) return true;
+    for ([_]Tier{ .deep, .gate }) |tier| {
+        if (sources.isListed(b, @tagName(tier), module, program)) return hasTier(tiers, tier);
+    }
+    return hasTier(tiers, .main);
 }
 
 /// Whether the program has external functions beside `main`: one of several files, or one that replaces a function of libc.

@@ -9,7 +9,7 @@ from cases_apps import environment
 from harness import GUARD, ROOT, World, c_compiler, case, equal, expect, tiny_run, until, wait_for_round
 
 COVERS = ("llm/jobs/train", "llm/node/train", "python")
-MAIN_CASES = ("a_program_run_has_a_signed_record",)
+MAIN_CASES = ()
 GATE_CASES = ("programs_train_one_model",)
 ROWS, BATCH, EPOCHS = 4003, 4, 2  # the stand-in's defaults
 

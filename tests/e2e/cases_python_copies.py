@@ -14,8 +14,8 @@ from cases_python_sent import write
 from harness import GUARD, Peer, World, await_lending, case, equal, expect
 
 COVERS = ("python", "node/task")
-MAIN_CASES = ("members_with_a_copy_get_no_package",)
-GATE_CASES = ("a_peer_that_lends_nothing_sends_packages_once",)
+MAIN_CASES = ()
+GATE_CASES = ("members_with_a_copy_get_no_package", "a_peer_that_lends_nothing_sends_packages_once")
 SIZE = 4_000_000
 BEGIN = "sys.path.append({site!r})\nimport heavy, subprocess\n"
 CALLS = "print(mesh.map_reduce(heavy.size, mesh.shard([0])), *mesh.map(heavy.size, [0], here=0))\n"

@@ -10,7 +10,8 @@ from interpreter import PYTHON
 from reach_world import on_disk
 
 COVERS = ("node/steps", "sched/steps", "client/steps.c", "python", "examples/steps")
-MAIN_CASES = ("steps_run_over_shards", "lost_shards_are_made_again")
+MAIN_CASES = ("steps_run_over_shards",)
+GATE_CASES = ("lost_shards_are_made_again",)
 LONG_CASES = ("inputs_beyond_lent_memory_are_a_task",)
 
 
