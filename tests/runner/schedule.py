@@ -71,11 +71,13 @@ class Schedule:
         self._plan()
 
     def _rank(self, step: Step) -> tuple[Part, float, bytes]:
-        """Outside of the queue, the table's order holds. A step that stands for many tests goes before single ones."""
+        """Outside of the queue, the table's order holds."""
         if step.part != Part.QUEUE:
             return step.part, 0, b""
         edited = max((time for path, time in self.edits.items() if path.startswith(step.sources)), default=0)
-        lot = b"" if step.expand else hashlib.sha256(f"{self.commit} {step.name}".encode()).digest()
+        # Cases are listed at once, and then shuffled singly. Unit programs need minutes to build, so they await a turn.
+        lists_cases = step.expand and step.lane == Lane.PEERS
+        lot = b"" if lists_cases else hashlib.sha256(f"{self.commit} {step.name}".encode()).digest()
         return step.part, -edited, lot
 
     def _is_ready(self, step: Step) -> bool:

@@ -26,7 +26,6 @@ BUILT = ("build",)
 MAIN_CASES = ("build", "fetch-main")
 DEEP_CASES = ("build", "fetch-deep")
 LINTERS = ("fetch-linters",)
-UNITS = ("tests/unit/",)
 
 
 def seeds(prefix: str, part: Part, first: int, count: int) -> list[Step]:
@@ -87,9 +86,9 @@ STEPS = [
     Step("e2e-runtime", QUEUE, ALONE, 15, f"{CALL} runtime_alone", MAIN_CASES),
     Step("e2e-audit", QUEUE, PEERS, 20, f"python3 tests/audit.py --cc clang {size('', '--flips 60')}", BUILT,
          sources=("tests/audit.py",)),
-    Step("unit-deep", QUEUE, CORE, 20, needs=("build-unit-deep",), expand=suites.programs, sources=UNITS),
-    Step("asan-deep", QUEUE, CORE, 20, needs=("build-asan-deep",), expand=suites.programs, sources=UNITS),
-    Step("tsan", QUEUE, CORE, 20, needs=("build-tsan",), expand=suites.programs, sources=UNITS),
+    Step("unit-deep", QUEUE, CORE, 20, needs=("build-unit-deep",), expand=suites.programs, sources=("tests/unit/",)),
+    Step("asan-deep", QUEUE, CORE, 20, needs=("build-asan-deep",), expand=suites.programs),
+    Step("tsan", QUEUE, CORE, 20, needs=("build-tsan",), expand=suites.programs),
     Step("aarch64", QUEUE, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
     Step("fuzz", QUEUE, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),
     Step("asan-peers", QUEUE, ALONE, 20, "python3 tests/sanitized_peers.py asan", (*MAIN_CASES, "build-asan-deep"),
