@@ -2,7 +2,7 @@
 """The programs as they were released: tests/e2e/released.py [VERSION...] prints their paths, of all without a version.
 
 Each is built once out of this repository's history, with the Zig of .venv, into .cache/released/, and kept
-for other clones by build/cache. A build takes minutes, so the cases that need one are long ones, but for two.
+for other clones by build/cache. A build takes minutes, so all but two of the cases that need one are long.
 """
 import contextlib
 import fcntl
