@@ -289,9 +289,12 @@ setup_mgpusim() {
 }
 
 # litewitness and witnessctl, a witness of transparency logs, in .cache/witness. Go checks them against go.sum.
-setup_witness() {
-    setup_go && cached witness "$(cksum tests/readers/witness/go.sum)" \
-        env CGO_ENABLED=0 .cache/go/bin/go -C tests/readers/witness build -buildvcs=false -o "$PWD/.cache/witness/" tool
+setup_witness() { cached witness "litewitness $(cksum <tests/readers/witness/go.sum)" build_witness; }
+
+# The cases, also those of releases, take go.sum as the sign of a finished build.
+build_witness() {
+    setup_go && CGO_ENABLED=0 .cache/go/bin/go -C tests/readers/witness build -buildvcs=false -o "$PWD/.cache/witness/" tool &&
+        cp tests/readers/witness/go.sum .cache/witness
 }
 
 # conda-forge's API server, helm and Compose, which read the chart and the Compose file.
