@@ -56,7 +56,7 @@ die() {
 }
 
 # Runs a command that may be silent for long, and prints a dot to standard error every three seconds. After every twenty,
-# the line ends with the time so far, and with what the command in PROGRESS prints.
+# the line ends with the time so far.
 with_dots() {
     local ticker status=0 started=$SECONDS
     (
@@ -66,7 +66,7 @@ with_dots() {
             sleep 0.25
             kill -0 $$ 2>/dev/null || exit
             ((tick % 12)) || { dots=1 && printf .; }
-            ((tick % 240)) || { dots="" && echo " $((SECONDS - started)) s$(${PROGRESS:-})"; }
+            ((tick % 240)) || { dots="" && echo " $((SECONDS - started)) s"; }
         done
     ) >&2 &
     ticker=$!
