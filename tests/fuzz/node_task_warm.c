@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -77,6 +78,7 @@ static void add_lender(struct outside *worker)
     c->part = &part;
     c->phase = CHANNEL_RUNNING;
     c->seconds = c->idle_s = 60;
+    strcpy(c->idle_capacity, "1073741824");
     warm_channel_say(c, WARM_WAITS, 1);
     warm_channel_say(c, WARM_STARTED, 0);
 }

@@ -142,6 +142,7 @@ struct warm_channel {
     uint32_t gpu_holders;          // so many holders of its loop share this peer, with a GPU each; 0: it is alone
     uint64_t launches;             // at both ends: those that a holder's program has noted
     char device_name[STANDING_DEVICE_SIZE];  // at both ends: a running holder's
+    char idle_capacity[24];                  // at the lender: a holder's, in decimal; empty for an asker before 1.6
     struct warm_routes *routes;              // NULL: no roster has come
     struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
     // ---- a local worker's ----
@@ -235,8 +236,6 @@ enum warm_role warm_role_of(struct slice program);
 // of its loop's holders that have a GPU here, or 0. `why`, of TASK_WHY_SIZE bytes, gets a text if it must be refused.
 uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *why);
 void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders);
-// At the lender: the holder's capacity if this peer and its GPU had no other work, which is an upper bound.
-uint64_t warm_holder_idle_capacity(const struct warm_channel *c);
 // At the asker: takes the untrusted name of a holder's device, and returns the value of the notice of its start.
 uint32_t warm_holder_started(struct warm_channel *c, const char *device);
 void warm_holder_audited(struct warm_channel *c, struct slice note);  // at both ends: a note of the loop's program

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -83,10 +82,9 @@ static void lose(struct warm_channel *c, const char *why)
 
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value)
 {
-    char text[WARM_TEXT] = "";
-    if (c->role == WARM_HOLDER && state == WARM_STARTED) snprintf(text, sizeof text, "%s", c->device_name);
-    if (c->role == WARM_HOLDER && state == WARM_WAITS && warm_has_level(c->all, &c->peer, LEVEL_1_6))
-        snprintf(text, sizeof text, "%llu", (unsigned long long)warm_holder_idle_capacity(c));
+    const char *text = "";
+    if (c->role == WARM_HOLDER && state == WARM_WAITS) text = c->idle_capacity;
+    if (c->role == WARM_HOLDER && state == WARM_STARTED) text = c->device_name;
     if (!send_state(c, state, value, text)) lose(c, "the link's queue is full");
 }
 

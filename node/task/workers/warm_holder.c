@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "core/holder_capacity.h"
+#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
@@ -90,20 +91,23 @@ uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *wh
     return gpu_holders;
 }
 
+// The holder's capacity if this peer and its GPU had no other work, which is an upper bound.
+static uint64_t idle_capacity_of(const struct warm_channel *c)
+{
+    struct holder_budget budget = {.memory_bytes = part_room_memory(c->all) / MAX(c->gpu_holders, 1),
+                                   .has_gpu = c->device != DEVICE_CPU};
+    if (budget.has_gpu) budget.gpu_bytes = holder_gpu_room(c->all->devices->device[c->device].facts.memory_bytes);
+    return holder_capacity_of(budget);
+}
+
 void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders)
 {
     c->device = order->device;
     c->gpu_holders = gpu_holders;
     c->run = kernel_launcher_run;
     snprintf(c->device_name, sizeof c->device_name, "%s", c->all->devices->device[c->device].name);
-}
-
-uint64_t warm_holder_idle_capacity(const struct warm_channel *c)
-{
-    struct holder_budget budget = {.memory_bytes = part_room_memory(c->all) / MAX(c->gpu_holders, 1),
-                                   .has_gpu = c->device != DEVICE_CPU};
-    if (budget.has_gpu) budget.gpu_bytes = holder_gpu_room(c->all->devices->device[c->device].facts.memory_bytes);
-    return holder_capacity_of(budget);
+    if (warm_has_level(c->all, &c->peer, LEVEL_1_6))
+        snprintf(c->idle_capacity, sizeof c->idle_capacity, "%llu", (unsigned long long)idle_capacity_of(c));
 }
 
 uint32_t warm_holder_started(struct warm_channel *c, const char *device)
