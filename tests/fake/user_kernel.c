@@ -104,23 +104,35 @@ static void run_rows(const struct kernel_call *call, const unsigned box[3])
     }
 }
 
-static bool run_launch(void)
+static void run_grid(void)
 {
     const struct kernel_call *call = kernel->grid.parameters;
-    struct sigaction before;
-    sigaction(SIGSEGV, &(struct sigaction){.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO}, &before);
-    if (sigsetjmp(faulted, 1)) {
-        sigaction(SIGSEGV, &before, NULL);
-        return has_asserted;
-    }
     if (kernel->grid.entry.run)
         emulator_launch(&kernel->grid);
     else if (!call->over)
         scan(call);
     else
         run_rows(call, kernel->grid.blocks);
-    sigaction(SIGSEGV, &before, NULL);
+}
+
+static bool run_until_fault(void)
+{
+    if (sigsetjmp(faulted, 1)) return has_asserted;
+    run_grid();
     return true;
+}
+
+// On x86-64, a non-canonical address raises SIGBUS if the compiler has made rbp its base register.
+static bool run_launch(void)
+{
+    const struct sigaction handler = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO};
+    struct sigaction segv_before, bus_before;
+    sigaction(SIGSEGV, &handler, &segv_before);
+    sigaction(SIGBUS, &handler, &bus_before);
+    const bool has_succeeded = run_until_fault();
+    sigaction(SIGSEGV, &segv_before, NULL);
+    sigaction(SIGBUS, &bus_before, NULL);
+    return has_succeeded;
 }
 
 // The source's accesses can't be checked, so an argument that points into the host's memory becomes a null pointer.
