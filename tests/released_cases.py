@@ -8,8 +8,9 @@
 A change of behaviour also edits today's tests, so only the release's tests can see it. They run in a temporary clone that has
 the release's tests, benchmarks, manual and examples, and today's version of everything else.
 
-A failure is a break of that release, unless tests/released_failures.txt lists it. A row whose case passes is a failure, too.
-Nobody can mend a released case that fails by chance, so each failed one runs once more, alone. The log names those that then pass.
+A failure is a break of that release, unless tests/released_failures.txt lists it. A row whose case passes is a failure,
+too, unless its kind is `chance`. Nobody can mend a released case that fails by chance, so each failed one runs once
+more, after the others. The log names those that then pass.
 .cache/tests/released-VERSION (--out) gets the same counts and logs as from tests/e2e/run.py.
 """
 import argparse
@@ -33,7 +34,7 @@ RELEASES = runpy.run_path(str(ROOT / "tests" / "e2e" / "released.py"))["RELEASES
 GUARDED = list(RELEASES)[list(RELEASES).index("1.3"):]  # earlier releases have other runners
 OF_THE_RELEASE = ("tests", "bench", "docs", "examples", "*.md")
 BUILT = ("zig-out", ".venv", ".cache")
-KINDS = ("corrected", "warning", "1.3 and 1.4", "insides")
+KINDS = ("corrected", "warning", "1.3 and 1.4", "insides", "chance")
 
 
 class Row(NamedTuple):
@@ -69,7 +70,7 @@ def read_rows(text: str) -> list[Row]:
 def judge(outcome: Outcome, rows: list[Row]) -> Outcome:
     """Turns a listed failure into LISTED, and a listed case that passed into a failure."""
     listed = [row for row in rows if row.case == outcome.case]
-    if outcome.verdict == "OK" and listed:
+    if outcome.verdict == "OK" and any(row.kind != "chance" for row in listed):
         return Outcome(outcome.case, "FAIL", f"it passes, so remove its row from tests/{FAILURES.name}")
     known = [row for row in listed if outcome.verdict == "FAIL" and re.search(row.pattern, outcome.why)]
     return Outcome(outcome.case, "LISTED", known[0].kind) if known else outcome

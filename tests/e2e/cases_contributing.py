@@ -164,10 +164,14 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
     row = "# A reason.\n1.4 | says | corrected | 'new', not 'old'\n"
     equal(guard(0, ""), "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped", "without a change")
     expect("1 failed otherwise" in guard(1, row), "a row outlives its failure")
+    by_chance = row.replace("corrected", "chance")
+    expect("1 passed" in guard(0, by_chance, "says"), "a case that fails by chance may not pass")
     write("new")
     expect("1 passed, 0 failed as listed, 2 failed otherwise" in guard(1, "", "--covering", "tools"), "the break isn't found")
     expect("0 passed, 1 failed as listed, 0 failed otherwise" in guard(0, row, "says"), "its row doesn't count")
-    for other in (row.replace("'new'", "'newer'"), row.replace("1.4 |", "1.3 |")):
+    expect("0 passed, 1 failed as listed" in guard(0, by_chance, "says"), "a failure by chance isn't listed")
+    for other in (row.replace("'new'", "'newer'"), by_chance.replace("'new'", "'newer'"),
+                  row.replace("1.4 |", "1.3 |")):
         expect("1 failed otherwise" in guard(1, other, "says"), f"this row excuses it: {other}")
     for rows, words, error in ((row.partition("\n")[2], (), "gives a reason"), (row.replace("corrected", "known"), (), "a kind of"),
                                ("", ("--covering", "mesh"), "no case for mesh")):
