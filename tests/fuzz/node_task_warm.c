@@ -4,8 +4,8 @@
 // frames, and the input also says how the link to another rank behaves, and what arrives over it.
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -78,7 +78,7 @@ static void add_lender(struct outside *worker)
     c->part = &part;
     c->phase = CHANNEL_RUNNING;
     c->seconds = c->idle_s = 60;
-    strcpy(c->idle_capacity, "1073741824");
+    snprintf(c->idle_capacity, sizeof c->idle_capacity, "%d", 1 << 30);
     warm_channel_say(c, WARM_WAITS, 1);
     warm_channel_say(c, WARM_STARTED, 0);
 }
