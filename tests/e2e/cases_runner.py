@@ -14,7 +14,7 @@ from harness import GUARD, ROOT, World, case, equal, expect, until
 COVERS = ("run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
 MAIN_CASES = ("ci_leaves_out_what_would_end_late", "a_clone_never_depends_on_the_cache")
 GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt",
-              "no_broken_step_counts_as_passed", "edited_tests_go_first")
+              "no_broken_step_counts_as_passed", "edited_tests_go_first", "tests_of_sockets_keep_their_priority")
 HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
 
 
@@ -121,6 +121,28 @@ def deep_tests_go_on_after_an_interrupt(world: World) -> None:
     world.file("new.c", "")
     clone.run("2 passed, 1 failed")
     equal(clone.begun(), ["good", "bad", "slow"], "steps after an edit")
+
+
+@case
+def tests_of_sockets_keep_their_priority(world: World) -> None:
+    """A unit test that only computes gives way to the cases."""
+    clone = Clone(world)
+    for name in ("catalog.py", "harness.py"):
+        shutil.copy(f"{ROOT}/tests/e2e/{name}", clone.root / "tests/e2e")
+    shutil.copy(f"{ROOT}/tests/run-unit", clone.root / "tests")
+    world.file("tests/runner/steps.py", """import suites
+from schedule import Lane, Part, Step
+STEPS = [Step("tsan", Part.QUEUE, Lane.CORE, 10, expand=suites.programs)]
+""")
+    world.file("program", "nice >.cache/$MYCEL_TEST; echo '[       OK ] it'\n")
+    commands = clone.root / ".cache/tests/commands/tsan"
+    commands.mkdir(parents=True)
+    for module, name in (("mesh", "links"), ("core", "hash")):
+        (commands / f"{module}-{name}").write_text(f"tests/run-unit tsan {module} {name} program fake sh")
+    output, _ = clone.start().communicate(timeout=GUARD)
+    expect("2 passed, 0 failed" in output, output)
+    niceness = [int((clone.root / ".cache" / name).read_text()) for name in ("links", "hash")]
+    equal(niceness, [os.nice(0), min(os.nice(0) + 19, 19)], "the niceness of the two tests")
 
 
 @case

@@ -10,11 +10,14 @@ from dataclasses import replace
 import catalog
 import released
 from process import LOGS, log_of
-from schedule import Step
+from schedule import Lane, Step
 
 IS_FULL = bool(os.environ.get("MYCEL_FULL"))
 PYTHON = shlex.quote(sys.executable)
 CALL = "tests/runner/commands.sh"
+# Unit tests in these folders drive real sockets and processes. At the lowest priority, their threads miss the product's
+# deadlines, such as the 200 ms in which libzmq must send a refusal.
+FOLDERS_WITH_DEADLINES = ("mesh", "sandbox", "client", "node")
 
 
 def cases(row: Step) -> Iterator[Step]:
@@ -51,7 +54,8 @@ def programs(row: Step) -> Iterator[Step]:
     for script in sorted((LOGS / "commands" / row.name).iterdir()):
         suite, module, program = script.read_text().split()[1:4]
         name = f"{suite}/{script.name}"
-        yield replace(row, name=name, command=f"bash {script}", counts=name,
+        lane = Lane.PEERS if module.partition("/")[0] in FOLDERS_WITH_DEADLINES else row.lane
+        yield replace(row, name=name, lane=lane, command=f"bash {script}", counts=name,
                       sources=(f"tests/unit/{module}/{program}.c", f"tests/unit/{module}/{program}/"))
 
 
