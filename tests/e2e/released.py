@@ -2,7 +2,7 @@
 """The programs as they were released: tests/e2e/released.py [VERSION...] prints their paths, of all without a version.
 
 Each is built once out of this repository's history, with the Zig of .venv, into .cache/released/, and kept
-for other clones by build/cache. A build takes minutes, so all but two of the cases that need one are long.
+for other clones by build/cache. A build takes minutes, so most cases that need one are long.
 """
 import contextlib
 import fcntl
@@ -11,17 +11,26 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from types import ModuleType
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 FOLDER = os.path.join(ROOT, ".cache", "released")
 # Version -> commit, the oldest first.
 RELEASES = {"0.1": "7c1afd8", "0.2": "115f6bd6", "0.3": "d9a4245d", "1.0": "638eb823", "1.1": "ff16be21", "1.2": "4df9e925",
-            "1.3": "633d1c0f", "1.4": "24cee108", "1.5": "0135e8a2"}
+            "1.3": "633d1c0f", "1.4": "24cee108", "1.5": "0135e8a2", "1.6": "73407377"}
 FIRST, *_, LAST = RELEASES
 
 
 class Missing(Exception):
     """There is no released program here, and why."""
+
+
+def steps_needed(file: ModuleType, case: str) -> tuple[str, ...]:
+    """The preparations that a file of cases declares for this one (catalog.py). The file may be a release's."""
+    steps = getattr(file, "STEPS_NEEDED", {}).get(case, ())
+    if version := getattr(file, "RELEASES_NEEDED", {}).get(case):
+        steps += (f"build-release-{version}",)
+    return steps
 
 
 def tree_of(version: str) -> str:
