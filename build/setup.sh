@@ -32,7 +32,13 @@ PANDAS_VERSION=3.1.2
 SKLEARN_VERSION=1.9.1
 DASK_VERSION=2026.11.0
 XARRAY_VERSION=2026.9.0
-TORCH_PACKAGES="torch==2.16.0 transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6 trl==1.21.0 peft==0.22.0 datasets==5.2.0 evaluate==0.4.6"
+TRAINERS="transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6"
+TORCH_PACKAGES="torch==2.16.0 $TRAINERS trl==1.21.0 peft==0.22.0 datasets==5.2.0 evaluate==0.4.6 expecttest==0.3.0"
+declare -A OLDER_TORCH=( # a Python of conda-forge, and its packages from PyPI
+    [2.4]="python=3.10 torch==2.4.0 numpy==1.26.4"
+    [2.9]="python=3.12 torch==2.9.1 numpy==$NUMPY_VERSION $TRAINERS expecttest==0.3.0"
+    [2.15]="python=3.13 torch==2.15.0 numpy==$NUMPY_VERSION $TRAINERS"
+)
 OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
 RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libmicrohttpd-dev libcurl4-openssl-dev libseccomp2 bubblewrap"
@@ -414,7 +420,23 @@ from transformers import GPT2LMHeadModel, LlamaForCausalLM
 from trl import SFTTrainer'
 }
 
-# The same from npm, with what it reads schemas by.
+# setup_older_torch VERSION: that PyTorch in .cache/torch-VERSION. It has its own Python, since the system's may be too new.
+setup_older_torch() {
+    # shellcheck disable=SC2086
+    cached "torch-$1" "${OLDER_TORCH[$1]}" fetch_older_torch "torch-$1" ${OLDER_TORCH[$1]}
+}
+
+fetch_older_torch() {
+    local python=.cache/$1/bin/python
+    setup_conda "$1" "$2" pip && rm ".cache/$1/ready" &&
+        "$python" -m pip install -q --no-compile --disable-pip-version-check --root-user-action=ignore "${@:3}" || return 1
+    PYTHONDONTWRITEBYTECODE='' "$python" -c 'import contextlib, torch._dynamo, torch.distributed.fsdp
+with contextlib.suppress(ModuleNotFoundError):
+    import lightning
+    from transformers import LlamaForCausalLM, Trainer'
+}
+
+# OpenAI's client from npm, with what it reads schemas by.
 setup_openai_npm() {
     local wanted=("openai@$OPENAI_NPM_VERSION" "zod@$ZOD_VERSION")
     command -v node >/dev/null && cached openai-npm "${wanted[*]}" \

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A release's own end-to-end cases and the examples of its manual, run against today's build.
 
-    tests/released_cases.py 1.5                             all but the long ones
-    tests/released_cases.py 1.5 --covering python toolkit   those of the files whose COVERS name something in
+    tests/released_cases.py 1.6                             all but the long ones
+    tests/released_cases.py 1.6 --covering python toolkit   those of the files whose COVERS name something in
                                                             these folders, or around them
-    tests/released_cases.py 1.5 NAME...                     a part of a name suffices
+    tests/released_cases.py 1.6 NAME...                     a part of a name suffices
 
 A change of behaviour also edits today's tests, so only the release's tests can see it. They run in a temporary clone that has
 the release's tests, benchmarks, manual and examples, and today's version of everything else.
@@ -17,7 +17,6 @@ more, after the others. The log names those that then pass.
 import argparse
 import compileall
 import importlib
-import itertools
 import os
 import pathlib
 import re
@@ -31,7 +30,9 @@ from typing import Any, NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 FAILURES = ROOT / "tests" / "released_failures.txt"
-RELEASES = runpy.run_path(str(ROOT / "tests" / "e2e" / "released.py"))["RELEASES"]
+# It isn't imported, since the release's cases import their own module of that name.
+TODAYS_RELEASED = runpy.run_path(str(ROOT / "tests" / "e2e" / "released.py"))
+RELEASES = TODAYS_RELEASED["RELEASES"]
 GUARDED = list(RELEASES)[list(RELEASES).index("1.3"):]  # earlier releases have other runners
 OF_THE_RELEASE = ("tests", "bench", "docs", "examples", "*.md")
 BUILT = ("zig-out", ".venv", ".cache")
@@ -116,8 +117,9 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
         raise ValueError(f"release {options.version} has no case for {' or '.join(unknown)}")
     chosen = [case for case in cases if any(case in found for found in wanted.values())] if wanted else runner.choose(cases, [], tiers)
     if options.list:
-        for file, own in itertools.groupby(chosen, key=lambda case: case.file):
-            print(file, *(case.name for case in own))
+        for case in chosen:
+            module = sys.modules[case.function.__module__]
+            print(case.file, case.name, *TODAYS_RELEASED["steps_needed"](module, case.name))
         return []
     for case in chosen:
         shutil.rmtree(options.out / case.name, ignore_errors=True)
@@ -149,7 +151,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--covering", nargs="+", default=[], metavar="FOLDER")
     parser.add_argument("--tier", action="append", help="these only; without it all but the long ones")
-    parser.add_argument("--list", action="store_true", help="print each file with its cases, and run none")
+    parser.add_argument("--list", action="store_true", help="print each case's file, name and needed steps; run none")
     parser.add_argument("--jobs", type=int, default=3, help="so many at a time")
     parser.add_argument("--out", type=pathlib.Path, help="the folder for counts and logs")
     options = parser.parse_intermixed_args()

@@ -1,19 +1,22 @@
 """PyTorch's own tests of torch.distributed, out of its wheel, over the backend `mycel`.
 
     pip install torch numpy expecttest
-    python3 tests/torch_distributed.py --mycel zig-out/bin/mycel [--ranks 3] [--hosts 3] [TEST ...]
+    python3 tests/torch_distributed.py --mycel zig-out/bin/mycel [--ranks 3] [--hosts 3] [--shard 1/3] [TEST ...]
 
 Each rank is a program of its own peer on the loopback. PyTorch's tests know its own backends only, and skip others where a feature
 isn't in their lists; so `mycel` is added to the lists of backends for DDP and subgroups, and --as mpi chooses the tests that are for MPI,
-among them those of all_to_all. Left out is what needs a GPU, and LEFT_OUT.
+among them those of all_to_all. Tests for GPUs, for other backends or for other numbers of ranks aren't selected,
+nor are those of LEFT_OUT. A selected test that skips itself is reported, and ./run-tests takes that as a failure.
 With --hosts (needs root), the ranks are dealt to the peers of so many network namespaces instead.
 """
 
 from __future__ import annotations
 
 import argparse
+import inspect
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -25,6 +28,8 @@ ROOT = Path(__file__).resolve().parent.parent
 LEFT_OUT = {
     "test_ddp_logging_data_cpu": "PyTorch calls every backend that isn't its own 'custom' there",
 }
+BARRIER_S = 120  # for the barrier of the tests themselves, whose 10 s a busy machine may miss
+MIN_SELECTED = 50  # With fewer, PyTorch has changed the way in which it marks its tests.
 # Two ranks that find each other through the mesh. 80 MiB are more than a receiver keeps unread.
 MESSAGES = """
 import torch, torch.distributed as dist, mycel.torch
@@ -119,13 +124,15 @@ def suite(name: str, homes: list[Path]) -> type[unittest.TestCase]:
 
     class TestMycel(TestDistBackend, DistributedTest._DistTestBase):  # type: ignore[misc, name-defined]
         def setUp(self) -> None:
-            if why := LEFT_OUT.get(self._testMethodName):
-                self.skipTest(why)
             super().setUp()
             self._start_processes(torch.multiprocessing.get_context("fork").Process)
 
+        def _barrier(self, wait_for: int | None = None, timeout: float = 0) -> None:
+            super()._barrier(wait_for, max(timeout, BARRIER_S))
+
         @classmethod
         def _run(cls, rank: int, *more: Any, **fields: Any) -> None:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
             os.environ["MYCEL_HOME"] = str(homes[rank])
             import mycel.torch  # noqa: F401  (it registers the backend)
 
@@ -149,6 +156,36 @@ def own_test(name: str, homes: list[Path]) -> unittest.TestCase:
     return unittest.FunctionTestCase(run, description=name)
 
 
+def select_tests(tests: type[unittest.TestCase], ranks: int) -> list[str]:
+    """The names of PyTorch's tests that apply here."""
+    # These decorators skip a test only after its ranks have started, and leave no mark on it.
+    late_skips = ["@skip_if_no_gpu", "@skip_if_lt_x_gpu"]
+    if ranks < 8 and os.environ["BACKEND"] != "mpi":
+        late_skips.append("@skip_if_small_worldsize")
+    if ranks % 2:
+        late_skips.append("@skip_if_odd_worldsize")
+    names = []
+    for name in unittest.defaultTestLoader.getTestCaseNames(tests):
+        test = getattr(tests, name)
+        if name in LEFT_OUT or getattr(test, "__unittest_skip__", False):
+            continue
+        source = inspect.getsource(test)
+        if not any(decorator in source for decorator in late_skips):
+            names.append(name)
+    assert len(names) >= MIN_SELECTED, f"only {len(names)} of PyTorch's tests apply"
+    return names
+
+
+def write_counts(result: unittest.TestResult, names: dict[unittest.TestCase, str], out: Path) -> None:
+    """Writes the counts and the log that ./run-tests reads."""
+    failed = {names.get(test, str(test)) for test, _ in result.failures + result.errors}
+    lines = [f"FAIL {name}\n" for name in sorted(failed)]
+    lines += [f"SKIP {names[test]}: {why}\n" for test, why in result.skipped]
+    out.mkdir(parents=True, exist_ok=True)
+    (out / "torch.log").write_text("".join(lines))
+    (out / "torch.count").write_text(f"{result.testsRun - len(lines)} {len(failed)} {len(result.skipped)}\n")
+
+
 def main() -> None:
     """Starts the peers and runs the tests."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -156,8 +193,12 @@ def main() -> None:
     parser.add_argument("--ranks", type=int, default=3)
     parser.add_argument("--hosts", type=int)
     parser.add_argument("--as", dest="name", default="mycel", choices=("mycel", "mpi"))
+    parser.add_argument("--shard", default="1/1", metavar="K/N", help="run the Kth of N parts of the tests")
+    parser.add_argument("--out", type=Path, default=ROOT / ".cache/tests/torch", help="the folder for counts")
     parser.add_argument("tests", nargs="*")
     options = parser.parse_args()
+    shard, shard_count = map(int, options.shard.split("/"))
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # The peers are detached, so only `finally` stops them.
     with tempfile.TemporaryDirectory(prefix="mycel-torch-") as name:
         folder = Path(name)
         for part in ("barrier", "init_dir", "test_dir"):
@@ -165,6 +206,7 @@ def main() -> None:
         os.environ |= {
             "BACKEND": options.name, "WORLD_SIZE": str(options.ranks), "MASTER_ADDR": "127.0.0.1", "TEMP_DIR": name,
             "MYCEL_LIBRARY": str(options.mycel.resolve().parent.parent / "lib" / "libmycel.so.1"),
+            "CUDA_VISIBLE_DEVICES": "",  # With a GPU, but fewer than ranks, PyTorch skips every test.
         }
         sys.path.insert(0, str(ROOT / "python"))
         start = start_hosts if options.hosts else start_peers
@@ -172,10 +214,11 @@ def main() -> None:
         homes = [peers[rank % len(peers)] for rank in range(options.ranks)]
         try:
             tests = suite(options.name, homes)
-            loader = unittest.defaultTestLoader
-            names = options.tests or [*OWN, *loader.getTestCaseNames(tests)]
+            names = options.tests or [*OWN, *select_tests(tests, options.ranks)]
+            names = names[shard - 1::shard_count]
             all_tests = [own_test(name, homes) if name in OWN else tests(name) for name in names]
             result = unittest.TextTestRunner(verbosity=2).run(unittest.TestSuite(all_tests))
+            write_counts(result, dict(zip(all_tests, names, strict=True)), options.out)
         finally:
             for home in peers:
                 subprocess.run([options.mycel, "--home", home, "down"], capture_output=True, timeout=60, check=False)

@@ -15,17 +15,37 @@ concurrency:
 
 jobs:
   step:
-    name: ${{ matrix.step }}
+    name: ${{ matrix.step }} ${{ matrix.shard }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
       image: debian:12
       options: --init --privileged # cases make network namespaces, mounts and sandboxes
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
+    env:
+      PIP_NO_CACHE_DIR: "1" # it would keep 3 GB for each PyTorch
     strategy:
       fail-fast: false
       matrix:
-        step: [tidy, unit, images, sim, e2e, aarch64, asan, tsan, fuzz]
+        step: [tidy, unit, images, sim, aarch64, asan, tsan, fuzz]
+        shard: [1/1]
+        include: # tests/runner/shards.py
+          - { step: e2e, shard: 1/10 }
+          - { step: e2e, shard: 2/10 }
+          - { step: e2e, shard: 3/10 }
+          - { step: e2e, shard: 4/10 }
+          - { step: e2e, shard: 5/10 }
+          - { step: e2e, shard: 6/10 }
+          - { step: e2e, shard: 7/10 }
+          - { step: e2e, shard: 8/10 }
+          - { step: e2e, shard: 9/10 }
+          - { step: e2e, shard: 10/10 }
     steps:
+      - name: Free the runner's disk # it promises 14 GB, and a shard may have two PyTorchs
+        if: matrix.step == 'e2e' && runner.environment == 'github-hosted'
+        run: rm -rf /unused/android/* /unused/dotnet/*
       - name: Install git
         run: |
           apt-get update -qq
@@ -39,12 +59,12 @@ jobs:
         with:
           fetch-depth: 0 # the linters compare with the releases
           persist-credentials: false
-      - run: ./run-tests --only ${{ matrix.step }}
+      - run: ./run-tests --only ${{ matrix.step }} --shard ${{ matrix.shard }}
       - name: Keep the logs
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.step }}
+          name: logs-${{ matrix.step }}-${{ strategy.job-index }}
           path: .cache/tests
           include-hidden-files: true
 

@@ -4,7 +4,8 @@
     MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep, unless it is FROZEN
     GATE_CASES = ("a_slow_one",)    its cases of --deep that CI always runs
     LONG_CASES = ("another",)       its cases that only --full runs
-    RELEASES_NEEDED = {"a": "1.5"}  its deep cases that need a release's program, which --deep builds first
+    STEPS_NEEDED = {"a": ("fetch-torch-2.9",)}  preparations of tests/runner/steps.py that must precede a case
+    RELEASES_NEEDED = {"a": "1.5"}  short for the step "build-release-1.5", which builds that release's program
     SHARES_A_MESH = True            its cases use harness.SHARED, so they run in one process
 """
 import ast
@@ -85,7 +86,7 @@ def mistakes() -> Iterator[str]:
             yield f'{said} names no folders that it covers: write COVERS = ("FOLDER",) below its imports (tests/e2e/catalog.py)'
             continue
         yield from (f"{said} COVERS names {path}, which isn't there" for path in covers(file) if not os.path.exists(os.path.join(ROOT, path)))
-        for tier in ("MAIN_CASES", "GATE_CASES", "LONG_CASES", "RELEASES_NEEDED"):
+        for tier in ("MAIN_CASES", "GATE_CASES", "LONG_CASES", "STEPS_NEEDED", "RELEASES_NEEDED"):
             yield from (f"{said} {tier} names {name}, which is no case of it"
                         for name in getattr(module_of(file), tier, ()) if name not in names)
         yield from (f"{said} {case.name} has no docstring, which --list shows" for case in cases_of(file) if not case.function.__doc__)

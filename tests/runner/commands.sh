@@ -23,9 +23,13 @@ fetch_for_main_cases() {
     setup_sshd || echo "sshd cannot be fetched: the cases of clusters over ssh will be left out" >&2
 }
 
-fetch_for_deep_cases() {
+fetch_newest_torch() {
     setup_test_python
     setup_torch || echo "PyTorch cannot be fetched: the cases of DDP and DiLoCo will fail" >&2
+}
+
+fetch_for_deep_cases() {
+    setup_test_python
     setup_pandas || echo "pandas cannot be fetched: a case of the Python package will fail" >&2
     setup_dask || echo "Dask cannot be fetched: its cases will fail" >&2
     setup_sklearn || echo "scikit-learn cannot be fetched: the case of the examples of steps will fail" >&2

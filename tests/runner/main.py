@@ -1,6 +1,7 @@
-"""The runner behind ./run-tests, which has checked the options: main.py quick|main|deep|full [STEP]
+"""The runner behind ./run-tests, which has checked the options: main.py quick|main|deep|full [STEP [K/N]]
 
 steps.py has the table of steps. With STEP, all parts run, but only the suites whose names begin with it.
+K/N chooses one shard of their tests.
 MYCEL_CI_BEGAN, which .ci/run sets to its start in seconds since 1970, puts the queue under CI's deadline.
 """
 import os
@@ -17,6 +18,7 @@ import released  # noqa: E402
 import report  # noqa: E402
 from process import LOGS, Process, Result  # noqa: E402
 from schedule import Part, Schedule, Step  # noqa: E402
+from shards import shard_of  # noqa: E402
 from steps import STEPS  # noqa: E402
 
 PARTS = {"quick": {Part.QUICK}, "main": {Part.MAIN}, "deep": {Part.GATE, Part.QUEUE},
@@ -35,18 +37,23 @@ def choose_steps(mode: str, only: str) -> list[Step]:
 
 
 class Run:
-    def __init__(self, mode: str, only: str) -> None:
+    def __init__(self, mode: str, only: str, shard: str) -> None:
         self.ci_began = os.environ.pop("MYCEL_CI_BEGAN", "")
         is_resumable = mode in ("deep", "full") and not only
         self.journal = history.Journal(mode, may_resume=not self.ci_began) if is_resumable else None
         self.results: list[Result] = list(self.journal.earlier) if self.journal else []
         if self.results:
             print(f"Going on after {len(self.results)} tests. To begin anew, delete {self.journal.path}.")
+        self.done = {result.name for result in self.results}
+        self.shard, self.shard_count = map(int, shard.split("/"))
         edits = history.recent_edits(released.RELEASES[released.LAST])
         self.schedule = Schedule(choose_steps(mode, only), len(os.sched_getaffinity(0)), history.commit(), edits,
-                                 done=(result.name for result in self.results))
+                                 self.is_chosen)
         self.processes: list[Process] = []
         self.interrupt = 0
+
+    def is_chosen(self, test: Step) -> bool:
+        return test.name not in self.done and shard_of(test, self.shard_count) == self.shard
 
     def note_interrupt(self, number: int, _: object) -> None:
         self.interrupt = number
@@ -80,7 +87,7 @@ class Run:
         elif result.failed:
             self.results.append(result)
         report.print_result(result)
-        self.schedule.end(process.step, has_passed=not result.failed)
+        self.schedule.end(process.step, has_passed=not result.failed, seconds=result.seconds)
 
     def run_steps(self) -> None:
         try:
@@ -106,14 +113,15 @@ class Run:
         if self.journal and not left_out:
             self.journal.path.unlink()
         report.print_left_out(left_out)
+        report.print_shares(self.schedule.used_seconds)
         reason = "a step that they need has failed" if is_blocked else "CI's time is over; --deep runs them"
         return 0 if report.summarize(self.results, left_out, reason) else 1
 
 
-def main(mode: str, only: str = "") -> int:
+def main(mode: str, only: str = "", shard: str = "1/1") -> int:
     sys.stdout.reconfigure(line_buffering=True, errors="replace")
     LOGS.mkdir(parents=True, exist_ok=True)
-    run = Run(mode, only)
+    run = Run(mode, only, shard)
     for number in INTERRUPTS:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup stays in force
             signal.signal(number, run.note_interrupt)

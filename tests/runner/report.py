@@ -5,7 +5,7 @@ import textwrap
 from collections.abc import Iterable
 
 from process import LOGS, Result, log_of
-from schedule import Step
+from schedule import Share, Step
 
 LINES_OF_A_FAILURE = 60
 FULL_DISK_MB = 500
@@ -33,6 +33,11 @@ def print_left_out(steps: list[Step]) -> None:
         by_suite[step.suite].append(step.name.partition("/")[2] or "all")
     for suite, names in sorted(by_suite.items()):
         print_list(f"LEFT OUT of {suite}", sorted(names))
+
+
+def print_shares(used_seconds: dict[Share, float]) -> None:
+    if used_seconds:
+        print_list("The queue's time", (f"{share.name} {seconds:.0f} s" for share, seconds in used_seconds.items()))
 
 
 def summarize(results: list[Result], left_out: list[Step], reason: str) -> bool:

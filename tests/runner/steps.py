@@ -1,4 +1,4 @@
-"""The table of all steps of ./run-tests and .ci/run. schedule.py explains parts and lanes, and suites.py lists tests.
+"""The table of steps of ./run-tests and .ci/run. schedule.py explains parts, lanes and shares; suites.py lists tests.
 
 A row has a name, a part, a lane, a time limit in minutes, and a command. The limit holds for each test of a row that
 expands, and is several times what two slow cores need: it finds hangs, and judges no speed. In the queue it is at most
@@ -8,12 +8,20 @@ from dataclasses import replace
 
 import released
 import suites
-from schedule import Lane, Part, Step
+from schedule import Lane, Part, Share, Step
+from shards import OLDER_TORCH_STEPS
 from suites import CALL, IS_FULL
 
 QUICK, MAIN, GATE, QUEUE, FULL, PREPARATION = Part
 PEERS, CORE, ALONE, FETCH = Lane
 FULL_LIMITS = 6  # --full has larger sizes, and runs each case three times.
+
+# With schedule.OTHER_SUITES, which has the rows that name no share, they add up to 100.
+RELEASED_CASES = Share("released cases", 25)
+DEEP = Share("deep cases", 20)
+OLDER_TORCH = Share("older PyTorchs", 20)
+TORCH_SUITE = Share("PyTorch's suite", 10)
+SANITIZED = Share("sanitized peers", 15)
 
 
 def size(usual: object, full: object) -> object:
@@ -25,7 +33,9 @@ SIM = "zig-out/bin/mycel sim"
 BUILT = ("build",)
 MAIN_CASES = ("build", "fetch-main")
 DEEP_CASES = ("build", "fetch-deep")
+TORCH_CASES = (*MAIN_CASES, "fetch-torch")
 LINTERS = ("fetch-linters",)
+RELEASED_FOLDERS = "python tools/cc toolkit examples/ranks"
 
 
 def seeds(prefix: str, part: Part, first: int, count: int) -> list[Step]:
@@ -46,7 +56,10 @@ def style(prefix: str, part: Part) -> list[Step]:
 STEPS = [
     Step("fetch-main", PREPARATION, FETCH, 60, f"{CALL} fetch_for_main_cases"),
     Step("fetch-linters", PREPARATION, FETCH, 30, f"{CALL} fetch_linters"),
-    Step("fetch-deep", PREPARATION, FETCH, 120, f"{CALL} fetch_for_deep_cases", ("fetch-main",)),
+    Step("fetch-torch", PREPARATION, FETCH, 60, f"{CALL} fetch_newest_torch"),
+    *(Step(name, PREPARATION, FETCH, 20, f"{CALL} setup_older_torch {name.removeprefix('fetch-torch-')}")
+      for name in OLDER_TORCH_STEPS),
+    Step("fetch-deep", PREPARATION, FETCH, 120, f"{CALL} fetch_for_deep_cases", ("fetch-main", "fetch-torch")),
     Step("fetch-gpu", PREPARATION, FETCH, 20, f"{CALL} fetch_for_images"),
     Step("fetch-aarch64", PREPARATION, FETCH, 20, f"{CALL} setup_aarch64 || true"),
     Step("fetch-long", PREPARATION, FETCH, 120, f"{CALL} fetch_for_long_cases", ("fetch-deep",)),
@@ -55,14 +68,16 @@ STEPS = [
     Step("build-unit-gate", PREPARATION, ALONE, 40, f"{CALL} build_programs unit-gate test -Dtier=gate", BUILT),
     Step("build-unit-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs unit-deep test -Dtier=deep", BUILT),
     Step("build-asan", PREPARATION, ALONE, 40, f"{CALL} build_programs asan asan -Dtier=main -Dtier=gate"),
-    Step("build-asan-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs asan-deep asan asan-program -Dtier=deep"),
+    Step("build-asan-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs asan-deep asan -Dtier=deep"),
+    Step("build-asan-peer", PREPARATION, ALONE, 20, "./zig.sh build asan-program"),
     Step("build-fuzz", PREPARATION, ALONE, 40, "./zig.sh build fuzz"),
-    Step("build-tsan", PREPARATION, ALONE, 20, f"{CALL} build_programs tsan tsan tsan-program"),
+    Step("build-tsan", PREPARATION, ALONE, 20, f"{CALL} build_programs tsan tsan"),
+    Step("build-tsan-peer", PREPARATION, ALONE, 20, "./zig.sh build tsan-program"),
     Step("build-aarch64", PREPARATION, ALONE, 20, f"{CALL} build_aarch64", ("fetch-aarch64",)),
     *(Step(f"build-release-{version}", PREPARATION, ALONE, 20, f"python3 tests/e2e/released.py {version}")
       for version in released.RELEASES),
     Step("list-released", PREPARATION, PEERS, 10,
-         f"python3 tests/released_cases.py {released.LAST} --list {size('--covering python tools/cc toolkit', '')}"),
+         f"python3 tests/released_cases.py {released.LAST} --list {size('--covering ' + RELEASED_FOLDERS, '')}"),
 
     Step("e2e-main", MAIN, PEERS, 15, needs=MAIN_CASES, expand=suites.cases),
     Step("unit", MAIN, CORE, 20, needs=("build-unit",), expand=suites.programs),
@@ -79,8 +94,11 @@ STEPS = [
     Step("fuzz-corpus", GATE, CORE, 10, needs=("build-fuzz",), expand=suites.corpora),
     Step("e2e-gate", GATE, PEERS, 15, needs=DEEP_CASES, expand=suites.cases),
 
-    Step("e2e-deep", QUEUE, PEERS, 20, needs=(*DEEP_CASES, *LINTERS), expand=suites.cases),
-    Step("e2e-released", QUEUE, PEERS, 20, needs=(*DEEP_CASES, "list-released"), expand=suites.released_cases),
+    Step("e2e-deep", QUEUE, PEERS, 20, needs=(*DEEP_CASES, *LINTERS), expand=suites.deep_cases, share=DEEP),
+    Step("e2e-older-torch", QUEUE, PEERS, 20, needs=DEEP_CASES, expand=suites.older_torch_cases, share=OLDER_TORCH),
+    Step("e2e-torch-suite", QUEUE, PEERS, 20, needs=TORCH_CASES, expand=suites.torch_suite, share=TORCH_SUITE),
+    Step("e2e-released", QUEUE, PEERS, 20, needs=(*DEEP_CASES, "list-released"), expand=suites.released_cases,
+         share=RELEASED_CASES),
     Step("e2e-conda", QUEUE, ALONE, 20, "tests/conda-python", DEEP_CASES, counts="conda-python/e2e",
          sources=("tests/conda-python", "tests/missing_names.py")),
     Step("e2e-suites", QUEUE, ALONE, 20, f"{CALL} foreign_suites", DEEP_CASES, sources=("tests/foreign_suites.py",)),
@@ -92,10 +110,9 @@ STEPS = [
     Step("tsan", QUEUE, CORE, 20, needs=("build-tsan",), expand=suites.programs),
     Step("aarch64", QUEUE, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
     Step("fuzz", QUEUE, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),
-    Step("asan-peers", QUEUE, ALONE, 20, "python3 tests/sanitized_peers.py asan", (*MAIN_CASES, "build-asan-deep"),
-         sources=("tests/sanitized_",)),
-    Step("tsan-peers", QUEUE, ALONE, 20, "python3 tests/sanitized_peers.py tsan", (*MAIN_CASES, "build-tsan"),
-         sources=("tests/sanitized_",)),
+    *(Step(f"{name}-peers", QUEUE, ALONE, 20, f"python3 tests/sanitized_peers.py {name}",
+           (*TORCH_CASES, f"build-{name}-peer"), counts=f"{name}-peers/e2e", share=SANITIZED)
+      for name in ("asan", "tsan")),
     Step("images-check", QUEUE, CORE, 20, f"{CALL} check_images", ("fetch-gpu",), sources=("tests/gpu/",)),
     Step("images-declarations", QUEUE, CORE, 20, f"{CALL} check_declarations", ("fetch-gpu",), sources=("tests/gpu/",)),
     Step("images-device", QUEUE, CORE, 20, f"{CALL} device_tests", sources=("tests/device/",)),

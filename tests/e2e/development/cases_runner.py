@@ -1,4 +1,5 @@
 """The runner of ./run-tests, on tables of made-up steps; the cache of tools; and the build's limit on jobs."""
+import collections
 import os
 import pathlib
 import random
@@ -14,7 +15,8 @@ from harness import GUARD, ROOT, World, case, equal, expect, until
 COVERS = ("run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
 MAIN_CASES = ("ci_leaves_out_what_would_end_late", "a_clone_never_depends_on_the_cache")
 GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt",
-              "no_broken_step_counts_as_passed", "edited_tests_go_first", "tests_of_sockets_keep_their_priority")
+              "no_broken_step_counts_as_passed", "edited_tests_go_first", "tests_of_sockets_keep_their_priority",
+              "the_queue_divides_its_time_by_shares", "shards_run_each_test_once", "a_case_gets_the_steps_it_needs")
 HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
 
 
@@ -41,10 +43,10 @@ STEPS = [{", ".join(rows)}]
         subprocess.run("git add . && git -c user.name=a -c user.email=a@invalid commit --allow-empty -qm a", shell=True,
                        cwd=self.root, env=env, check=True)
 
-    def start(self, ci_minute: int | None = None) -> "subprocess.Popen[str]":
+    def start(self, ci_minute: int | None = None, words: tuple[str, ...] = ()) -> "subprocess.Popen[str]":
         (self.root / ".cache/begun").unlink(missing_ok=True)
         ci = {} if ci_minute is None else {"MYCEL_CI_BEGAN": str(time.time() - 60 * ci_minute)}
-        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep"], cwd=self.root, text=True,
+        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep", *words], cwd=self.root, text=True,
                                   env=self.world.env | ci, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.world.processes.append(runner)
         return runner
@@ -170,11 +172,13 @@ def the_schedule_keeps_its_invariants(world: World) -> None:
     """Seeded tables on simulated time: lanes, groups, needs and the deadline hold, and no test is lost."""
     module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
     Lane, Part, Schedule, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Step"))
+    shares = [module["Share"](f"share{n}", 10 * n) for n in (1, 2, 3)]
     for seed in range(100):
         draw, has_deadline = random.Random(seed), seed % 2
         builds = [Step(f"build{n}", Part.PREPARATION, draw.choice(list(Lane)), 5) for n in range(3)]
         tests = [Step(f"test{n}", Part.GATE if n < 4 else Part.QUEUE, draw.choice(list(Lane)), draw.randint(1, 30),
-                      needs=(draw.choice(builds).name,), group=draw.choice(("", "file"))) for n in range(30)]
+                      needs=(draw.choice(builds).name,), group=draw.choice(("", "file")), share=draw.choice(shares))
+                 for n in range(30)]
         tests = [test for test in tests if test.lane != Lane.FETCH]
         schedule, now, ends, ended = Schedule(builds + tests, 2, str(seed), {}), 0.0, {}, []
         while True:
@@ -191,12 +195,85 @@ def the_schedule_keeps_its_invariants(world: World) -> None:
                 break
             step = min(ends, key=ends.get)
             now = ends.pop(step)
+            expect(step.name not in ended, f"seed {seed}: {step} ran twice")
             ended.append(step.name)
-            schedule.end(step, has_passed=True)
+            schedule.end(step, has_passed=True, seconds=draw.uniform(1, 600))
         left = schedule.left_out()
         expect(all(has_deadline and step.part == Part.QUEUE for step in left), f"seed {seed}: left out: {left}")
         accounted = [name for name in ended if name.startswith("test")] + [step.name for step in left]
         equal(sorted(accounted), sorted(test.name for test in tests), f"seed {seed}: tests")
+
+
+@case
+def the_queue_divides_its_time_by_shares(world: World) -> None:
+    """Many edited tests don't displace another suite. A build counts as its suite's time, and isn't made in vain."""
+    module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
+    Lane, Part, Schedule, Share, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Share", "Step"))
+
+    def suite(name: str, count: int, percent: int, **more: tuple[str, ...]) -> list[object]:
+        return [Step(f"{name}/{n}", Part.QUEUE, Lane.PEERS, 20, share=Share(name, percent), **more)
+                for n in range(count)]
+
+    def count_tests(build_minutes: int) -> dict[str, int]:
+        """In the last 30 minutes, which hold 90 tests of a minute."""
+        schedule, now, ends = Schedule(steps, 2, "commit", {"edited": 1}), 30 * 60, {}
+        counts = collections.Counter()
+        while True:
+            while step := schedule.begin_next(now):
+                seconds = 60 * build_minutes if step.name == "build" else 60
+                ends[step] = now + seconds, seconds
+            if not ends:
+                return counts
+            step = min(ends, key=ends.get)
+            now, seconds = ends.pop(step)
+            schedule.end(step, has_passed=True, seconds=seconds)
+            counts[step.suite] += 1
+
+    steps = [Step("build", Part.PREPARATION, Lane.ALONE, 20), *suite("many", 700, 20, sources=("edited",)),
+             *suite("few", 60, 40), *suite("built", 60, 40, needs=("build",))]
+    counts = count_tests(build_minutes=5)
+    for name, wanted in {"many": 18, "few": 36, "built": 36 - 3 * 5}.items():
+        expect(abs(counts[name] - wanted) <= 3, f"about {wanted} tests of '{name}' must run: {counts}")
+    equal(count_tests(build_minutes=18)["built"], 1, "tests after a build that took more than their share")
+
+
+@case
+def shards_run_each_test_once(world: World) -> None:
+    """No shard fetches two older PyTorchs."""
+    fetches = [f"fetch-torch-{version}" for version in ("2.4", "2.9", "2.15")]
+    tests = {f"e2e/{n}": () for n in range(9)} | {f"e2e/torch{n}": (fetches[n % 3],) for n in range(9)}
+    clone = Clone(world, *(f"step('{name}', part='PREPARATION')" for name in fetches), "step('e2e-single')",
+                  f"step('e2e', expand=lambda _: [step(name, needs=needs) for name, needs in {tests}.items()])")
+    begun = []
+    for shard in ("1/3", "2/3", "3/3"):
+        output, _ = clone.start(words=("e2e", shard)).communicate(timeout=GUARD)
+        equal(len(set(fetches) & set(clone.begun())), 1, f"downloads of shard {shard}:\n{output}")
+        begun += clone.begun()
+    equal(sorted(begun), sorted([*fetches, *tests, "e2e-single"]), "the steps of all shards")
+
+
+@case
+def a_case_gets_the_steps_it_needs(world: World) -> None:
+    """Only those run. A deep case that needs an older PyTorch belongs to the suite of these."""
+    preparations = ("fetch-torch-2.4", "fetch-torch-2.9", "build-release-1.6")
+    clone = Clone(world, *(f"step('{name}', part='PREPARATION')" for name in preparations),
+                  "step('deep', expand=suites.deep_cases)", "step('older', expand=suites.older_torch_cases)")
+    world.file("tests/runner/steps.py", "import suites\n" + (clone.root / "tests/runner/steps.py").read_text())
+    for name in ("catalog.py", "harness.py", "run.py"):
+        shutil.copy(f"{ROOT}/tests/e2e/{name}", clone.root / "tests/e2e")
+    os.symlink(f"{ROOT}/zig-out", world.path("zig-out"))
+    world.file("tests/e2e/cases_a.py", """from harness import case
+MAIN_CASES = ()
+STEPS_NEEDED = {"trains": ("fetch-torch-2.9",)}
+RELEASES_NEEDED = {"joins": "1.6"}
+@case
+def trains(world): assert "2.9" in open(".cache/begun").read()
+@case
+def joins(world): assert "1.6" in open(".cache/begun").read()
+""")
+    output = clone.run("2 passed, 0 failed")
+    expect("older/trains" in output and "deep/joins" in output, output)
+    equal(sorted(clone.begun()), ["build-release-1.6", "fetch-torch-2.9"], "the preparations")
 
 
 @case
