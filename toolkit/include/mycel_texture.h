@@ -3,9 +3,16 @@
 // clang-format off
 #pragma GCC system_header
 
+#ifdef MYCEL_YIELDING_HANDLES
+#include <mycel_texture_macros.h>
+#endif
+
 #ifndef MYCEL_TEXTURE_COMMON
 #define MYCEL_TEXTURE_COMMON
+#pragma push_macro("array")  // a private name only in this header: below, it is a field of the vendors'
+#undef array
 #include "mycel_texture_calls.h"
+#pragma pop_macro("array")
 
 // A texture object is no handle, but the texture itself. Like a handle, it can be set to 0, tested and compared.
 #ifndef __cplusplus
@@ -53,9 +60,15 @@ typedef mycel_textures::object mycel_texture_object;
 #endif
 
 #ifdef MYCEL_YIELDING_HANDLES  // mycel_texture_handles.h
-namespace mycel_handles { typedef mycel_texture_object MYCEL_API(TextureObject_t); }
-using namespace mycel_handles;
-namespace mycel_handles { typedef ::MYCEL_API(TextureObject_t) MYCEL_API(_texture_handle); }
+namespace mycel_unless_MYCEL_OWN_NAMES {
+typedef mycel_texture_object MYCEL_API(TextureObject_t);
+}
+using namespace mycel_unless_MYCEL_OWN_NAMES;
+namespace mycel_unless_MYCEL_OWN_NAMES {
+typedef ::MYCEL_API(TextureObject_t) MYCEL_API(TextureObject_t_unless_MYCEL_OWN_NAMES);
+// If a file's macro has broken the line above, g++ shows only that macro. This line's error then names the flag.
+typedef MYCEL_API(TextureObject_t_unless_MYCEL_OWN_NAMES) MYCEL_API(_texture_handle);
+}
 #else
 typedef mycel_texture_object MYCEL_API(TextureObject_t);
 #endif
@@ -63,6 +76,9 @@ typedef mycel_texture_object MYCEL_API(TextureObject_t);
 // No header's struct can yield to every definition of a file's own. So the host's compiler gets the rest unasked only
 // beside the helpers of NVIDIA's samples.
 #if !defined(MYCEL_YIELDING_HANDLES) || __has_include(<helper_cuda.h>)
+#ifdef MYCEL_YIELDING_HANDLES  // The error about a second definition says where the first one is.
+#line __LINE__ "<mycel_texture.h, which -DMYCEL_OWN_NAMES leaves out>"
+#endif
 
 // ---- types ----
 
@@ -254,6 +270,9 @@ MYCEL_CALL(CreateTextureObject)(mycel_texture_object *object, const MYCEL_API(Re
 MYCEL_CALL(DestroyTextureObject)(mycel_texture_object object) { return (MYCEL_STATUS)0; }
 #endif
 
+#ifdef MYCEL_YIELDING_HANDLES
+#include <mycel_texture_macros.h>
+#endif
 #ifdef MYCEL_WHOLE
 #include "mycel_texture_fetch.h"
 #endif
