@@ -76,6 +76,17 @@ static void print_limits(const json_t *answer)
     printf("\n");
 }
 
+static void print_withheld_gpus(const json_t *answer)
+{
+    const json_t *gpu;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "withheld_gpus"), i, gpu)
+    {
+        printf("GPU      %s gets no training scripts or kernels:\n", field_text(gpu, "device", ""));
+        printf("         %s\n", field_text(gpu, "why", ""));
+    }
+}
+
 static void print_lending(const json_t *answer)
 {
     const char *what = field_text(answer, "lend", "models");
@@ -96,6 +107,7 @@ static void print_lending(const json_t *answer)
     const char *python = field_text(answer, "lend_python", "none");
     if (strcmp(python, "none") != 0) printf("python   %s\n", python);
     print_limits(answer);
+    print_withheld_gpus(answer);
     if (json_is_false(json_object_get(answer, "shows_load")))
         printf("load     private; members see it if you start this peer with --show load\n");
     const json_t *resting = json_object_get(answer, "resting");

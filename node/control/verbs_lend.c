@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "node/compute/gpu_refusal.h"
 #include "node/control/control_server.h"
 #include "node/control/verbs.h"
 #include "node/driver.h"
@@ -64,6 +65,19 @@ static enum core_err act(const struct work_parts *p, struct session *s, const ch
     return lending_reset(p->lending, p, why);
 }
 
+static json_t *withheld_gpus_json(const struct devices *devices)
+{
+    json_t *rows = json_array();
+    if (!devices->options->lends_tasks) return rows;
+    for (uint32_t i = 1; i < devices->count + devices->foreign_count; i++) {
+        const enum gpu_refusal refusal = gpu_refusal_find(devices, i);
+        if (refusal == GPU_REFUSAL_NONE) continue;
+        json_t *row = json_pack("{s:s, s:s}", "device", devices->device[i].name, "why", gpu_refusal_text(refusal));
+        json_array_append_new(rows, row);
+    }
+    return rows;
+}
+
 void verb_lend(const struct work_parts *p, struct session *s)
 {
     const char *action = session_text(s, "action");
@@ -88,5 +102,6 @@ void verb_lend(const struct work_parts *p, struct session *s)
     json_object_set_new(answer, "shows_load", json_boolean(self_shows_load(p->self)));
     json_object_set_new(answer, "paused", json_boolean(p->self->settings.paused));
     json_object_set_new(answer, "resting", rest_control_json(p->rest_control));
+    json_object_set_new(answer, "withheld_gpus", withheld_gpus_json(p->devices));
     session_end(s, 0, answer);
 }

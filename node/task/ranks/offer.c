@@ -26,8 +26,7 @@ uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member)
 {
     const struct devices *devices = all->parts->devices;
     const struct tasks *tasks = all->parts->tasks;
-    char why[TASK_WHY_SIZE];
-    if (!id_equal(member, &tasks->self->key.id)) return script_cards_best(tasks, script_cards_lent(tasks, why));
+    if (!id_equal(member, &tasks->self->key.id)) return script_cards_best(tasks, script_cards_lent(tasks));
     return (UINT64_C(1) << (devices->count + devices->foreign_count - 1)) - 1;
 }
 
@@ -85,7 +84,9 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || tasks->sandbox == SANDBOX_TRYING);
     json_t *offer = json_pack("{s:o, s:b}", "why", json_path(is_allowed ? "" : why), "may_return", may_return);
     if (!is_allowed) return offer;
-    if (script_cards_lent(tasks, no_card) & ~ranks_cards_for(all, member))
+    script_cards_explain(tasks, no_card);
+    const bool has_unused_gpus = script_cards_lent(tasks) & ~ranks_cards_for(all, member);
+    if (has_unused_gpus && !no_card[0])
         snprintf(no_card, sizeof no_card, "gives ranks only its best GPUs, since mycel can't open some (mycel hw)");
     json_object_update_new(offer,
                            json_pack("{s:o, s:s, s:i, s:I, s:b, s:n}", "cards",

@@ -3,37 +3,47 @@
 #include <stdio.h>
 
 #include "node/compute/devices.h"
-#include "node/home/self.h"
+#include "node/compute/gpu_refusal.h"
 
-// NULL: the card is lent.
-static const char *find_refusal(const struct tasks *all, uint32_t device)
+uint64_t script_cards_lent(const struct tasks *all)
 {
     const struct devices *devices = all->devices;
-    const struct device *d = &devices->device[device];
-    const struct node_options *o = all->self->options;
-    enum device_state state = device_state(devices, d);
-    if (device >= devices->count && devices_own_foreign(devices, device)) state = DEVICE_UP;
-    if (!o->lends_gpus) return "lends no GPU (--lend-gpu)";
-    if (state == DEVICE_ELSEWHERE) return "lends no GPU: --gpus leaves it out, or another peer of its host has it";
-    if (!o->lends_display && devices->drawn_with && devices->drawn_with(devices->drawn_context, d, true))
-        return "lends no GPU: it drives a display";
-    return state == DEVICE_UP ? NULL : "lends no GPU: it has failed (mycel hw)";
+    uint64_t cards = 0;
+    for (uint32_t device = 1; device < devices->count + devices->foreign_count; device++)
+        if (gpu_refusal_find(devices, device) == GPU_REFUSAL_NONE) cards |= UINT64_C(1) << (device - 1);
+    return cards;
 }
 
-uint64_t script_cards_lent(const struct tasks *all, char why[TASK_WHY_SIZE])
+void script_cards_explain(const struct tasks *all, char why[TASK_WHY_SIZE])
 {
     const struct devices *devices = all->devices;
-    const char *reason = "";
-    uint64_t cards = 0;
-    for (uint32_t i = 0; i < devices->found_count; i++)
-        reason = devices->found[i].forbidden ? "lends no GPU: its user may not open it (mycel hw)"
-                                             : "lends no GPU: its driver doesn't work (mycel hw)";
-    for (uint32_t device = devices->count + devices->foreign_count - 1; device > DEVICE_CPU; device--) {
-        reason = find_refusal(all, device);
-        if (!reason) cards |= UINT64_C(1) << (device - 1);
+    const uint64_t lent = script_cards_lent(all);
+    enum gpu_refusal highest = GPU_REFUSAL_NONE;
+    const char *name = "";
+    for (uint32_t device = 1; device < devices->count + devices->foreign_count; device++) {
+        const enum gpu_refusal refusal = gpu_refusal_find(devices, device);
+        const uint64_t bit = UINT64_C(1) << (device - 1);
+        // No flag helps with an integrated GPU beside a better one, since scripts wouldn't get it anyway.
+        const bool would_be_used = script_cards_best(all, lent | bit) & bit;
+        if (would_be_used && refusal > highest) {
+            highest = refusal;
+            name = devices->device[device].name;
+        }
     }
-    snprintf(why, TASK_WHY_SIZE, "%s", cards ? "" : reason);
-    return cards;
+
+    // Clients look for the words "lends no GPU".
+    why[0] = 0;
+    if (lent) {
+        if (highest) snprintf(why, TASK_WHY_SIZE, "doesn't lend its GPU %s: %s", name, gpu_refusal_text(highest));
+    } else if (highest == GPU_REFUSAL_NOT_GRANTED) {
+        snprintf(why, TASK_WHY_SIZE, "lends no GPU (--lend-gpu)");
+    } else if (highest) {
+        snprintf(why, TASK_WHY_SIZE, "lends no GPU: %s", gpu_refusal_text(highest));
+    } else if (devices->found_count) {
+        const bool is_forbidden = devices->found[devices->found_count - 1].forbidden;
+        snprintf(why, TASK_WHY_SIZE, "lends no GPU: %s (mycel hw)",
+                 is_forbidden ? "its user may not open it" : "its driver doesn't work");
+    }
 }
 
 uint64_t script_cards_best(const struct tasks *all, uint64_t cards)

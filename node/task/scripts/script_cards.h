@@ -5,8 +5,9 @@
 
 #include "node/task/tasks.h"
 
-// The lent cards. If the machine has some but lends none, `why` continues a sentence that begins with its name.
-uint64_t script_cards_lent(const struct tasks *all, char why[TASK_WHY_SIZE]);
+uint64_t script_cards_lent(const struct tasks *all);
+// Writes why some or all GPUs aren't lent, as the rest of a sentence that begins with the member's name; or else "".
+void script_cards_explain(const struct tasks *all, char why[TASK_WHY_SIZE]);
 // The best of these cards: those that mycel can open, or else the foreign ones with the most memory. That leaves out
 // the processor's integrated GPU beside a real card.
 uint64_t script_cards_best(const struct tasks *all, uint64_t cards);

@@ -24,13 +24,17 @@ static uint32_t choose_card(const struct script *s, uint64_t cards)
 static struct warm_order choose_room(const struct script *s, char note[TASK_WHY_SIZE])
 {
     const struct tasks *tasks = s->parts->tasks;
-    const uint64_t cards = script_cards_best(tasks, script_cards_lent(tasks, note));
+    const uint64_t cards = script_cards_best(tasks, script_cards_lent(tasks));
     const uint32_t share = tasks_slots(tasks) / (cards ? (uint32_t)__builtin_popcountll(cards) : 1);
     struct warm_order order = script_worker_order(s);
     order.cpus = MIN(MAX(share, 1), TASK_CPUS_MAX);
     order.device = choose_card(s, cards);
     order.gpu = order.device != DEVICE_CPU;
-    if (order.gpu) (void)card_holder_name(tasks, UINT64_C(1) << (order.device - 1), NULL, note);
+    note[0] = 0;
+    if (order.gpu)
+        (void)card_holder_name(tasks, UINT64_C(1) << (order.device - 1), NULL, note);
+    else
+        script_cards_explain(tasks, note);
     return order;
 }
 
