@@ -348,7 +348,8 @@ void verb_script_members(void *own, struct session *session)
     const char *device = session_text(session, "device"), *versions = session_text(session, "versions");
     if (device && versions) {
         s->kind->review(s);  // the asking script has attached since the last one
-        script_text_copy(s->own.device, SCRIPT_TEXT, slice_of(device), false);
+        // While this peer runs the script itself, the device is that of its worker.
+        if (!s->worker) script_text_copy(s->own.device, SCRIPT_TEXT, slice_of(device), false);
         script_text_copy(s->own.versions, SCRIPT_TEXT, slice_of(versions), false);
     }
     if (script_is_own(s) && read_hash_field(session, "packages", &packages)) script_packages_sign(s, &packages);
