@@ -29,6 +29,8 @@ def _change_arguments(module: Any, locate: Locate) -> None:
         has_card = importlib.import_module("torch").cuda.is_available()
         for name, value in (TURNED_OFF if has_card else TURNED_OFF | WITHOUT_CARD).items():
             setattr(self, name, value)
+        if has_card and self.tf32 and not module.is_torch_tf32_available():
+            self.tf32 = None  # Transformers refuses it on AMD's GPUs, and on NVIDIA's before Ampere.
         if self.output_dir:
             self.output_dir = locate(os.fspath(self.output_dir))
         original(self)
