@@ -6,8 +6,10 @@ The first of the ranks leads: it alone talks to the mesh, and passes parameters 
 from __future__ import annotations
 
 import hashlib
+import inspect
 import sys
 from collections.abc import Callable
+from types import ModuleType
 from typing import Any, TypeVar
 
 import torch
@@ -19,11 +21,31 @@ from .state import Description
 
 T = TypeVar("T")
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")  # parts of names that torch.compile and checkpointing add
+# The public module of a class, and its private one in PyTorch 2.4.
+_MODULES = {"DTensor": ("torch.distributed.tensor", "torch.distributed._tensor"),
+            "FSDPModule": ("torch.distributed.fsdp", "torch.distributed._composable.fsdp")}
+
+
+def _find_module(class_name: str) -> ModuleType | None:
+    """None: the script hasn't imported the class, and so has no instance of it."""
+    for name in _MODULES[class_name]:
+        if hasattr(sys.modules.get(name), class_name):
+            return sys.modules[name]
+    return None
 
 
 def _is_sharded(tensor: Tensor) -> bool:
-    module = sys.modules.get("torch.distributed.tensor")
+    module = _find_module("DTensor")
     return module is not None and isinstance(tensor, module.DTensor)
+
+
+def _shard(whole: Tensor, like: Tensor) -> Tensor:
+    """This rank's shard of a tensor that all ranks have. An older PyTorch can only scatter the first rank's."""
+    module = _find_module("DTensor")
+    assert module
+    if "src_data_rank" in inspect.signature(module.distribute_tensor).parameters:
+        return module.distribute_tensor(whole, like.device_mesh, like.placements, src_data_rank=None)
+    return module.distribute_tensor(whole, like.device_mesh, like.placements)
 
 
 def _whole(tensor: Tensor) -> Tensor:
@@ -60,7 +82,7 @@ class Replica:
 
     def _reshard(self) -> None:
         """After a forward pass without a backward pass FSDP2 still has whole copies in place of the parameters."""
-        fsdp = getattr(sys.modules.get("torch.distributed.fsdp"), "FSDPModule", ())
+        fsdp = getattr(_find_module("FSDPModule"), "FSDPModule", ())
         for module in self._model.modules():
             if isinstance(module, fsdp):
                 module.reshard()
@@ -97,7 +119,7 @@ class Replica:
             for group in self._groups:
                 dist.broadcast(whole, dist.get_global_rank(group, 0), group)
             if _is_sharded(p):
-                whole = dist.tensor.distribute_tensor(whole, p.device_mesh, p.placements, src_data_rank=None)
+                whole = _shard(whole, p)
             if self._groups:
                 p.detach().copy_(whole)
             at += p.numel()
