@@ -154,7 +154,7 @@ static void print_pytorch(const json_t *trial, bool has_gpu)
              field_text(trial, "version", ""));
     if (devices[0]) print_line("training", line);
     if (strcmp(state, "passed") == 0)
-        print_line("ranks", "two of mycel torchrun, with DDP, if PyTorch is 2.15 or newer");
+        print_line("ranks", "two of mycel torchrun, with DDP, if PyTorch is 2.4 or newer");
     if (devices[0])
         print_line("python", is_lent ? "the lent environment, in the sandbox"
                                      : "python3, outside of the sandbox, since this peer has no --lend-python");

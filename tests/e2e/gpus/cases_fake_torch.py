@@ -12,6 +12,7 @@ from support.rank_jobs import Job, await_mesh, lends, on_host, real_torch, write
 
 COVERS = ("tests/fake",)
 MAIN_CASES = ()
+STEPS_NEEDED = {"fake_gpus_suit_older_pytorch": ("fetch-torch-2.4", "fetch-torch-2.9", "fetch-torch-2.15")}
 PROGRAM = pathlib.Path(__file__).with_name("fake_torch_program.py")
 LISTS_GPUS = """
     import json, os, torch

@@ -130,6 +130,13 @@ EXPORT cudaError_t cudaGetDeviceProperties_v2(cudaDeviceProp *properties, int de
     return cudaGetDeviceProperties(properties, device);
 }
 
+EXPORT cudaError_t cudaDeviceGetPCIBusId(char *address, int size, int device)
+{
+    if (!exists(device)) return runtime_fail(cudaErrorInvalidDevice);
+    snprintf(address, size_t(size), "0000:%02X:00.0", unsigned(read_bus(visible()[device])));
+    return cudaSuccess;
+}
+
 // The GPUs have no optional feature.
 EXPORT cudaError_t cudaDeviceGetAttribute(int *value, cudaDeviceAttr, int)
 {

@@ -1,5 +1,6 @@
 """The import hook that gives PyTorch its fake GPUs. A .pth file imports it, so it also works in a sandbox."""
 import importlib
+import os
 import sys
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
@@ -23,4 +24,12 @@ class TorchFinder:
         return spec
 
 
+def _show_driver_file() -> None:
+    """A test can't create this file, by which programs learn of NVIDIA's driver without importing PyTorch."""
+    exists = os.path.exists
+    os.path.exists = lambda path: path == "/dev/nvidiactl" or exists(path)
+
+
 sys.meta_path.insert(0, TorchFinder())
+if "MYCEL_FAKE_NVIDIACTL" in os.environ:
+    _show_driver_file()
