@@ -20,6 +20,7 @@ enum task_refusal {
     REFUSAL_BROKEN_PYTHON,
     REFUSAL_TOTAL_TOO_LARGE,
     REFUSAL_NO_VECTOR,
+    REFUSAL_CANCELLED_JOB,  // `mycel torchrun` leaves this member out of its restarts
     REFUSALS
 };
 

@@ -27,7 +27,7 @@ int command_torchrun(struct call *call)
     char prefix[PATH_MAX], beside[PATH_MAX];
     glob_t package;
     folder_of_installation(prefix);
-    const char **words = calloc(call->args.rest_count + 6, sizeof *words);
+    const char **words = calloc(call->args.rest_count + 7, sizeof *words);
     size_t count = 0;
     if (!words) return core_error_exit(CORE_ERR_NO_MEMORY);
     (void)folder_glob(prefix, "{lib/mycel/python,lib/python3*/*-packages,../python}/mycel/_ranks/_start.py", &package);
@@ -36,6 +36,7 @@ int command_torchrun(struct call *call)
     words[count++] = "command";
     words[count++] = "--home";
     words[count++] = call->home;
+    if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
     for (size_t i = 0; i < call->args.rest_count; i++) words[count++] = call->args.rest[i];
     if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) execvp(words[0], (char **)(uintptr_t)words);
     output_error(&call->out, core_error_name(CORE_ERR_NOT_FOUND),

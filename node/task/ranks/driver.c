@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/refusal.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/home/self.h"
@@ -66,7 +67,7 @@ static void verb_cancel(void *own, struct session *s)
     const char *digits = session_text(s, "job");
     struct ranks_place *p = find_place(all, digits);
     const bool is_led_here = ranks_job_cancel(all, digits);
-    if (p && !is_led_here) ranks_place_refuse(all, p, RANKS_CANCELLED);
+    if (p && !is_led_here) ranks_place_refuse(all, p, refusal_words(REFUSAL_CANCELLED_JOB));
     if (p || is_led_here)
         session_end(s, 0, json_pack("{s:s}", "id", digits));
     else

@@ -28,8 +28,6 @@
 
 // A worker's words: this one, its reach as in warm_reach.h or an empty word, and in a closed lab the starter's Python.
 #define RANKS_WORD "mycel-ranks"
-// The command leaves a member with this reason out of its restarts.
-#define RANKS_CANCELLED "has cancelled the job"
 
 enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_KEPT_MAX = 16 };
 

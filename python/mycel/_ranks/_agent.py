@@ -1,17 +1,18 @@
 """A host's agent, which starts its ranks and stands between them and the command. It ends them when its line ends.
 
     the command   probe, look, offer, piece, settle    before the start, on a lender
-                  start, stop
+                  verbose, start, stop
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   strays, fetch                        at the end
     a rank        publish, passed                      before and after a barrier
-                  store, joined, report, stepped, missed, raised    go on to the command
+                  store, joined, report, stepped, missed, raised, collective_failed, log    go on to the command
 """
 import asyncio
 import contextlib
 import json
 import os
 import pathlib
+import platform
 import shutil
 import signal
 import socket
@@ -20,8 +21,9 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _probe, _processes, _rank, _transfer
+from mycel._ranks import _log, _probe, _processes, _rank, _transfer
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
+from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
 from mycel._ranks._replica import Replica
 
@@ -51,11 +53,18 @@ class Agent:
 
     # ---- before the start ----
 
+    def _on_verbose(self) -> None:
+        _log.forward_steps(self._line)
+        os.environ["MYCEL_RANKS_VERBOSE"] = "1"
+        log.debug("Python %s, PyTorch %s (GPUs: %s), %s", platform.python_version(), _probe.find_version() or "none",
+                  _probe.find_vendor() or "none", platform.platform())
+
     def _on_probe(self, has_cards: bool) -> dict[str, object]:
         found: dict[str, object] = {"torch": _probe.find_version(), "cards": [], "why": ""}
         if has_cards:
             done = subprocess.run([sys.executable, _probe.__file__], capture_output=True, text=True,
                                   errors="replace", check=False)
+            log.debug("PyTorch has listed its GPUs, with status %d:\n%s%s", done.returncode, done.stdout, done.stderr)
             if done.returncode:
                 return found | {"why": f"has a PyTorch that fails: {done.stderr.strip().rpartition(chr(10))[2]}"}
             found |= json.loads(done.stdout.splitlines()[-1])
@@ -76,6 +85,7 @@ class Agent:
         os.chdir(mirror.root + around.working_folder)
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.get("PYTHONPATH", "")]
         os.environ.update(mirror.variables(), PYTHONPATH=os.pathsep.join(filter(None, folders)))
+        log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
         if around.output:
             self._replica = Replica(mirror.root + around.output)
 
@@ -96,12 +106,14 @@ class Agent:
         common = os.environ | variables | self._common_variables(folders)
         for local_rank, (rank, relayed) in enumerate(ranks):
             own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(0 if is_virtual else local_rank),
-                   "MYCEL_RANKS_LOCAL": str(local_rank)}
+                   "MYCEL_RANKS_LOCAL": str(local_rank),
+                   _processes.ERROR_FILE: f"{self._scratch}/error-{local_rank}.json"}
             with contextlib.ExitStack() as stack:
                 if cards:
                     own |= _processes.show_cards([index for index, _ in ([cards[local_rank]] if is_virtual else cards)])
                     cpus = stack.enter_context(_processes.bound_near(self._home, cards[local_rank][1]))
                     own["MYCEL_RANK_CPUS"] = ",".join(map(str, cpus))
+                    log.debug("rank %d gets the GPU at %s, and the cores %s", rank, cards[local_rank][1], cpus)
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
@@ -170,11 +182,13 @@ class Agent:
                    if name not in self._torn or entry.size >= known.get(name, entry).size}
         sent = await _transfer.send(self._line, self._replica.root, changes)
         self._replica.note(sent)
+        log.debug("sent %d changes of --output", len(sent))
         return {"rows": sent, "settled_round": self._settled_round}
 
     def _on_apply(self, rows: _transfer.Rows) -> None:
         assert self._replica
         self._replica.apply(_transfer.read_entries(rows), self._inbox)
+        log.debug("received %d changes of --output", len(rows))
         self._inbox.clear()
 
     def _on_strays(self) -> dict[str, _transfer.Entries]:

@@ -12,12 +12,15 @@ import contextlib
 import dataclasses
 import functools
 import os
+import pathlib
 import signal
 import sys
+import tempfile
 import time
 from typing import Any
 
-from mycel._base._errors import Error
+from mycel._base import _refusals
+from mycel._base._errors import Error, MemberLost, Mismatch
 from mycel._mesh import Mesh
 from mycel._ranks import _plan, _remedies
 from mycel._ranks._arguments import Options
@@ -25,6 +28,7 @@ from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._figures import Figures
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
+from mycel._ranks._log import log
 from mycel._ranks._node import Node, Unfit
 from mycel._ranks._output import THIS_MACHINE, Output
 from mycel._ranks._payload import KEPT_PREFIX, Payload, store_program
@@ -38,7 +42,6 @@ TICK_SECONDS = 2
 SLOW_START_SECONDS, UNJOINED_SECONDS = 5, 300
 MAX_MISSED = 5  # files that are named
 CANCELLED = 128 + signal.SIGINT
-CANCELLED_THERE = "has cancelled the job"  # as in node/task/ranks/ranks.h
 
 
 @dataclasses.dataclass
@@ -56,6 +59,11 @@ class Job:
     shown_id: str = ""  # of the attempt whose curves the peer has
     unfit: dict[str, str] = dataclasses.field(default_factory=dict)  # reasons, by members' ids
     unusable_cards: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # a member's id, a PCI address
+
+    def make_logs(self) -> None:
+        if not self.logs:
+            self.logs = tempfile.mkdtemp(prefix=f"{self.run_id}_".replace("/", "_"), dir=self.options.log_dir)
+            say(f"the ranks' logs go to {self.logs}")
 
 
 @dataclasses.dataclass
@@ -79,6 +87,7 @@ class Attempt:
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
         self._missed: set[str] = set()
+        self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
         self._started = 0.0
         self._has_joined = False
         self._signal = 0
@@ -90,8 +99,9 @@ class Attempt:
     def _end(self, outcome: Outcome) -> None:
         if self._outcome.done():
             return
-        if outcome.text.endswith(CANCELLED_THERE):
-            self._job.unfit |= dict.fromkeys(outcome.lost, CANCELLED_THERE)
+        log.debug("the attempt ends with status %d, and has lost %d hosts", outcome.status, len(outcome.lost))
+        if _refusals.has(outcome.text, _refusals.CANCELLED_JOB):
+            self._job.unfit |= dict.fromkeys(outcome.lost, "has cancelled the job")
         outcome.has_run = bool(self._started)
         self._outcome.set_result(outcome)
         for (_, number), stream in self._streams.items():
@@ -107,9 +117,11 @@ class Attempt:
             rows.append({"member": host.id, "ranks": host.ranks, "cards": sum(set(bits)) if all(bits) else 0})
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
                    "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces}
+        log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         self._placement = Placement(self._job.mesh, request, self._hear_placement)
 
     def _hear_placement(self, answer: dict[str, Any]) -> None:
+        log.debug("the job's places: %s", answer["state"])
         match answer["state"]:
             case "waiting":
                 say(f"waiting: {answer['why']}")
@@ -148,27 +160,54 @@ class Attempt:
 
     def _handlers(self, node: Node) -> Handlers:
         methods = (self._on_output, self._on_exited, self._on_raised, self._on_joined, self._on_missed,
-                   self._on_report, self._on_stepped, self._on_store, self._on_publish)
+                   self._on_report, self._on_stepped, self._on_store, self._on_publish, self._on_log,
+                   self._on_collective_failed, self._on_error_file)
         return {method.__name__.removeprefix("_on_"): functools.partial(method, node) for method in methods}
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         self._streams[node.ranks[local_rank], stream].write(data)
 
-    def _explain(self, node: Node, text: str) -> str:
-        if node.host.is_local or not self._job.payload:
-            return ""
-        return "".join(f"\nmycel: {line}" for line in _remedies.find(text, node.host.name, self._job.payload))
+    def _on_log(self, node: Node, text: str, local_rank: int | None = None) -> None:
+        writer = "the agent" if local_rank is None else f"rank {node.ranks[local_rank]}"
+        for line in plain(text).splitlines():
+            log.debug("%s on %s: %s", writer, node.host.name, line)
+
+    def _on_collective_failed(self, node: Node, local_rank: int, code: int) -> None:
+        self._on_log(node, f"a collective has failed with error {code} of mycel.h", local_rank)
+        self._failed_collectives.add((node.ranks[local_rank], int(code)))
+
+    def _on_error_file(self, node: Node, local_rank: int, data: bytes) -> None:
+        """As torchrun, it keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs."""
+        if self._options.log_dir or self._job.logs:
+            self._job.make_logs()
+            folder = pathlib.Path(self._job.logs, f"attempt_{self._job.restarts}", str(node.ranks[local_rank]))
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / "error.json").write_bytes(data)
+
+    def _explain(self, node: Node, rank: int, text: str) -> str:
+        """The lines that follow a rank's failure. `text` has its last words."""
+        lines = []
+        ended = set(range(self._nodes[-1].ranks.stop)) - self._running - {rank}
+        if (rank, MemberLost.code) in self._failed_collectives and ended:
+            lines.append(f"rank {min(ended)} had already ended with status 0, so the ranks didn't call the same "
+                         "collectives")
+        elif (rank, Mismatch.code) in self._failed_collectives:
+            lines.append("a collective of this rank has failed, since the ranks have called different collectives, as "
+                         "they may if one lacks a file that another has")
+        if not node.host.is_local and self._job.payload:
+            lines += _remedies.find(text, node.host.name, self._job.payload)
+        if versions := _plan.describe_torch_versions([other.host for other in self._nodes]):
+            lines.append(versions)
+        return "".join(f"\nmycel: {line}" for line in lines)
 
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
         rank, text = node.ranks[local_rank], plain(text).rstrip()
         self._streams[rank, STDERR].log(f"{text}\n".encode())
         if is_refusal:
             self._end(Outcome(2, text, is_final=True))
-        elif "MemberLost" in text and (gone := set(range(self._nodes[-1].ranks.stop)) - self._running):
-            self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}\nmycel: rank {min(gone)} had "
-                                   "already ended with status 0, so the ranks didn't call the same collectives"))
         else:
-            self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}{self._explain(node, text)}"))
+            explanation = self._explain(node, rank, text)
+            self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}{explanation}"))
 
     def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
         rank = node.ranks[local_rank]
@@ -177,7 +216,7 @@ class Attempt:
         errors.flush()
         self._running.remove(rank)
         if status:
-            details = ("" if errors.is_shown else f"\n{errors.tail}".rstrip()) + self._explain(node, errors.tail)
+            details = ("" if errors.is_shown else f"\n{errors.tail}".rstrip()) + self._explain(node, rank, errors.tail)
             self._end(Outcome(text=f"rank {rank} on {node.host.name} {ending(int(status))}{details}"))
         elif not self._running:
             self._end(Outcome(0, self._describe_unjoined("never called"), is_final=True))
@@ -316,6 +355,7 @@ class Attempt:
         self._end(Outcome(128 + number, f"the job was ended by {number.name}", is_final=True, stop=stop))
 
     async def _wind_up(self, outcome: Outcome) -> None:
+        log.debug("stopping the ranks, and fetching their last files")
         stops = (node.line.ask("stop", number=outcome.stop[0], seconds=outcome.stop[1]) for node in self._nodes)
         await asyncio.gather(*stops, return_exceptions=True)
         sys.stdout.flush()

@@ -3,15 +3,16 @@ import asyncio
 import contextlib
 import os
 import pathlib
+import platform
 import secrets
 import signal
-import tempfile
 import time
 
-from mycel._base import _errors
+from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _payload, _plan, _survey
+from mycel._ranks import _arguments, _log, _payload, _plan, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
+from mycel._ranks._log import log
 from mycel._ranks._output import Output
 from mycel._scripts import _launch_modules
 from mycel._scripts._launch import amount, say
@@ -41,6 +42,8 @@ class Command:
         plan = _plan.make(hosts, self._options, self._has_cards)
         if not self._options.nnodes and not self._job.restarts:  # only a restart does without a planned host
             plan.least = plan.most = max(len(plan.candidates) + sum(one.id in self._lost for one in plan.left_out), 1)
+        log.debug("planned %d to %d hosts, on %s; candidates: %s", plan.least, plan.most,
+                  "GPUs" if plan.has_cards else "processors", _plan.names_of(plan.candidates))
         return plan
 
     def _await_plan(self) -> _plan.Plan:
@@ -77,7 +80,7 @@ class Command:
         job = self._job
         _survey.measure_bandwidth(job.mesh, plan.hosts, self._options.dry_run)
         for line in [*_plan.describe_ranks(plan.hosts, plan.has_cards), *_plan.describe_others(plan)]:
-            if not self._options.quiet or line.startswith(("warning", "left out", "no further")):
+            if not self._options.quiet or isinstance(line, _plan.Alert):
                 say(line)
         if plan.is_local:
             return
@@ -96,9 +99,8 @@ class Command:
         options = self._options
         for folder in filter(None, [options.output, options.log_dir]):
             os.makedirs(folder, exist_ok=True)
-        if not self._job.logs and any([*options.redirects.values(), *options.tee.values()]):
-            self._job.logs = tempfile.mkdtemp(prefix=f"{self._job.run_id}_".replace("/", "_"), dir=options.log_dir)
-            say(f"the ranks' logs go to {self._job.logs}")
+        if any([*options.redirects.values(), *options.tee.values()]):
+            self._job.make_logs()
 
     def _release(self) -> None:
         if self._attempt:
@@ -140,9 +142,13 @@ def main(words: list[str]) -> int:
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
         options = _arguments.parse(words)
+        if options.verbose:
+            _log.print_steps()
+            log.debug("mycel %s, Python %s, %s", _version.read(), platform.python_version(), platform.platform())
         os.environ.update(options.reach.env)
         return Command(options).run()
     except (_errors.Error, OSError) as error:
+        log.debug("the command ends with %s", type(error).__name__)
         say(str(error))
         return next((status for kind, status in STATUSES.items() if isinstance(error, kind)), 1)
     except KeyboardInterrupt:

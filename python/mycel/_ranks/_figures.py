@@ -1,7 +1,8 @@
 """A job's figures for the overview of trainings (node/task/ranks/figures.c), from its ranks' reports. Pure.
 
-A rank *computes* while none of its collectives is open. The rank that spends the least time in collectives waits for
-no other one, so that time counts as *sending* for all, and the rest of a rank's as *waiting*.
+A rank *computes* while its GPU is busy, or none of its collectives is open. The rank that spends the least of its other
+time in collectives waits for no other one, so that time counts as *sending* for all, and the rest of a rank's as
+*waiting*.
 """
 import collections
 import dataclasses

@@ -3,7 +3,6 @@ import contextlib
 import ctypes
 import functools
 import importlib
-import inspect
 import os
 import pathlib
 import sys
@@ -13,31 +12,15 @@ from types import ModuleType, TracebackType
 from typing import Any
 
 from mycel._ranks import _rank
+from mycel._ranks._intercept import Call, Given, intercept, replace
 from mycel._ranks._steps import Steps
 from mycel._scripts import _launch_libraries, _launch_variables, _reports
 
 MAX_MISSED = 1000  # paths that a rank reports
 M_MMAP_THRESHOLD, MIN_MAPPED_BYTES = -3, 1 << 20  # for mallopt(3)
-Given = dict[str, Any]  # a call's arguments, by their names
-
-
-def _replace(owner: object, name: str, function: Callable[..., object]) -> None:
-    functools.update_wrapper(function, getattr(owner, name))
-    if isinstance(owner, ModuleType):
-        function.__module__ = owner.__name__  # pickle looks for it there
-    setattr(owner, name, function)
-
-
-def _intercept(owner: object, name: str, change: Callable[[Callable[[], Any], Given], object]) -> None:
-    """`change` gets the call, and its arguments, which it may alter first."""
-    original = getattr(owner, name)
-    signature = inspect.signature(original)
-
-    def intercepted(*arguments: object, **named: object) -> object:
-        bound = signature.bind(*arguments, **named)
-        bound.apply_defaults()
-        return change(lambda: original(*bound.args, **bound.kwargs), bound.arguments)
-    _replace(owner, name, intercepted)
+# Functions of distributed_c10d.py that the mesh's backend changes (CHANGES in mycel/torch/_backend/rank.py).
+C10D_FUNCTIONS = ("rendezvous", "_new_process_group_helper", "_create_process_group_wrapper", "batch_isend_irecv",
+                  "split_group", "_set_pg_timeout")
 
 
 def _report_exception(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
@@ -51,46 +34,60 @@ def _report_exception(kind: type[BaseException], error: BaseException, trace: Tr
 
 # ---- PyTorch ----
 
+@functools.cache
+def _load_backend() -> ModuleType:
+    """PyTorch isn't complete before the script first calls it."""
+    try:
+        return importlib.import_module("mycel.torch._backend.rank")
+    except ImportError as error:
+        _rank.refuse(f"rank {_rank.RANK} can't use the mesh: {error}")
+
+
+def _call_backend(name: str, call: Call, given: Given) -> object:
+    return _load_backend().CHANGES[name](call, given)
+
+
 def _change_groups(c10d: ModuleType) -> None:
-    """init_process_group, new_group and DeviceMesh all end in these two functions, whatever the script has imported."""
-    def backend() -> ModuleType:
-        return importlib.import_module("mycel.torch._backend.rank")  # PyTorch isn't complete before the first call
-
-    def make_group(call: Callable[[], Any], given: Given) -> object:
-        if given["group_size"] > 1:
+    """It runs before any module imports these functions. The backend refuses a PyTorch that lacks one that it needs."""
+    def initialize(call: Call, _given: Given) -> None:
+        if _rank.JOB:
+            _load_backend()
+        call()
+        if c10d.get_world_size() > 1:
             _rank.ask("joined")
-        return backend().make_group(call, given) if _rank.JOB else call()
 
-    _intercept(c10d, "_new_process_group_helper", make_group)
-    if _rank.JOB:
-        _intercept(c10d, "rendezvous", lambda call, given: backend().meet(call, given))
+    intercept(c10d, "init_process_group", initialize)
+    for name in C10D_FUNCTIONS:
+        if _rank.JOB and hasattr(c10d, name):
+            intercept(c10d, name, functools.partial(_call_backend, name))
 
 
 def _change_checkpoints(filesystem: ModuleType) -> None:
     """A distributed checkpoint is written without a barrier. Its shards must be on all hosts before its .metadata,
     which marks it as complete, and that before `save` returns."""
-    def then_publish(call: Callable[[], Any], _given: Given) -> object:
+    def then_publish(call: Call, _given: Given) -> object:
         result = call()
         _rank.publish()
         return result
 
     for name in ("write_data", "finish"):
-        _intercept(filesystem._FileSystemWriter, name, then_publish)
+        intercept(filesystem.FileSystemWriter, name, then_publish)
 
 
 def _change_sharding(fsdp: ModuleType) -> None:
     """glibc keeps the gathered layers that FSDP frees, up to several times the shards. In a lender's sandbox that would
     count against the lent memory, so large tensors get mappings of their own."""
-    def shard(call: Callable[[], Any], _given: Given) -> object:
+    def shard(call: Call, _given: Given) -> object:
         ctypes.CDLL(None).mallopt(M_MMAP_THRESHOLD, MIN_MAPPED_BYTES)
         return call()
 
-    _intercept(fsdp, "fully_shard", shard)
+    if hasattr(fsdp, "fully_shard"):
+        intercept(fsdp, "fully_shard", shard)
 
 
 def _change_trainer(module: ModuleType) -> None:
     """A Trainer's rank that finds no checkpoint goes on with another model than rank 0's."""
-    def train(call: Callable[[], Any], given: Given) -> object:
+    def train(call: Call, given: Given) -> object:
         settings, resumed = given["self"].args, given.get("resume_from_checkpoint")
         reloads = settings.load_best_model_at_end and not settings.save_on_each_node
         if (reloads or resumed is True) and not _rank.is_common(settings.output_dir, "output", "written"):
@@ -102,19 +99,19 @@ def _change_trainer(module: ModuleType) -> None:
         return call()
 
     if _rank.HOSTS > 1:
-        _intercept(module.Trainer, "train", train)
+        intercept(module.Trainer, "train", train)
 
 
 def _watch_trainer(module: ModuleType) -> None:
     """A Trainer knows its steps, and logs the same numbers in all ranks."""
-    def report(call: Callable[[], Any], given: Given) -> object:
+    def report(call: Call, given: Given) -> object:
         state, logs = given["state"], given.get("logs") or {}
         loss = {"loss": logs["loss"]} if isinstance(logs.get("loss"), float) else {}
         _reports.pass_on(loss | _reports.pick_evaluations(logs), int(state.global_step), int(state.max_steps))
         return call()
 
     for name in ("on_train_begin", "on_log"):
-        _intercept(module.CallbackHandler, name, report)
+        intercept(module.CallbackHandler, name, report)
 
 
 # ---- files ----
@@ -145,7 +142,7 @@ def _sort_listings() -> None:
         return lambda path=None: order(original(path))
 
     for name, order in (("listdir", sorted), ("scandir", _SortedEntries)):
-        _replace(os, name, arranged(getattr(os, name), order))
+        replace(os, name, arranged(getattr(os, name), order))
         os.supports_fd.add(getattr(os, name))
 
 
@@ -167,7 +164,7 @@ def _watch_missed_files() -> None:
 
     for owner, names in ((os.path, ("exists", "isfile", "isdir")), (pathlib.Path, ("exists", "is_file", "is_dir"))):
         for name in names:
-            _replace(owner, name, watched(getattr(owner, name)))
+            replace(owner, name, watched(getattr(owner, name)))
 
 
 def _refuse_variable(name: str) -> None:
@@ -188,7 +185,7 @@ def install() -> None:
     if _rank.HOSTS > 1:
         _sort_listings()
     if _rank.MIRROR:
-        changes["torch.distributed.fsdp"] = _change_sharding
+        changes["torch.distributed.fsdp"] = changes["torch.distributed._composable.fsdp"] = _change_sharding
         _watch_missed_files()
         _launch_variables.watch(os.environ["MYCEL_RANKS_UNSENT"].split(), _rank.MIRROR, _refuse_variable)
     _launch_libraries.change_on_import(changes)

@@ -13,6 +13,7 @@ from mycel._base._errors import Error
 from mycel._ranks import _console, _figures, _output, _start, _survey, _transfer
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._line import Handlers, Line
+from mycel._ranks._log import log
 from mycel._ranks._plan import MAX_NAMED, counted
 from mycel._ranks._remedies import shorten
 from mycel._scripts._launch import amount, say
@@ -39,6 +40,7 @@ class Node:
         self._cleanup = contextlib.ExitStack()
 
     async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers) -> None:
+        log.debug("starting the agent on %s, for ranks %d to %d", self.host.name, self.ranks[0], self.ranks[-1])
         ours, theirs = socket.socketpair()
         with theirs:
             if self.host.is_local:
@@ -53,6 +55,8 @@ class Node:
         self._cleanup.callback(self._hang_up, ours.dup())
         self.line = Line(*await asyncio.open_unix_connection(sock=ours), {**handlers, "piece": self._inbox.add_piece})
         self._cleanup.callback(self.line.close, "it was given up")
+        if self._options.verbose:
+            self.line.tell("verbose")
 
     @staticmethod
     def _hang_up(end: socket.socket) -> None:
@@ -66,7 +70,7 @@ class Node:
     # ---- a lender, before the start ----
 
     def _judge(self, found: dict[str, Any]) -> None:
-        why = plain(found["why"]) or _survey.judge_torch(found["torch"])
+        why = plain(found["why"]) or _survey.judge_torch(found["torch"], self._options)
         seen = [_survey.Card(**card) for card in found["cards"]]
         if not why and len(seen) < len(self._cards):
             unseen = {card.pci for card in self._cards} - {card.pci for card in seen}
@@ -78,6 +82,7 @@ class Node:
             self._job.unfit[self.host.id] = why
             raise Unfit(why)
         self._cards = seen[:len(self._cards)]
+        self.host.versions = self.host.versions | {"torch": plain(found["torch"])}
 
     async def _shares_disk(self, folder: str) -> bool:
         if not any(is_within(folder, lent) and is_writable for lent, is_writable in self._options.reach.folders):
@@ -102,6 +107,7 @@ class Node:
         names = (await self.line.ask("offer", rows=entries, surroundings=surroundings))["names"]
         wanted = {name: entries[name] for name in names}
         self.activity = f"gets {amount(sum(entry.size for entry in wanted.values()))} of files"
+        log.debug("%s %s: %d of %d paths", self.host.name, self.activity, len(wanted), len(entries))
         for name in wanted.keys() - await _transfer.send(self.line, "/", wanted):
             if not copied or not is_within(f"/{name}", copied):  # a later round brings those
                 raise Error(f"/{name} has changed while it was being sent")

@@ -27,8 +27,22 @@ from mycel._workers._world import is_within
 SHARED_VARIABLE = re.compile(r"(ACCELERATE|FSDP|PARALLELISM_CONFIG|PL|TORCH_DISTRIBUTED|TORCHDYNAMO|TOKENIZERS)_.*"
                              r"|(OMP|MKL)_NUM_THREADS|PYTHON(HASHSEED|OPTIMIZE|WARNINGS)|TORCH_COMPILE_DISABLE"
                              r"|CUBLAS_WORKSPACE_CONFIG|PYTORCH_.*ALLOC_CONF|WANDB_MODE|TQDM_DISABLE")
+# PyTorch's settings that suit any host. None names a path, a device or a network.
+TORCH_SETTINGS = frozenset({
+    "TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD", "TORCH_FORCE_WEIGHTS_ONLY_LOAD",
+    "TORCH_ALLOW_TF32_CUBLAS_OVERRIDE", "NVIDIA_TF32_OVERRIDE", "TORCH_CUDNN_V8_API_DISABLED",
+    "TORCH_LINEAR_FLATTEN_3D", "PYTORCH_JIT", "PYTORCH_NO_CUDA_MEMORY_CACHING", "CUDA_LAUNCH_BLOCKING",
+    "TORCH_DIST_INIT_BARRIER", "TORCH_DIST_NAN_CHECK", "TORCH_COMPILER_COLLECTIVES",
+    "TORCH_LOGS", "TORCH_CPP_LOG_LEVEL", "TORCH_SHOW_CPP_STACKTRACES", "TORCH_DISABLE_ADDR2LINE",
+})
 ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
 KEPT_PREFIX = "mycel-kept-"
+
+
+def _is_shared(variable: str) -> bool:
+    if _launch_secrets.VARIABLE.fullmatch(variable):
+        return False
+    return variable in TORCH_SETTINGS or bool(SHARED_VARIABLE.fullmatch(variable))
 
 
 def _python_files(top: str) -> Iterator[pathlib.Path]:
@@ -116,8 +130,7 @@ class Payload:
 
     def surroundings(self) -> dict[str, object]:
         """The fields of mycel/_ranks/_mirror.py."""
-        shared = {name: value for name, value in os.environ.items()
-                  if SHARED_VARIABLE.fullmatch(name) and not _launch_secrets.VARIABLE.fullmatch(name)}
+        shared = {name: value for name, value in os.environ.items() if _is_shared(name)}
         reach = self._options.reach
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
                 "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),

@@ -4,12 +4,17 @@ import dataclasses
 from collections.abc import Iterator
 
 from mycel._base._errors import LimitReached
+from mycel._ranks import _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
-from mycel._ranks._survey import UNTRUSTED, Host, judge_torch
+from mycel._ranks._survey import Host, judge_torch
 from mycel._scripts._launch import amount
 
 MAX_CANDIDATES = 96  # as in sched/gang.h
 MAX_NAMED = 8
+
+
+class Alert(str):
+    """A line of the plan that --quiet shows, too."""
 
 
 def counted(number: int, noun: str) -> str:
@@ -62,7 +67,8 @@ def _give_ranks(host: Host, wanted: int | str | None, has_cards: bool) -> None:
     if has_cards and len(host.cards) < host.ranks:
         verb = "has" if host.is_local else "lends"
         lack = f"{verb} {counted(len(host.cards), 'usable card')}, and its ranks need {host.ranks}"
-        _leave_out(host, host.no_card or lack)
+        flag = f" (--nproc-per-node {wanted})" if host.cards else ""
+        _leave_out(host, (host.no_card or lack) + flag)
     elif host.ranks > MAX_HOST_RANKS:
         raise LimitReached(f"{host.name} would get {host.ranks} ranks, and a host has at most {MAX_HOST_RANKS}: "
                            "give --nproc-per-node a number")
@@ -82,7 +88,7 @@ def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> 
     for host in hosts:
         if not host.why:
             _give_ranks(host, options.nproc_per_node, has_cards)
-    if not here.why and (why := judge_torch(here.versions["torch"])):
+    if not here.why and (why := judge_torch(here.versions["torch"], options)):
         for host in hosts[1:]:
             _leave_out(host, f"can't take part, since this machine {why}")
     candidates = [host for host in hosts if not host.why]
@@ -103,6 +109,19 @@ def _describe_host(host: Host, has_cards: bool) -> str:
     return f"{', '.join(room)}, {amount(host.memory_bytes)}; {versions}; {bandwidth}"
 
 
+def describe_torch_versions(hosts: list[Host]) -> str:
+    """Empty, unless the hosts' PyTorchs differ in more than their patch level or their build."""
+    by_version = collections.defaultdict(list)
+    for host in hosts:
+        if version := host.versions.get("torch"):
+            by_version[version].append(host)
+    if len(set(map(_torch_version.parse, by_version))) < 2:
+        return ""
+    listed = "; ".join(f"{version} on {names_of(owners)}" for version, owners in by_version.items())
+    return (f"the hosts have different versions of PyTorch ({listed}). DDP works across versions, but FSDP and other "
+            "parts may call different collectives, or pickle different classes")
+
+
 def describe_ranks(hosts: list[Host], has_cards: bool) -> Iterator[str]:
     size, first = sum(host.ranks for host in hosts), 0
     batch = f"; as under torchrun, a step takes {size} of the script's batches" if size > 1 else ""
@@ -112,25 +131,30 @@ def describe_ranks(hosts: list[Host], has_cards: bool) -> Iterator[str]:
         yield f"  {span} on {host.name}: {_describe_host(host, has_cards)}"
         first += host.ranks
     if len({host.ranks for host in hosts}) > 1:
-        yield ("warning: the hosts have unequal numbers of ranks, and Lightning and some scripts assume equal ones. "
-               f"--nproc-per-node {min(host.ranks for host in hosts)} gives these")
+        yield Alert("warning: the hosts have unequal numbers of ranks, and Lightning and some scripts assume equal "
+                    f"ones. --nproc-per-node {min(host.ranks for host in hosts)} gives these")
+    if versions := describe_torch_versions(hosts):
+        yield Alert(f"warning: {versions}")
     if resting := [host for host in hosts if host.may_rest]:
         yield (f"note: the job fails if {names_of(resting)} should rest, as a lender does while its owner needs it. "
                "--max-restarts starts the job again")
 
 
 def describe_others(plan: Plan) -> Iterator[str]:
-    if not plan.is_local and (spare := plan.candidates[plan.most:]):
-        yield f"spare: {names_of(spare)}"
+    if spare := plan.candidates[plan.most:]:
+        limit = f"{names_of(spare)}, since --nnodes allows {counted(plan.most, 'host')}"
+        yield Alert(f"left out: {limit}") if plan.is_local else f"spare: {limit}"
     by_reason = collections.defaultdict(list)
     for host in plan.left_out:
         by_reason[host.why].append(host)
     for why, hosts in by_reason.items():
-        yield f"left out: {'each of ' * (len(hosts) > 1)}{names_of(hosts)} {why}"
+        yield Alert(f"left out: {'each of ' * (len(hosts) > 1)}{names_of(hosts)} {why}")
     is_short = len(plan.candidates) < plan.least or all(host.is_local for host in plan.candidates)
-    if is_short and (names := [host.name for host in by_reason[UNTRUSTED][:MAX_NAMED]]):
-        yield (f"no further host takes part without --trust {','.join(names)}. Ranks unpickle each other's bytes, so "
-               "that flag lets these members run any code as you on this machine, and read the job's files")
+    names = [host.name for host in plan.left_out if host.lacks_trust][:MAX_NAMED]
+    if is_short and names:
+        yield Alert(f"no further host takes part without --trust {','.join(names)}. Ranks unpickle each other's bytes, "
+                    "so that flag lets these members run any code as you on this machine, and read the job's files")
     yield from (f"note: {host.name} {host.no_card}" for host in plan.hosts if host.no_card)
     if not plan.has_cards and not plan.is_local and (idle := [host for host in plan.hosts if host.cards]):
-        yield f"warning: with this --nproc-per-node the ranks use processors, and not the cards of {names_of(idle)}"
+        yield Alert("warning: with this --nproc-per-node the ranks use processors, and not the cards of "
+                    + names_of(idle))

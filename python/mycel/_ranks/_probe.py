@@ -2,10 +2,12 @@
 
 That runs in a process of its own, since importing PyTorch takes seconds and much memory.
 """
+import ctypes
 import importlib.util
 import json
 import os
 import pathlib
+from types import ModuleType
 
 
 def _read_build() -> dict[str, object]:
@@ -27,12 +29,24 @@ def find_vendor() -> str:
     return "amd" if build.get("hip") else "nvidia" * bool(build.get("cuda"))
 
 
+def _find_address(torch: ModuleType, index: int) -> str:
+    """The GPU's PCI address, by which its peer knows it. If PyTorch doesn't tell it, the vendor's runtime does."""
+    gpu = torch.cuda.get_device_properties(index)
+    if hasattr(gpu, "pci_bus_id"):
+        return f"{gpu.pci_domain_id:04x}:{gpu.pci_bus_id:02x}:{gpu.pci_device_id:02x}.0"
+    function = "hipDeviceGetPCIBusId" if find_vendor() == "amd" else "cudaDeviceGetPCIBusId"
+    address = ctypes.create_string_buffer(32)
+    for scope in (ctypes.CDLL(None), ctypes.CDLL(torch._C.__file__)):  # in the loader's order
+        if hasattr(scope, function) and scope[function](address, len(address), index) == 0:
+            return address.value.decode().lower()
+    return ""
+
+
 def _list_cards() -> list[dict[str, object]]:
-    cuda = importlib.import_module("torch").cuda
-    cards = map(cuda.get_device_properties, range(cuda.device_count() if cuda.is_available() else 0))
-    return [{"name": card.name, "memory_bytes": card.total_memory, "index": index,
-             "pci": f"{card.pci_domain_id:04x}:{card.pci_bus_id:02x}:{card.pci_device_id:02x}.0"
-                    if hasattr(card, "pci_bus_id") else ""} for index, card in enumerate(cards)]
+    torch = importlib.import_module("torch")
+    cards = map(torch.cuda.get_device_properties, range(torch.cuda.device_count() if torch.cuda.is_available() else 0))
+    return [{"name": card.name, "memory_bytes": card.total_memory, "index": index, "pci": _find_address(torch, index)}
+            for index, card in enumerate(cards)]
 
 
 if __name__ == "__main__":

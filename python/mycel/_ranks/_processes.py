@@ -11,10 +11,12 @@ from collections.abc import Iterator
 from mycel._mesh import Mesh
 from mycel._ranks._console import STDERR, STDOUT
 from mycel._ranks._line import Line
+from mycel._ranks._log import log
 
 PR_SET_PDEATHSIG = 1
 READ_BYTES = 1 << 16
 MAX_ECHOED_BYTES = 16 << 20
+ERROR_FILE, MAX_ERROR_BYTES = "TORCHELASTIC_ERROR_FILE", 16 << 20  # PyTorch's `@record` writes it
 LAST_OUTPUT_SECONDS = 2  # a rank's daemon may keep its pipes open
 
 
@@ -58,10 +60,12 @@ class RankProcess:
     def __init__(self, line: Line, local_rank: int, words: list[str], variables: dict[str, str], relayed: int,
                  prefix: str) -> None:
         self._line, self._local_rank, self._prefix = line, local_rank, prefix
+        self._rank, self._error_path = variables["RANK"], variables[ERROR_FILE]
         self.ended = asyncio.Event()
         output, errors = (subprocess.PIPE if relayed & stream else None for stream in (STDOUT, STDERR))
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
                                          preexec_fn=_die_with_parent)
+        log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self._exited = asyncio.Event()
         line.spawn(self._follow())
 
@@ -89,10 +93,17 @@ class RankProcess:
                 self._line.tell("output", data, local_rank=self._local_rank, stream=stream)
                 await self._line.drain()
 
+    def _send_error_file(self) -> None:
+        with contextlib.suppress(OSError), open(self._error_path, "rb") as file:
+            if data := file.read(MAX_ERROR_BYTES):
+                self._line.tell("error_file", data, local_rank=self._local_rank)
+
     async def _follow(self) -> None:
         relays = asyncio.gather(self._relay(STDOUT), self._relay(STDERR), return_exceptions=True)
         await self._exited.wait()
         await asyncio.wait([relays], timeout=LAST_OUTPUT_SECONDS)
         status = self._process.returncode
+        log.debug("rank %s has ended with status %d", self._rank, status)
+        self._send_error_file()
         self._line.tell("exited", local_rank=self._local_rank, status=128 - status if status < 0 else status)
         self.ended.set()

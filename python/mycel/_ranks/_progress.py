@@ -24,7 +24,7 @@ class Report:
     """One rank's totals."""
 
     seconds: float = 0
-    waited_seconds: float = 0  # with an unfinished collective
+    waited_seconds: float = 0  # with an unfinished collective, and an idle GPU
     collectives: int = 0
     tensor_bytes: int = 0
     groups: dict[str, GroupState] = dataclasses.field(default_factory=dict)

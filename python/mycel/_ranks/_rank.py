@@ -1,10 +1,13 @@
 """A rank's calls of its host's agent. Each has a connection of its own, so any thread or child may call."""
+import collections
 import contextlib
 import functools
 import json
+import math
 import os
 import socket
 import sys
+import time
 from collections.abc import Iterator
 from typing import NoReturn, cast
 
@@ -14,7 +17,9 @@ from mycel._workers._world import is_within
 AGENT, HOME, JOB, MIRROR, FOLDERS, LOCAL_RANK = (os.environ.get(f"MYCEL_RANKS_{name}", "")
                                                  for name in ("AGENT", "HOME", "JOB", "MIRROR", "FOLDERS", "LOCAL"))
 RANK, SIZE, HOSTS = (int(os.environ.get(name, 0)) if JOB else 0 for name in ("RANK", "WORLD_SIZE", "GROUP_WORLD_SIZE"))
+IS_VERBOSE = "MYCEL_RANKS_VERBOSE" in os.environ
 MAX_ADDRESS_BYTES = 107
+_publications: collections.deque[list[float]] = collections.deque(maxlen=1024)  # the start and end of the latest ones
 
 
 @contextlib.contextmanager
@@ -51,6 +56,13 @@ def ask(verb: str, timeout: float | None = None, **fields: object) -> object:
     raise ConnectionError("the job of mycel torchrun has ended")
 
 
+def log(text: str) -> None:
+    """A line for -v. A rank doesn't use `logging`, which belongs to its script."""
+    if IS_VERBOSE:
+        with contextlib.suppress(OSError):
+            tell("log", text=text)
+
+
 @functools.cache
 def folders() -> dict[str, list[str]]:
     """The paths that all hosts have: the "output", those that are lent to be "written", and those to be "read"."""
@@ -63,7 +75,20 @@ def is_common(path: str, *kinds: str) -> bool:
 
 def publish() -> int:
     """Returns when all hosts have this host's changes to the folder of --output, with that round's number."""
-    return cast(int, ask("publish")) if folders()["output"] else 0
+    if not folders()["output"]:
+        return 0
+    span = [time.monotonic(), math.inf]
+    _publications.append(span)
+    try:
+        return cast(int, ask("publish"))
+    finally:
+        span[1] = time.monotonic()
+
+
+def count_publishing_seconds(last_seconds: float) -> float:
+    """The time in `publish` within so many seconds before now. Any thread."""
+    now = time.monotonic()
+    return sum(max(min(end, now) - max(start, now - last_seconds), 0) for start, end in _publications.copy())
 
 
 def pass_barrier(number: int) -> None:

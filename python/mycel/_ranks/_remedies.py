@@ -34,5 +34,3 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
     elif re.search("No such file|not found|does not exist|(n't|not) find", message):
         yield (f"{member} has only the files that the plan lists. --send PATH adds others, and '--output .' shares all "
                "that ranks make in the working folder")
-    elif "operation mismatch" in message:
-        yield "the ranks have called different collectives, as they may if one lacks a file that another has"

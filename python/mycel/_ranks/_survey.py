@@ -7,7 +7,6 @@ import importlib.metadata
 import json
 import os
 import platform
-import re
 import subprocess
 import sys
 import time
@@ -16,18 +15,17 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error
 from mycel._mesh import Mesh
-from mycel._ranks import _probe
+from mycel._ranks import _probe, _torch_version
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
+from mycel._ranks._log import log
 from mycel._scripts._launch_member import LIBRARIES
 from mycel._shipping import _reach
 
 LEVEL = 30  # of members that run ranks (gossip/level.h)
-MIN_TORCH = (2, 15)
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
 STARTING_SECONDS, RETRY_SECONDS = 30, 0.1
-UNTRUSTED = "isn't trusted"
 
 
 @dataclasses.dataclass
@@ -46,6 +44,7 @@ class Host:
     site: str
     is_local: bool
     shares_machine: bool = False  # it is another peer on this machine
+    lacks_trust: bool = False
     why: str = ""  # it is left out; continues a sentence that begins with its name
     may_return: bool = False  # that reason may pass by itself
     cards: list[Card] = dataclasses.field(default_factory=list)
@@ -61,17 +60,20 @@ class Host:
     @property
     def remedy(self) -> str:
         """For `why`. A running job doesn't grow."""
-        if self.why == UNTRUSTED:
+        if self.lacks_trust:
             return f"if you trust it, start the job with --trust {self.name}"
         return "start the job again once that has changed"
 
 
-def judge_torch(version: str) -> str:
-    """The reason why it can't have the mesh's backend; else an empty text."""
-    if tuple(map(int, re.findall(r"\d+", version)[:2])) >= MIN_TORCH:
-        return ""
+def judge_torch(version: str, options: Options) -> str:
+    """The reason why a host with this PyTorch can't share the job with others; else an empty text."""
+    number = _torch_version.parse(version)
     found = f"PyTorch {plain(version)}" if version else "no PyTorch"
-    return f"has {found}, and ranks on several hosts need {MIN_TORCH[0]}.{MIN_TORCH[1]} or newer"
+    if number < _torch_version.OLDEST:
+        return "has {}, and ranks on several hosts need {}.{} or newer".format(found, *_torch_version.OLDEST)
+    if number < _torch_version.OLDEST_UNASKED and not options.trust and not options.nnodes:
+        return f"has {found}, with which a job takes a further host only by --trust or --nnodes"
+    return ""
 
 
 @functools.cache
@@ -99,7 +101,7 @@ def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
     host.cpus, host.versions = len(os.sched_getaffinity(0)), _own_versions()
 
 
-def _describe_lender(host: Host, offer: dict[str, Any], is_own_machine: bool) -> None:
+def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own_machine: bool) -> None:
     if offer["why"]:
         host.why, host.may_return = plain(offer["why"]), bool(offer["may_return"])
         return
@@ -118,7 +120,9 @@ def _describe_lender(host: Host, offer: dict[str, Any], is_own_machine: bool) ->
     host.cards = [Card(plain(card["name"]), plain(card["pci"]).lower(), int(card["memory_bytes"]), int(card["bit"]))
                   for card in cards]
     if "torch" in host.versions:  # else the agent finds out
-        host.why = judge_torch(host.versions["torch"])
+        host.why = judge_torch(host.versions["torch"], options)
+    if "torch" in host.versions and "Python" not in host.versions:  # An offer names only versions from 3.10 on.
+        host.why = "lends a Python before 3.10, and ranks need 3.10 or newer"
 
 
 def reach_of(options: Options) -> str:
@@ -126,14 +130,22 @@ def reach_of(options: Options) -> str:
     return "".join(_reach.words(options.reach._replace(env=()))[1:])
 
 
-def _fetch_offer(mesh: Mesh, options: Options, host: Host) -> dict[str, Any]:
+def _fetch_offer(mesh: Mesh, host: Host, reach: str) -> dict[str, Any]:
     """Waits for a member that is trying its sandbox, as it does at its start and after each change of its settings."""
     end = time.monotonic() + STARTING_SECONDS
     while True:
-        offer: dict[str, Any] = mesh.command("ranks_survey", member=host.id, reach=reach_of(options))["offer"]
+        offer: dict[str, Any] = mesh.command("ranks_survey", member=host.id, reach=reach)["offer"]
         if not _refusals.has(offer["why"], _refusals.STARTING) or time.monotonic() > end:
             return offer
         time.sleep(RETRY_SECONDS)
+
+
+def _name_reach_flags(mesh: Mesh, options: Options, host: Host) -> None:
+    """Asks a refusing member again, to learn whether these flags alone keep it out."""
+    given = {"--folder": options.reach.folders, "--network": options.reach.network}
+    flags = [flag for flag, value in given.items() if value]
+    if flags and not _fetch_offer(mesh, host, "")["why"]:
+        host.why += f"; it would take a job without {' and '.join(flags)}"
 
 
 def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None:
@@ -141,8 +153,13 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
         _describe_this_machine(host, mesh.command("ranks_survey", member=host.id)["offer"])
         return
     try:
-        _describe_lender(host, _fetch_offer(mesh, options, host), is_own_machine)
-    except Error:
+        offer = _fetch_offer(mesh, host, reach_of(options))
+        log.debug("%s offers %s", host.name, json.dumps(offer))
+        _describe_lender(host, offer, options, is_own_machine)
+        if offer["why"]:
+            _name_reach_flags(mesh, options, host)
+    except Error as error:
+        log.debug("the survey of %s has failed: %s", host.name, plain(error))
         host.why, host.may_return = "doesn't answer", True
     except (LookupError, TypeError, ValueError, AttributeError):
         host.why = "sent an invalid offer"
@@ -154,12 +171,16 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     if answer["peers"][0]["level"] < LEVEL:
         raise Error("this machine's peer runs mycel 1.5 or older: restart it with 'mycel down' and 'mycel up --detach'")
     for row in answer["peers"]:
-        if row["state"] == "left" or (options.standalone and not row["self"]):
+        is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
+        if row["state"] == "left" or (options.standalone and not is_wanted):
             continue
         host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"])
         host.shares_machine = row["same_host"] and not row["self"]
-        if not (row["self"] or (row["id"] in trusted if trusted else row["trusted"])):
-            host.why = UNTRUSTED
+        if not is_wanted:
+            host.lacks_trust = True
+            host.why = "isn't named in --trust" if row["trusted"] else "isn't trusted"
+        elif options.standalone and not host.is_local:
+            host.why = "can't take part, since --standalone keeps the job on this machine"
         elif row["level"] < LEVEL:
             host.why = f"runs mycel {row['version']}, and ranks need 1.6"
         elif row["state"] == "dead" or (row["id"] in lost and row["state"] != "alive"):

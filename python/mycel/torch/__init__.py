@@ -15,7 +15,6 @@ import contextlib
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-import torch
 import torch.distributed as dist
 
 from mycel import _aliases
@@ -36,19 +35,18 @@ def __getattr__(name: str) -> Any:
     """The backend's class is made when it is asked for, since DiLoCo works without it."""
     if name != "ProcessGroup":
         raise AttributeError(f"module 'mycel.torch' has no attribute '{name}'")
-    if not hasattr(dist.distributed_c10d, "C10DBackend"):
-        raise ImportError(f"PyTorch {torch.__version__} doesn't support Python backends: install 2.15 or newer. mycel.torch.DiLoCo works")
     from ._backend.process_group import ProcessGroup
     return ProcessGroup
 
 
-def _make(store: dist.Store, rank: int, size: int, timeout: timedelta) -> ProcessGroup:
-    return __getattr__("ProcessGroup")(open_link(store, rank, size, timeout.total_seconds()), timeout)  # type: ignore[no-any-return]
+def _make(store: dist.Store, rank: int, size: int, timeout: timedelta) -> ProcessGroup | dist.ProcessGroup:
+    from ._backend import process_group, versions
+    return versions.adapt(process_group.ProcessGroup(open_link(store, rank, size, timeout.total_seconds()), timeout))
 
 
 def register() -> None:
     """Makes the backend known to torch.distributed, which calls this itself where the package is installed."""
-    if "MYCEL" not in dist.Backend._plugins:
+    if not getattr(dist.Backend, "_plugins", {}).get("MYCEL"):
         dist.Backend.register_backend("mycel", _make, devices=["cpu", "cuda"])
     with contextlib.suppress(RuntimeError):  # it is known already
         dist.register_rendezvous_handler("mycel", rendezvous)

@@ -8,13 +8,13 @@ import torch
 import torch.distributed as dist
 
 import mycel
-from mycel._ranks._survey import judge_torch
+from mycel._ranks import _torch_version
 from mycel._scheduler._tasks import command_line
 
 
 def check_ranks(mesh: mycel.Mesh, device: torch.device) -> None:
     """Two ranks share the card of a machine that has only one. A PyTorch without the backend has no trial."""
-    if judge_torch(torch.__version__):
+    if _torch_version.parse(torch.__version__) < _torch_version.OLDEST:
         return
     words = [*command_line(mesh), "torchrun", "--standalone", "--nproc-per-node=2", "-m", __name__, device.type]
     variables = os.environ | {"PYTHON_EXEC": sys.executable, "MYCEL_RANKS_BACKEND": "mesh"}

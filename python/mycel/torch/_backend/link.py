@@ -18,6 +18,8 @@ import mycel
 from mycel._base._library import library
 from mycel.group import NAN
 
+from .time_limit import MAX_SECONDS, Status, TimeLimit, bounded
+
 if TYPE_CHECKING:
     from mycel import Group, Mesh, Message
 
@@ -25,11 +27,17 @@ if TYPE_CHECKING:
 
 KINDS = {"int32": "i32", "int64": "i64", "float16": "f16", "bfloat16": "bf16", "float32": "f32", "float64": "f64"}
 _HEAD = struct.Struct("<IqB")  # sender's rank, tag, whether more of the message follows
+_QUESTION = struct.Struct("<d")  # the seconds of a wait (time_limit.py); earlier releases ignore so short a request
+_STATUS = struct.Struct("<qd")  # its answer
+_ANSWER_S = 5  # for that answer; a rank that takes longer is stopped, or never lets another thread run
+_GROUP_LIMIT_S = 24 * 3600  # the longest timeout of a mesh's group (jobs/group/group.h)
 _PIECE = (4 << 20) - 64  # of a request's 4 MiB
 _WAITING = 64 << 20  # bytes of unread messages, above which senders wait
 _LOOK_S = 0.25  # between two looks at the store, while the other ranks are missing
+_FIRST_LOOK_S = 0.001
 _MEETING = 3  # further operations until the ranks of one host have their shared memory (client/host_meeting.h)
 log = logging.getLogger("mycel")
+Excuse = Callable[[float], float]  # gives the excused part of this rank's last so many seconds
 
 
 class Store(Protocol):
@@ -46,6 +54,7 @@ class Link(Protocol):
     rank: int
     size: int
     is_uniform: bool  # No rank has the package of 1.5 or before, which cuts no tensor and calls no `collective`.
+    limit: TimeLimit
 
     def all_reduce(self, data: memoryview, kind: str, op: str) -> None: ...
     def all_gather(self, data: bytes | memoryview) -> list[bytes]: ...
@@ -58,9 +67,9 @@ class Link(Protocol):
     def close(self) -> None: ...
 
 
-def _confirm(message: Message) -> None:
+def _reply(message: Message, answer: bytes = b"") -> None:
     with contextlib.suppress(mycel.Error):  # the sender is gone
-        message.reply(b"")
+        message.reply(answer)
 
 
 class _Inbox:
@@ -84,7 +93,7 @@ class _Inbox:
             if self.size > _WAITING and not more:  # a message that has begun must end, or nobody could receive it
                 self.held.append(message)
             else:
-                _confirm(message)
+                _reply(message)
             self.changed.notify_all()
 
     def take(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]:
@@ -98,7 +107,7 @@ class _Inbox:
             data = self.whole[key].popleft()
             self.size -= len(data)
             while self.held and self.size <= _WAITING:
-                _confirm(self.held.pop(0))
+                _reply(self.held.pop(0))
             return key[0], data
 
     def _first(self, rank: int | None, tag: int) -> tuple[int, int] | None:
@@ -111,43 +120,63 @@ class _Inbox:
 class MeshLink:
     """A link through this machine's peer. `group` belongs to it."""
 
-    def __init__(self, mesh: Mesh, group: Group) -> None:
+    def __init__(self, mesh: Mesh, group: Group, timeout: float = MAX_SECONDS, excuse: Excuse | None = None) -> None:
         info = group.info
         self.rank, self.size = info.rank, info.programs
         self.is_uniform = self.size == 1
-        self._mesh, self._group = mesh, group
+        self._mesh, self._group, self._excuse = mesh, group, excuse
         self._topic = f"torch/{group.name}"
         self._inbox = _Inbox()
         self._messages = mesh.subscribe(f"{self._topic}/{self.rank}", requests=True)
         self._members = group.all_gather(mesh.members()[0].key)
+        self.limit = TimeLimit(timeout, self._ask_ranks, self.cancel)
         threading.Thread(target=self._read, name="mycel messages", daemon=True).start()
 
     def _read(self) -> None:
         for message in self._messages:
+            if message.is_request and len(message.data) == _QUESTION.size and message._sender in self._members:
+                _reply(message, _STATUS.pack(*self._find_status(*_QUESTION.unpack(message.data))))
             if not message.is_request or len(message.data) < _HEAD.size:
                 continue
             source = _HEAD.unpack_from(message.data)[0]
             if source < self.size and self._members[source] == message._sender:  # recv_object_list unpickles what it gets
                 self._inbox.add(message)
 
+    def _find_status(self, waited: float) -> Status:
+        return Status(self.limit.begun, self._excuse(waited) if self._excuse else 0)
+
+    def _ask_ranks(self, waited: float) -> dict[int, Status]:
+        """It ends at the first silent rank."""
+        answers = {self.rank: self._find_status(waited)}
+        for rank, member in enumerate(self._members):
+            if rank == self.rank:
+                continue
+            try:
+                answer = self._mesh.request(member, f"{self._topic}/{rank}", _QUESTION.pack(waited), _ANSWER_S)
+                answers[rank] = Status(*_STATUS.unpack(answer))
+            except (mycel.Error, struct.error):
+                answers[rank] = Status(-1, 0)
+                break
+        return answers
+
     def all_reduce(self, data: memoryview, kind: str, op: str) -> None:
         if len(data):
-            self._group.all_reduce(data, KINDS[kind], op, flags=NAN)
+            self.limit.run(lambda: self._group.all_reduce(data, KINDS[kind], op, flags=NAN))
 
     def all_gather(self, data: bytes | memoryview) -> list[bytes]:
-        return self._group.all_gather(data)
+        return self.limit.run(lambda: self._group.all_gather(data))
 
     def exchange(self, sent: Sequence[memoryview], received: Sequence[memoryview | None]) -> bool:
         """Between ranks of one host: sends one piece to all, or one to each, and fills the places that aren't None. False for all ranks: nothing
         has moved, and they must go on with `all_gather`."""
-        return self._group._exchange_on_host(sent, received)
+        return self.limit.run(lambda: self._group._exchange_on_host(sent, received))
 
     def collective(self, collective: Collective, following: Sequence[Collective] = ()) -> bool:
         """False for all ranks: nothing was received, and they must go on with `all_reduce` or `all_gather`."""
-        return self.is_uniform and collective.run(self._group, following)
+        return self.is_uniform and self.limit.run(lambda: collective.run(self._group, following))
 
     def try_briefly(self, collective: Collective) -> bool:
-        return self.is_uniform and collective.try_briefly(self._group)
+        return self.is_uniform and self.limit.run(lambda: collective.try_briefly(self._group))
 
     def send(self, rank: int, tag: int, data: memoryview) -> None:
         for at in range(0, max(1, len(data)), _PIECE):
@@ -156,13 +185,23 @@ class MeshLink:
             self._mesh.request(self._members[rank], f"{self._topic}/{rank}", head + bytes(piece), timeout=None)
 
     def receive(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]:
-        return self._inbox.take(rank, tag, timeout)
+        since, left = time.monotonic(), timeout
+        while True:
+            try:
+                return self._inbox.take(rank, tag, left)
+            except mycel.TimedOut:
+                waited = time.monotonic() - since
+                left = timeout + self.limit.find_excused(waited) - waited
+                if left <= 0:
+                    raise
+                left = max(left, _LOOK_S)
 
     def cancel(self) -> None:
         """Ends all waits of other threads; the group is then left."""
         library.mycel_cancel(self._mesh._handle)
 
     def close(self) -> None:
+        self.limit.close()
         self._messages.close()
         self._group.close()
 
@@ -196,15 +235,21 @@ def _open_group(mesh: Mesh, name: str, size: int, rank: int | None, timeout: flo
 
 def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Group:
     """The store may outlive its ranks, and then has the name of their last group until rank 0 is back."""
-    end = time.monotonic() + timeout
+    end, pause = time.monotonic() + timeout, _FIRST_LOOK_S
+    # Ranks keep their limit themselves. A group without one has little patience with deciders that it can't reach.
+    group_timeout = _GROUP_LIMIT_S if timeout <= _GROUP_LIMIT_S else None
     while time.monotonic() < end:
+        if not store.check(["group"]):  # `get` would wait by the store's limit, and not by this group's
+            time.sleep(pause)
+            pause = min(2 * pause, _LOOK_S)
+            continue
         name = store.get("group")
 
         def is_over(name: bytes = name) -> bool:
             return time.monotonic() > end or store.get("group") != name
 
         try:
-            if group := _open_group(mesh, name.decode(), size, rank, timeout, is_over):
+            if group := _open_group(mesh, name.decode(), size, rank, group_timeout, is_over):
                 return group
         except (mycel.MemberLost, mycel.Refused):  # the last group, as it ends
             if rank == 0:
@@ -214,8 +259,9 @@ def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Gro
 
 
 def open_link(store: Store, rank: int, size: int, timeout: float, home: str | None = None,
-              family: str = "torch") -> MeshLink:
+              family: str = "torch", excuse: Excuse | None = None) -> MeshLink:
     """Opens a mycel group for a process group's ranks; rank 0 chooses its name, which begins with `family`."""
+    timeout = bounded(timeout)
     if rank == 0:
         store.set("group", f"{family}-{secrets.token_hex(8)}")
     mesh = mycel.connect(home)
@@ -226,7 +272,7 @@ def open_link(store: Store, rank: int, size: int, timeout: float, home: str | No
     store.set(f"{group.name}-meets-{rank}", "1")
     store.set(f"{group.name}-cuts-{rank}", "1")
     store.check([f"{group.name}-cuts-{rank}"])  # A TCPStore's `set` doesn't wait, but it is served before this.
-    link = MeshLink(mesh, group)
+    link = MeshLink(mesh, group, timeout, excuse)
     link.is_uniform = store.check([f"{group.name}-cuts-{other}" for other in range(size)])
     if store.check([f"{group.name}-meets-{other}" for other in range(size)]):  # ranks with the package of 1.2 meet beside their first collectives
         for _ in range(_MEETING):
@@ -246,7 +292,7 @@ def open_rendezvous(url: str, timeout: float = math.inf) -> Group:
         raise ValueError(f'{url} lacks a group name or size: write init_method="mycel://NAME?ranks=4"')
     if not -1 <= rank < ranks:
         raise ValueError(f"invalid rank {rank}: {ranks} ranks count from 0 to {ranks - 1}")
-    end = time.monotonic() + timeout
+    end = time.monotonic() + bounded(timeout)
     group = _open_group(mycel.connect(), parts.netloc, ranks, None if rank < 0 else rank, None, lambda: time.monotonic() > end)
     if not group:
         raise mycel.TimedOut(f"timed out: not all {ranks} ranks of {parts.netloc} came within {timeout:g} s")

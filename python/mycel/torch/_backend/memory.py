@@ -66,7 +66,7 @@ def storage_of(tensor: Tensor) -> int:
 
 
 def tensor_from(data: bytes | memoryview, like: Tensor) -> Tensor:
-    out = torch.empty(like.shape, dtype=like.dtype)
+    out = torch.empty(like.shape, dtype=like.dtype, device="cpu")
     view = bytes_of(out)
     if len(data) != len(view):
         raise ValueError(f"another rank gave {len(data)} bytes where this one expects {len(view)}")

@@ -116,6 +116,16 @@ def gather(link: Link, outputs: Sequence[Tensor], source: Tensor, root: int) -> 
             out.detach().copy_(place)
 
 
+def gather_single(link: Link, output: Tensor, source: Tensor, root: int) -> None:
+    """Only the root's output counts."""
+    if link.rank != root:
+        gather(link, [], source, root)
+        return
+    flat = flattened(output)
+    gather(link, flat.view(link.size, source.numel()).unbind(), source, root)
+    write_back(output, flat)
+
+
 def scatter(link: Link, output: Tensor, sources: Sequence[Tensor], root: int) -> None:
     """Only the root has sources."""
     parts = [on_cpu(t) for t in sources] if link.rank == root else [_NOTHING] * link.size
@@ -139,7 +149,7 @@ def all_to_all(link: Link, outputs: Sequence[Tensor], sources: Sequence[Tensor])
     if _moved(link, Kind.ALL_TO_ALL, 0, parts, outputs):
         return
     own = torch.cat([part.reshape(-1) for part in parts])
-    sizes = torch.tensor([part.numel() for part in parts], dtype=torch.int64)
+    sizes = torch.tensor([part.numel() for part in parts], dtype=torch.int64, device="cpu")
     head = link.all_gather(bytes_of(sizes))
     given = link.all_gather(bytes_of(own))
     for out, counts, data in zip(outputs, head, given, strict=True):

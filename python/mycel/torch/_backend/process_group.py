@@ -1,15 +1,15 @@
 """Backend `mycel` of torch.distributed: collectives as sums and gathers of a mesh's group.
 
 sums.py and moves.py have the collectives, and streams.py their order with the work of GPUs.
-One thread a group runs its collectives in the order of the calls;
+One thread a group runs its collectives in the order of the calls (order.py);
 point-to-point messages are requests to the member where the other rank's program runs, and overtake them.
 """
 
 from __future__ import annotations
 
 import threading
-from collections import deque
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -18,9 +18,13 @@ import torch.distributed as dist
 from torch import Tensor
 from torch.futures import Future
 
-from . import moves, sums
+import mycel
+
+from . import futures, moves, order, sums, versions
+from .link import open_link
 from .memory import bytes_of, flattened, on_cpu, overlap, tensor_from
 from .streams import SideStreams, Tensors, gpus_of
+from .time_limit import RankLate, bounded
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -31,38 +35,62 @@ FOLLOWING_MAX = 7  # all-reduces that may begin before the running one ends: eac
 
 
 class Work(dist.Work):  # type: ignore[misc, unused-ignore]
-    """A collective under way. `wait` can be interrupted by Ctrl-C."""
+    """A collective or a message under way. `wait` can be interrupted by Ctrl-C."""
+
+    source = -1  # the rank of a received message
+    on_settled: Callable[[Work], None] | None = None  # after its success, and when a wait raises its error
 
     def __init__(self, workers: Workers, result: Tensors, inputs: Tensors = ()) -> None:
         super().__init__()
         self._workers = workers
         self.done = threading.Event()
+        self.position = order.next_position()
         self._result = result
         self._error: BaseException | None = None
-        self._streams = SideStreams(gpus_of([result, inputs]))
-        self._future: Future[Any] = Future(devices=self._streams.devices)
+        self.streams = SideStreams(gpus_of([result, inputs]))
+        self._future: Future[Any] = Future(devices=self.streams.devices)
+        self._exported: Future[Any] | None = None
 
     def run(self, call: Callable[[], None]) -> None:
         try:
-            with torch.no_grad(), self._streams.entered():
-                self._streams.run(call)
-                self.done.set()
-                self._future.set_result(self._result)
+            with torch.no_grad(), self.streams.entered():
+                self.streams.run(call)
+                order.complete_in_turn(self.position, self._complete)
         except BaseException as error:
             self._error = error
             self.done.set()
             if not self._future.done():
                 self._future.set_exception(error)
 
+    def _complete(self) -> None:
+        self._settle()
+        self.done.set()  # first, since the future runs its callbacks
+        self._future.set_result(self._result)
+
+    def _settle(self) -> None:
+        if self.on_settled:
+            self.on_settled(self)
+
     def wait(self, timeout: timedelta | None = None) -> bool:
-        limit = timeout.total_seconds() if timeout else 0.0
-        if not self._workers.wait(self.done, limit if limit > 0 else None):
+        limit = bounded(timeout.total_seconds()) if timeout else None
+        order.serve_until(self.done.is_set)
+        if not self._workers.wait(self.done, limit):
             raise dist.DistBackendError(f"a collective of the mycel backend timed out after {limit:g} s")
         if self._error:
+            self._settle()
             raise self._error
+        while not (self._exported or self._future).done():  # It follows at once, and DDP reads its value next.
+            time.sleep(0)
         return True
 
+    def synchronize(self) -> None:
+        """Later work on the caller's stream must see the result, and no stream can wait for a thread."""
+        self.wait()
+
+    block_current_stream = synchronize
+
     def is_completed(self) -> bool:
+        order.serve_until(self.done.is_set)  # A callback may poll.
         return self.done.is_set()
 
     def is_success(self) -> bool:
@@ -75,25 +103,53 @@ class Work(dist.Work):  # type: ignore[misc, unused-ignore]
         self.wait()
         return self._result
 
+    def source_rank(self) -> int:
+        return self.source
+
+    _source_rank = source_rank
+
     def get_future(self) -> Future[Any]:
-        return self._future
+        versions.note_asked(self)
+        if self._exported is None:
+            self._exported = versions.export_future(self._future)
+        return self._exported
 
     getFuture = get_future  # noqa: N815  (torch's older name)
 
 
-class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unused-ignore]
+def _limit_of(opts: dist.BarrierOptions | None) -> float | None:
+    """The seconds of a barrier's own time limit, if it has one."""
+    if opts is None or opts.timeout <= timedelta(0):
+        return None
+    return bounded(opts.timeout.total_seconds())
+
+
+class ProcessGroup(versions.Backend):
     """One rank of a process group, on top of a `Link` to its mycel group."""
 
     def __init__(self, link: Link, timeout: timedelta) -> None:
         super().__init__(link.rank, link.size)
+        futures.install()
         self._link = link
-        self._timeout = timeout
         self._workers = Workers(link.cancel)
-        self._order = threading.RLock()  # of callers; the collectives' thread doesn't wait for it
+        self._queue: order.CallQueue[tuple[Tensor, Collective]] = order.CallQueue(self._workers)
+        self._order = threading.RLock()  # of callers; the collectives' thread waits for it only in callbacks
         self._tried: tuple[Collective, Callable[[], Work]] | None = None  # by its caller, and the way to queue it
-        self._queued: deque[tuple[Tensor, Collective] | None] = deque()  # None: any other call than a direct all-reduce
-        self._last: threading.Event | None = None  # the end of the last queued call
         self._received: dict[tuple[int | None, int], threading.Event] = {}  # the end of the last receive, by rank and tag
+        self._coalesced: list[Work] | None = None  # since start_coalescing
+        self.splits = 0  # calls of split_group, which name the new groups
+        self.set_timeout(timeout)
+
+    def rank(self) -> int:
+        return self._link.rank
+
+    def size(self) -> int:
+        return self._link.size
+
+    def set_timeout(self, timeout: timedelta) -> None:
+        self._link.limit.seconds = bounded(timeout.total_seconds())
+
+    _set_default_timeout = set_timeout
 
     def getBackendName(self) -> str:  # noqa: N802
         return "mycel"
@@ -107,19 +163,18 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         self._workers.close(cancel=True)
         self._link.close()
 
+    def _make_work(self, result: Tensors, inputs: Tensors = ()) -> Work:
+        work = Work(self._workers, result, inputs)
+        if self._coalesced is not None:
+            self._coalesced.append(work)
+        return work
+
     def _start(self, result: Tensors, call: Callable[[], None], inputs: Tensors = (),
                direct: tuple[Tensor, Collective] | None = None) -> Work:
-        work = Work(self._workers, result, inputs)
-
-        def run() -> None:
-            self._queued.popleft()
-            work.run(call)
-
         with self._order:
             self._queue_tried()
-            self._queued.append(direct)
-            self._workers.submit("collectives", run)
-            self._last = work.done
+            work = self._make_work(result, inputs)
+            self._queue.add(lambda: work.run(call), work.position, direct)
         return work
 
     def _queue_tried(self) -> None:
@@ -129,22 +184,54 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
             if tried and tried[0].has_begun and not tried[0].done:
                 tried[1]()
 
+    def start_coalescing(self) -> None:
+        """The calls until `end_coalescing` begin at once, since none of them blocks its caller."""
+        self._coalesced = []
+
+    def end_coalescing(self) -> Work:
+        works, self._coalesced = self._coalesced, None
+        return JoinedWork(works or [])
+
+    # ---- split_group ----
+
+    @property
+    def options(self) -> torch._C._distributed_c10d.Backend.Options:
+        return self.Options(self.getBackendName(), timedelta(seconds=self._link.limit.seconds))
+
+    def split(self, store: dist.Store, ranks: list[int],
+              opts: torch._C._distributed_c10d.Backend.Options) -> ProcessGroup | None:
+        """`ranks` are this group's numbers of the new one's ranks."""
+        self.splits += 1
+        if self.rank() not in ranks:
+            return None
+        return self._open_part(dist.PrefixStore(f"{self.splits}:{ranks[0]}", store), ranks, opts._timeout)
+
+    def _open_part(self, store: dist.Store, ranks: list[int], timeout: timedelta) -> ProcessGroup:
+        return ProcessGroup(open_link(store, ranks.index(self.rank()), len(ranks), timeout.total_seconds()), timeout)
+
+    def perform_nocolor_split(self, _device: torch.device) -> None:
+        """A rank outside of a new group has nothing to do for it."""
+
+    def eager_connect_single_device(self, _device: torch.device) -> None:
+        """The link is open already."""
+
     # ---- sums ----
 
     def _following(self, running: Tensor) -> list[Collective]:
         """The queued all-reduces that may begin now, since none of them reads the result of one before it."""
         written: list[Tensor] = [running]
         following: list[Collective] = []
-        for entry in self._queued.copy():
-            if not entry or len(following) == FOLLOWING_MAX or any(overlap(entry[0], t) for t in written):
+        for tensor, collective in self._queue.offer_following():
+            if len(following) == FOLLOWING_MAX or any(overlap(tensor, t) for t in written):
                 break
-            written.append(entry[0])
-            following.append(entry[1])
+            written.append(tensor)
+            following.append(collective)
         return following
 
     def allreduce(self, tensors: list[Tensor], opts: Any) -> Work:
         op = opts.reduceOp
-        held = [t.detach() for t in tensors]  # They keep their memory, also if the caller assigns to `data`.
+        # They keep their memory, also if the caller assigns to `data`. A sparse result needs other memory.
+        held = [t if t.is_sparse else t.detach() for t in tensors]
         direct = sums.direct_all_reduce(held[0], op) if len(held) == 1 else None
 
         def call() -> None:
@@ -164,15 +251,17 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         with self._order:
             self._queue_tried()
             # The way through another thread costs as much as a small sum, so a caller that would wait tries it itself.
-            if getattr(opts, "asyncOp", True) or (self._last and not self._last.is_set()):
+            if getattr(opts, "asyncOp", True) or not self._queue.is_idle:
                 return queue()
             self._tried = direct, queue
             has_ended = self._link.try_briefly(direct)
             self._tried = None
-            return _Finished(tensors) if has_ended else queue()
+            return JoinedWork([], tensors) if has_ended else queue()
 
     def allreduce_coalesced(self, tensors: list[Tensor], opts: Any) -> Work:
         return self.allreduce(tensors, opts)
+
+    allreduce_sparse = allreduce_coalesced
 
     def reduce(self, tensors: list[Tensor], opts: Any) -> Work:
         def call() -> None:
@@ -236,6 +325,9 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
 
         return self._start(outputs, call, inputs)
 
+    def gather_single(self, output: Tensor, source: Tensor, opts: dist.GatherOptions) -> Work:
+        return self._start([output], lambda: moves.gather_single(self._link, output, source, opts.rootRank), source)
+
     def scatter(self, outputs: list[Tensor], inputs: list[list[Tensor]], opts: Any) -> Work:
         def call() -> None:
             root = self._link.rank == opts.rootRank
@@ -258,17 +350,39 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
 
         return self._start([output], call, source)
 
-    def _gather_nothing(self) -> None:
-        self._link.all_gather(b"")
+    # ---- barriers ----
 
-    def barrier(self, opts: Any = None) -> Work:
-        return self._start([], self._gather_nothing)
+    def _enter_barrier(self) -> Callable[[], object]:
+        """Runs in the caller's thread, and returns the operation for the group's thread."""
+        return lambda: self._link.all_gather(b"")
+
+    def _start_barrier(self, limit_seconds: float | None) -> Work:
+        operation = self._enter_barrier()
+
+        def call() -> None:
+            with self._link.limit.replaced(limit_seconds):
+                operation()
+
+        return self._start([], call)
+
+    def barrier(self, opts: dist.BarrierOptions | None = None) -> Work:
+        return self._start_barrier(_limit_of(opts))
+
+    def monitored_barrier(self, opts: dist.BarrierOptions | None = None, _wait_all_ranks: bool = False) -> None:
+        """As with Gloo, rank 0 keeps this barrier's limit, and the others wait for at least the group's."""
+        limit = _limit_of(opts)
+        if limit and self.rank() != 0:
+            limit = max(limit, self._link.limit.seconds)
+        try:
+            self._start_barrier(limit).wait()
+        except mycel.MemberLost as error:
+            raise RankLate(f"monitored_barrier has failed: {error}") from None
 
     # ---- from one rank to another ----
 
     def send(self, tensors: list[Tensor], rank: int, tag: int) -> Work:
         copies = [on_cpu(t).clone() for t in tensors]
-        work = Work(self._workers, tensors)
+        work = self._make_work(tensors)
 
         def call() -> None:
             for t in copies:
@@ -284,7 +398,7 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         return self._receive(tensors, None, tag)
 
     def _receive(self, tensors: list[Tensor], rank: int | None, tag: int) -> Work:
-        work = _Received(self._workers, tensors)
+        work = self._make_work(tensors)
         before = self._received.get((rank, tag))
         self._received[rank, tag] = work.done
 
@@ -292,7 +406,7 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
             if before:
                 before.wait()  # messages belong to receives in the order of their calls
             for t in tensors:
-                source, data = self._link.receive(rank, tag, self._timeout.total_seconds())
+                source, data = self._link.receive(rank, tag, self._link.limit.seconds)
                 work.source = source
                 t.detach().copy_(tensor_from(data, t))
 
@@ -300,31 +414,31 @@ class ProcessGroup(dist.distributed_c10d.C10DBackend):  # type: ignore[misc, unu
         return work
 
 
-class _Finished(Work):
-    """A collective that has ended in its caller's thread."""
+class JoinedWork(Work):
+    """Several works as one. Without any, it stands for a collective that has ended in its caller's thread."""
 
     done = threading.Event()
     done.set()
+    streams = SideStreams([])
 
-    def __init__(self, result: Tensors) -> None:
+    def __init__(self, works: Sequence[dist.Work], result: Tensors = ()) -> None:
         dist.Work.__init__(self)
-        self._result, self._error = result, None
+        self._works, self._result, self._error = works, result, None
 
     def wait(self, timeout: timedelta | None = None) -> bool:
+        for work in self._works:
+            work.wait(timeout or timedelta(0))
         return True
 
+    def is_completed(self) -> bool:
+        return all(work.is_completed() for work in self._works)
+
+    def is_success(self) -> bool:
+        return all(work.is_success() for work in self._works)
+
     def get_future(self) -> Future[Any]:
-        future: Future[Any] = Future()
-        future.set_result(self._result)
-        return future
+        joined = torch.futures.collect_all([work.get_future() for work in self._works])
+        versions.note_asked(self)
+        return joined.then(lambda _: self.result())
 
     getFuture = get_future  # noqa: N815  (torch's older name)
-
-
-class _Received(Work):
-    source = -1
-
-    def source_rank(self) -> int:
-        return self.source
-
-    _source_rank = source_rank

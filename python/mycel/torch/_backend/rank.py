@@ -6,14 +6,13 @@ barrier, reports its waits, and holds back errors that only echo another rank's 
 
 from __future__ import annotations
 
-import atexit
-import collections
 import contextlib
-import dataclasses
 import functools
 import itertools
+import logging
 import threading
 import time
+from array import array
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, cast
@@ -23,80 +22,41 @@ import torch.distributed as dist
 
 import mycel
 from mycel._ranks import _rank
+from mycel._ranks._intercept import Call, Given
 
+from . import as_nccl, versions
 from .link import Link, log, open_link
-from .process_group import ProcessGroup, Work
+from .process_group import JoinedWork, ProcessGroup, Work
 from .store import AskingStore, _text
+from .streams import SideStreams, Tensors
+from .time_limit import RankLate
+from .waits import Calls
+
+versions.require(versions.NAMES_FOR_RANKS)
 
 BACKEND = "mycel_ranks"
 FAMILY = f"ranks-{_rank.JOB[:32]}"  # of the groups' names, as node/control/job_scope.h demands
-SAMPLE_SECONDS, REPORT_SECONDS = 0.05, 2
+ECHOES = (mycel.MemberLost, mycel.Unreachable, mycel.NotFound, mycel.NoPeer, mycel.Restarted)
 ECHO_SECONDS = 20  # the command learns of a failure, or of a silent host, sooner
-COLLECTIVES = {
-    "all_reduce": ("allreduce", "allreduce_coalesced"),
-    "all_gather": ("allgather", "allgather_coalesced", "all_gather_single", "all_gather_single_coalesced"),
-    "reduce_scatter": ("reduce_scatter", "reduce_scatter_single", "reduce_scatter_single_coalesced"),
+COLLECTIVES = {  # The group's other collectives pass their calls on to these methods.
+    "all_reduce": ("allreduce",),
+    "all_gather": ("allgather", "all_gather_single_coalesced"),
+    "reduce_scatter": ("reduce_scatter", "reduce_scatter_single_coalesced"),
     "all_to_all": ("alltoall", "all_to_all_single"),
-    **{name: (name,) for name in ("reduce", "broadcast", "gather", "scatter")},
+    "gather": ("gather", "gather_single"),
+    "barrier": ("_start_barrier",),
+    **{name: (name,) for name in ("reduce", "broadcast", "scatter")},
 }
 
-
-@dataclasses.dataclass
-class _Call:
-    number: int
-    name: str
-    is_done: Callable[[], bool]
-    began: float = dataclasses.field(default_factory=time.monotonic)
-
-
-class _Calls:
-    """One process group's collectives in this rank."""
-
-    def __init__(self, ranks: list[int]) -> None:
-        self.ranks, self.count, self.tensor_bytes = ranks, 0, 0
-        self._open: collections.deque[_Call] = collections.deque()
-        self._lock = threading.Lock()
-
-    def add(self, name: str, is_done: Callable[[], bool]) -> None:
-        """`is_done` must hold nothing of PyTorch: a daemon thread that frees a tensor while Python ends aborts it."""
-        self.oldest()
-        with self._lock:
-            self.count += 1
-            self._open.append(_Call(self.count, name, is_done))
-
-    def oldest(self) -> _Call | None:
-        with self._lock:
-            while self._open and self._open[0].is_done():
-                self._open.popleft()
-            return self._open[0] if self._open else None
-
-    def state(self) -> list[object]:
-        """As GroupState of mycel/_ranks/_progress.py."""
-        if call := self.oldest():
-            return [self.ranks, self.count, call.number, call.name, time.monotonic() - call.began]
-        return [[], self.count, 0, "", 0]
-
-
-_groups: dict[str, _Calls] = {}
 _stores: list[dist.Store] = []  # torch keeps only their C++ halves
 _meetings = itertools.count()
 
 
-def _report_waits(ends: threading.Event) -> None:
-    """Samples cost the collectives nothing."""
-    began = sampled = reported = time.monotonic()
-    waited = 0.0
+@functools.cache
+def _report_error(code: int) -> None:
+    """The command explains a failure by it. On its way through PyTorch's C++, an error loses its class."""
     with contextlib.suppress(OSError):  # the job has ended
-        while not ends.wait(SAMPLE_SECONDS):
-            now, groups = time.monotonic(), dict(_groups)
-            if any(calls.oldest() for calls in groups.values()):
-                waited += now - sampled
-            sampled = now
-            if now >= reported + REPORT_SECONDS:
-                reported = now
-                totals = [now - began, waited, sum(calls.count for calls in groups.values()),
-                          sum(calls.tensor_bytes for calls in groups.values())]
-                _rank.ask("report", totals=totals, groups={name: calls.state() for name, calls in groups.items()})
+        _rank.ask("collective_failed", code=code)
 
 
 @functools.cache
@@ -115,8 +75,10 @@ class _QuietLink:
         def call(*arguments: object, **named: object) -> object:
             try:
                 return found(*arguments, **named)
-            except (mycel.MemberLost, mycel.Unreachable, mycel.NotFound, mycel.NoPeer, mycel.Restarted):
-                _hold_echo()
+            except mycel.Error as error:
+                _report_error(error.code)
+                if isinstance(error, ECHOES) and not isinstance(error, RankLate):
+                    _hold_echo()
                 raise
         return call if callable(found) else found
 
@@ -124,28 +86,47 @@ class _QuietLink:
 def _size_of(tensors: object) -> int:
     if isinstance(tensors, list):
         return sum(map(_size_of, tensors))
-    return tensors.numel() * tensors.element_size() if isinstance(tensors, torch.Tensor) else 0
+    if not isinstance(tensors, torch.Tensor) or tensors.is_sparse:
+        return 0
+    return int(tensors.nbytes)
 
 
 class RankGroup(ProcessGroup):
-    def __init__(self, link: Link, timeout: timedelta, calls: _Calls) -> None:
-        super().__init__(cast(Link, _QuietLink(link)), timeout)
-        self.calls = calls
+    """Making one waits for its other ranks. `maker` names PyTorch's function, for the notice of a long wait."""
 
-    def barrier(self, opts: dist.BarrierOptions | None = None) -> dist.Work:
-        """No rank has the maximum of the rounds before all have entered."""
-        with torch.inference_mode(False):  # Another thread writes it.
-            latest = torch.tensor([_rank.publish()], device="cpu")
-        maximum = dist.AllreduceOptions()
-        maximum.reduceOp = dist.ReduceOp.MAX
-        work = super().allreduce([latest], maximum)
-        self.calls.add("barrier", work.done.is_set)
-        if getattr(opts, "asyncOp", False):
-            work.get_future().add_done_callback(lambda _: _rank.pass_barrier(int(latest)))
-        else:
-            work.wait()
-            _rank.pass_barrier(int(latest))
+    def __init__(self, store: dist.Store, rank: int, timeout: timedelta, calls: Calls, maker: str,
+                 is_nccl: bool) -> None:
+        _rank.log(f"{maker}: joining group {calls.name} as rank {rank} of {len(calls.ranks)}, time limit {timeout}")
+        joined = threading.Event()
+        calls.add(maker, joined, SideStreams([]))
+        try:
+            link = open_link(store, rank, len(calls.ranks), timeout.total_seconds(), home=_rank.HOME, family=FAMILY,
+                             excuse=_rank.count_publishing_seconds)
+        finally:
+            joined.set()
+        super().__init__(cast(Link, _QuietLink(link)), timeout)
+        self.calls, self.is_nccl = calls, is_nccl
+        _rank.log(f"{maker}: all ranks have joined group {calls.name}")
+
+    def _open_part(self, store: dist.Store, ranks: list[int], timeout: timedelta) -> RankGroup:
+        calls = Calls(f"{self.calls.name}:split:{self.splits}:{ranks[0]}", [self.calls.ranks[rank] for rank in ranks])
+        return RankGroup(store, ranks.index(self.rank()), timeout, calls, "split_group", self.is_nccl)
+
+    def _make_work(self, result: Tensors, inputs: Tensors = ()) -> Work:
+        work = super()._make_work(result, inputs)
+        if self.is_nccl:
+            as_nccl.cover(work)
         return work
+
+    def _enter_barrier(self) -> Callable[[], object]:
+        """No rank has the maximum of the rounds before all have entered."""
+        latest = array("q", [_rank.publish()])
+
+        def operation() -> None:
+            self._link.all_reduce(memoryview(latest).cast("B"), "int64", "max")
+            _rank.pass_barrier(latest[0])
+
+        return operation
 
     def broadcast(self, tensors: list[torch.Tensor], opts: dist.BroadcastOptions) -> Work:
         """Objects and texts travel as bytes. Frameworks broadcast a path that they have made, and use no barrier."""
@@ -153,19 +134,13 @@ class RankGroup(ProcessGroup):
             _rank.publish()
         return super().broadcast(tensors, opts)
 
-    def monitored_barrier(self, *_: object) -> None:
-        """The command names the late ranks."""
-        self.barrier()
 
-
-def _watched(name: str, method: Callable[..., dist.Work]) -> Callable[..., dist.Work]:
+def _watched(name: str, method: Callable[..., Work]) -> Callable[..., Work]:
     @functools.wraps(method)
-    def collective(group: RankGroup, tensors: object, *arguments: object, **named: object) -> dist.Work:
-        before = group.calls.count
+    def collective(group: RankGroup, tensors: object, *arguments: object, **named: object) -> Work:
         work = method(group, tensors, *arguments, **named)
-        if group.calls.count == before:  # else it has passed the call on to another collective
-            group.calls.add(name, cast(Work, work).done.is_set)
-            group.calls.tensor_bytes += _size_of(tensors)
+        group.calls.add(name, work.done, work.streams)
+        group.calls.tensor_bytes += _size_of(tensors)
         return work
     return collective
 
@@ -175,40 +150,51 @@ for _name, _methods in COLLECTIVES.items():
         setattr(RankGroup, _method, _watched(_name, getattr(RankGroup, _method)))
 
 
-def _make(given: torch._C._distributed_c10d._DistributedBackendOptions, _options: object) -> RankGroup:
-    if not _groups:
-        ends = threading.Event()
-        reporter = threading.Thread(target=_report_waits, args=(ends,), name="mycel waits", daemon=True)
-        reporter.start()
-        atexit.register(reporter.join, REPORT_SECONDS)  # It may be collecting garbage, with tensors in it.
-        atexit.register(ends.set)
-    calls = _groups[given.group_id] = _Calls(list(given.global_ranks_in_group or range(given.group_size)))
-    joined = threading.Event()
-    calls.add("new_group" if given.global_ranks_in_group else "init_process_group", joined.is_set)
-    try:
-        link = open_link(given.store, given.group_rank, given.group_size, given.timeout.total_seconds(),
-                         home=_rank.HOME, family=FAMILY)
-    finally:
-        joined.set()
-    return RankGroup(link, given.timeout, calls)
+def _make(given: torch._C._distributed_c10d._DistributedBackendOptions, is_nccl: bool) -> object:
+    calls = Calls(given.group_id, list(given.global_ranks_in_group or range(given.group_size)))
+    maker = "new_group" if given.global_ranks_in_group else "init_process_group"
+    return versions.adapt(RankGroup(given.store, given.group_rank, given.timeout, calls, maker, is_nccl))
+
+
+def _is_about_another_group(record: logging.LogRecord) -> bool:
+    """The command reports a long wait once for all ranks, and names the late one."""
+    return not any(str(argument).startswith(FAMILY) for argument in record.args or ())
 
 
 dist.Backend.register_backend(BACKEND, _make, extended_api=True, devices=["cpu", "cuda"])
-# The command reports a long wait once for all ranks, and names the late one.
-log.addFilter(lambda record: not record.getMessage().startswith(f"the group '{FAMILY}"))
+log.addFilter(_is_about_another_group)
+if torch.backends.cuda.is_built():  # Asking for a GPU would start the driver, which a script for Gloo may not want.
+    as_nccl.install()
 
 
-def make_group(call: Callable[[], Any], given: dict[str, Any]) -> object:
+def _make_group(call: Call, given: Given) -> object:
     """Libraries choose their tensors' device by get_backend(), so the group keeps the name that the script gave."""
     named = str(given["backend"])
     if named == "fake":
         return call()
-    given.update(backend=BACKEND, backend_options=None)
+    _rank.log(f"PyTorch {torch.__version__} gets the mesh's backend in place of '{named}'")
+    given.update({"backend": BACKEND, versions.OPTIONS_PARAMETER: as_nccl.is_named(named)})
     group, store = call()
     if store is not None:
         shown = "gloo" if named == "nccl" and not torch.cuda.is_available() else named
         dist.distributed_c10d._world.pg_map[group] = shown, store
+        dist.distributed_c10d._world.pg_backend_config[group] = str(dist.BackendConfig(shown))
     return group, store
+
+
+def _join_batch(call: Call, given: Given) -> object:
+    """NCCL returns one Work for all messages of a batch, so a script may wait for only one of ours."""
+    works, first = call(), given["p2p_op_list"][0]
+    backend = (first.group or dist.group.WORLD)._get_backend(first.tensor.device)
+    if first.tensor.is_cuda and isinstance(backend, RankGroup) and backend.is_nccl:
+        return [JoinedWork(works)] * len(works)
+    return works
+
+
+def _skip_debug_wrapper(_call: Call, given: Given) -> object:
+    """TORCH_DISTRIBUTED_DEBUG=DETAIL compares the ranks' calls over Gloo, which reaches no other host. The mesh always
+    compares them."""
+    return given["wrapped_pg"]
 
 
 class _JobStore(AskingStore):
@@ -216,14 +202,14 @@ class _JobStore(AskingStore):
         """PyTorch's fallback by compare_set loses one of two equal values."""
         self._ask("append", key=key, value=_text(value))
 
-    def _request(self, question: dict[str, Any], seconds: float) -> object:
+    def _request(self, question: dict[str, Any], seconds: float | None) -> object:
         try:
             return _rank.ask("store", seconds, question=question)
         except TimeoutError:
             raise mycel.TimedOut(f"timed out after {seconds:g} s") from None
 
 
-def meet(call: Callable[[], object], given: dict[str, Any]) -> object:
+def _meet(call: Call, given: Given) -> object:
     """The rendezvous, whichever address or file the script names."""
     rank, size = given["rank"], given["world_size"]
     if size == 1 and _rank.SIZE > 1:
@@ -232,5 +218,10 @@ def meet(call: Callable[[], object], given: dict[str, Any]) -> object:
         _rank.refuse(f"rank {_rank.RANK} of {_rank.SIZE} calls init_process_group with rank={rank} and "
                      f"world_size={size}. On several hosts, take these from RANK and WORLD_SIZE. Seeds, shards and "
                      "saving need RANK, too, since LOCAL_RANK begins at 0 on each host")
-    _stores.append(_JobStore())
+    _stores.append(_JobStore(given["kwargs"].get("timeout")))
     return iter([(dist.PrefixStore(str(next(_meetings)), _stores[-1]), _rank.RANK, _rank.SIZE)])
+
+
+# By the functions of distributed_c10d.py that mycel/_ranks/_hooks.py intercepts.
+CHANGES = {"rendezvous": _meet, "_new_process_group_helper": _make_group, "batch_isend_irecv": _join_batch,
+           "_create_process_group_wrapper": _skip_debug_wrapper, **versions.CHANGES}

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from mycel import Group, Mesh, Message
 
 _WAIT = timedelta(minutes=30)
+_LONGEST = timedelta(days=24)  # Requests and sockets count milliseconds in 31 bits, so a longer wait has no limit.
 # By the group's name. torch keeps only the C++ half of a store, which can't work without this one.
 _opened: dict[str, MeshStore] = {}
 
@@ -58,16 +59,22 @@ class _Keys:
 class AskingStore(dist.Store):  # type: ignore[misc, unused-ignore]
     """A store whose keys another process has."""
 
-    def __init__(self) -> None:
+    def __init__(self, timeout: timedelta | None = None) -> None:
+        """`timeout` is that of init_process_group. It only lengthens waits, since hosts start at different times."""
         super().__init__()
-        self._timeout = _WAIT
+        self._timeout = max(_WAIT, timeout or _WAIT)
 
-    def _request(self, question: dict[str, Any], seconds: float) -> object:
+    def _request(self, question: dict[str, Any], seconds: float | None) -> object:
         """The answer of mycel/_ranks/_keys.py. Raises mycel.TimedOut."""
         raise NotImplementedError
 
     def _ask(self, do: str, timeout: timedelta | None = None, **fields: Any) -> Any:
-        return self._request({"do": do, **fields}, (timeout or self._timeout).total_seconds())
+        limit = timeout or self._timeout
+        return self._request({"do": do, **fields}, limit.total_seconds() if limit <= _LONGEST else None)
+
+    def clone(self) -> AskingStore:
+        """For split_group. Any thread may use this one."""
+        return self
 
     def set(self, key: str, value: str | bytes) -> None:
         self._ask("set", key=key, value=_text(value))
@@ -115,7 +122,7 @@ class MeshStore(AskingStore):
         if self._group:
             self._group.close()
 
-    def _request(self, question: dict[str, Any], seconds: float) -> object:
+    def _request(self, question: dict[str, Any], seconds: float | None) -> object:
         return json.loads(self._mesh.request(self._owner, self._topic, json.dumps(question).encode(), timeout=seconds))
 
 

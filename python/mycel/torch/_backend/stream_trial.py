@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import timedelta
 
 import torch
-import torch.distributed as dist
 
 import mycel
+from mycel._ranks import _torch_version
 
 from .link import MeshLink
 
@@ -16,7 +16,7 @@ BUSY_CYCLES = 200_000_000  # about a tenth of a second, in which a copy that doe
 
 def check_streams(mesh: mycel.Mesh, name: str, device: torch.device) -> None:
     """Raises mycel.Error if a collective overtakes its caller's stream. A PyTorch without the backend passes."""
-    if not hasattr(dist.distributed_c10d, "C10DBackend"):
+    if _torch_version.parse(torch.__version__) < _torch_version.OLDEST:
         return
     from .process_group import ProcessGroup
 

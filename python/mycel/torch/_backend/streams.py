@@ -29,7 +29,17 @@ class SideStreams:
     def __init__(self, devices: Iterable[torch.device]) -> None:
         self.devices = list(devices)
         self._streams = [torch.cuda.Stream(device, priority=-1) for device in self.devices]  # from PyTorch's pool
-        self._events = [torch.cuda.current_stream(device).record_event() for device in self.devices]
+        self._callers = [torch.cuda.current_stream(device) for device in self.devices]
+        self._events = [stream.record_event() for stream in self._callers]
+
+    def has_inputs(self) -> bool:
+        """The GPUs have done all that the caller queued before this collective. Any thread."""
+        return all(event.query() for event in self._events)
+
+    def is_caller_computing(self) -> bool:
+        """Any thread. FSDP calls from streams of its own, and computes on the default ones."""
+        streams = [*self._callers, *map(torch.cuda.default_stream, self.devices)]
+        return not all(stream.query() for stream in streams)
 
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:

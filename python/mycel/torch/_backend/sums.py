@@ -15,7 +15,7 @@ from torch.distributed import ReduceOp
 
 from mycel.group import OPERATIONS, TYPES
 
-from . import memory
+from . import memory, versions
 from .collective import Collective, Kind
 from .link import KINDS
 from .memory import agreed_slices, bytes_of, flattened, is_its_bytes, on_cpu, piece_of, write_back
@@ -46,7 +46,9 @@ def _addends(tensors: Sequence[Tensor], op: ReduceOp) -> tuple[list[Tensor], Red
     """The tensors on the processor, times this rank's factor if `op` has one, and the op that is left."""
     if getattr(op, "op", op) != ReduceOp.PREMUL_SUM:
         return [on_cpu(tensor) for tensor in tensors], op
-    factor = op.factor.cpu() if isinstance(op.factor, Tensor) else op.factor
+    factor = versions.factor_of(op)
+    if isinstance(factor, Tensor):
+        factor = factor.cpu()
     return [on_cpu(tensor) * factor for tensor in tensors], ReduceOp.SUM
 
 
@@ -80,7 +82,7 @@ def _slices_of(link: Link, flat: Tensor, op: ReduceOp, parts: int = 1) -> list[s
 
 def _check_dense(tensor: Tensor) -> None:
     if tensor.is_sparse:
-        raise NotImplementedError("the mycel backend doesn't support sparse tensors; call .to_dense() first")
+        raise NotImplementedError("the mycel backend takes sparse tensors only in all_reduce; call .to_dense() first")
 
 
 def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> Collective | None:
@@ -92,12 +94,30 @@ def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> Collective | None:
 
 
 def all_reduce(link: Link, tensor: Tensor, op: ReduceOp) -> None:
-    _check_dense(tensor)
+    if tensor.is_sparse:
+        _all_reduce_sparse(link, tensor, op)
+        return
     flat = flattened(tensor)
     for part in _slices_of(link, flat, op):
         (own,), left = _addends([flat[part]], op)
         _assign(flat[part], _total_of(link, own, left))
     write_back(tensor, flat)
+
+
+def _all_reduce_sparse(link: Link, tensor: Tensor, op: ReduceOp) -> None:
+    """The ranks gather their indices, and then reduce the values at all of these as a dense tensor."""
+    own = tensor.detach().cpu().coalesce()
+    indices = own.indices().t().contiguous()  # a row for each value
+    gathered = b"".join(link.all_gather(bytes_of(indices)))
+    rows = len(gathered) // (own.sparse_dim() * indices.element_size())
+    if not rows:
+        return
+    everyones = memory.tensor_from(gathered, indices.new_empty(rows, own.sparse_dim()))
+    union, places = torch.cat([indices, everyones]).unique(dim=0, return_inverse=True)
+    values = own.values().new_zeros(len(union), *own.values().shape[1:])
+    values[places[:len(indices)]] = own.values()
+    all_reduce(link, values, op)
+    tensor.copy_(torch.sparse_coo_tensor(union.t(), values, own.shape, check_invariants=True, is_coalesced=True))
 
 
 def reduce(link: Link, tensor: Tensor, op: ReduceOp, root: int) -> None:
