@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -65,12 +66,13 @@ def hand_over(world: World, path: str) -> None:
         subprocess.run(["chown", "-Rf", f"--from={os.getuid()}", f"{USER}:{USER}", path], check=False)
 
 
-def real_torch(world: World) -> str:
-    """Its environment. Call this or `stand_in` first."""
-    if not os.path.exists(os.path.join(FOLDER, "ready")):
-        raise Skipped("NO PyTorch HERE: ./run-tests --only long fetches it from PyPI")
-    _install(world, f"{FOLDER}/bin/python")
-    return FOLDER
+def real_torch(world: World, version: str = "") -> str:
+    """The environment of the newest one, or of an older one of build/setup.sh. Call this or `stand_in` first."""
+    folder = f"{FOLDER}-{version}" if version else FOLDER
+    if not os.path.exists(os.path.join(folder, "ready")):
+        raise Skipped("NO PyTorch HERE: ./run-tests --deep fetches it from PyPI")
+    _install(world, f"{folder}/bin/python")
+    return folder
 
 
 def stand_in(world: World, name: str = "python", version: str = "2.16.0", buses: str = "") -> str:
@@ -135,6 +137,16 @@ def write(world: World, name: str, text: str) -> pathlib.Path:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(textwrap.dedent(text))
     return path
+
+
+def copy(world: World, path: str | pathlib.Path) -> str:
+    """Copies a program there, and returns its name."""
+    return write(world, pathlib.Path(path).name, pathlib.Path(path).read_text()).name
+
+
+def losses(text: str) -> list[str]:
+    """The lines of EXAMPLE that have one."""
+    return re.findall(r"^step \d+: loss .*", text, re.M)
 
 
 def script(world: World, text: str, name: str = "script.py") -> str:

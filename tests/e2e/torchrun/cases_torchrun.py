@@ -9,7 +9,7 @@ import shutil
 import signal
 from unittest import mock
 
-from harness import ROOT, Skipped, World, case, equal, expect, files_with, next_line, until
+from harness import ROOT, Skipped, World, case, equal, expect, files_with, free_port, next_line, until
 from support.apps import start
 from support.kernels.fake_gpus import fake
 from support.rank_jobs import (
@@ -64,7 +64,7 @@ def a_plan_says_who_is_left_out(world: World) -> None:
     """Untrusted and unfit members are named with their reasons, and impossible flags are refused."""
     python = stand_in(world)
     anna, ben = mesh(world, 2, python)
-    cleo = world.member("cleo", anna, *lends(stand_in(world, "old", "2.4.1")))
+    cleo = world.member("cleo", anna, *lends(stand_in(world, "old", "2.3.1")))
     dora = world.member("dora", anna, *lends(python), env={"MYCEL_FAULT": "level29"})
     world.member("emil", anna)
     await_mesh([anna, ben, cleo, dora])
@@ -73,7 +73,7 @@ def a_plan_says_who_is_left_out(world: World) -> None:
     write(world, "rows.csv", "1")
     Job(world, anna, python, "--dry-run", name).ends(0, "1 rank on 1 host", "--trust ben,cleo,dora,emil", "any code")
     Job(world, anna, python, "--dry-run", "--trust", "ben,cleo,dora,emil", name, "--rows=rows.csv").ends(
-        0, "rank 1 on ben", "torch 2.16.0", "cleo has PyTorch 2.4.1", "dora runs mycel 1.5", "emil lends no tasks",
+        0, "rank 1 on ben", "torch 2.16.0", "cleo has PyTorch 2.3.1", "dora runs mycel 1.5", "emil lends no tasks",
         "add --send rows.csv")
     for flags, status, said in (("--node-rank 1", 2, "--node-rank 1 isn't"), ("--logs_specs x", 2, "--logs-specs"),
                                 ("--nnodes 2:65", 4, "at most 64"), ("--nproc-per-node 17", 4, "at most 16"),
@@ -82,6 +82,54 @@ def a_plan_says_who_is_left_out(world: World) -> None:
                                 ("--nnodes 2 --network", 4, "ben doesn't lend its network"), ("--x", 2, "--x")):
         Job(world, anna, python, "--trust", "ben", *flags.split(), name).ends(status, said)
     expect(not os.path.exists(world.path("project/ran")), "nothing has run")
+
+
+@case
+def a_plan_names_the_flag_that_decides(world: World) -> None:
+    """Where all members trust each other, one with a PyTorch that 1.6 left out still joins only by a flag."""
+    python, older = stand_in(world), stand_in(world, "older", "2.9.1")
+    anna, ben, cleo = map(world.peer, ("anna", "ben", "cleo"))
+    seed = f"127.0.0.1:{free_port()}"
+    anna.run("cluster", "new", "lab", "--seeds", seed, "--set", "trust=lasting")
+    for peer, flags in ((anna, ()), (ben, lends(python)), (cleo, lends(older))):
+        address = seed if peer is anna else f"127.0.0.1:{free_port()}"
+        peer.up("--cluster", "lab.cluster", "--name", os.path.basename(peer.home), "--listen", address, *flags)
+    await_mesh([anna, ben, cleo])
+    name = script(world, "")
+    for own, flags, *said in (
+            (python, "", "2 ranks on 2 hosts", "cleo has PyTorch 2.9.1, with which", "only by --trust or --nnodes"),
+            (older, "", "1 rank on 1 host", "ben can't take part, since this machine has PyTorch 2.9.1"),
+            (python, "--nnodes 3", "3 ranks on 3 hosts", "PyTorch (2.16.0 on ", ", ben; 2.9.1 on cleo)"),
+            (older, "--trust cleo", "rank 1 on cleo", "ben isn't named in --trust"),
+            (python, "-q --trust ben --standalone", "ben can't take part, since --standalone"),
+            (python, "-q --trust ben --nnodes 1", "left out: ben, since --nnodes allows 1 host"),
+            (python, "--nnodes 2", "spare: cleo, since --nnodes allows 2 hosts"),
+            (python, "--trust ben --network", "it would take a job without --network")):
+        text = Job(world, anna, own, "--dry-run", *flags.split(), name).ends(0, *said)
+        equal("different versions" in text, flags == "--nnodes 3", f"a warning of versions in:\n{text}")
+
+
+@case
+def a_verbose_job_logs_its_steps(world: World) -> None:
+    """But no argument or variable. PyTorch's settings travel, and its file for errors comes back."""
+    python = stand_in(world)
+    anna, _ = mesh(world, 2, python)
+    name, secret = script(world, """
+        if rank:
+            variables = dict(os.environ)
+            found = [variables.get(name) for name in ("TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD", "TORCH_CUDA_ARCH_LIST")]
+            Path(variables["TORCHELASTIC_ERROR_FILE"]).write_text(repr(found))
+            wait_for("out/go")
+            raise ValueError("MemberLost, operation mismatch")"""), secrets.token_hex(8)
+    job = Job(world, anna, python, "-v", "--trust=ben", "--log-dir=logs", "--output=out", f"--env=COLOUR={secret}",
+              name, secret, TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD="1", TORCH_CUDA_ARCH_LIST="8.6")
+    job.says("the agent on anna: rank 0 has ended with status 0")
+    write(world, "out/go", "")
+    text = job.ends(1, "ben offers {", "the agent on ben: Python 3.", "the agent on ben: rank 1 has started")
+    expect(secret not in text and "collectives" not in text, text)
+    errors = pathlib.Path(world.path("project/logs")).glob("*/attempt_0/*/error.json")
+    equal([(path.parent.name, path.read_text()) for path in errors], [("1", "['1', None]")], "the files of errors")
+    expect("the agent" not in Job(world, anna, python, "--trust=ben", "--output=out", name).ends(1), "it logs unasked")
 
 
 @case

@@ -5,20 +5,12 @@ import shutil
 
 from harness import World, case, equal, expect, until
 from support.network.homes import internet
-from support.rank_jobs import EXAMPLE, Job, await_mesh, lends, mesh, mesh_on_hosts, real_torch, write
+from support.rank_jobs import EXAMPLE, Job, await_mesh, copy, lends, losses, mesh, mesh_on_hosts, real_torch, write
 
 COVERS = ("node/task/ranks", "python/mycel/_ranks", "python/mycel/torch/_backend", "examples/ranks")
 MAIN_CASES = ()
 GATE_CASES = ("two_hosts_train_as_torchrun_does",)
 LONG_CASES = ("four_ranks_have_the_same_bits_anywhere", "a_slow_job_names_its_cause")
-
-
-def copy(world: World, path: str | pathlib.Path) -> str:
-    return write(world, pathlib.Path(path).name, pathlib.Path(path).read_text()).name
-
-
-def losses(text: str) -> list[str]:
-    return re.findall(r"^step \d+: loss .*", text, re.M)
 
 
 @case
@@ -92,6 +84,30 @@ def a_trainer_reloads_its_best_model_everywhere(world: World) -> None:
     text = Job(world, anna, python, "--trust=ben", "--output=out", "best.py").ends(0, "best out/checkpoint-1 ")
     found = re.findall("best out/.*", text)
     equal(found, found[:1] * 2, "the ranks' models")
+
+
+@case
+def a_time_limit_counts_only_late_ranks(world: World) -> None:
+    """A file and a tensor each need longer than the limit to travel. A rank that ends early is named."""
+    python = real_torch(world)
+    anna, _ = mesh_on_hosts(world, 2, python, limits=("--rate", "10mbit"))
+    write(world, "limits.py", """
+        import datetime, os, pathlib, torch, torch.distributed as dist
+        LIMIT, BYTES = datetime.timedelta(seconds=10), 18_000_000
+        dist.init_process_group("gloo")
+        data, tensor = os.urandom(BYTES), torch.randint(1 << 62, (BYTES // 8,))
+        dist.barrier()
+        dist.set_timeout(LIMIT)
+        if dist.get_rank():
+            pathlib.Path("out/large").write_bytes(data)
+        dist.monitored_barrier(timeout=LIMIT)
+        dist.broadcast(tensor, 0)
+        dist.set_timeout(100 * LIMIT)
+        dist.barrier()
+        if not dist.get_rank():
+            print("has", os.path.getsize("out/large"))
+            dist.all_reduce(torch.ones(1), async_op=True).get_future().wait()""")
+    Job(world, anna, python, "--trust=ben", "--output=out", "limits.py").ends(1, "has 18000000", "rank 1 had already")
 
 
 @case
