@@ -1,20 +1,24 @@
 #!/usr/bin/env python3
-"""Runs tasks, queues, kernels, warm calls, steps, arrays and `mycel cc` on sanitized peers: tests/sanitized_peers.py asan|tsan [CASE...]
+"""Runs cases of each kind of work on sanitized peers: tests/sanitized_peers.py asan|tsan [CASE...]
 
 `./zig.sh build install fake asan-program` builds them with ASan and UBSan, `tsan-program` with ThreadSanitizer.
 A case may pass although a peer has died, or has leaked memory. So each process writes its reports to a file, and any such file is a failure.
 A kernel's launcher can't reach that folder; its report ends it, which fails its case.
 
 TSan runs without its symbolizer, which even a suppressed race starts: `join --detach` then closes the pipes to it, and
-TSan later closes other files of those numbers. So it suppresses CURVE by its library, and `addr2line` reads a report.
+TSan later closes other files of those numbers. So `addr2line` reads a report, and a suppression can name only a
+library. tests/sanitized_program.c has the means by which libsodium needs none.
 """
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+# Jobs of `mycel torchrun`: the collectives of FSDP2 with real PyTorch, and the files that ranks share.
+JOB_CASES = ("a_sharded_checkpoint_loads_on_the_starter", "output_is_as_a_shared_disk")
 CASES = {
     "asan": ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
              "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders",
@@ -35,12 +39,16 @@ def main() -> int:
     out = ROOT / ".cache" / "tests" / f"{sanitizer}-peers"
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir(parents=True)
-    options = f"log_path={out}/report:print_stacktrace=1"
-    (out / "suppressions").write_text("race:libsodium.so\n")
-    env = os.environ | {"ASAN_OPTIONS": f"{options}:detect_leaks=1", "UBSAN_OPTIONS": options,
-                        "TSAN_OPTIONS": f"log_path={out}/report:symbolize=0:suppressions={out}/suppressions"}
-    ran = subprocess.run([sys.executable, ROOT / "tests" / "e2e" / "run.py", "--binary", ROOT / "zig-out" / "tests" / f"mycel-{sanitizer}",
-                          "--out", out, "--jobs", "3", *(cases or CASES[sanitizer])], env=env, check=False)
+    with tempfile.TemporaryDirectory(prefix="mycel-reports-") as folder:
+        os.chmod(folder, 0o1777)  # A job's peers run as another user, who can't write into the clone.
+        options = f"log_path={folder}/report:print_stacktrace=1"
+        env = os.environ | {"ASAN_OPTIONS": f"{options}:detect_leaks=1", "UBSAN_OPTIONS": options,
+                            "TSAN_OPTIONS": f"log_path={folder}/report:symbolize=0"}
+        command = [sys.executable, ROOT / "tests/e2e/run.py", "--binary", ROOT / f"zig-out/tests/mycel-{sanitizer}",
+                   "--out", out, "--jobs", "3", *(cases or CASES[sanitizer] + JOB_CASES)]
+        ran = subprocess.run(command, env=env, check=False)
+        for report in pathlib.Path(folder).iterdir():
+            shutil.copy(report, out)
     reports = sorted(out.glob("report.*"))
     for report in reports[:3]:
         print(report.read_text(errors="replace")[:4000])

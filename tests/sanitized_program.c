@@ -1,5 +1,6 @@
 // Definitions that the program has only under the sanitizers. A kernel's launcher is the program,
 // too, and must start in the sandbox.
+#include <dlfcn.h>
 #include <stddef.h>
 #include <sys/resource.h>
 
@@ -22,3 +23,20 @@ __attribute__((disable_sanitizer_instrumentation)) int setrlimit(__rlimit_resour
 {
     return resource == RLIMIT_DATA ? 0 : prlimit(0, resource, limit, NULL);
 }
+
+#if __has_feature(thread_sanitizer)
+typedef int box_opener(unsigned char *plain, const unsigned char *box, unsigned long long size,
+                       const unsigned char *nonce, const unsigned char *key);
+box_opener crypto_box_open_easy_afternm;
+
+// libzmq decrypts CURVE's messages by this function. Neither library is instrumented, so the stack of a false race in
+// it ends in libsodium. This instrumented wrapper adds its caller to that stack. The suppression of libzmq then
+// applies without a symbolizer, and races in our own calls of libsodium are still reported.
+int crypto_box_open_easy_afternm(unsigned char *plain, const unsigned char *box, unsigned long long size,
+                                 const unsigned char *nonce, const unsigned char *key)
+{
+    static _Thread_local box_opener *open_box;
+    if (!open_box) open_box = (box_opener *)dlsym(RTLD_NEXT, __func__);
+    return open_box(plain, box, size, nonce, key);
+}
+#endif
