@@ -402,12 +402,12 @@ setup_cloudpickle() {
 }
 
 # PyTorch and two trainers, some gigabytes, in an environment of their own.
-setup_torch() {
-    cached torch "$TORCH_PACKAGES" fetch_torch || return 1
-    # Its scripts name the Python of the clone that fetched them.
-    local first="#!$PWD/.cache/torch/bin/python"
-    grep -qxF "$first" .cache/torch/bin/torchrun ||
-        grep -rlIZ '^#!.*/\.cache/torch/bin/python' .cache/torch/bin | xargs -0r sed -i "1c$first"
+setup_torch() { cached torch "$TORCH_PACKAGES" fetch_torch && relocate_scripts .cache/torch; }
+
+# The scripts of an environment from the cache name the Python of the clone that fetched them.
+relocate_scripts() {
+    local first="#!$PWD/$1/bin/python"
+    grep -qxF "$first" "$1/bin/torchrun" || grep -rlIZ "^#!.*/$1/bin/python" "$1/bin" | xargs -0r sed -i "1c$first"
 }
 
 fetch_torch() {
@@ -423,7 +423,8 @@ from trl import SFTTrainer'
 # setup_older_torch VERSION: that PyTorch in .cache/torch-VERSION. It has its own Python, since the system's may be too new.
 setup_older_torch() {
     # shellcheck disable=SC2086
-    cached "torch-$1" "${OLDER_TORCH[$1]}" fetch_older_torch "torch-$1" ${OLDER_TORCH[$1]}
+    cached "torch-$1" "${OLDER_TORCH[$1]}" fetch_older_torch "torch-$1" ${OLDER_TORCH[$1]} &&
+        relocate_scripts ".cache/torch-$1"
 }
 
 fetch_older_torch() {

@@ -44,7 +44,7 @@ jobs:
           - { step: e2e, shard: 10/10 }
     steps:
       - name: Free the runner's disk # it promises 14 GB, and a shard may have two PyTorchs
-        if: matrix.step == 'e2e' && runner.environment == 'github-hosted'
+        if: runner.environment == 'github-hosted'
         run: rm -rf /unused/android/* /unused/dotnet/*
       - name: Install git
         run: |

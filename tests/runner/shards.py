@@ -1,17 +1,17 @@
 """Shards divide the tests of a step among machines: ./run-tests --only STEP --shard K/N."""
 import zlib
 
+from released import RELEASES
 from schedule import Step
 
-# Each takes gigabytes of disk, so its tests stay in one shard, and no two meet while there are enough shards.
 OLDER_TORCH_STEPS = ("fetch-torch-2.4", "fetch-torch-2.9", "fetch-torch-2.15")
+# Each takes minutes, and a PyTorch up to 7 GB. So they are dealt to the shards, and their tests follow them.
+COSTLY_STEPS = (*OLDER_TORCH_STEPS, *(f"build-release-{version}" for version in reversed(RELEASES)))
 
 
 def shard_of(test: Step, count: int) -> int:
     """From 1 to `count`. It depends on the test alone, so all machines agree."""
-    for index, name in enumerate(OLDER_TORCH_STEPS):
+    for index, name in enumerate(COSTLY_STEPS):
         if name in test.needs:
             return index % count + 1
-    # A release takes minutes to build, so one shard does that.
-    releases = [name for name in test.needs if name.startswith("build-release-")]
-    return zlib.crc32(min(releases, default=test.name).encode()) % count + 1
+    return zlib.crc32(test.name.encode()) % count + 1
