@@ -12,7 +12,8 @@ from support.rank_jobs import Job, await_mesh, lends, on_host, real_torch, write
 
 COVERS = ("tests/fake",)
 MAIN_CASES = ()
-STEPS_NEEDED = {"fake_gpus_suit_older_pytorch": ("fetch-torch-2.4", "fetch-torch-2.9", "fetch-torch-2.15")}
+STEPS_NEEDED = {"fake_gpus_suit_pytorch_2_9": ("fetch-torch-2.9",),
+                "fake_gpus_suit_pytorch_2_15": ("fetch-torch-2.15",)}
 PROGRAM = pathlib.Path(__file__).with_name("fake_torch_program.py")
 LISTS_GPUS = """
     import json, os, torch
@@ -40,10 +41,15 @@ def fake_gpus_catch_pytorchs_misuse(world: World) -> None:
 
 
 @case
-def fake_gpus_suit_older_pytorch(world: World) -> None:
-    """The same with each older PyTorch that the tests use."""
-    for version in ("2.4", "2.9", "2.15"):
-        check_guards(world, f"{FOLDER}-{version}")
+def fake_gpus_suit_pytorch_2_9(world: World) -> None:
+    """The same with an older PyTorch, which is built for CUDA 12."""
+    check_guards(world, f"{FOLDER}-2.9")
+
+
+@case
+def fake_gpus_suit_pytorch_2_15(world: World) -> None:
+    """The same with the one before the newest."""
+    check_guards(world, f"{FOLDER}-2.15")
 
 
 @case

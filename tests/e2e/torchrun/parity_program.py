@@ -229,6 +229,7 @@ def meshes():
 def splits():
     if not hasattr(dist, "split_group"):
         return
+    assert isinstance(dist.split_group(split_ranks=[[1]]), dist.ProcessGroup) == (RANK == 1)
     parts = [list(range(first, SIZE, 2)) for first in (0, 1)]
     part = dist.split_group(split_ranks=parts)
     dist.all_reduce(total := own(), group=part)

@@ -2,8 +2,8 @@
 
 The rest of the backend is written for 2.16. This file supplies what earlier versions lack:
 
-    before 2.16   C++ passes only `wait` and `get_future` on to a Python Work, sees no error in a Python future, and
-                  never calls a Python backend's `gather_single`
+    before 2.16   C++ passes only `wait` and `get_future` on to a Python Work, sees no error in a Python future,
+                  never calls a Python backend's `gather_single`, and crashes if its `split` returns None
     before 2.14   Python can't subclass a backend, but only a whole process group; and only NCCL or Gloo can split
                   a group or change its time limit
     before 2.7    C++ doesn't keep a Python Work alive, and destroy_process_group ends only NCCL's groups
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .process_group import ProcessGroup, Work
 
 VERSION = _torch_version.parse(torch.__version__)
-HAS_WHOLE_WORKS = VERSION >= (2, 16)
+HAS_COMPLETE_BINDINGS = VERSION >= (2, 16)
 HAS_PYTHON_BACKENDS = VERSION >= (2, 14)
 KEEPS_PYTHON_WORKS = ENDS_ALL_GROUPS = VERSION >= (2, 7)
 OPTIONS_PARAMETER = "backend_options" if VERSION >= (2, 6) else "pg_options"  # of _new_process_group_helper
@@ -98,7 +98,7 @@ def factor_of(op: dist.ReduceOp) -> Tensor | float:
 
 def export_future(future: Future[Any]) -> Future[Any]:
     """The future to hand out. `set_exception` may only store a value, which C++ would take for the result."""
-    if HAS_WHOLE_WORKS:
+    if HAS_COMPLETE_BINDINGS:
         return future
     return _plain_then(future, lambda done: done.value())
 
@@ -150,9 +150,9 @@ def _make_native(work: Work) -> dist.Work:
     return _native._create_work_from_future(work.get_future())
 
 
-if not HAS_WHOLE_WORKS:
+if not HAS_COMPLETE_BINDINGS:
     _give_ddp_native_works()
-if not HAS_WHOLE_WORKS and HAS_PYTHON_BACKENDS:
+if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
     for _name in ("is_completed", "is_success", "exception", "result", "source_rank", "_source_rank", "synchronize"):
         _forward_to_work(_name)
 
@@ -184,7 +184,22 @@ def _forward_gather_single() -> None:
     dist.ProcessGroup.gather_single = gather
 
 
-if not HAS_WHOLE_WORKS and hasattr(dist.ProcessGroup, "gather_single"):
+def _keep_outsiders_from_splitting() -> None:
+    original = dist.ProcessGroup.split_group
+
+    def split(group: dist.ProcessGroup, ranks: list[int], *more: object, **named: object) -> dist.ProcessGroup | None:
+        for backend in map(group._get_backend, group._device_types):
+            if isinstance(backend, Backend) and group.rank() not in ranks:
+                backend.splits += 1
+                return None
+        return original(group, ranks, *more, **named)
+
+    dist.ProcessGroup.split_group = split
+
+
+if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
+    _keep_outsiders_from_splitting()
+if not HAS_COMPLETE_BINDINGS and hasattr(dist.ProcessGroup, "gather_single"):
     _forward_gather_single()
 
 
