@@ -22,7 +22,7 @@ def train(world: World, version: str) -> None:
     text = job.ends(0, "ranks 2-3 on ben", guard=4 * GUARD)
     equal([text.count(f"{way} has the loss of one process by nccl") for way in WAYS], [4] * len(WAYS), text)
     job = Job(world, anna, python, "--trust=ben", copy(world, HERE / "parity_program.py"))
-    job.ends(0, "limits passed", guard=4 * GUARD)
+    job.ends(0, "the last handler passed", guard=4 * GUARD)
 
 
 @case
@@ -52,7 +52,7 @@ def the_oldest_pytorch_books_its_gpus(world: World) -> None:
     first = Job(world, anna, python, "--standalone", "stays.py").says("is up", 2)
     second = Job(world, anna, python, "--trust=ben", copy(world, HERE / "parity_program.py")).says("waiting: anna runs")
     first.process.terminate()
-    second.ends(0, "limits passed", guard=4 * GUARD)
+    second.ends(0, "the last handler passed", guard=4 * GUARD)
 
 
 @case

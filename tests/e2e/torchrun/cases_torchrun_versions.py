@@ -21,7 +21,7 @@ def the_oldest_pytorch_trains_on_two_hosts(world: World) -> None:
     wanted = losses(Job(world, None, python, "--nproc-per-node=2", name, "--steps=50", "--out=real").ends(0, "loss"))
     job = Job(world, anna, python, "--trust=ben", "--output=out", name, "--steps=50")
     equal(losses(job.ends(0, "rank 1 on ben", "Python 3.10, torch 2.4")), wanted, "the losses")
-    Job(world, anna, python, "--trust=ben", copy(world, PARITY)).ends(0, "limits passed", guard=4 * GUARD)
+    Job(world, anna, python, "--trust=ben", copy(world, PARITY)).ends(0, "the last handler passed", guard=4 * GUARD)
 
 
 @case
@@ -30,7 +30,7 @@ def the_newest_pytorch_behaves_as_with_gloo(world: World) -> None:
     python = real_torch(world)
     anna, _ = mesh_on_hosts(world, 2, python)
     job = Job(world, anna, python, "--trust=ben", copy(world, PARITY), TORCH_DISTRIBUTED_DEBUG="DETAIL")
-    job.ends(0, "limits passed", guard=4 * GUARD)
+    job.ends(0, "the last handler passed", guard=4 * GUARD)
 
 
 @case

@@ -2,6 +2,7 @@
 
 It uses NCCL if PyTorch has GPUs, which are the fake ones. Each rank can compute what the others give.
 """
+import atexit
 import faulthandler
 import gc
 import os
@@ -48,10 +49,10 @@ def release():
         dist.send(torch.ones(1), other, group=SIGNALS)
 
 
-def error_of(call):
+def error_of(call, kind=Exception):
     try:
         call()
-    except Exception as error:
+    except kind as error:
         return str(error)
     return ""
 
@@ -103,6 +104,29 @@ def collectives():
         dist.gather_single(own(count=1), row := own(0, SIZE), 1)
         assert RANK != 1 or row.tolist() == everyones
     assert dist.get_backend_config() == ("cuda:nccl" if HAS_GPU else "cpu:gloo,cuda:gloo")
+
+
+@check
+def autograd():
+    """Scripts average a norm's statistics between forward and backward."""
+    saved = own(count=2 * SIZE)[::2]
+    loss = (own(count=SIZE).requires_grad_() * saved).sum()
+    dist.all_reduce(saved)
+    dist.broadcast(saved, 0)
+    dist.all_to_all_single(saved, own(count=SIZE))
+    loss.backward()
+
+
+@check
+def pipeline():
+    if torch.__version__ < "2.6":  # Its stages take other arguments.
+        return
+    from torch.distributed.pipelining import PipelineStage, ScheduleGPipe
+
+    stage = PipelineStage(network().to(DEVICE), RANK, SIZE, DEVICE)
+    inputs = [] if RANK else [ROWS[0].to(DEVICE)]
+    found = ScheduleGPipe(stage, 4).step(*inputs)
+    assert RANK < SIZE - 1 or torch.allclose(found.cpu(), nn.Sequential(*[network()] * SIZE)(ROWS[0]), atol=1e-6)
 
 
 @check
@@ -260,6 +284,9 @@ def waits_of_nccl():
         dist.barrier()
         torch.cuda._sleep(BUSY_CYCLES * (RANK == 1))
 
+    def exchange(sent, received):
+        return dist.batch_isend_irecv([dist.P2POp(dist.irecv, received, PREVIOUS), dist.P2POp(dist.isend, sent, NEXT)])
+
     if not HAS_GPU:
         return
     for wait in (synchronize, getattr(torch, "accelerator", torch.cuda).synchronize):
@@ -268,9 +295,13 @@ def waits_of_nccl():
         wait()
         assert total[0] == TOTAL
     delay()
-    received = own(0)
-    dist.batch_isend_irecv([dist.P2POp(dist.irecv, received, PREVIOUS), dist.P2POp(dist.isend, own(), NEXT)])[-1].wait()
+    exchange(own(), received := own(0))[-1].wait()
     assert received[0] == PREVIOUS + 1
+    delay()
+    dist.all_reduce(total := own(count=1 << 20), async_op=True)
+    exchange(total, received := own(0, 1 << 20))
+    dist.all_reduce(received)
+    assert received[-1] == SIZE * TOTAL
     dist.all_reduce(own(count=RANK + 1), async_op=True)
     dist.barrier()
     assert "mismatch" in error_of(synchronize)
@@ -290,12 +321,26 @@ def limits():
         time.sleep(3 * brief.total_seconds() * (1 - RANK))  # As with Gloo, rank 0 may be late.
         dist.monitored_barrier(monitored, brief if RANK else timedelta(minutes=5))
         set_timeout(brief, patient)
+        time.sleep(3 * brief.total_seconds() * RANK)  # A receive's limit is that of its wait.
+        (dist.isend if RANK else dist.irecv)(torch.ones(1), 1 - RANK, patient).wait(timedelta(minutes=5))
     hold_all_but_first()
     if RANK == 0:
-        assert "rank 1 of this process group" in error_of(lambda: dist.monitored_barrier(monitored, brief))
-        assert "no message came from rank 1" in error_of(lambda: dist.recv(torch.ones(1), 1, patient))
+        assert "rank 1 of this" in error_of(lambda: dist.monitored_barrier(monitored, brief), RuntimeError)
+        assert "no message came from rank 1" in error_of(lambda: dist.recv(torch.ones(1), 1, patient), RuntimeError)
         assert "timeout of 0.5 s" in error_of(lambda: dist.all_reduce(torch.ones(1), group=patient))
     release()
+
+
+@atexit.register
+def finish():
+    """It runs after the backend's own handlers."""
+    if hasattr(sys, "last_value"):
+        return
+    dist.all_reduce(total := own())
+    assert total[0] == TOTAL
+    dist.destroy_process_group()
+    if RANK == 0:
+        print("the last handler passed")
 
 
 faulthandler.enable()
@@ -311,7 +356,6 @@ for name in sys.argv[1:] or CHECKS:
     dist.barrier()
     if RANK == 0:
         print(name, "passed")
-dist.destroy_process_group()
 if HAS_GPU:
     import fake_cuda
     assert not fake_cuda.races() and fake_cuda.contexts() == {LOCAL_RANK}, (fake_cuda.races(), fake_cuda.contexts())

@@ -1,6 +1,7 @@
 """NCCL's ways of waiting, for the groups of a script that has named it. Without them, it would read unfinished tensors.
 
-NCCL's collectives are kernels, so `torch.cuda.synchronize()` waits for them. Ours run in threads.
+NCCL's collectives are kernels, so `torch.cuda.synchronize()` waits for them. A batch of messages is one kernel, on
+the same stream as its group's collectives. Ours run in threads.
 """
 
 from __future__ import annotations
@@ -13,8 +14,10 @@ import torch.distributed as dist
 
 from . import order, versions
 from .process_group import Work
+from .streams import Tensors
 
-_open: dict[Work, None] = {}  # works on GPUs that haven't ended, or whose error nobody has seen; any thread
+# Works on GPUs that haven't ended, or whose error nobody has seen, with the addresses of their tensors. Any thread.
+_open: dict[Work, list[range]] = {}
 
 
 def is_named(backend: str) -> bool:
@@ -22,15 +25,34 @@ def is_named(backend: str) -> bool:
     return str(dist.BackendConfig(backend).get_device_backend_map().get("cuda")).startswith("nccl")
 
 
-def cover(work: Work) -> None:
+def _find_addresses(tensors: Tensors) -> list[range]:
+    """NCCL takes only dense tensors without gaps."""
+    if not isinstance(tensors, torch.Tensor):
+        return [addresses for item in tensors for addresses in _find_addresses(item)]
+    if tensors.is_sparse:
+        return []
+    return [range(tensors.data_ptr(), tensors.data_ptr() + tensors.nbytes)]
+
+
+def cover(work: Work, tensors: Tensors) -> None:
     """Lets a synchronisation of its GPUs wait for it. Call it before the work runs."""
     if work.streams.devices:
-        _open[work] = None
+        _open[work] = _find_addresses(tensors)
         work.on_settled = _forget
 
 
 def _forget(work: Work) -> None:
     _open.pop(work, None)
+
+
+def wait_for_users(tensors: Tensors) -> None:
+    """Waits for the earlier works that use this memory. A wait for all might be one for a message that depends on this
+    rank's next steps."""
+    wanted, here = _find_addresses(tensors), order.next_position()
+    for work, used in _open.copy().items():
+        overlaps = any(one.start < other.stop and other.start < one.stop for one in wanted for other in used)
+        if overlaps and work.position < here:
+            work.wait()
 
 
 def _wait_for_works(index: int) -> None:

@@ -18,7 +18,7 @@ import mycel
 from mycel._base._library import library
 from mycel.group import NAN
 
-from .time_limit import MAX_SECONDS, Status, TimeLimit, bounded
+from .time_limit import MAX_SECONDS, Status, TimedOut, TimeLimit, bounded
 
 if TYPE_CHECKING:
     from mycel import Group, Mesh, Message
@@ -29,7 +29,7 @@ KINDS = {"int32": "i32", "int64": "i64", "float16": "f16", "bfloat16": "bf16", "
 _HEAD = struct.Struct("<IqB")  # sender's rank, tag, whether more of the message follows
 _QUESTION = struct.Struct("<d")  # the seconds of a wait (time_limit.py); earlier releases ignore so short a request
 _STATUS = struct.Struct("<qd")  # its answer
-_ANSWER_S = 5  # for that answer; a rank that takes longer is stopped, or never lets another thread run
+_ANSWER_S = 10  # for that answer; a rank that takes longer is stopped, or never lets another thread run
 _GROUP_LIMIT_S = 24 * 3600  # the longest timeout of a mesh's group (jobs/group/group.h)
 _PIECE = (4 << 20) - 64  # of a request's 4 MiB
 _WAITING = 64 << 20  # bytes of unread messages, above which senders wait
@@ -63,6 +63,7 @@ class Link(Protocol):
     def try_briefly(self, collective: Collective) -> bool: ...
     def send(self, rank: int, tag: int, data: memoryview) -> None: ...
     def receive(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]: ...
+    def receive_until(self, rank: int | None, tag: int, ends: threading.Event) -> tuple[int, bytes] | None: ...
     def cancel(self) -> None: ...
     def close(self) -> None: ...
 
@@ -102,7 +103,8 @@ class _Inbox:
             while not (key := self._first(rank, tag)):
                 left = end - time.monotonic()
                 if left <= 0:
-                    raise mycel.TimedOut(f"timed out: no message came from {'any rank' if rank is None else f'rank {rank}'}")
+                    sender = "any rank" if rank is None else f"rank {rank}"
+                    raise TimedOut(f"timed out: no message came from {sender}")
                 self.changed.wait(left)
             data = self.whole[key].popleft()
             self.size -= len(data)
@@ -196,6 +198,13 @@ class MeshLink:
                     raise
                 left = max(left, _LOOK_S)
 
+    def receive_until(self, rank: int | None, tag: int, ends: threading.Event) -> tuple[int, bytes] | None:
+        """Without a time limit. None: the event or the link's end came first."""
+        while not ends.is_set() and not self.limit.is_closed:
+            with contextlib.suppress(TimedOut):
+                return self._inbox.take(rank, tag, _LOOK_S)
+        return None
+
     def cancel(self) -> None:
         """Ends all waits of other threads; the group is then left."""
         library.mycel_cancel(self._mesh._handle)
@@ -255,7 +264,7 @@ def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Gro
             if rank == 0:
                 raise
             time.sleep(_LOOK_S)
-    raise mycel.TimedOut(f"timed out: not all {size} ranks came within {timeout:g} s")
+    raise TimedOut(f"timed out: not all {size} ranks came within {timeout:g} s")
 
 
 def open_link(store: Store, rank: int, size: int, timeout: float, home: str | None = None,

@@ -36,14 +36,20 @@ def room_for(tensor: Tensor) -> Tensor:
     return torch.empty(tensor.shape, dtype=tensor.dtype, device="cpu", pin_memory=tensor.is_cuda)
 
 
+def untracked(tensor: Tensor) -> Tensor:
+    """An alias to write a result to. As with Gloo and NCCL, autograd doesn't count that write, for which `data` is
+    needed. Only a detached tensor of inference mode may be written outside of it."""
+    return tensor.data.detach()
+
+
 def flattened(tensor: Tensor) -> Tensor:
     """The elements in one contiguous row on their device: a view if possible, else a copy for `write_back`."""
-    return tensor.detach().resolve_conj().resolve_neg().contiguous().view(-1)
+    return untracked(tensor).resolve_conj().resolve_neg().contiguous().view(-1)
 
 
 def write_back(tensor: Tensor, flat: Tensor) -> None:
     if flat.data_ptr() != tensor.data_ptr():
-        tensor.detach().copy_(flat.view(tensor.shape))
+        untracked(tensor).copy_(flat.view(tensor.shape))
 
 
 def on_cpu(tensor: Tensor) -> Tensor:

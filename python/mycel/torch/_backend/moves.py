@@ -16,7 +16,7 @@ import mycel
 
 from . import memory
 from .collective import Collective, Kind, Piece
-from .memory import agreed_slices, bytes_of, flattened, on_cpu, piece_of, tensor_from, write_back
+from .memory import agreed_slices, bytes_of, flattened, on_cpu, piece_of, tensor_from, untracked, write_back
 
 if TYPE_CHECKING:
     from .link import Link
@@ -46,7 +46,7 @@ def _moved(link: Link, kind: Kind, root: int, sent: Sequence[Tensor], outputs: S
             raise ValueError(str(error)) from None
     for out, place in zip(outputs, places, strict=True):
         if out is not None and place is not None and place is not out:
-            out.detach().copy_(place)
+            untracked(out).copy_(place)
     return True
 
 
@@ -77,7 +77,7 @@ def _gather(link: Link, kind: Kind, root: int, source: Tensor, outputs: Sequence
     if not _moved(link, kind, root, [own], outputs):
         for out, data in zip(outputs, link.all_gather(bytes_of(own)), strict=True):
             if out is not None:
-                out.detach().copy_(tensor_from(data, out))
+                untracked(out).copy_(tensor_from(data, out))
 
 
 def all_gather(link: Link, outputs: Sequence[Tensor], source: Tensor) -> None:
@@ -113,7 +113,7 @@ def gather(link: Link, outputs: Sequence[Tensor], source: Tensor, root: int) -> 
     _gather(link, Kind.ALL_TO_ALL, root, _unshared(link, source, taken), taken)
     for out, place in zip(outputs, places, strict=True):
         if place is not out:
-            out.detach().copy_(place)
+            untracked(out).copy_(place)
 
 
 def gather_single(link: Link, output: Tensor, source: Tensor, root: int) -> None:
@@ -136,7 +136,7 @@ def scatter(link: Link, output: Tensor, sources: Sequence[Tensor], root: int) ->
         return
     own = torch.cat([t.reshape(-1) for t in parts])
     given, each = link.all_gather(bytes_of(own))[root], output.nbytes
-    output.detach().copy_(tensor_from(memoryview(given)[link.rank * each : (link.rank + 1) * each], output))
+    untracked(output).copy_(tensor_from(memoryview(given)[link.rank * each : (link.rank + 1) * each], output))
 
 
 def all_to_all(link: Link, outputs: Sequence[Tensor], sources: Sequence[Tensor]) -> None:
@@ -156,4 +156,4 @@ def all_to_all(link: Link, outputs: Sequence[Tensor], sources: Sequence[Tensor])
         borders = tensor_from(counts, sizes).cumsum(0).tolist()
         begin = borders[link.rank - 1] if link.rank else 0
         width = own.element_size()
-        out.detach().copy_(tensor_from(memoryview(data)[begin * width : borders[link.rank] * width], out))
+        untracked(out).copy_(tensor_from(memoryview(data)[begin * width : borders[link.rank] * width], out))

@@ -65,8 +65,8 @@ def attach(callback: Callable[[Argument], Result]) -> Callable[[Argument], Resul
 
 
 def serve_until(is_done: Callable[[], bool]) -> None:
-    """Call it before any wait, since a group's thread would wait for itself."""
-    while _thread.queue and not is_done():
+    """Call it before any wait, since a callback in a group's thread would wait for itself."""
+    while _thread.queue and _thread.callback and not is_done():
         if not _thread.queue.run_next(before=(*_thread.callback, math.inf, math.inf)):  # 2
             return
 
@@ -119,6 +119,7 @@ class CallQueue(Generic[Early]):
         while self.run_next(before=(math.inf,)):
             pass
         self._is_serving = False
+        _thread.queue = None
 
     def _sort_added(self) -> None:
         while self._added:

@@ -18,13 +18,11 @@ import torch.distributed as dist
 from torch import Tensor
 from torch.futures import Future
 
-import mycel
-
 from . import futures, moves, order, sums, versions
 from .link import open_link
-from .memory import bytes_of, flattened, on_cpu, overlap, tensor_from
+from .memory import bytes_of, flattened, on_cpu, overlap, tensor_from, untracked
 from .streams import SideStreams, Tensors, gpus_of
-from .time_limit import RankLate, bounded
+from .time_limit import bounded
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -38,6 +36,7 @@ class Work(dist.Work):  # type: ignore[misc, unused-ignore]
     """A collective or a message under way. `wait` can be interrupted by Ctrl-C."""
 
     source = -1  # the rank of a received message
+    awaited: threading.Event | None = None  # of a receive: the group's time limit counts from then, as with Gloo
     on_settled: Callable[[Work], None] | None = None  # after its success, and when a wait raises its error
 
     def __init__(self, workers: Workers, result: Tensors, inputs: Tensors = ()) -> None:
@@ -73,6 +72,8 @@ class Work(dist.Work):  # type: ignore[misc, unused-ignore]
 
     def wait(self, timeout: timedelta | None = None) -> bool:
         limit = bounded(timeout.total_seconds()) if timeout else None
+        if self.awaited and not limit:
+            self.awaited.set()
         order.serve_until(self.done.is_set)
         if not self._workers.wait(self.done, limit):
             raise dist.DistBackendError(f"a collective of the mycel backend timed out after {limit:g} s")
@@ -195,8 +196,8 @@ class ProcessGroup(versions.Backend):
     # ---- split_group ----
 
     @property
-    def options(self) -> torch._C._distributed_c10d.Backend.Options:
-        return self.Options(self.getBackendName(), timedelta(seconds=self._link.limit.seconds))
+    def options(self) -> object:
+        return self.make_options(self.getBackendName(), timedelta(seconds=self._link.limit.seconds))
 
     def split(self, store: dist.Store, ranks: list[int],
               opts: torch._C._distributed_c10d.Backend.Options) -> ProcessGroup | None:
@@ -373,10 +374,7 @@ class ProcessGroup(versions.Backend):
         limit = _limit_of(opts)
         if limit and self.rank() != 0:
             limit = max(limit, self._link.limit.seconds)
-        try:
-            self._start_barrier(limit).wait()
-        except mycel.MemberLost as error:
-            raise RankLate(f"monitored_barrier has failed: {error}") from None
+        self._start_barrier(limit).wait()
 
     # ---- from one rank to another ----
 
@@ -399,6 +397,7 @@ class ProcessGroup(versions.Backend):
 
     def _receive(self, tensors: list[Tensor], rank: int | None, tag: int) -> Work:
         work = self._make_work(tensors)
+        awaited = work.awaited = threading.Event()
         before = self._received.get((rank, tag))
         self._received[rank, tag] = work.done
 
@@ -406,9 +405,9 @@ class ProcessGroup(versions.Backend):
             if before:
                 before.wait()  # messages belong to receives in the order of their calls
             for t in tensors:
-                source, data = self._link.receive(rank, tag, self._link.limit.seconds)
-                work.source = source
-                t.detach().copy_(tensor_from(data, t))
+                early = self._link.receive_until(rank, tag, awaited)
+                work.source, data = early or self._link.receive(rank, tag, self._link.limit.seconds)
+                untracked(t).copy_(tensor_from(data, t))
 
         threading.Thread(target=work.run, args=(call,), daemon=True).start()
         return work
@@ -437,8 +436,13 @@ class JoinedWork(Work):
         return all(work.is_success() for work in self._works)
 
     def get_future(self) -> Future[Any]:
-        joined = torch.futures.collect_all([work.get_future() for work in self._works])
+        joined: Future[Any] = Future()
+        if self._works:
+            parts = [work.get_future() for work in self._works]
+            joined = torch.futures.collect_all(parts).then(lambda _: self.result())
+        else:
+            joined.set_result(self._result)
         versions.note_asked(self)
-        return joined.then(lambda _: self.result())
+        return joined
 
     getFuture = get_future  # noqa: N815  (torch's older name)

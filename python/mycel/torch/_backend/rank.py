@@ -29,7 +29,6 @@ from .link import Link, log, open_link
 from .process_group import JoinedWork, ProcessGroup, Work
 from .store import AskingStore, _text
 from .streams import SideStreams, Tensors
-from .time_limit import RankLate
 from .waits import Calls
 
 versions.require(versions.NAMES_FOR_RANKS)
@@ -77,7 +76,7 @@ class _QuietLink:
                 return found(*arguments, **named)
             except mycel.Error as error:
                 _report_error(error.code)
-                if isinstance(error, ECHOES) and not isinstance(error, RankLate):
+                if isinstance(error, ECHOES) and getattr(error, "is_echo", True):
                     _hold_echo()
                 raise
         return call if callable(found) else found
@@ -115,8 +114,15 @@ class RankGroup(ProcessGroup):
     def _make_work(self, result: Tensors, inputs: Tensors = ()) -> Work:
         work = super()._make_work(result, inputs)
         if self.is_nccl:
-            as_nccl.cover(work)
+            as_nccl.cover(work, [result, inputs])
         return work
+
+    def queue_batch(self, batch: Work, gpu: torch.device) -> Work:
+        """Gives these messages a turn among the collectives: it ends after the earlier ones, and before the later."""
+        def call() -> None:
+            batch.wait()
+
+        return self._start([], call, torch.empty(0, device=gpu))  # so that the GPU's synchronize covers it
 
     def _enter_barrier(self) -> Callable[[], object]:
         """No rank has the maximum of the rounds before all have entered."""
@@ -184,11 +190,19 @@ def _make_group(call: Call, given: Given) -> object:
 
 def _join_batch(call: Call, given: Given) -> object:
     """NCCL returns one Work for all messages of a batch, so a script may wait for only one of ours."""
-    works, first = call(), given["p2p_op_list"][0]
-    backend = (first.group or dist.group.WORLD)._get_backend(first.tensor.device)
-    if first.tensor.is_cuda and isinstance(backend, RankGroup) and backend.is_nccl:
-        return [JoinedWork(works)] * len(works)
-    return works
+    messages = given["p2p_op_list"]
+    if not messages or not messages[0].tensor.is_cuda:
+        return call()
+    group, gpu = messages[0].group or dist.group.WORLD, messages[0].tensor.device
+    backend = group._get_backend(gpu)
+    if not isinstance(backend, RankGroup) or not backend.is_nccl:
+        return call()
+    as_nccl.wait_for_users([message.tensor for message in messages])
+    works = call()
+    batch: Work = JoinedWork(works)
+    if "nccl-lazy" not in dist.get_backend(group):  # That one has a stream for each peer.
+        batch = backend.queue_batch(batch, gpu)
+    return [batch] * len(works)
 
 
 def _skip_debug_wrapper(_call: Call, given: Given) -> object:

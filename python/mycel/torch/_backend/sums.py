@@ -71,8 +71,8 @@ def _total_of(link: Link, own: Tensor, op: ReduceOp) -> Tensor:
 
 
 def _assign(target: Tensor, source: Tensor) -> None:
-    """PyTorch copies nothing onto itself. Only a detached tensor of inference mode may be written outside of it."""
-    target.detach().copy_(source)
+    """PyTorch copies nothing onto itself."""
+    memory.untracked(target).copy_(source)
 
 
 def _slices_of(link: Link, flat: Tensor, op: ReduceOp, parts: int = 1) -> list[slice]:

@@ -26,8 +26,14 @@ MAX_NAMED = 8
 Result = TypeVar("Result")
 
 
-class RankLate(mycel.MemberLost, RuntimeError):
-    """A rank didn't call in time. Scripts for Gloo and NCCL catch a RuntimeError."""
+class MemberLost(mycel.MemberLost, RuntimeError):
+    """Scripts for Gloo and NCCL catch a RuntimeError."""
+
+    is_echo = True  # Another rank has ended the group, and knows why.
+
+
+class TimedOut(mycel.TimedOut, RuntimeError):
+    """The same for a message that hasn't come."""
 
 
 class Status(NamedTuple):
@@ -52,11 +58,11 @@ class TimeLimit:
         self._special_seconds: float | None = None
         self._since = math.inf  # of the running operation
         self._failure = ""
-        self._is_closed = False
+        self.is_closed = False
         threading.Thread(target=self._watch, name="mycel time limit", daemon=True).start()
 
     def close(self) -> None:
-        self._is_closed = True
+        self.is_closed = True
 
     @contextlib.contextmanager
     def replaced(self, seconds: float | None) -> Iterator[None]:
@@ -73,9 +79,11 @@ class TimeLimit:
         self._since = time.monotonic()
         try:
             result = operation()
-        except mycel.Error:
-            if self._failure:
-                raise RankLate(self._failure) from None
+        except mycel.Error as error:
+            if self._failure or isinstance(error, mycel.MemberLost):
+                lost = MemberLost(self._failure or str(error))
+                lost.is_echo = not self._failure
+                raise lost from None
             raise
         finally:
             self._since = math.inf
@@ -89,7 +97,7 @@ class TimeLimit:
 
     def _watch(self) -> None:
         asked = 0.0  # when all ranks last proved to be in time
-        while not self._is_closed:
+        while not self.is_closed:
             time.sleep(LOOK_SECONDS)
             since, limit = self._since, self._special_seconds or self.seconds
             if time.monotonic() < max(since, asked) + limit:

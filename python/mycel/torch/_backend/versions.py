@@ -6,6 +6,7 @@ The rest of the backend is written for 2.16. This file supplies what earlier ver
                   never calls a Python backend's `gather_single`, and crashes if its `split` returns None
     before 2.14   Python can't subclass a backend, but only a whole process group; and only NCCL or Gloo can split
                   a group or change its time limit
+    before 2.13   a pipeline's first message may be larger than its receiver's tensor
     before 2.7    C++ doesn't keep a Python Work alive, and destroy_process_group ends only NCCL's groups
 """
 
@@ -19,6 +20,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterable
 from datetime import timedelta
+from types import ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
 import torch
@@ -29,6 +31,7 @@ from torch.futures import Future
 
 from mycel._ranks import _torch_version
 from mycel._ranks._intercept import Call, Given, intercept
+from mycel._scripts._launch_libraries import change_on_import
 
 if TYPE_CHECKING:
     from .process_group import ProcessGroup, Work
@@ -36,6 +39,7 @@ if TYPE_CHECKING:
 VERSION = _torch_version.parse(torch.__version__)
 HAS_COMPLETE_BINDINGS = VERSION >= (2, 16)
 HAS_PYTHON_BACKENDS = VERSION >= (2, 14)
+GREETS_IN_FLOATS = VERSION >= (2, 13)
 KEEPS_PYTHON_WORKS = ENDS_ALL_GROUPS = VERSION >= (2, 7)
 OPTIONS_PARAMETER = "backend_options" if VERSION >= (2, 6) else "pg_options"  # of _new_process_group_helper
 
@@ -50,6 +54,7 @@ NAMES_FOR_RANKS = ("distributed.distributed_c10d._new_process_group_helper",
                    "distributed.distributed_c10d._world.pg_backend_config",
                    "distributed.distributed_c10d.rendezvous",
                    "distributed.ProcessGroup._get_backend")
+NAMES_FOR_SPLITS = ("_C._distributed_c10d.Backend.Options._timeout",)
 
 
 def _exists(name: str) -> bool:
@@ -82,6 +87,8 @@ if VERSION < _torch_version.OLDEST:
     raise ImportError(f"mycel's backend doesn't support PyTorch {torch.__version__}: install PyTorch "
                       f"{_torch_version.TESTED}. mycel.torch.DiLoCo works")
 require(NAMES_FOR_BACKEND)
+if HAS_PYTHON_BACKENDS:
+    require(NAMES_FOR_SPLITS)
 _native = torch._C._distributed_c10d
 
 
@@ -157,6 +164,27 @@ if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
         _forward_to_work(_name)
 
 
+# ---- pipelines ----
+
+def _change_pipelines(stages: ModuleType) -> None:
+    """Stages greet each other with an int64, which they receive in a float32. NCCL doesn't compare sizes."""
+    def greet_in_floats(call: Call, _given: Given) -> object:
+        messages = call()
+        for message in messages:
+            message.tensor = message.tensor.float()
+        return messages
+
+    if hasattr(stages._PipelineStageBase, "_get_init_p2p_neighbors_ops"):
+        intercept(stages._PipelineStageBase, "_get_init_p2p_neighbors_ops", greet_in_floats)
+
+
+_STAGES = "torch.distributed.pipelining.stage"
+if not GREETS_IN_FLOATS and _STAGES in sys.modules:
+    _change_pipelines(sys.modules[_STAGES])
+elif not GREETS_IN_FLOATS:
+    change_on_import({_STAGES: _change_pipelines})
+
+
 # ---- the backend's base ----
 
 class Backend(_native.Backend if HAS_PYTHON_BACKENDS else object):  # type: ignore[misc, unused-ignore]
@@ -170,6 +198,11 @@ class Backend(_native.Backend if HAS_PYTHON_BACKENDS else object):  # type: igno
     def __init__(self, rank: int, size: int) -> None:
         if HAS_PYTHON_BACKENDS:
             super().__init__(rank, size)
+
+    def make_options(self, name: str, timeout: timedelta) -> object:
+        if HAS_PYTHON_BACKENDS:
+            return self.Options(name, timeout)
+        return SimpleNamespace(backend=name, _timeout=timeout)
 
 
 def _forward_gather_single() -> None:
@@ -243,7 +276,15 @@ class _Group(dist.ProcessGroup):  # type: ignore[misc, unused-ignore]
     def __init__(self, backend: ProcessGroup) -> None:
         super().__init__(backend.rank(), backend.size())
         self._backend = backend
+        self._rank, self._size = backend.rank(), backend.size()
         self.splits = 0
+
+    def rank(self) -> int:
+        """torch.compile traces this method and the next, but not those of the base class."""
+        return self._rank
+
+    def size(self) -> int:
+        return self._size
 
     def _run(self, name: str, *arguments: object, **named: object) -> dist.Work:
         given, options = list(arguments), getattr(_native, _OPTIONS[name])

@@ -22,10 +22,14 @@ class Workers:
         self._threads: dict[str, tuple[threading.Thread, queue.SimpleQueue[Callable[[], None] | None]]] = {}
         self._abandoned: set[threading.Event] = set()  # ends of calls whose wait was interrupted or timed out
         self._closed = False
+        self._runs_in_caller = False
         atexit.register(self._exit)
 
     def submit(self, key: str, call: Callable[[], None]) -> None:
         """`call` must raise nothing."""
+        if self._runs_in_caller:
+            call()
+            return
         with self._lock:
             if self._closed:
                 raise RuntimeError("this process group was destroyed")
@@ -66,4 +70,7 @@ class Workers:
                 thread.join(0.05)
 
     def _exit(self) -> None:
-        self.close(cancel=hasattr(sys, "last_value"))  # Python sets it for an exception that nobody caught
+        """The script's own handlers may run after this one, and still call collectives."""
+        has_failed = hasattr(sys, "last_value")  # Python sets it for an exception that nobody caught
+        self.close(cancel=has_failed)
+        self._runs_in_caller = not has_failed
