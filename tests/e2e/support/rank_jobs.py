@@ -164,6 +164,8 @@ class Job:
             command = [world.binary, "--home", peer.home, "torchrun"]
         environment = world.env | {"PATH": f"{python}/bin:{os.environ['PATH']}", "OMP_NUM_THREADS": "1",
                                    "GLOO_SOCKET_IFNAME": "lo", "HF_HUB_OFFLINE": "1"}
+        # For torch.compile, since the user that runs mycel may have no account.
+        environment |= {"USER": NAMES[0], "TORCHINDUCTOR_CACHE_DIR": world.path("compiled")}
         os.makedirs(world.path("project"), exist_ok=True)
         hand_over(world, world.path("project"))
         with self._log.open("ab") as log:

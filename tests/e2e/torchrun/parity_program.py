@@ -235,6 +235,16 @@ def ddp():
 
 
 @check
+def compiled():
+    """The compiler sees a group's size, and none of the backend, which DDP calls in its forward pass."""
+    group = dist.group.WORLD
+    assert torch.compile(lambda x: x * group.size(), backend="eager", fullgraph=True)(torch.ones(1)) == SIZE
+    expect_loss_of_one_process(torch.compile(DistributedDataParallel(network().to(DEVICE)), backend="eager"))
+    breaks = str(torch._dynamo.utils.counters["graph_break"])
+    assert "allocate_lock" not in breaks, breaks
+
+
+@check
 def meshes():
     from torch.distributed._composable.fsdp import fully_shard
     from torch.distributed.tensor.parallel import ColwiseParallel, RowwiseParallel, parallelize_module

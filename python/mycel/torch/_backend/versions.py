@@ -164,7 +164,20 @@ if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
         _forward_to_work(_name)
 
 
-# ---- pipelines ----
+# ---- modules that the script may import later ----
+
+def _change_module(name: str, change: Callable[[ModuleType], None]) -> None:
+    if name in sys.modules:
+        change(sys.modules[name])
+    else:
+        change_on_import({name: change})
+
+
+def _hide_from_compiler(rules: ModuleType) -> None:
+    """torch.compile would trace the backend's locks and counters, with warnings, where a compiled function calls it."""
+    if hasattr(rules, "add"):
+        rules.add(__package__)
+
 
 def _change_pipelines(stages: ModuleType) -> None:
     """Stages greet each other with an int64, which they receive in a float32. NCCL doesn't compare sizes."""
@@ -178,11 +191,9 @@ def _change_pipelines(stages: ModuleType) -> None:
         intercept(stages._PipelineStageBase, "_get_init_p2p_neighbors_ops", greet_in_floats)
 
 
-_STAGES = "torch.distributed.pipelining.stage"
-if not GREETS_IN_FLOATS and _STAGES in sys.modules:
-    _change_pipelines(sys.modules[_STAGES])
-elif not GREETS_IN_FLOATS:
-    change_on_import({_STAGES: _change_pipelines})
+_change_module("torch._dynamo.trace_rules", _hide_from_compiler)
+if not GREETS_IN_FLOATS:
+    _change_module("torch.distributed.pipelining.stage", _change_pipelines)
 
 
 # ---- the backend's base ----
@@ -276,15 +287,9 @@ class _Group(dist.ProcessGroup):  # type: ignore[misc, unused-ignore]
     def __init__(self, backend: ProcessGroup) -> None:
         super().__init__(backend.rank(), backend.size())
         self._backend = backend
-        self._rank, self._size = backend.rank(), backend.size()
         self.splits = 0
-
-    def rank(self) -> int:
-        """torch.compile traces this method and the next, but not those of the base class."""
-        return self._rank
-
-    def size(self) -> int:
-        return self._size
+        # torch.compile can trace these, but neither the base class's methods nor this package's.
+        self.rank, self.size = functools.partial(int, backend.rank()), functools.partial(int, backend.size())
 
     def _run(self, name: str, *arguments: object, **named: object) -> dist.Work:
         given, options = list(arguments), getattr(_native, _OPTIONS[name])
