@@ -336,6 +336,7 @@ def limits():
     hold_all_but_first()
     if RANK == 0:
         assert "rank 1 of this" in error_of(lambda: dist.monitored_barrier(monitored, brief), RuntimeError)
+        dist.irecv(torch.ones(1), 1, patient)  # The next receive stands behind this one.
         assert "no message came from rank 1" in error_of(lambda: dist.recv(torch.ones(1), 1, patient), RuntimeError)
         assert "timeout of 0.5 s" in error_of(lambda: dist.all_reduce(torch.ones(1), group=patient))
     release()

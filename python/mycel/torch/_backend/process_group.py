@@ -22,7 +22,7 @@ from . import futures, moves, order, sums, versions
 from .link import open_link
 from .memory import bytes_of, flattened, on_cpu, overlap, tensor_from, untracked
 from .streams import SideStreams, Tensors, gpus_of
-from .time_limit import bounded
+from .time_limit import LOOK_SECONDS, bounded
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -136,7 +136,8 @@ class ProcessGroup(versions.Backend):
         self._queue: order.CallQueue[tuple[Tensor, Collective]] = order.CallQueue(self._workers)
         self._order = threading.RLock()  # of callers; the collectives' thread waits for it only in callbacks
         self._tried: tuple[Collective, Callable[[], Work]] | None = None  # by its caller, and the way to queue it
-        self._received: dict[tuple[int | None, int], threading.Event] = {}  # the end of the last receive, by rank and tag
+        # `done` and `awaited` of the last receive, by rank and tag
+        self._received: dict[tuple[int | None, int], tuple[threading.Event, threading.Event]] = {}
         self._coalesced: list[Work] | None = None  # since start_coalescing
         self.splits = 0  # calls of split_group, which name the new groups
         self.set_timeout(timeout)
@@ -399,11 +400,17 @@ class ProcessGroup(versions.Backend):
         work = self._make_work(tensors)
         awaited = work.awaited = threading.Event()
         before = self._received.get((rank, tag))
-        self._received[rank, tag] = work.done
+        self._received[rank, tag] = work.done, awaited
+
+        def follow(earlier_done: threading.Event, earlier_awaited: threading.Event) -> None:
+            """Messages belong to receives in the order of their calls, so a wait is also one for the earlier ones."""
+            while not earlier_done.wait(LOOK_SECONDS):
+                if awaited.is_set():
+                    earlier_awaited.set()
 
         def call() -> None:
             if before:
-                before.wait()  # messages belong to receives in the order of their calls
+                follow(*before)
             for t in tensors:
                 early = self._link.receive_until(rank, tag, awaited)
                 work.source, data = early or self._link.receive(rank, tag, self._link.limit.seconds)
