@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
@@ -139,7 +140,7 @@ class ProcessGroup(versions.Backend):
         # `done` and `awaited` of the last receive, by rank and tag
         self._received: dict[tuple[int | None, int], tuple[threading.Event, threading.Event]] = {}
         self._coalesced: list[Work] | None = None  # since start_coalescing
-        self.splits = 0  # calls of split_group, which name the new groups
+        self._parts: Counter[str] = Counter()  # the groups that this rank has split off, by their ranks
         self.set_timeout(timeout)
 
     def rank(self) -> int:
@@ -203,12 +204,15 @@ class ProcessGroup(versions.Backend):
     def split(self, store: dist.Store, ranks: list[int],
               opts: torch._C._distributed_c10d.Backend.Options) -> ProcessGroup | None:
         """`ranks` are this group's numbers of the new one's ranks."""
-        self.splits += 1
         if self.rank() not in ranks:
             return None
-        return self._open_part(dist.PrefixStore(f"{self.splits}:{ranks[0]}", store), ranks, opts._timeout)
+        # Only the members agree on a count, since PyTorch doesn't ask the other ranks equally often.
+        members = ",".join(map(str, ranks))
+        self._parts[members] += 1
+        name = f"{members}:{self._parts[members]}"
+        return self._open_part(name, dist.PrefixStore(name, store), ranks, opts._timeout)
 
-    def _open_part(self, store: dist.Store, ranks: list[int], timeout: timedelta) -> ProcessGroup:
+    def _open_part(self, name: str, store: dist.Store, ranks: list[int], timeout: timedelta) -> ProcessGroup:
         return ProcessGroup(open_link(store, ranks.index(self.rank()), len(ranks), timeout.total_seconds()), timeout)
 
     def perform_nocolor_split(self, _device: torch.device) -> None:

@@ -107,8 +107,8 @@ class RankGroup(ProcessGroup):
         self.calls, self.is_nccl = calls, is_nccl
         _rank.log(f"{maker}: all ranks have joined group {calls.name}")
 
-    def _open_part(self, store: dist.Store, ranks: list[int], timeout: timedelta) -> RankGroup:
-        calls = Calls(f"{self.calls.name}:split:{self.splits}:{ranks[0]}", [self.calls.ranks[rank] for rank in ranks])
+    def _open_part(self, name: str, store: dist.Store, ranks: list[int], timeout: timedelta) -> RankGroup:
+        calls = Calls(f"{self.calls.name}:split:{name}", [self.calls.ranks[rank] for rank in ranks])
         return RankGroup(store, ranks.index(self.rank()), timeout, calls, "split_group", self.is_nccl)
 
     def _make_work(self, result: Tensors, inputs: Tensors = ()) -> Work:

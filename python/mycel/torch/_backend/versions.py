@@ -234,7 +234,6 @@ def _keep_outsiders_from_splitting() -> None:
     def split(group: dist.ProcessGroup, ranks: list[int], *more: object, **named: object) -> dist.ProcessGroup | None:
         for backend in map(group._get_backend, group._device_types):
             if isinstance(backend, Backend) and group.rank() not in ranks:
-                backend.splits += 1
                 return None
         return original(group, ranks, *more, **named)
 
