@@ -45,6 +45,7 @@ pub const runtime = [_]Module{
     .{ .name = "ledger/record", .sees = &.{ "core", "mesh", "store", "ledger" }, .libs = &.{"sodium"} },
     .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
+    .{ .name = "folder", .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread" } }, // it opens libfuse3 at run time
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
     .{ .name = "hip", .parts = &.{"gpu"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
     .{ .name = "jobs", .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain" } },
@@ -88,7 +89,7 @@ pub const runtime = [_]Module{
         .parts = &.{ "film", "kernel", "ranks", "scripts", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/keeper", "sandbox", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/keeper", "sandbox", "folder", "node", "node/runs" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
@@ -134,7 +135,7 @@ pub const runtime = [_]Module{
         .threads = true,
         .toolkit = true,
         .parts = &.{ "cc", "cli", "cluster", "doctor", "kernel", "look", "open", "record", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/queue", "sandbox", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/queue", "sandbox", "folder", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.

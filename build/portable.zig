@@ -81,7 +81,7 @@ pub fn whole(exe: *std.Build.Step.Compile) void {
     const root = exe.root_module;
     root.link_libcpp = true; // of libzmq
     exe.rdynamic = true;
-    for ([_][2][]const u8{ .{ "microhttpd", "MHD_start_daemon" }, .{ "seccomp", "seccomp_init" } }) |own| {
+    for ([_][2][]const u8{ .{ "microhttpd", "MHD_start_daemon" }, .{ "seccomp", "seccomp_init" }, .{ "fuse3", "fuse_session_new" } }) |own| {
         exe.forceUndefinedSymbol(own[1]);
         build.linkSystem(root, own[0]);
     }

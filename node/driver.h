@@ -134,7 +134,9 @@ struct driver {
     void (*metrics)(void *own, struct metrics *m);
     void (*checks)(void *own, struct checks *c);    // checks for `status` and `doctor`
     void (*findings)(void *own, struct checks *c);  // for `doctor` alone: they leave this peer's health as it is
-    void (*lends)(void *own, struct writer *w);     // what it lends beside this peer's devices (node/look/map.c)
+    // Starts the trials for `findings` that haven't ended since then. True: one is still running.
+    bool (*examines)(void *own, uint64_t since_ms);
+    void (*lends)(void *own, struct writer *w);  // what it lends beside this peer's devices (node/look/map.c)
     // Adds what loops over arrays have sent from here (node/look/map_exchanges.h). `only`: this member's; NULL: all.
     void (*exchanges)(const void *own, const struct core_id *only, struct writer *list);
     uint32_t (*targets)(const void *own);  // of the devices that it lends to kernels (hip/user/bundle.h)

@@ -35,7 +35,7 @@ FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-O2", "-fPIC", "-ffp-contract=off", "-f
 GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
-           "libstemmer.h", "microhttpd.h", "curl/curl.h")  # one of each library that the program is built with
+           "libstemmer.h", "microhttpd.h", "curl/curl.h", "fuse3/fuse_lowlevel.h")  # one of each of its libraries
 
 
 def _project() -> dict[str, Any]:

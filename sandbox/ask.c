@@ -3,11 +3,15 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "sandbox/folder.h"
+#include "sandbox/fuse_mounts.h"
+#include "sandbox/holder.h"
 #include "sandbox/sandbox.h"
+#include "sandbox/unconfined.h"
 
 enum { ASK_S = 120 };  // a busy machine needs long to start Blender
 
@@ -31,16 +35,14 @@ enum core_err sandbox_try(const char *folder, char why[SANDBOX_WHY_SIZE])
     return err;
 }
 
-enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpus, char *said, size_t size,
-                          char why[SANDBOX_WHY_SIZE])
+// Completes the order, and runs it in a new folder.
+static enum core_err run_short(struct sandbox_order order, char why[SANDBOX_WHY_SIZE])
 {
     char path[PATH_MAX];
-    const struct sandbox_order order = {
-        .folder = folder,
-        .words = words,
-        .gpus = gpus,
-        .own = true,  // a request of the peer itself
-        .limits = {.memory_bytes = 1 << 30, .disk_bytes = 1 << 26, .processes = 512, .seconds = ASK_S}};
+    const char *folder = order.folder;
+    order.own = true;  // a request of the peer itself
+    order.limits =
+        (struct sandbox_limits){.memory_bytes = 1 << 30, .disk_bytes = 1 << 26, .processes = 512, .seconds = ASK_S};
     struct sandbox_end end = {0};
     enum core_err err = CORE_ERR_OK;
     folder_remove(folder);
@@ -51,10 +53,35 @@ enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpu
             err = core_error_from_errno(errno);
     if (!err) err = sandbox_run(&order, &end);
     if (!err && (end.how != SANDBOX_ENDED || end.code)) {
-        snprintf(end.why, sizeof end.why, "%s ended with status %u", words[0], end.code);
+        snprintf(end.why, sizeof end.why, "%s ended with status %u", order.words[0], end.code);
         err = CORE_ERR_REFUSED;
     }
-    read_said(folder, said, size);
     snprintf(why, SANDBOX_WHY_SIZE, "%s", err && !end.why[0] ? core_error_text(err) : end.why);
     return err;
+}
+
+enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpus, char *said, size_t size,
+                          char why[SANDBOX_WHY_SIZE])
+{
+    const enum core_err err = run_short((struct sandbox_order){.folder = folder, .words = words, .gpus = gpus}, why);
+    read_said(folder, said, size);
+    return err;
+}
+
+void sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE])
+{
+    static const char *const words[] = {"/bin/true", NULL};
+    const struct sandbox_order order = {
+        .folder = folder, .words = words, .fuse_mounts = "/tmp/trial", .cancelled = cancelled};
+    char cause[SANDBOX_WHY_SIZE];
+    const bool mounts_itself = !holder_socket() && !unconfined_is_on();
+    if (mounts_itself && !fuse_mounts_have_device(why)) return;
+    const enum core_err err = run_short(order, cause);
+    folder_remove(folder);
+    if (!err)
+        why[0] = 0;
+    else if (err == CORE_ERR_FAILED)
+        memcpy(why, cause, sizeof cause);
+    else
+        snprintf(why, SANDBOX_WHY_SIZE, "can't try a mount: %.100s", cause);
 }

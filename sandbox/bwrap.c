@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "sandbox/folder.h"
+#include "sandbox/fuse_mounts.h"
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/held_gpus.h"
 #include "sandbox/runner.h"
@@ -29,13 +30,13 @@ static const char *const system_folders[] = {"/bin", "/sbin", "/lib", "/lib32", 
 // -p, other shells -u. "mycel" begins the shell's error message if there is no such program.
 //
 // Nothing runs before the peer has answered: if the peer was killed while bubblewrap was starting, bubblewrap may not
-// notice.
+// notice. Only a runner and a program with FUSE mounts keep that socket.
 static const char limit_script[] = "ulimit -p \"$1\" 2>/dev/null || ulimit -u \"$1\" || exit 126\n"
                                    "echo >&5 && read -r answer <&5 || exit 126\n"
-                                   "[ \"$2\" = " RUNNER_PATH " ] || exec 5>&-\n"
-                                   "shift\n"
+                                   "[ \"$2\" = keep ] || exec 5>&-\n"
+                                   "shift 2\n"
                                    "exec \"$@\"";
-_Static_assert(BWRAP_ASKS_FD == 5 && RUNNER_FD == 5, "its number in the script");
+_Static_assert(BWRAP_ASKS_FD == 5 && RUNNER_FD == 5 && FUSE_MOUNTS_FD == 5, "its number in the script");
 
 static void add(struct bwrap *b, const char *word)
 {
@@ -264,5 +265,6 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     if (!has_root) add_all(b, (const char *const[]){"--remount-ro", "/", NULL});
     add_all(b, (const char *const[]){"--remount-ro", "/dev", "--chdir", "/task", "--", "/bin/sh", "-c", limit_script,
                                      "mycel", number, NULL});
+    add(b, without & BWRAP_WITHOUT_INIT || o->fuse_mounts ? "keep" : "close");
     add_all(b, o->words);
 }

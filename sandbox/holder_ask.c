@@ -90,7 +90,8 @@ static enum core_err read_end(int fd, struct sandbox_end *end)
     }
     end->how = (enum sandbox_how)how;
     snprintf(end->why, sizeof end->why, "%.*s", (int)why.size, (const char *)why.data);
-    return err == CORE_ERR_REFUSED ? CORE_ERR_REFUSED : err ? CORE_ERR_IO : CORE_ERR_OK;
+    if (err == CORE_ERR_REFUSED || err == CORE_ERR_FAILED) return (enum core_err)err;
+    return err ? CORE_ERR_IO : CORE_ERR_OK;
 }
 
 // False: the asker has left.

@@ -23,6 +23,7 @@
 #include "sandbox/bwrap.h"
 #include "sandbox/calls.h"
 #include "sandbox/folder.h"
+#include "sandbox/fuse_mounts.h"
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
@@ -241,7 +242,10 @@ static void let_it_run(const struct sandbox_order *o, struct launch *t)
         t->is_outdated = refuse_other_mounts(o, t);
     }
     if (waits && !t->refusal[0] && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->refusal);
-    if (waits && !t->refusal[0]) (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
+    if (waits && !t->refusal[0] && o->fuse_mounts)
+        (void)fuse_mounts_make((pid_t)first, o->fuse_mounts, t->asks, t->refusal);
+    else if (waits && !t->refusal[0])
+        (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
     if (t->has_runner && !t->refusal[0])
         t->runner = t->asks;
     else
@@ -540,6 +544,10 @@ static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbo
     *end = (struct sandbox_end){.why = "there is no sandbox, so only this lab's members run programs"};
     snprintf(t.not_grouped, sizeof t.not_grouped, "there is no sandbox");
     if (o->place_count) return CORE_ERR_USAGE;  // only a mount can show a file at another path
+    if (o->fuse_mounts) {
+        snprintf(end->why, sizeof end->why, "has no sandbox, which a mount needs (allow it user namespaces)");
+        return CORE_ERR_FAILED;
+    }
     char **command = unconfined_command(o->folder, o->words, o->reach);
     if (!command) return CORE_ERR_NO_MEMORY;
     enum core_err err = unconfined_link_sent(o->folder, o->sent, o->sent_names, o->sent ? o->sent_count : 0);

@@ -65,6 +65,7 @@ struct sandbox_order {
     bool dedicated;                     // the machine is there for such programs: they have normal priority
     bool maps_sparsely;                 // it maps far more than it uses, so only the memory that it uses is limited
     const struct sandbox_reach *reach;  // NULL: none
+    const char *fuse_mounts;            // paths that the program serves itself (fuse_mounts.h); NULL: none
     const _Atomic bool *cancelled;      // may be NULL
     const _Atomic bool *warned;         // the same, but SIGTERM comes first, as at the time limit
     _Atomic uint64_t *used_bytes;       // gets its memory at each look, unless a holder runs it; may be NULL
@@ -97,6 +98,8 @@ struct sandbox_end {
 CORE_MUST_USE enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end *end);
 // Can programs be sandboxed here? Runs one that does nothing, in `folder` (created and removed). `why` as above.
 CORE_MUST_USE enum core_err sandbox_try(const char *folder, char why[SANDBOX_WHY_SIZE]);
+// The same with a FUSE mount. `why` continues a sentence that begins with this machine's name; "": it has worked.
+void sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE]);
 
 // Runs a short program and gets its output; `said` ends with a zero byte. The folder is created, and stays.
 CORE_MUST_USE enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpus, char *said,

@@ -26,6 +26,8 @@ PROBES = {
     "sandbox": BWRAP,
     "sandbox-on-linux-4": f"'{sys.executable}' '{HERE}/e2e/support/older_linux.py' {BWRAP}",
     "mounts": "unshare --mount --uts mount -t tmpfs none /mnt",
+    "fuse": ("unshare --mount sh -c 'mount -t tmpfs none /mnt && mknod /mnt/fuse c 10 229 && test -e /dev/fuse && "
+             "unshare -Urm sh -c \"mount -it fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 x /mnt 3<>/mnt/fuse\"'"),
     "loop-devices": "losetup --find",
     "network-namespaces": f"unshare --net sh -c '{VETH} && ip link add name three type bridge'",
     "traffic-control": f"unshare --net sh -c '{VETH} && tc qdisc add dev one root tbf rate 1mbit burst 10k limit 10k'",

@@ -22,6 +22,7 @@ msgpack-c      4.0.0-3           235befbce21a7a2a4cb7ca5f4435abb7b210b051b1a80f4
 libzstd        1.5.4+dfsg2-5     8f602f92b575aa8b5e979196fb6ee82d78f233521dc9636526d3ecba1f63c1b1
 hwloc          2.9.0-1           680eca8eb1fa245f90089ac11bb22d7ae1d3b3e3b114cca08617ea986678fd69
 libseccomp     2.5.4-1+deb12u1   0ab1448c7206ee928f97a24d04300cfd3bb26babb4238c82fb71f507b5148595
+fuse3          3.14.0-4          84a6d64bbcd5dda71276393a1cca300543932aa3a822859d0f799c7ee29227cc
 libmicrohttpd  0.9.75-6          c0f8a9cd77c41285d2d48fc68bbee2e460a55042fcd5d3f6b9946c017d4b6846
 expat          2.5.0-1+deb12u2   6fc87dbd01f49999ed368cfb37c08d35e41348dda2281d60642f3aa14cb77e32
 snowball       2.2.0-2           eb649a11e8d3a16d3e4ede21552b7ec59292e01db89ea84278457a701d9cca3d
@@ -150,6 +151,21 @@ build_hwloc() {
 }
 build_libseccomp() { configured --disable-python; }
 build_libmicrohttpd() { configured --disable-https --disable-doc --disable-examples --disable-curl; }
+# It is small enough to do without meson. Without symbol versions, dlsym finds the functions in the program.
+build_fuse3() {
+    local unit
+    printf '#define %s\n' 'PACKAGE_VERSION "3.14.0"' HAVE_{PIPE2,SPLICE,VMSPLICE,STRUCT_STAT_ST_ATIM} >include/fuse_config.h
+    : >include/libfuse_config.h
+    for unit in fuse_lowlevel cuse_lowlevel fuse_loop fuse_loop_mt fuse_opt fuse_log fuse_signals buffer helper fuse \
+        modules/subdir mount mount_util; do
+        quiet portable-cc -O2 -fPIC -fno-strict-aliasing -Iinclude -Ilib -D_REENTRANT -D_FILE_OFFSET_BITS=64 -DFUSE_USE_VERSION=312 \
+            -DFUSERMOUNT_DIR='"/usr/bin"' -c "lib/$unit.c" -o "${unit##*/}.o"
+    done
+    quiet portable-ar rcs libfuse3.a ./*.o
+    cp libfuse3.a "$out/$lib/"
+    mkdir -p "$out/usr/include/fuse3"
+    cp include/{fuse_lowlevel,fuse_common,fuse_opt,fuse_log,libfuse_config}.h "$out/usr/include/fuse3/"
+}
 build_ncurses() {
     # Descriptions of the usual terminals lie in the library: not every distribution has them where Debian does.
     configured --without-shared --without-debug --without-ada --without-cxx --without-cxx-binding --without-manpages \

@@ -24,7 +24,7 @@ import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 FOLDERS = ("core", "arrays", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "jobs", "llm", "sandbox",
-           "node", "atlas", "sim", "toolkit", "tools", "train", "bench", "tests")
+           "folder", "node", "atlas", "sim", "toolkit", "tools", "train", "bench", "tests")
 SOURCES = (".c", ".h", ".inc", ".cpp", ".py", ".sh", ".js", ".css", ".html", ".go", ".zig")
 FREE_OF_NAMES = ("CHANGELOG.md",)  # tells of what was
 FREE_OF_TERMS = (*FREE_OF_NAMES, "build/style/terms.md")

@@ -75,12 +75,17 @@ static int add_if_matching(struct dl_phdr_info *info, size_t size, void *context
     return 0;
 }
 
+void launcher_libraries_add_loaded(struct launcher_libraries *all, const char *pattern)
+{
+    dl_iterate_phdr(add_if_matching, &(struct search){all, pattern});
+}
+
 // A companion isn't always loaded: NVIDIA's driver needs no compiler for code that is in its cache.
 static void add_companions(struct launcher_libraries *all, const char *driver, const char *pattern)
 {
     char beside[PATH_MAX];
     glob_t found;
-    dl_iterate_phdr(add_if_matching, &(struct search){all, pattern});
+    launcher_libraries_add_loaded(all, pattern);
     snprintf(beside, sizeof beside, "%.*s%s", (int)(base_name(driver) - driver), driver, pattern);
     if (glob(beside, 0, NULL, &found)) return;
     for (size_t i = 0; i < found.gl_pathc; i++) add(all, base_name(found.gl_pathv[i]), found.gl_pathv[i]);

@@ -19,6 +19,8 @@ struct launcher_libraries {
 
 // Lists those that the program is linked with, and those that they need.
 void launcher_libraries_of_program(struct launcher_libraries *out);
+// Adds the loaded ones whose names match the pattern.
+void launcher_libraries_add_loaded(struct launcher_libraries *all, const char *pattern);
 // Lists the vendor's driver first, then those that it needs or opens later; none if this process hasn't loaded it.
 void launcher_libraries_of_driver(bool amd, struct launcher_libraries *out);
 

@@ -102,6 +102,9 @@ struct control_server {
     // Called for a complete request, which belongs to the session.
     void (*handle)(void *context, struct session *s, const char *verb);
     void *context;
+    // Called when a session with a scope has sent an open file other than shared memory, before that is used or closed.
+    void (*got_foreign_file)(void *context, const struct job_scope *scope);  // may be NULL
+    void *foreign_file_context;
 };
 
 // Listens; replaces a socket file left by a dead daemon (the caller holds the home's lock).

@@ -145,6 +145,7 @@ static void go_on(struct doctor_state *d)
     bool waiting = false;
     if (d->done) return;  // the answer came too late
     for (uint32_t i = 0; i < d->count; i++) waiting = waiting || !d->asked[i].told_last;
+    DRIVERS_EACH(d->all->parts->drivers, examines, waiting |= row->examines(own, d->began_ms));
     if (waiting && d->all->parts->rt->now_ms < d->began_ms + ANSWER_MS) return;
     d->done = true;
     finish(d);

@@ -11,12 +11,32 @@
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
+#include "sandbox/holder.h"
 
 static enum core_err hide_files(struct sandbox_reach *reach, const glob_t *files)
 {
     if (reach->hidden_count + files->gl_pathc > SANDBOX_HIDDEN_MAX) return CORE_ERR_LIMIT;
     for (size_t i = 0; i < files->gl_pathc; i++) reach->hidden[reach->hidden_count++] = files->gl_pathv[i];
     return CORE_ERR_OK;
+}
+
+// The server comes before all other words, since these may enter a mounted folder.
+static enum core_err run_with_mounts(const struct program_mounts *mounts, struct sandbox_order order,
+                                     struct sandbox_end *end)
+{
+    const char *words[HOLDER_WORDS_MAX + 1] = {0}, *names[INPUTS_SENT_MAX + 1] = {mounts->sent_name};
+    size_t count = 0;
+    for (const char *const *word = mounts->words; *word; word++) words[count++] = *word;
+    for (const char *const *word = order.words; *word; word++) {
+        if (count == HOLDER_WORDS_MAX) return CORE_ERR_TOO_LARGE;
+        words[count++] = *word;
+    }
+    for (size_t i = 0; i < order.sent_count; i++) names[i + 1] = order.sent_names[i];
+    order.words = words;
+    order.sent_names = names;
+    order.sent_count++;
+    order.fuse_mounts = mounts->points;
+    return sandbox_run(&order, end);
 }
 
 enum core_err program_run(const struct program_order *o, struct sandbox_end *end)
@@ -55,7 +75,10 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
     if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
     if (!err && o->also_hidden) err = hide_files(&reach.reach, o->also_hidden);
-    if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
+    if (!err && o->mounts.points)
+        err = run_with_mounts(&o->mounts, order, end);
+    else if (!err)
+        err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
     program_reach_close(&reach);
     render_places_free(&places);
     return err;

@@ -10,6 +10,13 @@ struct lent_reach;
 struct part_reach;
 struct task;
 
+// FUSE mounts, and the program that serves them. It runs first, and gets the order's command as further arguments.
+struct program_mounts {
+    const char *points;        // as sandbox_order.fuse_mounts; NULL: there are none
+    const char *const *words;  // ends with NULL
+    const char *sent_name;     // its files in the task's folder `sent`
+};
+
 struct program_order {
     const struct task *task;
     const struct part_reach *reach;           // NULL: the task's
@@ -26,6 +33,7 @@ struct program_order {
     const glob_t *also_hidden;           // files in these that it mustn't read; may be NULL
     _Atomic uint64_t *used_bytes;        // as sandbox_order's
     uint32_t threads;                    // for OMP_NUM_THREADS; 0: it isn't set
+    struct program_mounts mounts;
     const _Atomic bool *cancelled, *warned;
     int asker, lease;                // as sandbox_order's
     struct reused_sandbox **reused;  // of the calling thread; NULL: the program gets a sandbox of its own

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "core/path.h"
 #include "core/text.h"
 #include "node/task/ranks/ranks.h"
+#include "sandbox/fuse_mounts.h"
 
 static bool is_plain(const char *text)
 {
@@ -45,14 +47,37 @@ static void ask_host(struct gang_host *host, struct reader *in, struct slice tex
     if (answer == GANG_BUSY) check(claim && !claim->cards && gang_host_rival(host, claim) != claim);
 }
 
+static void check_mount_points(const char *list)
+{
+    static struct fuse_mount_points points;
+    char why[SANDBOX_WHY_SIZE] = "";
+    if (!fuse_mounts_read(&points, list, why)) {
+        check(why[0] && !strpbrk(why, "\n\033"));
+        return;
+    }
+    size_t size = 0;
+    for (uint32_t i = 0; i < points.count; i++) {
+        const char *path = points.paths[i];
+        size += strlen(path) + 1;
+        check(path[0] == '/' && !strstr(path, "/../"));
+        check(!path_is_within("/usr/bin/env", path) && !path_is_within("/tmp", path));
+        for (uint32_t k = 0; k < points.count; k++) check(k == i || !path_is_within(path, points.paths[k]));
+    }
+    check(size == strlen(list) + 1);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct gang_host host;
     const struct slice text = {data, size};
     struct reader in = reader_over(data, size);
     struct ranks_answer answer;
-    const char *reach, *python;
-    if (ranks_words_read(text, &reach, &python)) check(strlen(reach) + (python ? strlen(python) : 0) < size);
+    struct ranks_words words;
+    if (ranks_words_read(text, &words)) {
+        check(strlen(words.reach) + (words.python ? strlen(words.python) : 0) < size);
+        if (words.mounts) check_mount_points(words.mounts);
+    }
+    if (size && !data[size - 1]) check_mount_points((const char *)data);
     ranks_answer_read(&answer, &(struct message_ranks_tell){.answer = read_u8(&in), .why = text});
     check(answer.answer <= GANG_REFUSED && is_plain(answer.why));
     host.count = 0;

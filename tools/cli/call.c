@@ -7,6 +7,8 @@
 
 #include "core/sign.h"
 #include "client/home_path.h"
+#include "folder/programs.h"
+#include "node/task/ranks/mounts.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/cli/help.h"
@@ -142,6 +144,12 @@ int tools_main(int argc, char **argv, int (*lab)(struct call *call))
     call = (struct call){.argv = argv, .lab = lab};
     reserve_standard_streams();
     if (argc <= 1) return first_page(&call);
+    // The programs behind a mounted folder have no home and no flags, and one takes another program's command line.
+    const bool is_server = strcmp(argv[1], "folder-server") == 0;
+    if (is_server || strcmp(argv[1], MOUNT_SUPERVISOR_VERB) == 0) {
+        if (sign_start()) return core_error_exit(CORE_ERR_FAILED);
+        return is_server ? folder_serve_run() : mount_supervisor_main(argv + 2);
+    }
     if (argc > 2 && strcmp(argv[1], "cc") == 0 && strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0) {
         call.out = output_choose(false, false, false, "auto");  // its flags are those of a compiler
         find_program(&call, argv[0]);

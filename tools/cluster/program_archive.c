@@ -15,6 +15,7 @@
 #include "client/mycel.h"
 #include "core/hash.h"
 #include "core/library.h"
+#include "folder/programs.h"
 #include "node/folder_glob.h"
 #include "tools/doctor/tar.h"
 
@@ -124,6 +125,7 @@ enum core_err program_archive_make(struct program_archive *a, const char **faile
     // A peer opens these when it needs them. They stay open, since the command ends soon.
     (void)library_open("libmicrohttpd.so.12", "MHD_start_daemon");
     (void)library_open("libseccomp.so.2", "seccomp_init");
+    (void)folder_has_library();
     add_file(&p, *failed, "bin/mycel", &hash);
     if (!p.err) dl_iterate_phdr(add_library, &p);
     if (!p.err) add_companions(&p);

@@ -14,15 +14,12 @@
 #include "sandbox/folder.h"
 #include "sandbox/sandbox.h"
 
-#define PROGRAM_FOLDER "program"
-#define PROGRAM_FILE   "launcher"
-
 // The launchers of a task start at the same time, and share their folders.
 static pthread_mutex_t filling = PTHREAD_MUTEX_INITIALIZER;
 
 bool kernel_command_reserves(const char *name)
 {
-    return !strcmp(name, PROGRAM_FOLDER) || !strcmp(name, "nvidia") || !strcmp(name, "amd");
+    return !strcmp(name, KERNEL_COMMAND_FOLDER) || !strcmp(name, "nvidia") || !strcmp(name, "amd");
 }
 
 // ---- files ----
@@ -55,14 +52,14 @@ static enum core_err link_copy(const struct kernel_command *c, const char *from,
 // The folder appears in SENT when it is complete.
 static enum core_err fill_folder(const struct kernel_command *c, const char *name, const struct launcher_libraries *all)
 {
-    const bool program = !strcmp(name, PROGRAM_FOLDER);
+    const bool program = !strcmp(name, KERNEL_COMMAND_FOLDER);
     char folder[PATH_MAX], draft[PATH_MAX], to[PATH_MAX + NAME_MAX + 2];
     snprintf(folder, sizeof folder, "%s/%s", c->sent, name);
     snprintf(draft, sizeof draft, "%s/draft", c->cache);
     if (!access(folder, F_OK)) return CORE_ERR_OK;
     folder_remove(draft);
     if ((mkdir(c->cache, 0700) && errno != EEXIST) || mkdir(draft, 0755)) return core_error_from_errno(errno);
-    snprintf(to, sizeof to, "%s/" PROGRAM_FILE, draft);
+    snprintf(to, sizeof to, "%s/" KERNEL_COMMAND_PROGRAM, draft);
     enum core_err err = program ? link_copy(c, "/proc/self/exe", to) : CORE_ERR_OK;
     for (const struct launcher_library *l = all->of; l < all->of + all->count && !err; l++) {
         snprintf(to, sizeof to, "%s/%s", draft, l->name);
@@ -116,17 +113,18 @@ enum core_err kernel_command_make(struct kernel_command *c)
     if (!all) return CORE_ERR_NO_MEMORY;
     c->folder_count = 0;
     launcher_libraries_of_program(all);
-    enum core_err err = provide_folder(c, PROGRAM_FOLDER, all);
+    if (c->opened_library) launcher_libraries_add_loaded(all, c->opened_library);
+    enum core_err err = provide_folder(c, KERNEL_COMMAND_FOLDER, all);
     if (!err && gpu) err = provide_driver(c, all);
     free(all);
-    snprintf(c->search_path, sizeof c->search_path, "LD_LIBRARY_PATH=" PROGRAM_FOLDER "%s%s", gpu ? ":" : "",
+    snprintf(c->search_path, sizeof c->search_path, "LD_LIBRARY_PATH=" KERNEL_COMMAND_FOLDER "%s%s", gpu ? ":" : "",
              gpu ? c->device : "");
     size_t count = 0;
     c->words[count++] = "env";
     for (char **variable = environ; *variable && count <= KERNEL_COMMAND_VARIABLES; variable++)
         if (is_passed(*variable)) c->words[count++] = *variable;
     if (gpu) c->words[count++] = c->driver;
-    static const char program[] = PROGRAM_FOLDER "/" PROGRAM_FILE;
+    static const char program[] = KERNEL_COMMAND_FOLDER "/" KERNEL_COMMAND_PROGRAM;
     const char *verb = c->holder_memory ? "holder" : "launcher";
     const char *const last[] = {c->search_path, program,          "kernel",          verb, c->device, c->pci, c->calls,
                                 c->answers,     c->holder_memory, c->holder_release, NULL};

@@ -15,6 +15,9 @@
 
 #include "hip/launcher/launcher.h"
 
+#define KERNEL_COMMAND_FOLDER  "program"
+#define KERNEL_COMMAND_PROGRAM "launcher"
+
 enum { KERNEL_COMMAND_VARIABLES = 32, KERNEL_COMMAND_FOLDERS = 2 };
 
 struct kernel_command {
@@ -23,6 +26,7 @@ struct kernel_command {
     const char *device, *pci, *calls, *answers;  // as for launcher_main
     const char *holder_memory;      // bytes, for a holder of arrays (arrays/holder/holder.h); NULL: a launcher
     const char *holder_release;     // of a holder's caller, if that is an older one; else NULL
+    const char *opened_library;     // a pattern for one that the program opens at run time; may be NULL
     const _Atomic bool *cancelled;  // may be NULL
     // ---- made ----
     const char *words[KERNEL_COMMAND_VARIABLES + 16];  // for a working folder that has SENT's entries; end with NULL

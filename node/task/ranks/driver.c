@@ -85,6 +85,8 @@ static void second(void *own)
     struct ranks *all = own;
     ranks_places_expire(all, all->parts->rt->now_ms);
     ranks_kept_expire(all);
+    mount_trial_second(all);
+    mount_cache_second(all);
     for (const struct ranks_place *p = all->places; p; p = p->next)
         script_output_collect(all->parts, &p->request.scope.job, ranks_worker_of(all, p));
 }
@@ -118,6 +120,7 @@ static void stop(void *own)
 {
     struct ranks *all = own;
     ranks_places_expire(all, UINT64_MAX);
+    mount_trial_stop(all);
     if (all->ready > 0) close(all->ready);
     all->ready = 0;
 }
@@ -135,6 +138,8 @@ const struct driver ranks_driver = {.verbs = verbs,
                                     .stop = stop,
                                     .message = message,
                                     .second = second,
+                                    .examines = mount_trial_examines,
+                                    .findings = mount_trial_findings,
                                     .gone = gone,
                                     .descriptor = descriptor,
                                     .ready = ready,

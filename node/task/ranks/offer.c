@@ -83,6 +83,7 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     const bool is_needed = tasks->devices->rests[0] || (o->when_idle && !tasks->idle.idle) || owner_waits(tasks);
     const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || tasks->sandbox == SANDBOX_TRYING);
     json_t *offer = json_pack("{s:o, s:b}", "why", json_path(is_allowed ? "" : why), "may_return", may_return);
+    json_object_set_new(offer, "no_mount", json_path(mount_trial_obstacle(all, member)));
     if (!is_allowed) return offer;
     script_cards_explain(tasks, no_card);
     const bool has_unused_gpus = script_cards_lent(tasks) & ~ranks_cards_for(all, member);
@@ -152,6 +153,7 @@ void ranks_survey_asked(struct ranks *all, const struct core_id *from, const str
 {
     const char *python = all->parts->self->options->lend_python;
     char reach[REACH_SIZE];
+    if (mount_trial_defers(all, from, m)) return;
     snprintf(reach, sizeof reach, "%.*s", (int)m->reach.size, m->reach.size ? (const char *)m->reach.data : "");
     json_t *offer = offer_json(all, from, reach);
     if (!python || !json_object_get(offer, "python")) {

@@ -23,6 +23,7 @@
 
 #include "node/control/job_scope.h"
 #include "node/look/work_list.h"
+#include "node/task/ranks/mounts.h"
 #include "node/task/workers/warm_worker.h"
 #include "sched/gang.h"
 
@@ -30,6 +31,12 @@
 #define RANKS_WORD "mycel-ranks"
 
 enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_KEPT_MAX = 16 };
+
+// The further words of a worker's order.
+struct ranks_words {
+    const char *reach;
+    const char *mounts, *python;  // NULL: none
+};
 
 // A RANKS_ASK, as a host has read it.
 struct ranks_request {
@@ -68,6 +75,8 @@ struct ranks {
         struct core_id member;
         uint64_t used_ms;  // 0: unused
     } kept[RANKS_KEPT_MAX];
+    struct mount_trial mount_trial;
+    struct mount_cache_sweep mount_sweep;
 };
 
 // ---- request.c ---- pure
@@ -76,8 +85,8 @@ struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
                                                const struct core_id *self, const struct message_ranks_ask *ask);
 void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell *tell);
-// Finds a worker's further words; `python` is NULL if there is none. False: they are invalid.
-bool ranks_words_read(struct slice program, const char **reach, const char **python);
+// False: these aren't the words of a job's worker.
+bool ranks_words_read(struct slice program, struct ranks_words *out);
 
 // ---- offer.c ----
 // The cards that the member's ranks may get.

@@ -44,12 +44,19 @@ void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell
     script_text_copy(out->why, sizeof out->why, tell->why, false);
 }
 
-bool ranks_words_read(struct slice program, const char **reach, const char **python)
+bool ranks_words_read(struct slice program, struct ranks_words *out)
 {
-    if (program.size <= sizeof RANKS_WORD || program.data[program.size - 1]) return false;
-    const char *words = (const char *)program.data;
-    *reach = words + sizeof RANKS_WORD;
-    const size_t used = sizeof RANKS_WORD + strlen(*reach) + 1;
-    *python = used < program.size ? words + used : NULL;
-    return strcmp(words, RANKS_WORD) == 0;
+    const char *words[4] = {0};
+    size_t count = 0;
+    if (!program.size || program.data[program.size - 1]) return false;
+    for (size_t at = 0; at < program.size && count < sizeof words / sizeof *words; count++) {
+        words[count] = (const char *)program.data + at;
+        at += strlen(words[count]) + 1;
+    }
+    if (strcmp(words[0], MOUNTED_RANKS_WORD) == 0) {
+        *out = (struct ranks_words){.reach = words[1], .mounts = words[2], .python = words[3]};
+        return out->mounts;
+    }
+    *out = (struct ranks_words){.reach = words[1], .python = words[2]};
+    return out->reach && strcmp(words[0], RANKS_WORD) == 0;
 }

@@ -43,7 +43,7 @@ static enum core_err run_agent(struct warm_channel *c, const struct program_orde
 {
     copy_own_library(c->folder);
     ranks_kept_lend(c);
-    const enum core_err err = script_worker_run(c, order, end);
+    const enum core_err err = (c->mounts ? mount_worker_run : script_worker_run)(c, order, end);
     ranks_kept_take_back(c);
     return err;
 }
@@ -63,19 +63,21 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
     const struct ranks_place *p = ranks_place_find(all, &order->connection);
     const struct gang_claim *claim = p ? gang_host_find(&all->claims, &order->connection) : NULL;
     struct script_folders folders = {.count = (uint32_t)(order->folders.size / CORE_HASH_SIZE), .own_count = 1};
-    const char *reach, *starters, *python = tasks->self->options->lend_python;
+    struct ranks_words asked;
+    const char *python = tasks->self->options->lend_python;
     if (!claim || !claim->is_held || p->is_used || !id_equal(&p->leader, &order->member)) {
         snprintf(why, TASK_WHY_SIZE, "has no place for the job");
         return;
     }
-    check(ranks_words_read(order->program, &reach, &starters));  // they have given it its role
-    if (!python && closed_lab_entered()) python = starters;
+    check(ranks_words_read(order->program, &asked));  // they have given it its role
+    if (asked.mounts && !mount_worker_admit(tasks, &order->member, asked.mounts, why)) return;
+    if (!python && closed_lab_entered()) python = asked.python;
     if (!folders.count || (python != NULL) != (folders.count == 1)) {
         snprintf(why, TASK_WHY_SIZE, "has changed its --lend-python");
         return;
     }
     memcpy(folders.list, order->folders.data, order->folders.size);
-    script_write_words(words, reach, &folders, python);
+    script_write_words(words, asked.reach, &folders, python);
     const uint32_t lent = (uint32_t)__builtin_popcountll(ranks_cards_for(all, &p->leader) | claim->cards);
     const uint32_t slots = tasks_slots(tasks);
     *order = (struct warm_order){.member = order->member,
@@ -103,7 +105,7 @@ bool ranks_worker_prepare(struct warm_channel *c)
     check(p && !p->refusal[0]);  // a place's end ends its worker
     if (!gang_host_find(&all->claims, &c->content)) return false;
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
-    if (listener < 0 || !ranks_place_listen(all, p, listener)) return false;
+    if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
     c->limits.seconds = UINT32_MAX;
     c->limits.processes *= p->request.ranks;
     ranks_kept_note(all, &c->peer);

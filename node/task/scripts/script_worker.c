@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "core/path.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
@@ -15,6 +16,7 @@
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
 #include "node/task/workers/warm_reach.h"
+#include "sandbox/fuse_mounts.h"
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/unconfined.h"
 
@@ -52,6 +54,22 @@ static void fill_command(struct script_command *command, const struct warm_chann
         script_command_add(command, python && i == WORD_ENVIRONMENT ? python->top : words[i]);
 }
 
+// False: a mount would put the starter's files in the place of the lent environment, as `why` says.
+static bool stays_visible(const struct lent_python *python, const char *mounts, char why[SANDBOX_WHY_SIZE])
+{
+    struct fuse_mount_points points;
+    if (!fuse_mounts_read(&points, mounts, why)) return false;
+    for (uint32_t i = 0; i < points.count; i++) {
+        const char *point = points.paths[i];
+        if (path_is_within(python->top, point) || path_is_within(python->named, point) ||
+            path_is_within(python->interpreter, point)) {
+            snprintf(why, SANDBOX_WHY_SIZE, "can't mount %.60s: it would cover its --lend-python", point);
+            return false;
+        }
+    }
+    return true;
+}
+
 enum core_err script_worker_run(struct warm_channel *c, const struct program_order *given, struct sandbox_end *end)
 {
     char why[LENT_WHY_SIZE], root[sizeof c->folder + 8];
@@ -68,6 +86,7 @@ enum core_err script_worker_run(struct warm_channel *c, const struct program_ord
             snprintf(end->why, sizeof end->why, "the folder of its --lend-python has no bin/python3");
             return CORE_ERR_NOT_FOUND;
         }
+        if (given->mounts.points && !stays_visible(&python, given->mounts.points, end->why)) return CORE_ERR_FAILED;
         lent_python_find_private(&python, &private_paths);
         order.also_lent = &python.folders;
         order.also_hidden = &private_paths;

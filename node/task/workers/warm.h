@@ -20,10 +20,10 @@
 //      one process, and no other channel ever gets them. Workers of one key, connection and order share only the
 //      folders, which they can't write.
 //   2. The lender's end is a worker (warm_worker.h) of a task without a job. It holds its slots until its process has
-//      ended, and its channel lives until then. Only a keeper has neither task nor process.
+//      ended, and its channel lives until then. Keepers and folder channels have neither task nor process.
 //   3. Whole frames travel, in order and once. A gap in the serials ends the channel, as the end of the link does.
 //      Nothing is sent again: the program decides which calls run elsewhere.
-//   4. An end has at most WARM_WINDOW bytes on their way. It reads no more until the other end has written them.
+//   4. An end has at most a window of bytes on their way. It reads no more until the other end has written them.
 //   5. No timer lies on the path of a call that has a worker to itself. While WARM_HOLD_CALLS or more are open, answers
 //      are read every WARM_HOLD_MS, so that they share messages; never those of a worker with routes.
 //   6. Channels are freed only by warm_tick, and messages to this peer itself wait for it: handlers never nest.
@@ -87,7 +87,7 @@ enum warm_state {
 };
 
 // By the words of its order (core/warm_frames.h, node/task/ranks/ranks.h). The last two have routes.
-enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
+enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
 
 // The task of all workers of one key, connection and order.
 struct warm_task {
@@ -150,6 +150,10 @@ struct warm_channel {
     char idle_capacity[24];                  // at the lender: a holder's, in decimal; empty for an asker before 1.6
     struct warm_routes *routes;              // NULL: no roster has come
     struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
+    // ---- the lender's, for a job's mounted folders (node/task/ranks/mounts.h) ----
+    char *mounts;                  // a worker's mount points; NULL: none
+    int mount_pipes[2];            // from and to its client, until its folder channel takes them; -1: none
+    struct warm_channel *partner;  // a worker's folder channel, and the reverse; NULL once they end
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
@@ -189,6 +193,11 @@ struct warm {
 static inline bool warm_holds_arrays(const struct warm_channel *c)
 {
     return c->role == WARM_HOLDER || c->role == WARM_HOLDER_1_3;
+}
+
+static inline bool warm_serves_ranks(const struct warm_channel *c)
+{
+    return c->role == WARM_RANKS || c->role == WARM_FOLDER;
 }
 
 // ---- warm_channel.c ----

@@ -12,6 +12,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/ranks/mounts.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_calls.h"
 #include "node/task/workers/warm_keeper.h"
@@ -89,6 +90,11 @@ void verb_worker_open(struct tasks *all, struct session *s)
     }
     if (!member_resolve(all->protocol->peer, s, who, &member)) return;
     const enum warm_role role = warm_role_of(o.message.bulk);
+    if (mount_is_ordered(o.message.bulk) && !warm_has_level(all, &member, LEVEL_1_7)) {
+        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.6 or older, and mounts need 1.7",
+                     member_name(all->protocol->peer, &member, name));
+        return;
+    }
     if (role >= WARM_HOLDER && !warm_has_level(all, &member, LEVEL_1_4)) {
         session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.3 or older, and arrays need 1.4",
                      member_name(all->protocol->peer, &member, name));
@@ -107,10 +113,11 @@ void verb_worker_open(struct tasks *all, struct session *s)
         return;
     }
     c->content = o.message.worker_open.connection;
-    if (role != WARM_RANKS) warm_calls_opened(c, s);
     warm_channel_assign(c, role);
+    if (!warm_serves_ranks(c)) warm_calls_opened(c, s);
     if (role == WARM_KEEPER) warm_deposit_opened(c, s);
     const int file = session_take_file(s);
+    if (role == WARM_FOLDER) (void)setsockopt(file, SOL_SOCKET, SO_SNDBUF, &(int){WARM_FOLDER_WINDOW}, sizeof(int));
     if (warm_stream_attach(&c->stream, file, file) && (c->order = warm_letter_new(&o.message)))
         warm_asker_dial(c);
     else

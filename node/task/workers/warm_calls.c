@@ -232,5 +232,5 @@ void warm_calls_list(const struct tasks *all, struct work_list *l)
 {
     for (const struct warm_caller *caller = all->warm.callers; caller; caller = caller->next) add_asked(all, caller, l);
     for (const struct warm_channel *c = all->warm.first; c; c = c->next)
-        if (belongs_to(c, false, &c->content) && c->role != WARM_KEEPER && c->role != WARM_RANKS) add_lent(all, c, l);
+        if (belongs_to(c, false, &c->content) && c->role != WARM_KEEPER && !warm_serves_ranks(c)) add_lent(all, c, l);
 }

@@ -125,6 +125,7 @@ struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *p
                                .stream = warm_stream_new(w->ready, c),
                                .since_ms = all->rt->now_ms,
                                .steer = {-1, -1},
+                               .mount_pipes = {-1, -1},
                                .listener = -1,
                                .memory = -1};
     w->first = c;
@@ -134,13 +135,14 @@ struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *p
 void warm_channel_assign(struct warm_channel *c, enum warm_role role)
 {
     c->role = role;
+    if (role == WARM_FOLDER) c->stream.window = c->stream.credit = WARM_FOLDER_WINDOW;
     if (role >= WARM_HOLDER) c->stream.also = c->asks ? WARM_ROSTER : WARM_ROUTED;
 }
 
 // Has it a process, which takes turns?
 static bool takes_turns(const struct warm_channel *c)
 {
-    return c->phase == CHANNEL_RUNNING && !c->asks && c->role != WARM_KEEPER && c->role != WARM_RANKS;
+    return c->phase == CHANNEL_RUNNING && !c->asks && c->role != WARM_KEEPER && !warm_serves_ranks(c);
 }
 
 // A notice takes nothing of the window. False: the program has ended.
@@ -159,6 +161,17 @@ static bool notify(struct warm_channel *c, enum warm_state state, uint32_t value
     return written;
 }
 
+// A folder channel repeats its worker's end, so the job learns the cause from whichever it hears first.
+static void end_partner(struct warm_channel *c)
+{
+    struct warm_channel *partner = c->partner;
+    c->partner = partner->partner = NULL;
+    if (c->role == WARM_FOLDER)
+        warm_channel_end(partner, WARM_LOST, 0, "has lost the job's mounted folders");
+    else
+        warm_channel_end(partner, c->end, c->value, c->text);
+}
+
 void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text)
 {
     if (c->phase == CHANNEL_ENDING) return;
@@ -168,6 +181,7 @@ void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t valu
     c->end = end;
     c->value = value;
     snprintf(c->text, sizeof c->text, "%s", text);
+    if (c->partner) end_partner(c);
     if (c->asks) (c->role == WARM_KEEPER ? warm_deposit_ended : warm_calls_ended)(c);
     if (!c->asks)
         (c->role == WARM_KEEPER ? warm_keeper_kill : warm_lender_kill)(c);
@@ -310,8 +324,8 @@ static enum core_err take_data(struct warm_channel *c, const struct message *m)
         return CORE_ERR_OK;
     }
     if (!warm_frames_find_also(m->bulk, s->also == WARM_ROUTED ? WARM_ROSTER : WARM_NOTE, &frames) ||
-        frames.bytes.size != m->bulk.size || m->worker_data.written > WARM_WINDOW - s->credit ||
-        s->pending.size - s->routed + s->owed + m->bulk.size > WARM_WINDOW) {
+        frames.bytes.size != m->bulk.size || m->worker_data.written > s->window - s->credit ||
+        s->pending.size - s->routed + s->owed + m->bulk.size > s->window) {
         lose(c, "the member broke the channel's rules");
         return CORE_ERR_MALFORMED;
     }
@@ -400,13 +414,14 @@ static void channel_free(struct warm_channel *c)
 {
     warm_stream_close(&c->stream);
     warm_routes_free(c);
-    const int opened[] = {c->steer[0], c->steer[1], c->listener, c->memory};
+    const int opened[] = {c->steer[0], c->steer[1], c->listener, c->memory, c->mount_pipes[0], c->mount_pipes[1]};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0) close(opened[i]);
     if (c->folder[0] && !c->all->stopping) tasks_clear(c->all, c->folder);
     free(c->program.data);
     free(c->answer.data);
     free(c->order);
+    free(c->mounts);
     free(c);
 }
 

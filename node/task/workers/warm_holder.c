@@ -24,8 +24,9 @@
 
 enum warm_role warm_role_of(struct slice program)
 {
-    const char *reach, *python;
-    if (ranks_words_read(program, &reach, &python)) return WARM_RANKS;
+    struct ranks_words words;
+    if (ranks_words_read(program, &words)) return WARM_RANKS;
+    if (HAS_WORDS(program, FOLDER_WORD)) return WARM_FOLDER;
     if (IS_HOLDER(program, ARRAY_HOLDER_WORD)) return WARM_HOLDER;
     if (IS_HOLDER(program, ARRAY_HOLDER_1_3_WORD)) return WARM_HOLDER_1_3;
     return HAS_WORDS(program, ARRAY_KEEPER_WORD) ? WARM_KEEPER : WARM_PROGRAM;

@@ -194,7 +194,9 @@ static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t
 static struct warm_channel *open_worker(struct tasks *all, struct warm_order *order,
                                         const struct message_worker_open *o, char why[TASK_WHY_SIZE])
 {
-    const enum warm_role role = warm_role_of(order->program);
+    const struct slice asked = order->program;
+    const enum warm_role role = warm_role_of(asked);
+    if (role == WARM_FOLDER) return mount_channel_open(all, &order->member, o, why);
     uint8_t bytes[TASK_PROGRAM_MAX];
     struct writer words = writer_over(bytes, sizeof bytes);
     if (role == WARM_RANKS && !all->stopping) ranks_worker_order(all->ranks, order, &words, why);
@@ -206,6 +208,7 @@ static struct warm_channel *open_worker(struct tasks *all, struct warm_order *or
     c->content = o->connection;
     warm_channel_assign(c, role);
     if (role == WARM_RANKS) ranks_worker_adopt(c);
+    if (role == WARM_RANKS) mount_worker_adopt(c, asked);
     if (warm_holds_arrays(c)) warm_holder_adopt(c, order, gpu_holders);
     const uint32_t count = role == WARM_HOLDER ? MAX(gpu_holders, 1) : part_room_count(all, &t->warm->spec, why);
     if (order->gpu && !part_room_gpus_now(t)) (void)card_holder_name(all, UINT64_MAX, t, c->text);

@@ -45,8 +45,13 @@ struct warm_frames warm_queue_frames(const struct warm_queue *q, size_t most)
 
 struct warm_stream warm_stream_new(int ready, void *owner)
 {
-    return (struct warm_stream){
-        .in = -1, .out = -1, .message.file = -1, .ready = ready, .owner = owner, .credit = WARM_WINDOW};
+    return (struct warm_stream){.in = -1,
+                                .out = -1,
+                                .message.file = -1,
+                                .ready = ready,
+                                .owner = owner,
+                                .window = WARM_WINDOW,
+                                .credit = WARM_WINDOW};
 }
 
 bool warm_stream_attach(struct warm_stream *s, int in, int out)

@@ -11,6 +11,7 @@
 enum {
     WARM_READ_MAX = 256 << 10,  // the most that a WORKER_DATA has
     WARM_WINDOW = 1 << 20,
+    WARM_FOLDER_WINDOW = 8 << 20,  // what 1 Gbit/s carries in 67 ms
 };
 
 // Queue of bytes, which starts zeroed. It has memory only while it has bytes.
@@ -37,6 +38,7 @@ struct warm_stream {
         int file;  // -1: none
         uint64_t at, size;
     } message;        // whose further frames follow the pending bytes
+    uint32_t window;  // the most bytes that may be on their way in each direction
     uint32_t credit;  // bytes that may be sent
     uint32_t owed;    // bytes that were written since the other end was last told
     // ---- only if `also` is ROUTED. Such frames take no credit, and aren't owed ----

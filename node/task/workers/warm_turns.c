@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include "node/runtime.h"
+#include "node/task/ranks/mounts.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_worker.h"
 
@@ -38,6 +39,7 @@ static void begin_turn(struct task_part *p)
     if (!warm_worker_start(c)) return;
     event_emit(&c->all->rt->events, "task.worker_started", EV_ID("peer", &c->peer), EV_U64("slot", p->slot));
     if (!c->is_local) warm_channel_say(c, WARM_STARTED, 0);
+    mount_channel_start(c);
 }
 
 const struct part_kind warm_part_kind = {.begin = begin_turn};

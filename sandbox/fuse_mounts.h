@@ -1,0 +1,42 @@
+// FUSE mounts in a sandbox, made without privileges. The sandbox's own program serves them. Worker threads.
+//
+//   the program waits -> a child of this process joins its namespaces, and mounts
+//                     -> the child lets the program run, sends it the descriptors, and exits
+//
+// Invariants
+//   1. Only the sandbox keeps the descriptors. A process that waits for an answer survives SIGKILL while one is open.
+//   2. No symbolic link leads to a mount point, and none lies inside another. So mounting waits for no answer.
+//   3. The child creates no user namespace, since Ubuntu's AppArmor would then take its capabilities.
+#ifndef SANDBOX_FUSE_MOUNTS_H
+#define SANDBOX_FUSE_MOUNTS_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "sandbox/reach.h"
+
+enum { FUSE_MOUNTS_MAX = 32, FUSE_MOUNTS_FD = 5 };  // the program finds its descriptors in this socket
+
+struct fuse_mount_points {
+    char paths[FUSE_MOUNTS_MAX][SANDBOX_FOLDER_SIZE];
+    uint32_t count;
+};
+
+struct fuse_devices {
+    uint32_t user, group;  // the program's, as the user namespace of the mounts knows them
+    uint32_t count;
+    int descriptors[FUSE_MOUNTS_MAX];  // in the order of the mount points
+};
+
+// ---- False: `why` continues a sentence that begins with this machine's name ----
+// Reads untrusted paths, joined by newlines. Pure.
+bool fuse_mounts_read(struct fuse_mount_points *out, const char *list, char why[SANDBOX_WHY_SIZE]);
+// May the user of this process's sandboxes open /dev/fuse?
+bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE]);
+// Mounts in the sandbox of `process`, and lets the program run that waits at the other end of `socket`.
+bool fuse_mounts_make(pid_t process, const char *list, int socket, char why[SANDBOX_WHY_SIZE]);
+
+// For the program: takes its descriptors, which close at an exec. False: there are none.
+bool fuse_mounts_receive(struct fuse_devices *out);
+
+#endif
