@@ -60,6 +60,14 @@ static void add_bind(struct bwrap *b, const char *how, const char *folder, const
     add_all(b, (const char *const[]){how, path, to, NULL});
 }
 
+const char *bwrap_find(void)
+{
+    static const char *const places[] = {"/usr/bin/bwrap", "/bin/bwrap", "/usr/local/bin/bwrap"};
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+        if (access(places[i], X_OK) == 0) return places[i];
+    return NULL;
+}
+
 unsigned bwrap_lacks(const char *message)
 {
     if (strstr(message, BWRAP_NO_NAMESPACES)) return BWRAP_WITHOUT_NO_NAMESPACES;

@@ -28,6 +28,7 @@ enum { BWRAP_WITHOUT_PERMS = 8 };
 bool bwrap_make_cover(const char *folder);  // false and errno
 // The option that bubblewrap's error message complains of, or 0.
 unsigned bwrap_lacks(const char *message);
+const char *bwrap_find(void);  // its path; NULL: it isn't installed
 
 struct bwrap {
     char *words[BWRAP_WORDS_MAX];  // ends with NULL

@@ -565,19 +565,10 @@ static enum core_err run_unconfined(const struct sandbox_order *o, struct sandbo
     return err;
 }
 
-// NULL: it isn't installed.
-static const char *find_bwrap(void)
-{
-    static const char *const places[] = {"/usr/bin/bwrap", "/bin/bwrap", "/usr/local/bin/bwrap"};
-    for (size_t i = 0; i < sizeof places / sizeof *places; i++)
-        if (access(places[i], X_OK) == 0) return places[i];
-    return NULL;
-}
-
 enum core_err launch_runner(const struct sandbox_order *order, struct slice image, struct launch *l,
                             struct sandbox_end *end)
 {
-    const char *bwrap = find_bwrap();
+    const char *bwrap = bwrap_find();
     const unsigned without = atomic_load(&unsupported);
     *l = no_launch;
     l->has_runner = true;
@@ -592,7 +583,7 @@ enum core_err sandbox_run(const struct sandbox_order *order, struct sandbox_end 
 {
     if (unconfined_is_on()) return run_unconfined(order, end);
     if (holder_socket()) return holder_run(holder_socket(), order, end);
-    const char *bwrap = find_bwrap();
+    const char *bwrap = bwrap_find();
     *end = (struct sandbox_end){0};
     if (!bwrap) {
         snprintf(end->why, sizeof end->why, "bubblewrap isn't installed");

@@ -17,8 +17,9 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-# Jobs of `mycel torchrun`: the collectives of FSDP2 with real PyTorch, and the files that ranks share.
-JOB_CASES = ("a_sharded_checkpoint_loads_on_the_starter", "output_is_as_a_shared_disk")
+# Jobs of `mycel torchrun`: the collectives of FSDP2 with real PyTorch, the files that ranks share, and trial mounts.
+JOB_CASES = ("a_sharded_checkpoint_loads_on_the_starter", "output_is_as_a_shared_disk",
+             "a_lender_says_why_it_cannot_mount")
 CASES = {
     "asan": ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
              "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders",

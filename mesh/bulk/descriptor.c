@@ -1,9 +1,23 @@
 #include "mesh/bulk/descriptor.h"
 
 #include <stddef.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+// Only shared memory has seals, and asking for them involves no file system.
+bool descriptor_any_foreign(struct msghdr *m)
+{
+    const struct cmsghdr *head = CMSG_FIRSTHDR(m);
+    if (!head || head->cmsg_type != SCM_RIGHTS) return false;
+    for (size_t at = 0; CMSG_LEN(at + sizeof(int)) <= head->cmsg_len; at += sizeof(int)) {
+        int file;
+        memcpy(&file, CMSG_DATA(head) + at, sizeof file);
+        if (fcntl(file, F_GET_SEALS) < 0) return true;
+    }
+    return false;
+}
 
 bool descriptor_take(struct msghdr *m, int *fd)
 {

@@ -9,5 +9,7 @@ struct msghdr;
 
 // After recvmsg with MSG_CMSG_CLOEXEC. `fd` gets -1 for none. False, and no descriptor, if more than one came.
 bool descriptor_take(struct msghdr *m, int *fd);
+// Has the received message an open file other than shared memory? It leaves them open.
+bool descriptor_any_foreign(struct msghdr *m);
 
 #endif

@@ -488,19 +488,6 @@ static void take_input(struct session *s)
     s->input_used -= used;
 }
 
-// Only shared memory has seals, and asking for them involves no file system.
-static bool has_foreign_file(struct msghdr *m)
-{
-    const struct cmsghdr *head = CMSG_FIRSTHDR(m);
-    if (!head || head->cmsg_type != SCM_RIGHTS) return false;
-    for (size_t at = 0; CMSG_LEN(at + sizeof(int)) <= head->cmsg_len; at += sizeof(int)) {
-        int file;
-        memcpy(&file, CMSG_DATA(head) + at, sizeof file);
-        if (fcntl(file, F_GET_SEALS) < 0) return true;
-    }
-    return false;
-}
-
 // Like recv; keeps the first open file that arrives.
 static ssize_t receive_bytes(struct session *s, void *out, size_t size)
 {
@@ -513,7 +500,7 @@ static ssize_t receive_bytes(struct session *s, void *out, size_t size)
         .msg_iov = &to, .msg_iovlen = 1, .msg_control = passed.room, .msg_controllen = sizeof passed.room};
     const ssize_t n = recvmsg(s->fd, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
     int file = -1;
-    if (n > 0 && s->scope && s->server->got_foreign_file && has_foreign_file(&m))
+    if (n > 0 && s->scope && s->server->got_foreign_file && descriptor_any_foreign(&m))
         s->server->got_foreign_file(s->server->foreign_file_context, s->scope);
     // with several files none is accepted, and the verb reports a missing file
     if (n > 0) (void)descriptor_take(&m, &file);

@@ -12,6 +12,7 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_files.h"
 #include "node/store/transfers.h"
+#include "node/task/ranks/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/unpacked_folders.h"
 #include "sandbox/pack.h"
@@ -43,6 +44,7 @@ static void unfold_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct fetching *f = (struct fetching *)job;
+    mount_cache_evict(f->all, pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home)));
     char trouble[256], tasks[TASKS_PATH];
     const bool fits = pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home)) <= tasks_disk_left(f->all);
     job->err = unlink(f->path) ? core_error_from_errno(errno)

@@ -146,6 +146,8 @@ def a_lenders_sandbox_gets_mounts(world: World) -> None:
         equal(place.agent.value("len(os.listdir('/proc/self/fd'))"), 6, "its streams, two pipes and the listing")
         equal(place.agent.value("os.environ.get('LD_LIBRARY_PATH')"), None, "its library path")
         equal(place.agent.value("subprocess.call('kill $$', shell=True)"), -signal.SIGTERM, "a signal's effect")
+        # The copy that `cluster up` brings along lies in a folder that no sandbox shows.
+        expect("libfuse3" in str(place.agent.value("os.listdir('/task/program')")), "the peer's libfuse3 is missing")
         place.agent.value("socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET).connect('/tmp/fences')")
         equal(Channel(anna, place.job, ["mycel-folder"], []).ends("has no worker")[0], REFUSED, "a second channel")
         place.agent.send("os._exit(7)")
@@ -186,6 +188,7 @@ def a_rank_with_mounts_may_pass_only_memory(world: World) -> None:
 
 @case
 def a_lender_refuses_bad_mount_points(world: World) -> None:
+    """Each refusal has its reason, and ends the folder channel, too."""
     python = prepare(world)
     anna, _ = mesh(world, 2, python)
     refused = {("/",): "sandbox's own", ("/tmp",): "sandbox's own", ("/a", "/usr/lib"): "sandbox's own",
@@ -220,6 +223,7 @@ def a_lender_says_why_it_cannot_mount(world: World) -> None:
 
 @case
 def root_and_a_holder_make_mounts(world: World) -> None:
+    """The holder runs as another user, as the Debian package's does."""
     python = stand_in(world)
     as_user, world.binary = world.binary, world.path("bin/mycel")
     subprocess.run(["chown", "-R", "0:0", world.folder], check=True)
@@ -277,6 +281,7 @@ def a_mounts_cache_outlasts_jobs_and_restarts(world: World) -> None:
 
 @case
 def two_jobs_at_a_time_keep_two_caches(world: World) -> None:
+    """Each of the next two jobs gets one."""
     anna, ben = mesh_with_gpus(world, 2, prepare(world))
     with Place(anna, gpus=1) as first, Place(anna, gpus=2) as second:
         first.leave_mark("kept")
