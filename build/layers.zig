@@ -45,7 +45,7 @@ pub const runtime = [_]Module{
     .{ .name = "ledger/record", .sees = &.{ "core", "mesh", "store", "ledger" }, .libs = &.{"sodium"} },
     .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
-    .{ .name = "folder", .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread" } }, // it opens libfuse3 at run time
+    .{ .name = "folder", .parts = &.{ "client", "fuse", "server" }, .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread", "z" } }, // it opens libfuse3 at run time
     .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
     .{ .name = "hip", .parts = &.{"gpu"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
     .{ .name = "jobs", .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain" } },

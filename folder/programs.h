@@ -17,7 +17,7 @@ struct folder_mount_options {
     uint64_t cache_bytes;
 };
 
-// Does this machine have libfuse3? Any thread.
+// Does this machine have libfuse3? It then stays loaded, so that it can be copied along with the program. Any thread.
 bool folder_has_library(void);
 // The client, in a lender's sandbox. It returns only after a failure, with an exit status.
 int folder_mount_run(const struct folder_mount_options *options);

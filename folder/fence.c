@@ -1,0 +1,17 @@
+#include "folder/fence.h"
+
+#include <sys/param.h>
+
+bool folder_epoch_count(struct folder_epoch *e, enum folder_fence fence, uint32_t local_rank)
+{
+    if (fence != FENCE_ALL_RANKS || local_rank >= e->ranks) {
+        e->is_informed = true;
+        return false;
+    }
+    uint64_t least = ++e->entered[local_rank];
+    for (uint32_t i = 0; i < e->ranks; i++) least = MIN(least, e->entered[i]);
+    if (least == e->number) return false;
+    e->number = least;
+    e->is_informed = false;
+    return true;
+}

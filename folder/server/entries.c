@@ -1,0 +1,103 @@
+// Entries (folder/wire.h) for the files on the server's disk.
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "folder/server/state.h"
+
+#define SECOND_NS INT64_C(1000000000)
+
+int64_t folder_disk_time_ns(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return now.tv_sec * SECOND_NS + now.tv_nsec;
+}
+
+static int64_t nanoseconds_of(struct statx_timestamp time)
+{
+    const int64_t most = INT64_MAX / SECOND_NS - 1;
+    return MAX(MIN(time.tv_sec, most), -most) * SECOND_NS + time.tv_nsec;
+}
+
+// Never 0.
+static uint64_t hash_numbers(uint64_t a, uint64_t b, int64_t c)
+{
+    static const uint8_t key[crypto_shorthash_KEYBYTES];
+    const uint64_t numbers[] = {a, b, (uint64_t)c};
+    uint64_t hash;
+    crypto_shorthash((uint8_t *)&hash, (const uint8_t *)numbers, sizeof numbers, key);
+    return hash | 1;
+}
+
+// Disks reuse the numbers of inodes at once, so the time of birth counts where there is one.
+static uint64_t id_of(const struct statx *st)
+{
+    const int64_t birth_ns = st->stx_mask & STATX_BTIME ? nanoseconds_of(st->stx_btime) : 0;
+    return hash_numbers((uint64_t)st->stx_dev_major << 32 | st->stx_dev_minor, st->stx_ino, birth_ns);
+}
+
+uint64_t folder_id_of(int folder, const char *name, int flags)
+{
+    struct statx st;
+    return statx(folder, name, flags | AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &st) ? 0 : id_of(&st);
+}
+
+int folder_entry_stat(int folder, const char *name, struct folder_entry *out)
+{
+    struct statx st;
+    *out = (struct folder_entry){.name = name};
+    if (statx(folder, name, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &st))
+        return errno == ENOENT ? 0 : errno;
+    out->mode = st.stx_mode & (S_IFMT | ACCESSPERMS);
+    out->id = id_of(&st);
+    out->size = st.stx_size;
+    out->mtime_ns = nanoseconds_of(st.stx_mtime);
+    out->ctime_ns = nanoseconds_of(st.stx_ctime);
+    out->version = hash_numbers(out->size, (uint64_t)out->mtime_ns, out->ctime_ns);
+    const int64_t tick_ns = st.stx_ctime.tv_nsec ? SECOND_NS / 10 : 2 * SECOND_NS;  // of the disk's times, at most
+    if (out->ctime_ns < folder_disk_time_ns() - tick_ns) out->flags |= ENTRY_SETTLED;
+    if (!S_ISREG(out->mode) && !S_ISDIR(out->mode) && !S_ISLNK(out->mode)) {  // A pipe wouldn't lead to this machine.
+        out->mode = S_IFREG;
+        out->flags = ENTRY_DENIED;
+    }
+    return 0;
+}
+
+int folder_reopen(int fd, int flags)
+{
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    return open(path, flags | O_CLOEXEC);
+}
+
+void folder_entry_describe(struct folder_server *s, const struct folder_host *host, const struct folder_spot *at,
+                           uint32_t flags, struct writer *out)
+{
+    char link[PATH_MAX];
+    struct folder_entry entry;
+    struct folder_change *change = folder_change_find(at);
+    const int error = folder_entry_stat(at->folder, at->name, &entry);
+    if (error == EACCES) {
+        entry = (struct folder_entry){.name = at->name, .mode = S_IFREG, .flags = ENTRY_DENIED};
+    } else if (error) {
+        folder_server_fail(s, host, NOTICE_NOT_LISTED, at->path, error);
+        return;
+    }
+    if (!S_ISREG(entry.mode)) flags &= ~(uint32_t)ENTRY_REVOKED;
+    entry.flags |= flags | folder_access_flags(s, at, &entry);
+    if (S_ISLNK(entry.mode)) {
+        const ssize_t size = readlinkat(at->folder, at->name, link, sizeof link - 1);
+        link[MAX(size, 0)] = 0;  // If it has just been replaced, an update follows.
+        entry.link = link;
+    }
+    if (change && flags & ENTRY_REVOKED)
+        change->revoked |= folder_host_bit(host);
+    else if (change)
+        change->revoked &= ~folder_host_bit(host);
+    folder_entry_write(out, &entry);
+}

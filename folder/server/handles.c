@@ -1,0 +1,207 @@
+// Open files of the hosts on the server: reads, writes and locks.
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include "folder/server/state.h"
+
+static void close_lock(struct folder_lock *lock)
+{
+    LIST_REMOVE(lock, link);
+    close(lock->fd);
+    free(lock);
+}
+
+void folder_handle_close(struct folder_host *host, struct folder_handle *h)
+{
+    for (struct folder_lock *lock = LIST_FIRST(&h->locks), *next; lock; lock = next) {
+        next = LIST_NEXT(lock, link);
+        close_lock(lock);
+    }
+    (void)tdelete(h, &host->handles_by_number, folder_compare_numbers);
+    LIST_REMOVE(h, link);
+    close(h->fd);
+    if (h->draft.former >= 0) close(h->draft.former);
+    free(h->path);
+    free(h);
+}
+
+int folder_open_regular(const struct folder_spot *at, int flags, mode_t mode)
+{
+    struct stat st;
+    const int fd = openat(at->folder, at->name, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, mode);
+    if (fd < 0 || (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))) return fd;
+    close(fd);
+    errno = ESTALE;
+    return -1;
+}
+
+// Opens the file that was checked, and that the host means.
+static int open_in_place(struct folder_request *r, const struct folder_entry *found, uint32_t wanted, int *fd)
+{
+    const bool is_new = wanted & OPEN_CREATE;
+    int flags = wanted & OPEN_WRITE ? O_RDWR : O_RDONLY;
+    if (!is_new && (!found->mode || found->id != r->message->id)) return ESTALE;
+    if (is_new) flags |= wanted & OPEN_EXCLUSIVE ? O_CREAT | O_EXCL : O_CREAT;
+    *fd = folder_open_regular(&r->spot, flags, r->message->mode & ACCESSPERMS);
+    if (*fd < 0) return errno == ENOENT || errno == ELOOP ? ESTALE : errno;
+    int error = found->mode && folder_id_of(*fd, "", 0) != found->id ? ESTALE : 0;
+    if (!error && wanted & OPEN_TRUNCATE && ftruncate(*fd, 0)) error = errno;
+    if (error) close(*fd);
+    if (!found->mode) r->events |= IN_CREATE;
+    if (wanted & OPEN_TRUNCATE) r->events |= IN_MODIFY;
+    return error;
+}
+
+// A handle that is open already keeps its locks.
+int folder_serve_open(struct folder_server *s, struct folder_request *r)
+{
+    const uint32_t wanted = r->message->flags;
+    struct folder_draft draft = {.former = -1};
+    struct folder_entry found;
+    struct folder_handle *h = r->handle;
+    int fd = -1;
+    if (!r->message->handle || (h && h->draft.is_private)) return EINVAL;
+    int error = folder_access_check(s, &r->spot, wanted ? RULE_WRITE : RULE_READ, &found);
+    if (error) return error;
+    error = wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(r, &found, wanted, &fd);
+    if (error) return error;
+    if (h) {
+        r->events |= h->is_writable ? IN_CLOSE_WRITE : 0;
+        close(h->fd);
+    } else {
+        h = folder_allocate(sizeof *h);
+        h->number = r->message->handle;
+        LIST_INSERT_HEAD(&r->host->handles, h, link);
+        folder_tree_add(&r->host->handles_by_number, h, folder_compare_numbers);
+    }
+    h->fd = fd;
+    h->is_writable = wanted & (OPEN_WRITE | OPEN_DRAFT);
+    h->draft = draft;
+    folder_replace_text(&h->path, r->path);
+    return 0;
+}
+
+int folder_serve_close(struct folder_server *s, struct folder_request *r)
+{
+    (void)s;
+    if (r->handle->is_writable && !r->handle->draft.is_private) r->events = IN_CLOSE_WRITE;
+    folder_handle_close(r->host, r->handle);
+    r->handle = NULL;
+    return 0;
+}
+
+// ---- bytes ----
+
+static int add_size_and_time(struct folder_request *r, int fd)
+{
+    struct folder_entry entry;
+    const int error = folder_entry_stat(fd, "", &entry);
+    r->reply.size = entry.size;
+    r->reply.mtime_ns = entry.mtime_ns;
+    return error;
+}
+
+static int read_range(struct folder_server *s, struct folder_request *r, int fd)
+{
+    size_t size = 0;
+    while (size < r->message->size) {
+        const ssize_t n = pread(fd, s->data + size, r->message->size - size, (off_t)(r->message->offset + size));
+        if (n < 0) return errno;
+        if (n == 0) break;
+        size += (size_t)n;
+    }
+    r->reply.data = (struct slice){s->data, size};
+    return add_size_and_time(r, fd);
+}
+
+int folder_serve_read(struct folder_server *s, struct folder_request *r)
+{
+    struct folder_entry found;
+    int fd = -1;
+    if (r->message->size > sizeof s->data) return EINVAL;
+    if (r->handle) return r->handle->draft.error ? r->handle->draft.error : read_range(s, r, r->handle->fd);
+    int error = folder_spot_open(s, r->path, &r->spot);
+    if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
+    if (!error) error = open_in_place(r, &found, 0, &fd);
+    if (error) return error;
+    error = read_range(s, r, fd);
+    close(fd);
+    return error;
+}
+
+static int write_range(int fd, const struct folder_message *m)
+{
+    if (fcntl(fd, F_SETFL, m->flags & WRITE_APPEND ? O_APPEND : 0)) return errno;  // Linux then ignores the offset.
+    for (size_t done = 0; done < m->data.size;) {
+        const ssize_t n = pwrite(fd, m->data.data + done, m->data.size - done, (off_t)(m->offset + done));
+        if (n <= 0) return n ? errno : EIO;
+        done += (size_t)n;
+    }
+    return 0;
+}
+
+int folder_serve_write(struct folder_server *s, struct folder_request *r)
+{
+    (void)s;
+    struct folder_draft *draft = &r->handle->draft;
+    const int error = draft->error ? draft->error : write_range(r->handle->fd, r->message);
+    if (draft->is_private)
+        draft->error = error;
+    else
+        r->events = IN_MODIFY;
+    return error ? error : add_size_and_time(r, r->handle->fd);
+}
+
+int folder_serve_fsync(struct folder_server *s, struct folder_request *r)
+{
+    (void)s;
+    return fsync(r->handle->fd) ? errno : r->handle->draft.error;
+}
+
+// ---- locks ----
+
+// NULL and errno.
+static struct folder_lock *find_or_open_lock(struct folder_handle *h, const struct folder_message *m)
+{
+    struct folder_lock *lock = LIST_FIRST(&h->locks);
+    while (lock && lock->owner != m->owner) lock = LIST_NEXT(lock, link);
+    if (lock) return lock;
+    const int fd = folder_reopen(h->fd, h->is_writable ? O_RDWR : O_RDONLY);
+    if (fd < 0) return NULL;
+    lock = folder_allocate(sizeof *lock);
+    *lock = (struct folder_lock){.owner = m->owner, .opening = m->id, .fd = fd};
+    LIST_INSERT_HEAD(&h->locks, lock, link);
+    return lock;
+}
+
+int folder_serve_lock(struct folder_server *s, struct folder_request *r)
+{
+    (void)s;
+    static const int whole_file[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
+    const struct folder_message *m = r->message;
+    if (m->mode >= sizeof whole_file / sizeof *whole_file) return EINVAL;
+    const struct folder_lock *lock = find_or_open_lock(r->handle, m);
+    if (!lock) return errno;
+    if (!(m->flags & LOCK_RANGE)) return flock(lock->fd, whole_file[m->mode] | LOCK_NB) ? errno : 0;
+    struct flock range = {.l_type = (short)m->mode, .l_start = (off_t)m->offset, .l_len = (off_t)m->size};
+    if (fcntl(lock->fd, m->flags & LOCK_TEST ? F_OFD_GETLK : F_OFD_SETLK, &range)) return errno;
+    r->reply.mode = (uint32_t)range.l_type;
+    r->reply.offset = (uint64_t)range.l_start;
+    r->reply.size = (uint64_t)range.l_len;
+    return 0;
+}
+
+int folder_serve_unlock(struct folder_server *s, struct folder_request *r)
+{
+    (void)s;
+    r->events = IN_CLOSE_WRITE;
+    for (struct folder_lock *lock = LIST_FIRST(&r->handle->locks), *next; lock; lock = next) {
+        next = LIST_NEXT(lock, link);
+        if (lock->owner == r->message->owner || lock->opening == r->message->id) close_lock(lock);
+    }
+    return 0;
+}

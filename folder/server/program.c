@@ -1,0 +1,183 @@
+// The server's process. The job's command writes its settings, and reads its notices (python/mycel/_ranks/_mount_server.py).
+//
+//   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
+//             "listener": descriptor, "base": path, "kept": name, "prefetch": [path..]}
+//   stdout   a line for each notice: its number, the host's, an errno, and in hex the path and the kept copy's
+#include <errno.h>
+#include <jansson.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "folder/memory.h"
+#include "folder/programs.h"
+#include "folder/server/server.h"
+#include "folder/sockets.h"
+
+enum { TICK_MS = 500, EVENTS_REST_MS = 10 };
+enum { POLL_COMMAND, POLL_EVENTS, POLL_FENCES, POLL_HOSTS };
+
+struct program {
+    struct folder_server *server;
+    struct folder_fences fences;
+    struct folder_stream *streams[FOLDER_HOSTS_MAX];
+    uint32_t host_count;
+    struct pollfd polled[POLL_HOSTS + FOLDER_HOSTS_MAX];  // a dropped host has -1
+};
+
+static void print_hex(const char *text)
+{
+    putchar(' ');
+    for (; text && *text; text++) printf("%02x", (unsigned char)*text);
+}
+
+static void notify(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept, int error)
+{
+    (void)context;
+    printf("%d %u %d", notice, host, error);
+    print_hex(path);
+    print_hex(kept);
+    putchar('\n');
+    (void)fflush(stdout);
+}
+
+static void pass_fence(void *context, uint64_t tag)
+{
+    folder_fences_pass(&((struct program *)context)->fences, (int)tag);
+}
+
+// ---- settings ----
+
+static bool add_folders(struct program *p, json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *path;
+        int is_writable;
+        if (json_unpack(json_array_get(rows, i), "[sb]", &path, &is_writable) || strlen(path) >= PATH_MAX) return false;
+        folder_server_share(p->server, path, is_writable);
+    }
+    return true;
+}
+
+static bool add_hosts(struct program *p, json_t *rows)
+{
+    for (; p->host_count < json_array_size(rows); p->host_count++) {
+        const char *name;
+        int fd, ranks;
+        if (json_unpack(json_array_get(rows, p->host_count), "[isi]", &fd, &name, &ranks)) return false;
+        if (p->host_count == FOLDER_HOSTS_MAX || !folder_name_is_valid(name)) return false;
+        folder_set_nonblocking(fd);
+        p->polled[POLL_HOSTS + p->host_count].fd = fd;
+        p->streams[p->host_count] = folder_server_add_host(p->server, name, (uint32_t)ranks);
+    }
+    return true;
+}
+
+static void ask_to_prefetch(struct program *p, const json_t *rows)
+{
+    struct writer paths = {0};
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *path = json_string_value(json_array_get(rows, i));
+        if (path && paths.size + strlen(path) < FOLDER_DATA_MAX) folder_append(&paths, path, strlen(path) + 1);
+    }
+    const struct folder_message m = {.type = FOLDER_PREFETCH, .data = {paths.data, paths.size}};
+    for (uint32_t i = 0; i < p->host_count; i++) folder_stream_send(p->streams[i], &m);
+    free(paths.data);
+}
+
+// Returns the problem; NULL: there is none.
+static const char *open_program(struct program *p, json_t *settings)
+{
+    static const char invalid[] = "invalid settings";
+    struct folder_server_options options = {.context = p, .notify = notify, .pass_fence = pass_fence};
+    json_t *folders, *hosts, *prefetch;
+    int ranks, listener;
+    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s}", "folders", &folders, "hosts", &hosts, "prefetch",
+                    &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base, "kept", &options.kept))
+        return invalid;
+    if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
+    options.own_ranks = (uint32_t)ranks;
+    options.is_alone = !ranks && json_array_size(hosts) == 1;
+    p->server = folder_server_open(&options);
+    if (!p->server && errno == EMFILE) return "Linux allows no further watcher: raise fs.inotify.max_user_instances";
+    if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
+    if (!add_folders(p, folders) || !add_hosts(p, hosts)) return invalid;
+    ask_to_prefetch(p, prefetch);
+    p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};
+    p->polled[POLL_EVENTS] = (struct pollfd){.fd = folder_server_events(p->server)};
+    p->polled[POLL_FENCES] = (struct pollfd){.fd = p->fences.ready, .events = POLLIN};
+    return NULL;
+}
+
+// ---- the loop ----
+
+// After a hangup, even the requests that have already come don't count: their host has lost its place.
+static void read_hosts(struct program *p)
+{
+    for (uint32_t i = 0; i < p->host_count; i++) {
+        struct pollfd *host = &p->polled[POLL_HOSTS + i];
+        bool is_open = !(host->revents & (POLLHUP | POLLERR | POLLNVAL));
+        if (is_open && host->revents & POLLIN) is_open = folder_stream_read(p->streams[i], host->fd);
+        if (is_open) continue;
+        folder_server_drop_host(p->server, i);
+        close(host->fd);
+        host->fd = -1;
+    }
+}
+
+// True: a host's waiting requests can go on now.
+static bool write_hosts(struct program *p)
+{
+    bool has_made_room = false;
+    for (uint32_t i = 0; i < p->host_count; i++) {
+        struct pollfd *host = &p->polled[POLL_HOSTS + i];
+        if (host->fd < 0) continue;
+        const bool was_full = !folder_server_takes_requests(p->streams[i]);
+        (void)folder_stream_write(p->streams[i], host->fd);  // A hangup follows an error.
+        const bool has_room = folder_server_takes_requests(p->streams[i]);
+        host->events = has_room && !was_full ? POLLIN : 0;
+        if (folder_stream_unsent(p->streams[i]).size) host->events |= POLLOUT;
+        has_made_room |= was_full && has_room;
+    }
+    return has_made_room;
+}
+
+static bool serve(struct program *p)
+{
+    struct folder_fence_request request;
+    while (folder_server_run(p->server, folder_now_ms())) {
+        // After events it lets further ones gather, or each write of this machine's ranks would wake it.
+        const bool rests = p->polled[POLL_EVENTS].revents;
+        int timeout_ms = rests ? EVENTS_REST_MS : TICK_MS;
+        p->polled[POLL_EVENTS].events = rests ? 0 : POLLIN;
+        if (write_hosts(p)) timeout_ms = 0;
+        if (poll(p->polled, POLL_HOSTS + p->host_count, timeout_ms) < 0) continue;
+        if (p->polled[POLL_COMMAND].revents) return true;
+        read_hosts(p);
+        if (p->polled[POLL_FENCES].revents && folder_fences_next(&p->fences, &request))
+            folder_server_fence(p->server, request.fence, request.local_rank, (uint64_t)request.connection);
+    }
+    return false;
+}
+
+int folder_serve_run(void)
+{
+    struct program p = {0};
+    struct rlimit files;
+    // It ends with its command, and keeps the drafts first.
+    const int ignored[] = {SIGPIPE, SIGXFSZ, SIGINT, SIGTERM, SIGHUP};
+    json_t *settings = json_loadf(stdin, JSON_DISABLE_EOF_CHECK, NULL);
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) (void)signal(ignored[i], SIG_IGN);
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+        (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+    const char *problem = open_program(&p, settings);
+    if (problem) fprintf(stderr, "mycel: the folders can't be served: %s\n", problem);
+    const bool has_served = !problem && serve(&p);
+    if (p.server) folder_server_close(p.server);
+    json_decref(settings);
+    return has_served ? 0 : 1;
+}

@@ -1,0 +1,52 @@
+// Server of the mounted folders, on the starter's machine. It acts on the disk, but has no socket and no thread: its
+// caller moves the streams' bytes, and tells the time. Requests are hostile. folder/README.md has the protocol.
+//
+// Invariants
+//   1. A request reaches only names in *watched* folders. A folder is watched only if it is a mount, or a real folder
+//      and no secret in a watched one. No link is followed.
+//   2. A folder is watched before it is listed, and inotify's events are taken before each request and each fence.
+//      So a host's stream has every change that precedes a reply, unless that file is already revoked there.
+//   3. A fence passes once each host has acknowledged all earlier updates, or is dropped.
+//   4. A draft has no name until it is published whole, or shown. It never replaces a lower host's concurrent change.
+//   5. After a failure no request is answered, and no fence passes.
+#ifndef FOLDER_SERVER_SERVER_H
+#define FOLDER_SERVER_SERVER_H
+
+#include "folder/fence.h"
+#include "folder/wire.h"
+
+#define FOLDER_KEPT_BYTES (UINT64_C(4) << 30)
+enum { FOLDER_KEPT_FILES = 1000 };
+
+struct folder_server;
+
+struct folder_server_options {
+    uint32_t own_ranks;  // on this machine; they go before all hosts
+    bool is_alone;       // the job has one host
+    const char *base;    // the working folder
+    const char *kept;    // a name in it, for the folder of unpublished files
+    void *context;
+    // `kept` is the path of the file's copy below `base`, or NULL.
+    void (*notify)(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,
+                   int error);
+    void (*pass_fence)(void *context, uint64_t tag);
+};
+
+struct folder_server *folder_server_open(const struct folder_server_options *options);  // NULL and errno
+// The path has no links, and comes after those that hold it. It is a mount unless it lies within an earlier one.
+void folder_server_share(struct folder_server *s, const char *path, bool is_writable);
+// After all folders, in the order of the hosts' ranks. The name is that of its folder for unpublished files.
+struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks);
+void folder_server_drop_host(struct folder_server *s, uint32_t host);  // keeps its drafts, and frees its locks
+void folder_server_close(struct folder_server *s);                     // drops all hosts
+
+int folder_server_events(const struct folder_server *s);  // a descriptor: call folder_server_run when it can be read
+// Takes the disk's changes, and answers the requests that have come. Call it at least once a second. False: it has
+// failed, and has said why.
+bool folder_server_run(struct folder_server *s, uint64_t now_ms);
+// False while the host has too much left to read. Its requests then wait.
+bool folder_server_takes_requests(const struct folder_stream *host);
+// For a rank of this machine. `pass_fence` follows, perhaps within this call.
+void folder_server_fence(struct folder_server *s, enum folder_fence fence, uint32_t local_rank, uint64_t tag);
+
+#endif

@@ -1,0 +1,231 @@
+// Watched folders of the server, the only way from a request's path to the disk, and their listings.
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include "core/path.h"
+#include "folder/server/state.h"
+
+enum {
+    EVENTS = IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE | IN_MOVE | IN_CREATE | IN_DELETE | IN_EXCL_UNLINK,
+    LISTING_BYTES = 256 << 10,
+    JOINED_SIZE = PATH_MAX + NAME_MAX + 1,
+};
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const int x = ((const struct folder_watch *)a)->number, y = ((const struct folder_watch *)b)->number;
+    return (x > y) - (x < y);
+}
+
+struct folder_watch *folder_watch_by_number(const struct folder_server *s, int number)
+{
+    return folder_tree_find(&s->watches_by_number, &(struct folder_watch){.number = number}, compare_numbers);
+}
+
+static struct folder_watch *find_by_path(const struct folder_server *s, const char *path)
+{
+    return folder_tree_find(&s->watches_by_path, &path, folder_compare_texts);
+}
+
+// Whatever links have come into the path, only the folder that was checked has its id.
+int folder_watch_open(const struct folder_watch *watch)
+{
+    const int fd = open(watch->path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0 && folder_id_of(fd, "", 0) == watch->id) return fd;
+    const bool has_moved = fd >= 0 || errno == ENOENT || errno == ENOTDIR || errno == ELOOP;
+    if (fd >= 0) close(fd);
+    if (has_moved) errno = ESTALE;
+    return -1;
+}
+
+int folder_spot_open(struct folder_server *s, const char *path, struct folder_spot *out)
+{
+    char above[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    if (out->folder >= 0) close(out->folder);
+    out->folder = -1;
+    if (!slash || !folder_name_is_valid(slash + 1)) return EINVAL;
+    snprintf(above, sizeof above, "%.*s", (int)(slash - path), path);
+    struct folder_watch *watch = find_by_path(s, above);
+    if (!watch) return ESTALE;
+    *out = (struct folder_spot){.watch = watch, .folder = folder_watch_open(watch), .path = path, .name = slash + 1};
+    return out->folder < 0 ? errno : 0;
+}
+
+// ---- their life ----
+
+static void drop_watch(struct folder_server *s, struct folder_watch *watch)
+{
+    (void)inotify_rm_watch(s->events, watch->number);
+    (void)tdelete(watch, &s->watches_by_path, folder_compare_texts);
+    (void)tdelete(watch, &s->watches_by_number, compare_numbers);
+    TAILQ_REMOVE(&s->watches, watch, link);
+    folder_changes_free(watch);
+    free(watch->path);
+    free(watch);
+}
+
+// The paths that begin with a prefix are neighbours in the tree, so a search finds one of them.
+static int compare_prefix(const void *prefix, const void *watch)
+{
+    return strncmp(prefix, ((const struct folder_watch *)watch)->path, strlen(prefix));
+}
+
+// NULL: no watch has that path, or one below it.
+static struct folder_watch *find_within(const struct folder_server *s, const char *path)
+{
+    char prefix[JOINED_SIZE];
+    struct folder_watch *watch = find_by_path(s, path);
+    snprintf(prefix, sizeof prefix, "%s/", path[1] ? path : "");
+    return watch ? watch : folder_tree_find(&s->watches_by_path, prefix, compare_prefix);
+}
+
+void folder_watches_drop(struct folder_server *s, const char *path)
+{
+    for (struct folder_watch *watch; (watch = find_within(s, path));) drop_watch(s, watch);
+}
+
+void folder_path_move(char **path, const char *from, const char *to)
+{
+    char moved[PATH_MAX];
+    if (!path_is_within(*path, from)) return;
+    const bool fits = snprintf(moved, sizeof moved, "%s%s", to, *path + strlen(from)) < (int)sizeof moved;
+    folder_replace_text(path, fits ? moved : "");
+}
+
+// The request's host keeps its listings. The others learn that the old name is gone, and list the new one themselves.
+void folder_watches_move(struct folder_server *s, const char *from, const char *to)
+{
+    folder_watches_drop(s, to);
+    for (struct folder_watch *watch; (watch = find_within(s, from));) {
+        (void)tdelete(watch, &s->watches_by_path, folder_compare_texts);
+        folder_path_move(&watch->path, from, to);
+        folder_tree_add(&s->watches_by_path, watch, folder_compare_texts);
+        watch->hosts &= folder_host_bit(s->request->host);
+        if (!watch->path[0]) drop_watch(s, watch);
+    }
+}
+
+static int add_watch(struct folder_server *s, struct folder_watch wanted, struct folder_watch **out)
+{
+    char by_descriptor[32];
+    const int fd = folder_watch_open(&wanted);
+    if (fd < 0) return errno;
+    snprintf(by_descriptor, sizeof by_descriptor, "/proc/self/fd/%d", fd);
+    wanted.number = inotify_add_watch(s->events, by_descriptor, EVENTS);
+    const int error = errno;
+    close(fd);
+    if (wanted.number < 0) return error;
+    const struct folder_watch *twin = folder_watch_by_number(s, wanted.number);
+    if (twin) {  // It has just been moved here, or a bind mount gives it two paths.
+        return folder_id_of(AT_FDCWD, twin->path, AT_SYMLINK_NOFOLLOW) == twin->id ? EMLINK : ESTALE;
+    }
+    wanted.path = folder_copy_text(wanted.path);
+    *out = memcpy(folder_allocate(sizeof wanted), &wanted, sizeof wanted);
+    TAILQ_INSERT_TAIL(&s->watches, *out, link);
+    folder_tree_add(&s->watches_by_path, *out, folder_compare_texts);
+    folder_tree_add(&s->watches_by_number, *out, compare_numbers);
+    return 0;
+}
+
+static int check_and_watch(struct folder_server *s, struct folder_request *r, struct folder_watch **out)
+{
+    const struct folder_rule *rule = folder_access_rule(s, r->path);
+    struct folder_entry found;
+    int error;
+    if (rule && rule->access == RULE_HIDDEN) return EACCES;
+    if (rule && rule->is_mount) {
+        error = folder_entry_stat(AT_FDCWD, r->path, &found);
+    } else {
+        error = folder_spot_open(s, r->path, &r->spot);
+        if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
+    }
+    if (error) return error;
+    const enum rule_access access = rule ? rule->access : r->spot.watch->access;
+    return add_watch(s, (struct folder_watch){.path = r->path, .id = found.id, .access = access}, out);
+}
+
+// ---- listings ----
+
+static void send_entries(struct folder_host *host, struct folder_message *listing, struct writer *entries)
+{
+    listing->data = (struct slice){entries->data, entries->size};
+    folder_stream_send(&host->stream, listing);
+    listing->flags = 0;
+    entries->size = 0;
+}
+
+// `flags` are for each entry.
+static int send_listing(struct folder_server *s, struct folder_host *host, struct folder_watch *watch, uint32_t flags)
+{
+    char path[JOINED_SIZE];
+    struct folder_entry own;
+    struct writer entries = {0};
+    DIR *folder = opendir(watch->path);
+    if (!folder) return errno;
+    int error = folder_entry_stat(dirfd(folder), "", &own);
+    if (!error && own.id != watch->id) error = ESTALE;
+    struct folder_message listing = {
+        .type = FOLDER_LISTING, .flags = LISTING_FIRST, .path = watch->path, .id = own.id, .mtime_ns = own.mtime_ns};
+    while (!error) {
+        errno = 0;
+        const struct dirent *found = readdir(folder);
+        error = errno;
+        if (!found) break;
+        const bool is_passing = strncmp(found->d_name, PASSING_PREFIX, strlen(PASSING_PREFIX)) == 0;
+        if (!folder_name_is_valid(found->d_name) || is_passing) continue;
+        snprintf(path, sizeof path, "%s/%s", watch->path, found->d_name);
+        const struct folder_spot at = {.watch = watch, .folder = dirfd(folder), .path = path, .name = found->d_name};
+        if (!watch->hosts) folder_change_infer(s, &at);
+        folder_entry_describe(s, host, &at, flags, &entries);
+        if (entries.size >= LISTING_BYTES) send_entries(host, &listing, &entries);
+    }
+    if (!error && !s->has_failed) {
+        listing.flags |= LISTING_LAST;
+        send_entries(host, &listing, &entries);
+        watch->hosts |= folder_host_bit(host);
+    }
+    free(entries.data);
+    closedir(folder);
+    return error;
+}
+
+// To `os.path.exists`, any error in a listing means that the files aren't there. Only these errors say so rightly.
+static int judge_listing(struct folder_server *s, const struct folder_host *host, const char *path, int error)
+{
+    if (error == ENOENT || error == ENOTDIR || error == ESTALE) return ESTALE;
+    if (error && error != EACCES && error != EINVAL) folder_server_fail(s, host, NOTICE_NOT_LISTED, path, error);
+    return error;
+}
+
+int folder_serve_list(struct folder_server *s, struct folder_request *r)
+{
+    struct folder_watch *watch = find_by_path(s, r->path);
+    int error = watch ? 0 : check_and_watch(s, r, &watch);
+    if (watch) error = send_listing(s, r->host, watch, 0);
+    return judge_listing(s, r->host, r->path, error);
+}
+
+// After inotify's queue has overflowed. A host sees in the listing above which folders are others than before.
+void folder_watches_list_again(struct folder_server *s)
+{
+    s->serial++;
+    for (struct folder_watch *watch = TAILQ_FIRST(&s->watches), *next; watch; watch = next) {
+        next = TAILQ_NEXT(watch, link);
+        if (folder_id_of(AT_FDCWD, watch->path, AT_SYMLINK_NOFOLLOW) != watch->id) {
+            drop_watch(s, watch);
+            continue;
+        }
+        for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+            if (host->is_dropped || !(watch->hosts & folder_host_bit(host))) continue;
+            (void)judge_listing(s, host, watch->path, send_listing(s, host, watch, ENTRY_REVOKED));
+            host->told = s->serial;
+        }
+    }
+}

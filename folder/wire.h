@@ -1,0 +1,130 @@
+// Messages between a mount's client and its server, on one ordered stream of frames (core/warm_frames.h). Pure.
+//
+//   message   u8 type | u32 flags, mode, error | u64 tag, handle, id, owner, offset, size, epoch, mtime_ns |
+//             text path, target | the data, to the message's end
+//   entry     u32 mode, flags | u64 id, version, size, mtime_ns, ctime_ns | text name, link
+//   text      u32 size | so many bytes, of which only the last is zero
+//
+// Each request has a tag and its host's epoch, and gets one REPLY with that tag and a Linux errno. Paths are the
+// starter's absolute ones, without links. The client chooses the numbers of its handles.
+#ifndef FOLDER_WIRE_H
+#define FOLDER_WIRE_H
+
+#include <limits.h>
+#include <time.h>
+
+#include "core/bytes.h"
+#include "core/error.h"
+
+enum { FOLDER_DATA_MAX = 1 << 20, FOLDER_HOSTS_MAX = 64 };
+
+enum folder_type {
+    // ---- requests ----  their fields                          the reply's
+    FOLDER_LIST,     //    path                                  none; LISTINGs come before it, and UPDATEs from then on
+    FOLDER_STAT,     //    path                                  an entry
+    FOLDER_OPEN,     //    path, id or 0, handle, flags, mode    an entry
+    FOLDER_READ,     //    handle, or path and id; offset, size  data, mtime_ns
+    FOLDER_WRITE,    //    handle, offset, flags, data           the file's size and mtime_ns
+    FOLDER_FSYNC,    //    handle
+    FOLDER_CLOSE,    //    handle; a draft is discarded
+    FOLDER_SET,      //    handle or path; flags; mode, size, mtime_ns
+    FOLDER_MAKE,     //    path, and a folder's mode or a link's target      an entry
+    FOLDER_REMOVE,   //    path, or a draft's handle; mode
+    FOLDER_RENAME,   //    path, or a draft's handle; target, flags
+    FOLDER_SHOW,     //    an open draft's handle: it appears at its path for the time being
+    FOLDER_PUBLISH,  //    a draft's handle, flags, the epoch of its close   the path's entry; the handle's id
+    FOLDER_LOCK,     //    handle, owner, id of the opening, flags, mode as l_type, offset, size; it never waits
+    FOLDER_UNLOCK,   //    handle; all locks of the owner, or of the opening with that id, end
+    FOLDER_SPACE,    //    path                                  the disk's size, and its free bytes as offset
+    FOLDER_AWAIT,    //    it is answered once the starter's ranks have left the epoch
+    FOLDER_FENCE,    //    it is answered once all hosts have acknowledged all earlier changes
+    FOLDER_NOTE,     //    path, mode as enum folder_notice
+    FOLDER_ACK,      //    the id of a SYNC; it gets no reply
+    // ---- from the server ----
+    FOLDER_HELLO,     // the mounts' entries, named by their paths; size: the host's ranks; flags
+    FOLDER_PREFETCH,  // data: paths, each with a zero
+    FOLDER_LISTING,   // a folder's path, id and mtime_ns, flags, and its next entries
+    FOLDER_UPDATE,    // a folder's path, id and mtime_ns, and one entry
+    FOLDER_SYNC,      // id; the client sends ACK once its kernel has dropped all that was revoked before
+    FOLDER_REPLY,
+    FOLDER_TYPE_COUNT,
+};
+
+// Flags, by the type of their message.
+enum {
+    OPEN_WRITE = 1,
+    OPEN_CREATE = 2,
+    OPEN_EXCLUSIVE = 4,
+    OPEN_TRUNCATE = 8,
+    OPEN_DRAFT = 16,
+    OPEN_INFORMED = 32,  // The writer may have heard of any earlier change (fence.h).
+};
+enum { WRITE_APPEND = 1, WRITE_PRIVATE = 2 };
+enum { SET_MODE = 1, SET_SIZE = 2, SET_MTIME = 4, SET_MTIME_NOW = 8 };
+enum { RENAME_EXCLUSIVE = 1 };
+enum { PUBLISH_OPEN = 1 };  // Its writer goes on with it, under a lock or by appending.
+enum { PUBLISH_LOST = 1 };  // in the reply: another host's version stays
+enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
+enum { HELLO_ALONE = 1 };                // The job has no other host.
+enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
+
+// Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).
+enum folder_notice {
+    NOTICE_OUTWARD_LINK,  // A host has followed a link that leaves the mounts.
+    NOTICE_STILL_OPEN,    // A draft stayed private at a fence.
+    NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
+    NOTICE_CONFLICT,      // A host's version of a file has lost, and differs.
+    NOTICE_UNPUBLISHED,
+    NOTICE_NOT_SAVED,  // These three end the job.
+    NOTICE_NOT_LISTED,
+    NOTICE_BAD_REQUEST,
+};
+
+struct folder_message {
+    enum folder_type type;
+    uint32_t flags, mode, error;
+    uint64_t tag, handle, id, owner, offset, size, epoch;
+    int64_t mtime_ns;
+    const char *path, *target;  // NULL is sent as ""
+    struct slice data;
+};
+
+enum {
+    ENTRY_REVOKED = 1,   // The file is changing, and the host hears no more of it until it asks again.
+    ENTRY_REPLACED = 2,  // It is another file than before, even if it has the same id.
+    ENTRY_SETTLED = 4,   // Its last change is so old that any further one gives another version.
+    ENTRY_DENIED = 8,
+    ENTRY_READ_ONLY = 16,  // by a mount's `:ro`
+};
+
+// A name in a folder.
+struct folder_entry {
+    uint32_t mode;  // of a file, a folder or a link; 0: there is no such name
+    uint32_t flags;
+    uint64_t id, version, size;
+    int64_t mtime_ns, ctime_ns;
+    const char *name, *link;
+};
+
+void folder_entry_write(struct writer *growing, const struct folder_entry *entry);
+// For untrusted bytes. The texts point into them.
+CORE_MUST_USE bool folder_entry_read(struct reader *r, struct folder_entry *out);
+bool folder_name_is_valid(const char *name);
+struct timespec folder_time_of(int64_t time_ns);
+
+// One end of a stream, as buffers. It starts zeroed.
+struct folder_stream {
+    struct writer in, out;
+    size_t taken, sent;     // bytes of these
+    struct writer message;  // the pieces so far
+};
+
+void folder_stream_send(struct folder_stream *s, const struct folder_message *m);
+struct slice folder_stream_unsent(const struct folder_stream *s);
+void folder_stream_sent(struct folder_stream *s, size_t size);
+void folder_stream_receive(struct folder_stream *s, struct slice untrusted);
+// The message is valid until the next call. WOULD_BLOCK: none is complete; MALFORMED.
+CORE_MUST_USE enum core_err folder_stream_next(struct folder_stream *s, struct folder_message *out);
+void folder_stream_free(struct folder_stream *s);
+
+#endif

@@ -1,0 +1,220 @@
+// Single rules of the mounted folder, in the simulated world.
+#include <poll.h>
+#include <sys/file.h>
+
+#include "folder/fuse/revoker.h"
+#include "unit/folder/world.h"
+
+static struct lender *const ben = &world.lenders[0], *const cleo = &world.lenders[1];
+static const struct folder_call renaming = {.operation = CALL_RENAME}, removal = {.operation = CALL_REMOVE};
+static uint8_t large[FILE_MAX];
+
+static int begin(void **state)
+{
+    world_begin(1);
+    for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t)(i * 7 + i / 251);
+    return setenv("HOME", world.project, 1);
+}
+
+static int end(void **state)
+{
+    job_end();
+    world_end();
+    return 0;
+}
+
+static void make_folder(const char *name)
+{
+    expect(mkdir(join(world.project, name), 0755) == 0);
+}
+
+static void secrets_stay_hidden_through_links_and_renames(void **state)
+{
+    static const char *const hidden[] = {".env", "twin", "behind", "copied-key", ".git/config", ".local/state/mycel/x"};
+    char key[200];
+    struct opened f;
+    snprintf(key, sizeof key, "mycel key v1\nseed %0150d\n", 7);
+    for (const char *const *name = (const char *const[]){".git", ".local", ".local/state", ".local/state/mycel", NULL}; *name; name++)
+        make_folder(*name);
+    for (size_t i = 0; i < 6; i++)
+        if (i != 1) disk_save(hidden[i], text(i == 3 ? key : "secret"));
+    expect(link(join(world.project, ".env"), join(world.project, "twin")) == 0);
+    expect(symlink("behind", join(world.project, ".env.local")) == 0);
+    job_begin(LENDERS, 1 << 30);
+    for (size_t i = 0; i < 6; i++) {
+        assert_int_equal(open_file(ben, hidden[i], O_RDONLY, &f), EACCES);
+        assert_int_equal(open_file(ben, hidden[i], O_WRONLY | O_TRUNC, &f), EACCES);
+        assert_int_equal(change_name(ben, renaming, hidden[i], "open"), EACCES);
+        assert_int_equal(change_name(ben, removal, hidden[i], NULL), EACCES);
+    }
+    assert_int_equal(change_name(ben, renaming, ".local", "open"), EBUSY);
+    expect(rename(join(world.project, ".git"), join(world.project, "moved")) == 0 && collective());
+    assert_int_equal(open_file(ben, "moved/config", O_RDONLY, &f), EACCES);
+}
+
+static void a_read_only_folder_takes_no_change(void **state)
+{
+    struct opened f;
+    make_folder("fixed");
+    disk_save("fixed/a", text("old"));
+    job_begin(LENDERS, 1 << 30);
+    lender_save(ben, "b", text("new"));
+    assert_int_equal(open_file(ben, "fixed/a", O_WRONLY | O_APPEND, &f), EROFS);
+    assert_int_equal(open_file(ben, "fixed/b", O_WRONLY | O_CREAT | O_TRUNC, &f), EROFS);
+    assert_int_equal(change_name(ben, renaming, "b", "fixed/a"), EROFS);
+    assert_int_equal(change_name(ben, renaming, "fixed", "free"), EROFS);
+    assert_int_equal(change_name(ben, removal, "fixed/a", NULL), EROFS);
+    expect(lender_has(ben, "fixed/a", text("old")));
+}
+
+static void a_lock_excludes_all_hosts_and_hands_files_over(void **state)
+{
+    const struct folder_call lock = {.operation = CALL_LOCK, .mode = F_WRLCK, .blocks = true};
+    struct opened first, second;
+    disk_save("count", text("0"));
+    job_begin(LENDERS, 1 << 30);
+    world.is_interrupted = true;
+    expect(lender_has(cleo, "count", text("0")));
+    expect(!open_file(ben, "lock", O_RDWR | O_CREAT | O_TRUNC, &first));
+    expect(!open_file(cleo, "lock", O_RDWR | O_CREAT | O_TRUNC, &second) && !use_file(&first, lock, NULL));
+    assert_int_equal(use_file(&second, lock, NULL), EINTR);
+    const int own = open(join(world.project, "lock"), O_RDWR);
+    expect(own >= 0 && flock(own, LOCK_EX | LOCK_NB) != 0);
+    lender_save(ben, "count", text("1"));
+    close_file(&first, false);
+    world.is_interrupted = false;
+    expect(!use_file(&second, lock, NULL) && lender_has(cleo, "count", text("1")));
+    lender_save(cleo, "count", text("2"));
+    expect(collective() && disk_has(world.project, "count", text("2")) && !world.notices[NOTICE_CONFLICT]);
+    lose(cleo);
+    expect(flock(own, LOCK_EX | LOCK_NB) == 0 && close(own) == 0);
+}
+
+static void nothing_travels_for_a_log_that_no_host_reads(void **state)
+{
+    disk_save("log", text(""));
+    job_begin(LENDERS, 1 << 30);
+    expect(lender_has(ben, "log", text("")));
+    disk_save("log", text("1"));
+    expect(collective());
+    pass_time(0);
+    const uint64_t before = ben->received_bytes + ben->sent_bytes;
+    disk_save("log", text("12"));
+    expect(collective() && collective() && ben->received_bytes + ben->sent_bytes == before);
+    expect(lender_has(ben, "log", text("12")));
+}
+
+static void await_settled(const char *name)
+{
+    struct stat st;
+    struct timespec now;
+    expect(stat(join(world.project, name), &st) == 0);
+    now = folder_time_of(st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec + 110000000);
+    expect(clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &now, NULL) == 0);
+}
+
+static void the_next_job_finds_the_cache_unless_it_is_damaged(void **state)
+{
+    const struct slice bytes = {large, sizeof large};
+    disk_save("data", bytes);
+    await_settled("data");
+    for (int job = 0; job < 3; job++) {
+        if (job) job_end();
+        const int segment = job == 2 ? open(join(world.top, "ben/1"), O_WRONLY) : -1;
+        expect(job < 2 || (pwrite(segment, "rot", 3, 200000) == 3 && close(segment) == 0));
+        job_begin(LENDERS, 1 << 30);
+        expect(lender_has(ben, "data", bytes));
+        assert_int_equal(ben->received_bytes < 2000, job == 1);
+    }
+}
+
+static void an_open_file_outlasts_its_name(void **state)
+{
+    const struct slice bytes = {large, sizeof large};
+    struct opened f;
+    disk_save("data", bytes);
+    job_begin(LENDERS, 1 << 30);
+    expect(!open_file(ben, "data", O_RDONLY, &f) && unlink(join(world.project, "data")) == 0);
+    disk_save("data", text("other"));
+    expect(collective() && are_equal(read_all(&f), bytes) && lender_has(ben, "data", text("other")));
+}
+
+static void an_overflow_of_events_revokes_everything(void **state)
+{
+    char number[32] = "";
+    const int limit = open("/proc/sys/fs/inotify/max_queued_events", O_RDONLY);
+    expect(read(limit, number, sizeof number - 1) > 0 && close(limit) == 0);
+    make_folder("d");
+    disk_save("d/a", text("old"));
+    disk_save("b", text("old"));
+    job_begin(LENDERS, 1 << 30);
+    expect(lender_has(ben, "d/a", text("old")) && lender_has(ben, "b", text("old")));
+    for (long i = strtol(number, NULL, 10); i >= 0; i--) expect(chmod(join(world.project, i % 2 ? "b" : "d"), 0755) == 0);
+    disk_save("d/a", text("new"));
+    expect(collective() && lender_has(ben, "d/a", text("new")));
+}
+
+static void one_host_shows_its_log_and_its_loss_restores_the_old_file(void **state)
+{
+    struct opened f;
+    disk_save("log", text("old"));
+    job_begin(1, 1 << 30);
+    lender_save(ben, "result", text("done"));
+    expect(!open_file(ben, "log", O_WRONLY | O_TRUNC, &f) && !write_at(&f, 0, text("step 1")));
+    pass_time(300);
+    expect(disk_has(world.project, "result", text("done")) && disk_has(world.project, "log", text("old")));
+    pass_time(2000);
+    expect(!write_at(&f, 6, text(", 2")));
+    pass_time(0);
+    expect(disk_has(world.project, "log", text("step 1, 2")));
+    lose(ben);
+    expect(disk_has(world.project, "log", text("old")) && disk_has(world.top, "kept/ben/project/log", text("step 1, 2")));
+}
+
+static void an_old_checkpoint_goes_only_after_the_new_one_has_come(void **state)
+{
+    disk_save("old", text("1"));
+    job_begin(LENDERS, 1 << 30);
+    lender_save(ben, "new", text("2"));
+    expect(!change_name(ben, removal, "old", NULL));
+    lose(ben);
+    expect(disk_has(world.project, "new", text("2")));
+}
+
+static _Atomic uint64_t last_revoked;
+
+static void revoke_in_order(const struct folder_revocation *r)
+{
+    if (r->node == last_revoked + 1) last_revoked++;
+}
+
+static void the_revoker_keeps_the_order(void **state)
+{
+    enum { COUNT = 5000 };
+    struct folder_revoker *r = folder_revoker_start(revoke_in_order);
+    for (uint64_t i = 1; i <= COUNT; i++) folder_revoker_add(r, &(struct folder_revocation){.node = i});
+    for (uint64_t finished = 0; finished < COUNT; finished += folder_revoker_collect(r)) {
+        assert_true(finished <= last_revoked);
+        assert_int_equal(poll(&(struct pollfd){.fd = folder_revoker_descriptor(r), .events = POLLIN}, 1, 60000), 1);
+    }
+    assert_int_equal(last_revoked, COUNT);
+}
+
+#define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_WORLD(secrets_stay_hidden_through_links_and_renames),
+        IN_WORLD(a_read_only_folder_takes_no_change),
+        IN_WORLD(a_lock_excludes_all_hosts_and_hands_files_over),
+        IN_WORLD(nothing_travels_for_a_log_that_no_host_reads),
+        IN_WORLD(the_next_job_finds_the_cache_unless_it_is_damaged),
+        IN_WORLD(an_open_file_outlasts_its_name),
+        IN_WORLD(an_overflow_of_events_revokes_everything),
+        IN_WORLD(one_host_shows_its_log_and_its_loss_restores_the_old_file),
+        IN_WORLD(an_old_checkpoint_goes_only_after_the_new_one_has_come),
+        cmocka_unit_test(the_revoker_keeps_the_order),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
