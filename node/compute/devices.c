@@ -422,6 +422,7 @@ void devices_tick(struct devices *all)
     for (struct device *d = all->device; d < all->device + all->count; d++)
         if (!d->current && d->release_ms && all->rt->now_ms >= d->release_ms) device_release(all, d);
     devices_look_at_memory(all);
+    gpu_bookings_refresh(all);
     if (all->claims.lacking && all->rt->now_ms >= all->claims_ms + CLAIM_AGAIN_MS) devices_place(all);
     uint32_t number;
     while ((number = sched_lanes_probe_due(&all->load, all->rt->now_ms)) != SCHED_NO_LANE)

@@ -14,6 +14,7 @@
 
 #include "node/compute/compute.h"
 #include "node/compute/device_kernels.h"
+#include "node/compute/gpu_bookings.h"
 #include "node/compute/worker.h"
 #include "sched/allocation.h"
 #include "sched/claims.h"
@@ -121,6 +122,7 @@ struct devices {
     struct sched_placement placement;
     struct sched_claims claims;
     uint64_t claims_ms;  // time of the last placement
+    struct gpu_bookings bookings;
     struct sched_lanes load;
     uint32_t peers, index;  // number of peers on this host, and this peer's index
     bool closing;

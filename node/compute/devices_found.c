@@ -336,6 +336,7 @@ void devices_close(struct devices *all)
     compute_close(&all->aside.compute);
     compute_close(&all->lent.compute);
     sched_claims_release(&all->claims);
+    sched_gpu_locks_close(&all->bookings.locks);
     free(all->found);
     all->found = NULL;
 }
