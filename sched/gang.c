@@ -1,6 +1,7 @@
 #include "sched/gang.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 
@@ -61,12 +62,18 @@ static struct gang_claim *insert_claim(struct gang_host *h, const struct gang_re
     return &h->claims[i];
 }
 
-// The first `count` of the cards, or all if there are fewer.
-static uint64_t first_cards(uint64_t cards, uint32_t count)
+static struct sched_gpu_need need_of(const struct gang_request *r, uint64_t free)
 {
-    uint64_t rest = cards;
-    for (; rest && count; count--) rest &= rest - 1;
-    return cards & ~rest;
+    return (struct sched_gpu_need){.usable = r->usable & free, .count = r->card_count, .memory_bytes = r->gpu_memory};
+}
+
+// The free GPUs that are kept for a waiting job, which may be too few for it.
+static uint64_t find_promised(const struct sched_gpus *gpus, const struct gang_request *r, uint64_t free)
+{
+    struct sched_gpu_need need = need_of(r, free);
+    need.counts_reclaimable = true;
+    need.count = MIN(need.count, sched_gpus_count(sched_gpus_suitable(gpus, need)));
+    return sched_gpus_choose(gpus, need);
 }
 
 static bool needs_room(const struct gang_claim *c)
@@ -76,7 +83,8 @@ static bool needs_room(const struct gang_claim *c)
 
 static bool goes_before(const struct gang_claim *other, const struct gang_claim *waiting)
 {
-    return (other->is_held || other < waiting) && needs_room(other) && needs_room(waiting);
+    const bool is_next = other < waiting && !other->waits_for_outsiders;
+    return (other->is_held || is_next) && needs_room(other) && needs_room(waiting);
 }
 
 const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct gang_claim *waiting)
@@ -88,19 +96,21 @@ const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct
 }
 
 // False: the claim has to wait.
-static bool find_cards(const struct gang_host *h, const struct gang_claim *waiting, uint64_t occupied, uint64_t *cards)
+static bool find_cards(const struct gang_host *h, const struct gang_claim *waiting, const struct sched_gpus *gpus,
+                       uint64_t occupied, uint64_t *cards)
 {
     uint64_t free = ~(occupied | gang_host_cards(h));
     for (const struct gang_claim *c = h->claims; c < h->claims + h->count; c++) {
         if (!goes_before(c, waiting)) continue;
         if (c->request.is_exclusive || waiting->request.is_exclusive) return false;
-        if (!c->is_held) free &= ~first_cards(free & c->request.usable, c->request.card_count);
+        if (!c->is_held) free &= ~find_promised(gpus, &c->request, free);
     }
-    *cards = first_cards(free & waiting->request.usable, waiting->request.card_count);
+    *cards = sched_gpus_choose(gpus, need_of(&waiting->request, free));
     return (uint32_t)__builtin_popcountll(*cards) == waiting->request.card_count;
 }
 
-enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request *r, uint64_t occupied, uint64_t now_ms)
+enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request *r, const struct sched_gpus *gpus,
+                                  uint64_t occupied, uint64_t now_ms)
 {
     gang_host_expire(h, now_ms);
     const uint32_t i = index_of(h, &r->job);
@@ -113,12 +123,13 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
     }
     gang_host_remove(h, &r->job);
     if (r->want == GANG_LEAVE) return GANG_UNANSWERED;
-    const bool can_fit = (uint32_t)__builtin_popcountll(r->usable) >= r->card_count;
+    const bool can_fit = sched_gpus_count(sched_gpus_large_enough(gpus, r->usable, r->gpu_memory)) >= r->card_count;
     if (r->want == GANG_KEEP || !can_fit || h->count == GANG_CLAIMS_MAX) return GANG_REFUSED;
     uint64_t cards;
     c = insert_claim(h, r, now_ms);
-    if (!find_cards(h, c, occupied, &cards)) return GANG_BUSY;
-    if (r->want == GANG_WAIT) return GANG_FREE;
+    c->waits_for_outsiders = sched_gpus_wait_for_outsiders(gpus, need_of(r, UINT64_MAX));
+    if (!find_cards(h, c, gpus, occupied, &cards)) return GANG_BUSY;
+    if (r->want == GANG_WAIT) return sched_gpus_contended(gpus, cards) ? GANG_CONTENDED : GANG_FREE;
     c->is_held = true;
     c->cards = cards;
     return GANG_HELD;
@@ -171,6 +182,18 @@ static uint32_t count_answers(const struct gang_leader *l, enum gang_want want, 
     return count;
 }
 
+// Chooses the first candidates with this answer, `most` at most. Returns their number.
+static uint32_t choose_hosts(struct gang_leader *l, enum gang_answer answer, uint32_t most)
+{
+    uint32_t chosen = 0;
+    for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates && chosen < most; c++) {
+        if (c->answer != answer || gang_is_chosen(c)) continue;
+        c->want = GANG_TAKE;
+        chosen++;
+    }
+    return chosen;
+}
+
 static void advance_queued(struct gang_leader *l, uint64_t now_ms)
 {
     const enum gang_answer first = l->shape.needs_first ? l->candidates[0].answer : GANG_FREE;
@@ -179,12 +202,12 @@ static void advance_queued(struct gang_leader *l, uint64_t now_ms)
         return;
     }
     const bool awaits_answers = count_answers(l, GANG_WAIT, GANG_UNANSWERED) && now_ms < l->since_ms + GANG_TAKE_MS;
-    if (awaits_answers || first != GANG_FREE || count_answers(l, GANG_WAIT, GANG_FREE) < l->shape.least) return;
-    for (uint32_t i = 0, chosen = 0; i < l->shape.candidates && chosen < l->shape.most; i++) {
-        if (l->candidates[i].answer != GANG_FREE) continue;
-        l->candidates[i].want = GANG_TAKE;
-        chosen++;
-    }
+    const bool has_first = first == GANG_FREE || first == GANG_CONTENDED;
+    const uint32_t willing = count_answers(l, GANG_WAIT, GANG_FREE) + count_answers(l, GANG_WAIT, GANG_CONTENDED);
+    if (awaits_answers || !has_first || willing < l->shape.least) return;
+    uint32_t chosen = l->shape.needs_first ? choose_hosts(l, first, 1) : 0;
+    chosen += choose_hosts(l, GANG_FREE, l->shape.most - chosen);
+    (void)choose_hosts(l, GANG_CONTENDED, l->shape.most - chosen);
     enter(l, GANG_TAKING, GANG_TAKE, GANG_WAIT, now_ms);
 }
 

@@ -8,10 +8,13 @@
 //   FAILED     as before, since the job's processes on the other hosts may still run
 //   ENDED      all, once: LEAVE
 //
+// CONTENDED is FREE on GPUs that other programs or peers use. The leader takes such a host only for want of FREE ones.
+//
 // Invariants
 //   1. No card of a host belongs to two claims, and an exclusive claim holds its host alone.
 //   2. A QUEUED job holds nothing, and TAKING lasts GANG_TAKE_MS at most. So no job waits while it holds a place.
 //   3. All hosts order jobs alike, by age. A job gets nothing that an older one waits for, so the oldest always starts.
+//      But a job that waits for other programs' memory, or for another peer's booking, holds up no other.
 //   4. A claim ends GANG_LEASE_MS after its last request, and KEEP never makes one. A leader gives up on a host sooner.
 #ifndef SCHED_GANG_H
 #define SCHED_GANG_H
@@ -20,6 +23,7 @@
 #include <stdint.h>
 
 #include "core/hash.h"
+#include "sched/gpu_choice.h"
 
 enum {
     GANG_HOSTS_MAX = 64,
@@ -33,7 +37,7 @@ enum {
 
 // These numbers are sent to other peers.
 enum gang_want { GANG_LEAVE, GANG_WAIT, GANG_TAKE, GANG_KEEP };
-enum gang_answer { GANG_UNANSWERED, GANG_FREE, GANG_BUSY, GANG_HELD, GANG_REFUSED };
+enum gang_answer { GANG_UNANSWERED, GANG_FREE, GANG_BUSY, GANG_HELD, GANG_REFUSED, GANG_CONTENDED };
 
 // ---- a host ----
 
@@ -45,6 +49,7 @@ struct gang_request {
     enum gang_want want;
     uint32_t card_count;  // that it needs, ..
     uint64_t usable;      // .. of these
+    uint64_t gpu_memory;  // as sched_gpu_need.memory_bytes
     bool is_exclusive;
 };
 
@@ -52,6 +57,7 @@ struct gang_claim {
     struct gang_request request;  // the latest
     uint64_t until_ms;
     bool is_held;
+    bool waits_for_outsiders;  // at its latest request
     uint64_t cards;
 };
 
@@ -62,8 +68,8 @@ struct gang_host {
 };
 
 // `occupied`: the cards that other kinds of work have. UNANSWERED: the request is outdated, or a LEAVE.
-enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request *r, uint64_t occupied,
-                                  uint64_t now_ms);
+enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request *r, const struct sched_gpus *gpus,
+                                  uint64_t occupied, uint64_t now_ms);
 void gang_host_expire(struct gang_host *h, uint64_t now_ms);
 void gang_host_remove(struct gang_host *h, const struct core_hash *job);
 const struct gang_claim *gang_host_find(const struct gang_host *h, const struct core_hash *job);  // NULL: none

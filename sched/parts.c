@@ -34,56 +34,6 @@ uint32_t sched_part_slots(const struct sched_part_need *need, const struct sched
     return slots < room->slots ? slots : room->slots;
 }
 
-// ---- GPUs ----
-
-// The distance of their memory nodes counts first, then the number of bridges that they don't share.
-static uint32_t gpu_distance(const struct sched_topology *t, const struct sched_pci *a, const struct sched_pci *b)
-{
-    uint32_t nodes = UINT8_MAX, shared = 0;
-    for (uint32_t i = 0; a && b && i < t->nodes_count; i++)
-        for (uint32_t k = 0; a->nodes >> i & 1 && k < t->nodes_count; k++)
-            if (b->nodes >> k & 1 && t->distance[i][k] < nodes) nodes = t->distance[i][k];
-    while (a && b && shared < SCHED_MAX_BRIDGES && a->bridges[shared] && a->bridges[shared] == b->bridges[shared])
-        shared++;
-    return nodes * (SCHED_MAX_BRIDGES + 1) + SCHED_MAX_BRIDGES - shared;
-}
-
-// The sum of the distances from each GPU of one set to each of the other.
-static uint64_t set_distance(const struct sched_topology *t, const struct sched_pci *const *gpus, uint64_t one,
-                             uint64_t other)
-{
-    uint64_t sum = 0;
-    for (; one; one &= one - 1)
-        for (uint64_t rest = other; rest; rest &= rest - 1)
-            sum += gpu_distance(t, gpus[__builtin_ctzll(one)], gpus[__builtin_ctzll(rest)]);
-    return sum;
-}
-
-uint64_t sched_part_gpus(const struct sched_topology *t, const struct sched_pci *const *gpus, uint64_t free,
-                         uint32_t count)
-{
-    uint64_t best = 0, best_inside = UINT64_MAX, best_outside = 0;
-    if (!count || (uint32_t)__builtin_popcountll(free) < count) return 0;
-    for (uint64_t seeds = free; seeds; seeds &= seeds - 1) {
-        uint64_t chosen = seeds & -seeds, inside = 0;
-        for (uint32_t i = 1; i < count; i++) {
-            uint64_t nearest = 0, least = UINT64_MAX;
-            for (uint64_t rest = free & ~chosen; rest; rest &= rest - 1) {
-                const uint64_t distance = set_distance(t, gpus, chosen, rest & -rest);
-                if (distance < least) least = distance, nearest = rest & -rest;
-            }
-            chosen |= nearest;
-            inside += least;
-        }
-        const uint64_t outside = set_distance(t, gpus, chosen, free & ~chosen);
-        if (inside > best_inside || (inside == best_inside && outside <= best_outside)) continue;
-        best = chosen;
-        best_inside = inside;
-        best_outside = outside;
-    }
-    return best;
-}
-
 // ---- processors ----
 
 struct choice {

@@ -28,13 +28,6 @@ uint32_t sched_part_slots(const struct sched_part_need *need, const struct sched
 void sched_part_cpus(const struct sched_topology *t, const struct sched_cpus *allowed, const struct sched_cpus *taken,
                      const struct sched_pci *gpu, uint32_t count, struct sched_cpus *out);
 
-// Chooses `count` of the `free` GPUs that are near each other: behind one PCI switch, else on one memory node, else on
-// near nodes. Of equally good sets it takes the one that is farthest from the GPUs that stay free, so that a larger
-// part finds those together; of these the first. Sets are bitmaps of indexes in `gpus`, where NULL is a GPU whose place
-// is unknown. 0: too few are free.
-uint64_t sched_part_gpus(const struct sched_topology *t, const struct sched_pci *const *gpus, uint64_t free,
-                         uint32_t count);
-
 // Chooses the `allowed` processors (an empty set: of all) of one memory node for a kernel's slot. Slots below
 // `gpu_count` drive these GPUs (NULL: its place is unknown), and get a node near theirs. Each slot gets the node that
 // has the most cores for each of the slots before it.

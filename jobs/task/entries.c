@@ -23,6 +23,8 @@ bool task_queue_admits(const struct task_spec *job)
 {
     const bool is_single = job->parts == 1 && task_spec_workers_needed(job) == 1 && !job->tail.queue;
     const bool has_rules = job->reduce || job->tail.jobs || job->tail.halt || job->tail.carried;
+    // A queue counts GPUs as if all were alike, and its members of 1.6 couldn't read the field.
+    if (job->tail.gpu_memory) return false;
     return is_single && !has_rules && is_plain_program(job->program);
 }
 

@@ -162,6 +162,18 @@ bool task_wants_slot(const struct job *job)
     return any_part_waits(m);
 }
 
+bool task_wants_gpu(const struct job *job)
+{
+    const struct task_job *m = job->own;
+    if (!m->spec.tail.mixed) return task_spec_gpus(&m->spec) && task_wants_slot(job);
+    const struct task_queue *q = m->queue;
+    for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++)
+        if (!a->began && q->rows[a->part].gpus) return true;
+    for (uint32_t i = 0; m->would_take && i < q->line_count; i++)
+        if (q->rows[q->line[i]].gpus && task_is_waiting(m, q->line[i])) return true;
+    return false;
+}
+
 // ---- the list of attempts, the oldest first ----
 
 // Attempts that have run stay in the list until their output is stored, so it is longer than `slots`.

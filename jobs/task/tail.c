@@ -33,6 +33,7 @@ static const struct row rows[] = {
     {60, NUMBER, AT(arbitrated), 1},
     {61, NUMBER, AT(audits), 100},
     {62, NUMBER, AT(crash_retries), 1},
+    {63, NUMBER, AT(gpu_memory), INT64_MAX},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -1,13 +1,13 @@
 // Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so a
 // task without a tail keeps the bytes and the id that 1.1 gave it, and equal tails have equal bytes. A task with a tail
-// needs LEVEL_1_2, from field 53 on LEVEL_1_3, from 59 on LEVEL_1_4, and from 62 on LEVEL_1_5. To add a field, give it
-// a member here and a row in tail.c. Pure; any thread.
+// needs LEVEL_1_2, from field 53 on LEVEL_1_3, from 59 on LEVEL_1_4, from 62 on LEVEL_1_5, and from 63 on LEVEL_1_7.
+// To add a field, give it a member here and a row in tail.c. Pure; any thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured
 //   53 u64 1: shell rules of 1.3   54 u64 GPUs   55 hosts   56 u64 1: large leases   57 u64 1: a queue
 //   58 u64 carried bytes   59 u64 1: a mixed queue   60 u64 1: arbitrated   61 u64 percent of audits
-//   62 u64 1: retries after crashes
+//   62 u64 1: retries after crashes   63 u64 bytes of GPU memory
 #ifndef JOBS_TASK_TAIL_H
 #define JOBS_TASK_TAIL_H
 
@@ -46,6 +46,7 @@ struct task_tail {
     uint64_t arbitrated;     // 1: a third member runs a part whose two copies differ (verdict_parts.h)
     uint64_t audits;         // percent of the parts that a second member repeats, if it is arbitrated without replicas
     uint64_t crash_retries;  // 1: an entry of the mixed queue outlives as many crashes as it has retries (crashes.c)
+    uint64_t gpu_memory;     // bytes that must be free on each of a part's GPUs
 };
 
 bool task_tail_is_empty(const struct task_tail *tail);

@@ -60,6 +60,7 @@ static bool is_new_kernel(const struct task_spec *spec)
 uint32_t task_spec_level(const struct task_spec *spec)
 {
     const struct task_tail *tail = &spec->tail;
+    if (tail->gpu_memory) return LEVEL_1_7;
     if (tail->crash_retries) return LEVEL_1_5;
     if (tail->mixed || tail->arbitrated) return LEVEL_1_4;
     if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
@@ -177,6 +178,7 @@ static bool tail_sound(const struct task_spec *spec, uint32_t level)
     const bool is_compared = task_spec_workers_needed(spec) > 1;
     if (spec->tail.audits && (!spec->tail.arbitrated || spec->replicas > 1)) return false;
     if (spec->tail.arbitrated && (!is_compared || spec->tail.queue)) return false;
+    if (spec->tail.gpu_memory && (!spec->gpu || spec->tail.queue)) return false;
     if (spec->tail.queue) return queue_sound(spec);
     return !is_compared || !task_spec_has_side_effects(spec);
 }

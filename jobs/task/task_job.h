@@ -32,6 +32,7 @@ struct task_status {
 void task_status(const struct job *job, struct task_status *status);
 // Does a part wait for a slot of this peer, or would it if the peer didn't defer the task?
 bool task_wants_slot(const struct job *job);
+bool task_wants_gpu(const struct job *job);  // the same, for a part that needs a GPU
 // The result that counts for `part`, which is below task_spec_copies. False: there is none yet.
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result);
 // The signed report that holds that result, which must exist.

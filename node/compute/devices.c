@@ -133,6 +133,24 @@ static bool is_drawn_with(const struct devices *all, uint32_t number, const stru
     return false;
 }
 
+// The GPUs among which their rates decide. A GPU that is too small for the job, or gets it wrong, is none of them.
+static uint64_t choose_gpus(const struct devices *all, const struct device_job *j)
+{
+    struct sched_gpu_need need = {.count = SCHED_ALL};
+    for (uint32_t i = 1; i < all->count; i++) {
+        const struct device *d = &all->device[i];
+        if (device_state(all, d) != DEVICE_UP || d->number == j->not_on) continue;
+        if (fits(all, d->number, j) && !is_drawn_with(all, d->number, j)) need.usable |= UINT64_C(1) << (i - 1);
+    }
+    return gpu_bookings_choose(all, need);
+}
+
+static bool is_left_out(const struct device *d, uint64_t chosen_gpus)
+{
+    const ptrdiff_t device = d - d->all->device;
+    return device != DEVICE_CPU && !(chosen_gpus >> (device - 1) & 1);
+}
+
 // Rates are learned, so a job that waits on another device may end earlier on this idle one.
 static struct device_job *take_over(struct devices *all, struct device *to)
 {
@@ -141,8 +159,8 @@ static struct device_job *take_over(struct devices *all, struct device *to)
         if (from == to || from->number == SCHED_NO_LANE) continue;
         for (int kind = 0; kind < SCHED_CLASSES; kind++) {
             struct device_job *j = from->first[kind];
-            if (!j || !j->undo || j->stay || j->aside || !fits(all, to->number, j) || is_drawn_with(all, to->number, j))
-                continue;
+            if (!j || !j->undo || j->stay || j->aside) continue;
+            if (is_left_out(to, choose_gpus(all, j))) continue;
             struct sched_work work = work_of(j);
             if (!sched_lanes_better(&all->load, from->number, to->number, &work)) continue;
             sched_lanes_cancel(&all->load, from->number, j->gflop);
@@ -213,11 +231,11 @@ static struct device *choose(struct devices *all, const struct device_job *j)
         (j->device == on_cpu(all, j) || device_state(all, j->device) == DEVICE_UP))
         return j->device;
     if (j->mapped) return on_cpu(all, j);
-    // A GPU that is too small for the job, or gets it wrong, counts as lost; on the CPU, the job reports a lack of
-    // memory.
+    // The other GPUs count as lost. On the CPU, a job that is too large reports a lack of memory.
+    const uint64_t gpus = choose_gpus(all, j);
     struct sched_lanes fit = all->load;
-    for (uint32_t i = 0; i < fit.count; i++)
-        if (!fits(all, i, j) || is_drawn_with(all, i, j)) fit.lanes[i].state = SCHED_LANE_LOST;
+    for (const struct device *d = all->device; d < all->device + all->count; d++)
+        if (d->number != SCHED_NO_LANE && is_left_out(d, gpus)) fit.lanes[d->number].state = SCHED_LANE_LOST;
     struct sched_work work = work_of(j);
     uint32_t number = sched_lanes_choose(&fit, &work);
     struct device *d = number == SCHED_NO_LANE ? &all->device[DEVICE_CPU] : device_numbered(all, number);

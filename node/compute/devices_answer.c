@@ -20,17 +20,21 @@ uint64_t device_memory(const struct devices *all, const struct device *d)
     return d->number == SCHED_NO_LANE ? 0 : all->placement.lanes[d->number].memory_bytes;
 }
 
-// Of several GPUs, the one with the most free memory. None is chosen before the processor has been measured.
+// Of several free GPUs, the one with the most room. None is chosen before the processor has been measured.
 struct device *devices_answer_on(struct devices *all, uint64_t bytes)
 {
     const double processor = all->device[DEVICE_CPU].rates.gbytes_per_s;
-    struct device *best = NULL;
+    struct sched_gpu_need need = {.count = SCHED_ALL};
     for (uint32_t i = DEVICE_CPU + 1; i < all->count && processor > 0; i++) {
         struct device *d = &all->device[i];
         if (device_state(all, d) != DEVICE_UP || d->rates.gbytes_per_s <= processor || (d->wrong & HIP_USE_ANSWERS))
             continue;
-        if (device_memory(all, d) < bytes || (best && device_memory(all, d) <= device_memory(all, best))) continue;
-        best = d;
+        if (device_memory(all, d) >= bytes) need.usable |= UINT64_C(1) << (i - 1);
+    }
+    struct device *best = NULL;
+    for (uint64_t chosen = gpu_bookings_choose(all, need); chosen; chosen &= chosen - 1) {
+        struct device *d = &all->device[__builtin_ffsll((long long)chosen)];
+        if (!best || device_memory(all, d) > device_memory(all, best)) best = d;
     }
     return best;
 }

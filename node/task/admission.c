@@ -25,7 +25,10 @@ static uint32_t window_of(const struct tasks *all)
 static int compare_lines(const struct task_spec *a, const struct task_spec *b)
 {
     const int order = id_compare(&a->creator, &b->creator);
-    return order ? order : a->gpu - b->gpu;
+    if (order) return order;
+    // A task that waits for much GPU memory mustn't hold up those that need less.
+    if (a->tail.gpu_memory != b->tail.gpu_memory) return a->tail.gpu_memory < b->tail.gpu_memory ? -1 : 1;
+    return a->gpu - b->gpu;
 }
 
 static int by_line_and_turn(const void *one, const void *other)

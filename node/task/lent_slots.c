@@ -12,6 +12,7 @@
 #include "node/store/shared_store.h"
 #include "node/task/card_holders.h"
 #include "node/task/kernel/kernel_slots.h"
+#include "node/task/part_gpus.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 
@@ -19,6 +20,7 @@ enum {
     SPARE_BYTES = 1 << 30,
     SPARE_PART = 10,
     PART_LEAST = 8 << 20,  // disk space for a part and its result
+    WARNING_MS = 5000,     // an offer carries a part's warning for so long
 };
 
 static const char disk_full[] = "its disk is nearly full";
@@ -118,6 +120,8 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
     else if (is_full(all))
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
+    else if (spec->tail.gpu_memory && all->devices->looked == DEVICES_LOOKING)
+        snprintf(why, TASK_WHY_SIZE, "is still looking for its GPUs");
     else if (strcmp(program, TASK_KERNEL_WORD) == 0)
         return kernel_slots(t, spec, usable, why);
     else if (!part_reach_is_lent(t, spec, why) || !task_program_is_here(all, spec, why))
@@ -129,11 +133,31 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     return 2 * parts < TASK_SLOTS_MAX ? 2 * parts : TASK_SLOTS_MAX;
 }
 
+// Lets the task's maker hear of a part that has just begun on a contended GPU.
+static void note_gpu_warning(const struct task *whole, char why[TASK_WHY_SIZE])
+{
+    const struct task_part *youngest = NULL;
+    char id[TASKS_DIGITS + 1];
+    for (const struct task *t = whole->all->first; t; t = t->next) {
+        if (!t->has_warned_of_gpu || !hash_equal(&t->run, &whole->run)) continue;
+        for (const struct task_part *p = t->parts; p; p = p->next)
+            if (p->gpu_warning[0] && (!youngest || p->began_ms > youngest->began_ms)) youngest = p;
+    }
+    if (!youngest || whole->all->rt->now_ms >= youngest->began_ms + WARNING_MS) return;
+    hex_encode(id, youngest->id.bytes, TASKS_DIGITS / 2);
+    snprintf(why, TASK_WHY_SIZE, GPU_SHARED_START "%s, but %.90s", id, youngest->gpu_warning);
+}
+
 // A mixed queue's jobs may need any number of cards, and also wait for each other.
 static void note_card_holder(const struct task *t, const struct task_spec *spec, char why[TASK_WHY_SIZE])
 {
     const uint32_t needed = t->kernel ? !t->kernel->order.on_cpus : task_spec_gpus(spec);
-    if (t->all->devices->count > 1 && (t->is_mixed || part_room_gpus_now(t) < needed))
+    const uint64_t memory_bytes = spec->tail.gpu_memory;
+    if (t->all->devices->count == 1) return;
+    if (!t->is_mixed && (!needed || part_gpus_count_now(t, memory_bytes) >= needed)) return;
+    if (memory_bytes)
+        card_holder_explain_shortage(t->all, UINT64_MAX, memory_bytes, why);
+    else
         (void)card_holder_name(t->all, UINT64_MAX, t->is_mixed ? NULL : t, why);
 }
 
@@ -149,12 +173,13 @@ void task_say_lent(struct task *t)
     const bool has_no_work = status.complete && !status.spec->reduce && !status.spec->tail.queue;
     if (has_no_work && !t->asked) return;
     reply.slots = task_slots_lent(t, status.spec, reply.why, &reply.usable);
+    if (reply.slots && !reply.why[0] && !t->kernel) note_gpu_warning(t, reply.why);
     if (reply.slots && !reply.why[0]) note_card_holder(t, status.spec, reply.why);
     const uint32_t now = t->builtin || t->kernel ? reply.slots : part_room_now(t, status.spec);
     reply.ahead = reply.slots > now ? reply.slots - now : 0;
     const bool same_usable = !t->kernel || memcmp(&reply.usable, &t->kernel->usable, sizeof reply.usable) == 0;
     if (t->is_mixed) {
-        reply.gpus = part_room_gpus_now(t);
+        reply.gpus = part_gpus_count_now(t, 0);
         reply.busy_until_ms = part_room_busy_until_ms(t);
         reply.version = all->lent_version;
     }

@@ -114,6 +114,15 @@ static enum core_err run_if_fresh(struct task_part *p)
     return CORE_ERR_OK;
 }
 
+// A part that is compared has no worker's name, and its output mustn't depend on the member.
+static void say_gpu_warning(const struct task_part *p)
+{
+    char text[2 * TASK_WHY_SIZE];
+    if (!p->gpu_warning[0] || !p->worker_name[0] || p->worker) return;
+    snprintf(text, sizeof text, "warning: %s %s", p->worker_name, p->gpu_warning);
+    part_say(p, text);
+}
+
 static void part_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
@@ -123,6 +132,7 @@ static void part_run(struct worker_job *job, struct worker *w)
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
     p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
     p->usage.memory_kib = (uint32_t)MIN(p->end.memory_bytes / 1024, UINT32_MAX);
+    say_gpu_warning(p);
     part_explain_end(p);
     if (p->batch && !p->end.code) return;
     job->err = part_store(p);
@@ -460,6 +470,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .placeholders =
             (enum task_placeholders)(spec->tail.placeholders | (spec->tail.shell_1_3 ? TASK_PLACEHOLDERS_1_3 : 0)),
         .need = {spec->cpus, spec->memory_bytes, batch ? batch->device != DEVICE_CPU : task_spec_gpus(spec)},
+        .gpu_memory = spec->tail.gpu_memory,
         .priority = spec->priority,
         .device = batch ? batch->device : 0,
         .batch = batch,

@@ -14,6 +14,7 @@
 #include "node/compute/devices.h"
 #include "node/home/self.h"
 #include "node/open_files.h"
+#include "node/task/part_gpus.h"
 #include "node/task/reach.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
@@ -114,7 +115,7 @@ uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, 
     const uint32_t each = tasks_slots(all) ? part_room_slots(all, spec, why) : 0;
     if (!each) return 0;
     const uint32_t count = room.slots / each;
-    return need.gpus ? MIN(room.gpus / need.gpus, count) : count;
+    return need.gpus ? MIN(part_gpus_count_large(all, spec, why) / need.gpus, count) : count;
 }
 
 uint32_t part_room_slots(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE])
@@ -153,22 +154,6 @@ static struct slot_set free_slots(const struct task *asker, bool is_script, cons
     return free;
 }
 
-// The GPUs that no part holds, as in task_part.gpus, among the first `count` devices.
-static uint64_t free_among(const struct tasks *all, const struct task *ignored, uint32_t count)
-{
-    uint64_t free = 0;
-    for (uint32_t i = 1; i < count; i++) free |= UINT64_C(1) << (i - 1);
-    for (const struct task *t = all->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p && !is_same(t, ignored); p = p->next)
-            if (p->has_slots) free &= ~p->gpus;
-    return free;
-}
-
-static uint64_t free_gpus(const struct tasks *all, const struct task *ignored)
-{
-    return free_among(all, ignored, all->devices->count) & ~all->claimed_gpus;
-}
-
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
 {
     const struct sched_part_need need = need_of(spec);
@@ -179,13 +164,8 @@ uint32_t part_room_now(const struct task *t, const struct task_spec *spec)
     const uint32_t each = whole ? room.slots : sched_part_slots(&need, &room, text);
     const uint32_t count = each ? slot_set_count(&slots) / each : 0;
     const uint32_t most = whole ? 1 : part_room_count(t->all, spec, why);
-    const uint32_t by_gpus = need.gpus ? (uint32_t)__builtin_popcountll(free_gpus(t->all, t)) / need.gpus : most;
+    const uint32_t by_gpus = need.gpus ? part_gpus_count_now(t, spec->tail.gpu_memory) / need.gpus : most;
     return MIN(count, MIN(most, by_gpus));
-}
-
-uint32_t part_room_gpus_now(const struct task *t)
-{
-    return room_of(t->all).gpus ? (uint32_t)__builtin_popcountll(free_gpus(t->all, t)) : 0;
 }
 
 static uint64_t limit_ms(const struct task_part *p)
@@ -240,29 +220,6 @@ static const struct sched_pci *place_of(const struct devices *devices, uint32_t 
     return pci[0] ? sched_topology_pci(devices->topology, pci) : NULL;
 }
 
-// GPUs that no part holds, near each other, and if possible without other work. A worker stays on its own.
-static uint64_t choose_gpus(const struct task_part *p)
-{
-    const struct devices *devices = p->task->all->devices;
-    const struct sched_pci *places[SCHED_MAX_DEVICES] = {0};
-    uint64_t free = free_among(p->task->all, NULL, devices->count + (p->is_script ? devices->foreign_count : 0));
-    uint64_t idle = 0;
-    if (p->claimed_gpus) return p->claimed_gpus & ~free ? 0 : p->claimed_gpus;
-    free &= ~p->task->all->claimed_gpus;
-    if (p->device) return free & UINT64_C(1) << (p->device - 1);
-    for (uint32_t i = 1; i < devices->count; i++) {
-        places[i - 1] = place_of(devices, i);
-        idle |= (uint64_t)(devices->device[i].busy < 0.1) << (i - 1);
-    }
-    const uint64_t chosen = sched_part_gpus(devices->topology, places, free & idle, p->need.gpus);
-    return chosen ? chosen : sched_part_gpus(devices->topology, places, free, p->need.gpus);
-}
-
-bool part_room_waits_for_gpus(const struct task_part *p)
-{
-    return p->need.gpus && !choose_gpus(p);
-}
-
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE])
 {
     char text[SCHED_WHY_SIZE];
@@ -306,7 +263,7 @@ bool part_room_fits(const struct task_part *p)
 {
     const uint32_t needed = slots_needed(p);
     const struct slot_set free = free_slots(p->task, p->is_script, NULL);
-    return needed && slot_set_count(&free) >= needed && !part_room_waits_for_gpus(p);
+    return needed && slot_set_count(&free) >= needed && !part_gpus_are_lacking(p);
 }
 
 // ---- processors ----
@@ -380,6 +337,7 @@ static void note_held_gpus(struct tasks *all)
             if (p->has_slots && (!p->device || p->is_script)) held |= p->gpus;
     list_gpus(all->devices, held, list, sizeof list);
     held_gpus_set(&all->held_gpus, list);
+    part_gpus_note_holders(all);
 }
 
 // Parts that need no processors of their own share those that the peer lends.
@@ -415,7 +373,7 @@ void part_room_take(struct task_part *p)
     const struct slot_set free = free_slots(p->task, p->is_script, NULL);
     struct slot_set slots = {{0}};
     check(wanted && wanted <= slot_set_count(&free));
-    p->gpus = p->need.gpus ? choose_gpus(p) : 0;
+    check(sched_gpus_count(p->gpus) == p->need.gpus);
     p->gpu = (uint32_t)__builtin_ffsll((long long)p->gpus);
     for (uint32_t i = 0, slot = 0; i < wanted; i++, slot++) {
         slot = slot_set_next(&free, slot);
@@ -484,6 +442,7 @@ void part_room_second(struct tasks *all)
 {
     note_held_gpus(all);                                             // claims come and go without a part
     if (all->running_scripts && tasks_slots(all)) parts_start(all);  // they may have freed memory
+    part_gpus_second(all);
     for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++) {
         struct slot_thread *thread = all->threads[i];
         const uint64_t used_ms = thread ? thread->used_ms : 0;

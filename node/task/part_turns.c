@@ -1,5 +1,6 @@
 // Parts that wait for this peer's slots, and the choice of the next one (slot_scheduler.h). Loop's thread.
 #include "node/runtime.h"
+#include "node/task/part_gpus.h"
 #include "node/task/tasks.h"
 
 enum { QUEUED_MAX = 16 * TASK_SLOTS_MAX };
@@ -12,7 +13,8 @@ struct part_filter {
 static bool passes(const struct task_part *p, struct part_filter filter)
 {
     if (p->stage != PART_QUEUED || p->stopped || (p->need.gpus && !filter.with_gpus)) return false;
-    if (part_room_waits_for_scripts(p)) return false;  // that may take days, so it holds up no other part
+    // These waits may take days, so they hold up no other part.
+    if (part_room_waits_for_scripts(p) || part_gpus_wait_for_outsiders(p)) return false;
     if (!filter.until_ms) return true;
     const bool ends_in_time = p->task->all->rt->now_ms + p->seconds * UINT64_C(1000) <= filter.until_ms;
     return !p->kind->begin && ends_in_time && part_room_fits(p);
@@ -96,7 +98,7 @@ void parts_start(struct tasks *all)
         struct task_part *next = parts_next(all);
         struct part_filter filter = {.with_gpus = next && !next->need.gpus};
         char why[TASK_WHY_SIZE];
-        if (next && part_room_waits_for_gpus(next) && !part_room_lacks(next, why)) next = choose_next(all, filter);
+        if (next && part_gpus_are_lacking(next) && !part_room_lacks(next, why)) next = choose_next(all, filter);
         if (next && part_room_lacks(next, why)) {
             part_lose(next, why);  // the owner lends less than when it came
             continue;
@@ -106,7 +108,7 @@ void parts_start(struct tasks *all)
             next = filter.until_ms ? choose_next(all, filter) : NULL;
         }
         if (!next) return;
-        part_start(next);
+        if (part_gpus_book(next)) part_start(next);
     }
 }
 

@@ -28,6 +28,7 @@ enum {
     LAST_WORDS_MS = 5000,  // for the output of a cancelled task's programs, which may take longer to end
     FIT_MS = 2000,         // until a worker has said whether it can run a submitted job
     MEMBERS_MS = 1000,     // until all have said what they lend
+    REFUSAL_MS = 3000,     // .. also the slow ones, before a task is refused
 };
 
 enum { TOLD = 1, TOLD_EARLY = 2 };  // states of a part
@@ -49,7 +50,8 @@ struct following {
     bool only_present;            // results whose members are away are left out
     bool warns;                   // the client wants a `warning` if no member can run the task
     uint64_t fit_ms;              // until then a detached submission waits to hear whether one can; 0: it doesn't
-    bool told_halt;
+    uint64_t refusal_ms;          // when a new task with --gpu-memory is refused if it can't fit; 0: it isn't
+    bool told_halt, told_shared_gpu;
     struct verdicts_told verdicts;
     bool needs_objects;   // the client may fetch carried results from the store
     bool awaits_objects;  // some results weren't reported for that reason
@@ -295,6 +297,27 @@ static bool anybody_works(const struct task_ref *ref)
     return false;  // then tell_wait names who can't
 }
 
+// Cancels a new task whose --gpu-memory no member could ever give. True: that has ended the session.
+static bool refuse_if_unfit(struct following *f, struct session *s, const struct task_ref *ref, uint64_t now_ms)
+{
+    char cause[TASK_WAIT_SIZE];
+    if (ref->it.has_ended || ref->it.status.counted || anybody_works(ref)) f->refusal_ms = 0;
+    if (!f->refusal_ms || now_ms < f->refusal_ms) return false;
+    f->refusal_ms = 0;
+    if (!task_can_never_fit(f->all, ref, cause)) return false;
+    task_ref_command(f->all, ref, RUN_CANCEL);
+    session_fail(s, CORE_ERR_REFUSED, "ask for less; 'mycel map --hw' lists the GPUs", "%s", cause);
+    return true;
+}
+
+static void tell_shared_gpu(struct following *f, struct session *s, const struct task_ref *ref)
+{
+    json_t *text = f->warns && !f->told_shared_gpu && ref->it.spec.gpu ? task_shared_gpu_json(f->all, ref) : NULL;
+    if (!text) return;
+    session_send(s, json_pack("{s:o}", "shared_gpu", text));
+    f->told_shared_gpu = true;
+}
+
 // Ends the session with the reason why the task can't succeed. False: there is none.
 static bool tell_failure(struct following *f, struct session *s, const struct task_ref *ref)
 {
@@ -370,6 +393,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     const bool is_current = all_told && !f->awaits_objects;
     if (f->waits && tell_failure(f, s, &ref)) return;
     if (f->fit_ms && !ref.it.has_ended && !tell_fit(f, s, &ref, now_ms)) return;
+    if (f->refusal_ms && (refuse_if_unfit(f, s, &ref, now_ms) || f->refusal_ms)) return;
     const bool may_run = f->live && !status.complete && !ref.it.has_ended;
     const bool live_told = !may_run || live_output_poll(f->live, &ref) || now_ms >= s->started_ms + LIVE_MS;
     if ((ref.it.has_ended && !total_report_is_under_way(&f->total)) || (!f->waits && is_current && live_told)) {
@@ -388,6 +412,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     }
     if (now_ms < f->told_ms + TELL_MS) return;
     f->told_ms = now_ms;
+    tell_shared_gpu(f, s, &ref);
     const bool may_wait = !all_told || ((status.counted < status.spec->parts || status.unsettled) && !status.halted);
     if (f->waits && may_wait && !tell_awaited(f, s, &ref, now_ms) && !tell_wait(f, s, &ref, all_told, now_ms)) return;
     tell_progress(s, &ref);
@@ -455,6 +480,7 @@ static void begin_following(struct tasks *all, struct session *s, const struct c
                             .unattended = session_flag(s, "unattended")};
     const bool is_new = ref.it.part == TASK_ENTRY_PENDING;
     if (has_given && !waits && is_new && awaits_fit(all, &ref)) f->fit_ms = all->rt->now_ms + FIT_MS;
+    if (has_given && ref.it.spec.tail.gpu_memory) f->refusal_ms = all->rt->now_ms + REFUSAL_MS;
     f->live = open_live(all, s, ref.job);
     all->followers++;
     if (calls) all->callers = f;

@@ -75,9 +75,44 @@ static void say_nobody_accepts(const struct tasks *all, const struct task_ref *r
     }
 }
 
+static bool begins_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
 static bool names_card_holder(const struct task_worker_status *w)
 {
-    return strncmp(w->why, CARD_HOLDER_START, strlen(CARD_HOLDER_START)) == 0;
+    return begins_with(w->why, CARD_HOLDER_START) || begins_with(w->why, GPU_SHORTAGE_START);
+}
+
+json_t *task_shared_gpu_json(const struct tasks *all, const struct task_ref *ref)
+{
+    struct task_worker_status w;
+    char name[64], start[sizeof GPU_SHARED_START + TASKS_DIGITS] = GPU_SHARED_START;
+    hex_encode(start + strlen(start), ref->it.id.bytes, TASKS_DIGITS / 2);
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
+        if (begins_with(w.why, start))
+            return json_sprintf("%s %s", member_name(all->protocol->peer, &w.id, name), w.why);
+    return NULL;
+}
+
+// The texts are those of sched_part_slots and part_gpus_count_large. Any other reason may pass.
+static bool lends_too_little(const struct task_worker_status *w)
+{
+    return begins_with(w->why, "lends no GPU") || strstr(w->why, "a part needs");
+}
+
+bool task_can_never_fit(const struct tasks *all, const struct task_ref *ref, char cause[TASK_WAIT_SIZE])
+{
+    struct task_worker_status w;
+    uint32_t refusals = 0;
+    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
+        if (!task_tail_allows_host(&ref->it.spec.tail, &w.id)) continue;
+        if (w.slots || !lends_too_little(&w)) return false;
+        refusals++;
+    }
+    who_lends_too_little(all, ref, "no peer lends enough for a part", cause);
+    return refusals > 0;
 }
 
 bool task_waits_for_card(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
@@ -89,6 +124,7 @@ bool task_waits_for_card(const struct tasks *all, const struct task_ref *ref, st
     for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
         if (!w.alive || !w.slots || !names_card_holder(&w)) continue;
         *wait = (struct task_wait){.remedy = "wait until that work ends"};
+        if (status->spec->tail.gpu_memory) *wait = (struct task_wait){.remedy = "wait until other work ends"};
         snprintf(wait->peer, sizeof wait->peer, "%s", member_name(all->protocol->peer, &w.id, name));
         snprintf(wait->cause, sizeof wait->cause, "%s", w.why);
         return true;
@@ -105,7 +141,8 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
     uint32_t workers = 0;
     for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++) {
         workers += w.alive && w.slots;
-        const bool has_reason = w.alive && w.why[0] && strcmp(w.why, TASK_WHY_CONVICTED) != 0 && !names_card_holder(&w);
+        const bool is_remark = names_card_holder(&w) || begins_with(w.why, GPU_SHARED_START);
+        const bool has_reason = w.alive && w.why[0] && strcmp(w.why, TASK_WHY_CONVICTED) != 0 && !is_remark;
         if (has_reason && !(one.why && strcmp(one.why, VARIABLES_AWAITED) == 0)) one = w;
     }
     if (workers >= task_spec_workers_needed(status.spec)) return false;

@@ -45,6 +45,8 @@ struct task_part {
     char worker_name[64];      // this peer's, for SANDBOX_WORKER; "": its replica must have the same variables
     uint32_t number, seconds, priority;
     struct sched_part_need need;
+    uint64_t gpu_memory;               // as in task_tail
+    char gpu_warning[TASK_WHY_SIZE];   // of card_holder_warn, at its start; "": none
     bool is_script;                    // as warm_order's
     bool has_slots;                    // while it runs (part_room.c), it holds ..
     struct slot_set slots;             // .. these, ..
@@ -114,9 +116,12 @@ struct task {
     int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     bool is_deferred;               // admission.c
-    bool is_mixed;                  // it is a mixed queue
-    uint32_t slots, ahead;          // as it was told last, ..
-    uint32_t gpus, version;         // .. and these only to a mixed queue
+    uint64_t wants_gpu_ms;          // since when a part has waited for a GPU (part_gpus.h); 0: none does
+    bool takes_contended_gpus;      // the other members' head start is over
+    bool has_warned_of_gpu;
+    bool is_mixed;           // it is a mixed queue
+    uint32_t slots, ahead;   // as it was told last, ..
+    uint32_t gpus, version;  // .. and these only to a mixed queue
     uint64_t busy_until_ms;
     char why[TASK_WHY_SIZE];
 };
@@ -313,7 +318,6 @@ const char *tasks_slots_limit(const struct tasks *all);
 uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Number of the task's parts that can run beside those of other tasks now.
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec);
-uint32_t part_room_gpus_now(const struct task *t);  // that no part of another task holds
 // The time by which the running parts of other tasks have reached their limits; 0: there are none.
 uint64_t part_room_busy_until_ms(const struct task *t);
 // The time by which the running parts' limits have freed enough slots for this one.
@@ -322,11 +326,10 @@ uint64_t part_room_shadow_ms(const struct task_part *p);
 uint32_t part_room_slots(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Does the peer lend too little for the part, whatever runs? `why` has the reason.
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE]);
-bool part_room_waits_for_gpus(const struct task_part *p);     // other parts hold them
 bool part_room_waits_for_scripts(const struct task_part *p);  // it can't start before one of them has ended
 // Is there room for the part now?
 bool part_room_fits(const struct task_part *p);
-// Takes the room, which must fit, and sets the part's slot, limits and affinity.
+// Takes the room, which must fit, and sets the part's slot, limits and affinity. Its GPUs must be booked.
 void part_room_take(struct task_part *p);
 void part_room_free(struct task_part *p);
 void part_room_second(struct tasks *all);  // ends the sandboxes of slots that have been free for a while

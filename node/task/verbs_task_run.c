@@ -407,6 +407,13 @@ static const char *what_is_wrong(const struct task_spec *spec)
     return spec->retries > TASK_RETRIES_MAX ? "--retries must be 0 to 100" : NULL;
 }
 
+static uint64_t read_size(const struct session *s, const char *field)
+{
+    const double bytes = session_number(s, field, 0);
+    if (bytes >= 0x1p63) return INT64_MAX;
+    return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
 // Returns what is wrong; NULL: nothing.
 static const char *read_spec(const struct tasks *all, struct session *s, struct task_spec *spec)
 {
@@ -419,10 +426,10 @@ static const char *read_spec(const struct tasks *all, struct session *s, struct 
     spec->seconds = task_time_limit(all, s);
     spec->retries = session_count(s, "retries", 2);
     spec->cpus = session_count(s, "cpus", 0);
-    const double memory = session_number(s, "memory", 0);
-    spec->memory_bytes = memory >= 0x1p63 ? INT64_MAX : memory > 0 ? (uint64_t)memory : 0;
+    spec->memory_bytes = read_size(s, "memory");
     const uint32_t gpus = session_count(s, "gpus", 0);
-    spec->gpu = gpus || session_flag(s, "gpu");
+    spec->tail.gpu_memory = read_size(s, "gpu_memory");
+    spec->gpu = gpus || spec->tail.gpu_memory || session_flag(s, "gpu");
     spec->tail.gpus = gpus > 1 ? gpus : 0;
     spec->priority = session_count(s, "priority", 0);
     spec->short_from = session_count(s, "short_from", 0);

@@ -39,7 +39,11 @@ static void ask_host(struct gang_host *host, struct reader *in, struct slice tex
     check(r.gang.want != GANG_TAKE || job_scope_hosts(&r.scope).size);
     check_scope(&r.scope, text);
     r.gang.is_exclusive = !r.gang.card_count;
-    const enum gang_answer answer = gang_host_answer(host, &r.gang, read_u8(in), now_ms);
+    static const struct sched_gpus gpus = {
+        .gpu = {{.total_bytes = 1 << 30},
+                {.total_bytes = 1 << 30, .other_booking = SCHED_BOOKED_ALONE},
+                {.total_bytes = 1 << 30, .used_bytes = 1 << 29, .outside_bytes = 1 << 29}}};
+    const enum gang_answer answer = gang_host_answer(host, &r.gang, &gpus, read_u8(in), now_ms);
     const struct gang_claim *claim = gang_host_find(host, &r.scope.job);
     if (answer == GANG_HELD) check(claim && claim->is_held && !(claim->cards & ~gang_host_cards(host)));
     if (answer == GANG_BUSY) check(claim && !claim->cards && gang_host_rival(host, claim) != claim);
@@ -54,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *reach, *python;
     if (ranks_words_read(text, &reach, &python)) check(strlen(reach) + (python ? strlen(python) : 0) < size);
     ranks_answer_read(&answer, &(struct message_ranks_tell){.answer = read_u8(&in), .why = text});
-    check(answer.answer <= GANG_REFUSED && is_plain(answer.why));
+    check(answer.answer <= GANG_CONTENDED && is_plain(answer.why));
     host.count = 0;
     for (uint64_t now_ms = 0; !in.failed; now_ms += 100 * (uint64_t)read_u8(&in)) ask_host(&host, &in, text, now_ms);
     return 0;

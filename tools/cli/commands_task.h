@@ -42,6 +42,7 @@ static const struct flag task_run_flags[] = {
     {"memory", 0, FLAG_SIZE, "SIZE", "memory that each part needs, such as 4G", false},
     {"gpu", 0, FLAG_SWITCH, NULL, "each part needs a GPU", false},
     {"gpus", 0, FLAG_COUNT, "N", "each part needs N GPUs of one host", false},
+    {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each", false},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
     {"priority", 0, FLAG_NUMBER, "N", "go before your tasks with a lower number (0)", false},
     TASK_REACH_FLAGS,

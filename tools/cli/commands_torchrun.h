@@ -9,6 +9,7 @@ static const struct flag torchrun_flags[] = {
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", false},
     {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "number of hosts, up to 64 (all usable ones)", false},
     {"nproc-per-node", 0, FLAG_TEXT, "N", "ranks a host; or gpu, cpu, auto (gpu, or else one)", false},
+    {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
     {"standalone", 0, FLAG_SWITCH, NULL, "stay on this machine (no)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share, for checkpoints (none)", false},

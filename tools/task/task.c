@@ -297,6 +297,8 @@ static json_t *job_fields(const struct order *o)
     json_object_update(fields, o->reach.fields);
     const uint64_t audits = args_number(args, "audits", 0);
     if (audits) json_object_set_new(fields, "audits", json_integer((json_int_t)audits));
+    const json_int_t gpu_memory = (json_int_t)args_size(args, "gpu-memory", 0);
+    if (gpu_memory) json_object_update_new(fields, json_pack("{s:b, s:I}", "gpu", true, "gpu_memory", gpu_memory));
     return fields;
 }
 

@@ -278,6 +278,13 @@ static void say_warning(const struct taking *t, const json_t *warning)
                     field_text(warning, "remedy", ""));
 }
 
+static void say_shared_gpu(const struct taking *t, const char *text)
+{
+    struct output out = *t->out;
+    out.quiet = false;
+    if (text) output_note(&out, "Warning: %s; --gpu-memory SIZE would wait for a free one.", text);
+}
+
 static void take_task(struct taking *t, json_t *task)
 {
     const struct task_take *take = t->take;
@@ -316,6 +323,7 @@ static void take_answer(struct taking *t, json_t *answer)
     say_members(t, json_object_get(answer, "members"));
     if (task && !t->id[0]) take_task(t, task);
     say_warning(t, json_object_get(answer, "warning"));
+    say_shared_gpu(t, field_text(answer, "shared_gpu", NULL));
     if (t->take->detach) return;
     if (output && t->out->json)
         output_json(json_pack("{s:O}", "output", output));

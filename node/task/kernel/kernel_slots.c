@@ -94,17 +94,29 @@ static const char *why_no_gpu(const struct tasks *all)
     return gpu_count(all) && !all->self->options->lends_gpus ? "lends no GPU (--lend-gpu)" : "lends no GPU";
 }
 
+// Adds the slots of at most `most` GPUs, and returns their number.
+static uint32_t add_gpu_slots(struct slot_set *slots, uint64_t gpus, uint32_t most)
+{
+    uint32_t count = 0;
+    for (; gpus && count < most; gpus &= gpus - 1) {
+        slot_set_add(slots, TASK_SLOTS_MAX - (uint32_t)__builtin_ffsll((long long)gpus));
+        count++;
+    }
+    return count;
+}
+
 struct slot_set kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE])
 {
     uint32_t cores = tasks_slots(all);
     struct slot_set usable = {{0}};
     const uint64_t bytes = 2 * wish->part_bytes;  // the launcher has them, and this process a copy
     const bool fits_core = bytes <= part_room_slot_memory(all), fits_gpu = bytes <= part_room_memory(all);
-    for (uint32_t i = 1; i <= gpu_count(all) && cores && wish->on_gpus && fits_gpu; i++) {
-        if (!is_lent(all, i) || wish->barred >> i & 1) continue;
-        slot_set_add(&usable, TASK_SLOTS_MAX - i);
-        cores--;
-    }
+    struct sched_gpu_need need = {.count = SCHED_ALL};
+    for (uint32_t i = 1; i <= gpu_count(all) && wish->on_gpus && fits_gpu; i++)
+        if (is_lent(all, i) && !(wish->barred >> i & 1)) need.usable |= UINT64_C(1) << (i - 1);
+    const uint64_t chosen = gpu_bookings_choose(all->devices, need);
+    cores -= add_gpu_slots(&usable, chosen, cores);
+    if (wish->needs_all_gpus) cores -= add_gpu_slots(&usable, need.usable & ~chosen, cores);
     for (uint32_t i = 0; i < cores && wish->on_cpus && fits_core && !(wish->barred >> DEVICE_CPU & 1); i++)
         if (kernel_slot_device(all, i) == DEVICE_CPU) slot_set_add(&usable, i);
     const bool has_none = !slot_set_count(&usable);
@@ -121,8 +133,11 @@ uint32_t kernel_slots(struct task *t, const struct task_spec *spec, struct slot_
         return 0;
     }
     const struct task_kernel *k = t->kernel;
-    const struct kernel_wish wish = {k->order.on_cpus, k->order.on_gpus, k->barred,
-                                     launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan))};
+    const struct kernel_wish wish = {.on_cpus = k->order.on_cpus,
+                                     .on_gpus = k->order.on_gpus,
+                                     .barred = k->barred,
+                                     .part_bytes =
+                                         launcher_part_size(&k->order.plan, launcher_blocks_most(&k->order.plan))};
     *usable = kernel_slots_for(t->all, &wish, why);
     if (k->barred) snprintf(why, TASK_WHY_SIZE, "%s", k->why);
     return slot_set_count(usable);

@@ -28,6 +28,7 @@ struct kernel_wish {
     bool on_cpus, on_gpus;
     uint64_t barred;      // bit set of devices
     uint64_t part_bytes;  // of a part's buffers
+    bool needs_all_gpus;  // for their memory, so it gets busy ones even beside free ones
 };
 // The slots for a launch. `why` says what is missing if there are none.
 struct slot_set kernel_slots_for(const struct tasks *all, const struct kernel_wish *wish, char why[TASK_WHY_SIZE]);

@@ -32,6 +32,7 @@ struct ranks_job {
     struct ranks *all;
     struct session *session;
     uint64_t number, created_ms;
+    uint64_t gpu_memory;  // as in gang_request
     struct core_hash id;
     char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
@@ -58,6 +59,10 @@ static void ask(struct ranks_job *j, uint32_t index)
     size_t count = 0;
     for (uint32_t i = 0; i < j->gang.shape.candidates && j->gang.candidates[index].want == GANG_TAKE; i++)
         if (gang_is_chosen(&j->gang.candidates[i])) chosen[count++] = j->hosts[i].id;
+    uint8_t bytes[RANKS_TITLE_SIZE + sizeof j->gpu_memory];
+    struct writer title = writer_over(bytes, sizeof bytes);
+    ranks_title_write(&title, j->title, j->gpu_memory);
+    const uint32_t level = j->gpu_memory ? LEVEL_1_7 : LEVEL_1_6;
     struct message m = {.type = MESSAGE_RANKS_ASK};
     m.ranks_ask = (struct message_ranks_ask){.number = j->number,
                                              .created_ms = j->created_ms,
@@ -66,7 +71,7 @@ static void ask(struct ranks_job *j, uint32_t index)
                                              .ranks = host->ranks,
                                              .usable = host->usable,
                                              .hosts = {(const uint8_t *)chosen, count * sizeof *chosen},
-                                             .title = {(const uint8_t *)j->title, strlen(j->title)}};
+                                             .title = {bytes, title.size}};
     if (id_equal(&host->id, &parts->self->key.id)) {
         struct ranks_request request;
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
@@ -75,7 +80,7 @@ static void ask(struct ranks_job *j, uint32_t index)
     } else if (m.ranks_ask.want != GANG_LEAVE && is_offline(parts, &host->id)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
-    } else if (warm_has_level(parts->tasks, &host->id, LEVEL_1_6) && send_queue_reach(parts->network, &host->id)) {
+    } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {
         (void)warm_send(parts->tasks, &host->id, &m);
     }
 }
@@ -119,8 +124,8 @@ static void report_placed(struct ranks_job *j)
     json_t *hosts = json_array();
     for (uint32_t i = 0; i < j->gang.shape.candidates; i++) {
         if (!gang_is_chosen(&j->gang.candidates[i])) continue;
-        json_array_append_new(hosts, json_pack("{s:o, s:I}", "member", json_id(&j->hosts[i].id), "cards",
-                                               (json_int_t)j->hosts[i].told.cards));
+        json_array_append_new(hosts, json_pack("{s:o, s:I, s:s}", "member", json_id(&j->hosts[i].id), "cards",
+                                               (json_int_t)j->hosts[i].told.cards, "warning", j->hosts[i].told.why));
     }
     if (here && !here->refusal[0] && !ranks_place_listen(j->all, here, session_take_file(j->session)))
         ranks_place_refuse(j->all, here, "has too few open files");
@@ -279,6 +284,7 @@ void verb_ranks_place(void *own, struct session *s)
     random_bytes(&j->number, sizeof j->number);
     j->id = ranks_job_id(&all->parts->self->key.id, j->number);
     j->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));
+    j->gpu_memory = (uint64_t)json_integer_value(json_object_get(s->request, "gpu_memory"));
     snprintf(j->title, sizeof j->title, "%s", title ? title : "");
     shape.needs_first = id_equal(&j->hosts[0].id, &all->parts->self->key.id);
     gang_leader_begin(&j->gang, shape, all->parts->rt->now_ms);

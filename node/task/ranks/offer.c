@@ -65,11 +65,16 @@ bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, co
 static json_t *cards_json(const struct ranks *all, uint64_t cards)
 {
     json_t *rows = json_array();
+    struct sched_gpus view;
+    gpu_bookings_view(all->parts->devices, &view);
     for (; cards; cards &= cards - 1) {
         const struct device *d = &all->parts->devices->device[__builtin_ffsll((long long)cards)];
-        json_array_append_new(rows, json_pack("{s:s, s:o, s:s, s:I, s:I}", "device", d->name, "name",
-                                              json_path(d->facts.name), "pci", d->facts.pci, "memory_bytes",
-                                              (json_int_t)d->facts.memory_bytes, "bit", (json_int_t)(cards & -cards)));
+        json_t *row = json_pack("{s:s, s:o, s:s, s:I, s:I}", "device", d->name, "name", json_path(d->facts.name), "pci",
+                                d->facts.pci, "memory_bytes", (json_int_t)d->facts.memory_bytes, "bit",
+                                (json_int_t)(cards & -cards));
+        const uint64_t capacity = view.gpu[__builtin_ctzll(cards)].total_bytes;  // the largest --gpu-memory
+        json_object_set_new(row, "capacity_bytes", json_integer((json_int_t)capacity));
+        json_array_append_new(rows, row);
     }
     return rows;
 }

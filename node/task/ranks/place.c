@@ -9,12 +9,14 @@
 
 #include "core/check.h"
 #include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
+#include "node/task/part_gpus.h"
 #include "node/task/ranks/ranks.h"
 
 enum { MEMBER_PLACES_MAX = 16 };
@@ -38,6 +40,7 @@ static void note_claimed_cards(struct ranks *all)
     struct tasks *tasks = all->parts->tasks;
     const uint64_t before = tasks->claimed_gpus;
     tasks->claimed_gpus = gang_host_cards(&all->claims);
+    part_gpus_note_holders(tasks);
     if (before & ~tasks->claimed_gpus) parts_start(tasks);
 }
 
@@ -110,6 +113,10 @@ static void explain_wait(const struct ranks *all, const struct gang_claim *claim
 {
     const struct gang_claim *rival = gang_host_rival(&all->claims, claim);
     char name[64], id[TASKS_DIGITS + 1];
+    if (claim->waits_for_outsiders || (claim->request.gpu_memory && !rival)) {
+        card_holder_explain_shortage(all->parts->tasks, claim->request.usable, claim->request.gpu_memory, why);
+        return;
+    }
     if (!rival) {
         if (!card_holder_name(all->parts->tasks, claim->request.usable, NULL, why))
             snprintf(why, TASK_WHY_SIZE, "has other work on its cards");
@@ -122,6 +129,36 @@ static void explain_wait(const struct ranks *all, const struct gang_claim *claim
              member_name(all->parts->protocol->peer, &other->leader, name), id);
 }
 
+// A lender's worker starts after the parts on its GPUs have ended, so their memory counts as free where it is known.
+static void view_gpus(const struct ranks *all, const struct ranks_place *p, struct sched_gpus *view)
+{
+    struct devices *devices = all->parts->devices;
+    gpu_bookings_refresh(devices);
+    gpu_bookings_view(devices, view);
+    for (uint64_t held = is_own(all, p) ? 0 : part_gpus_held(all->parts->tasks, NULL); held; held &= held - 1) {
+        const int index = __builtin_ctzll(held);
+        if (gpu_readings_latest(&devices->device[index + 1]).other_bytes == GPU_UNKNOWN) continue;
+        view->gpu[index].used_bytes -= view->gpu[index].reclaimable_bytes;
+        view->gpu[index].reclaimable_bytes = 0;
+    }
+}
+
+// If another peer of the host books a chosen GPU first, the job goes back to waiting, and its leader asks again.
+static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_place *p, struct gang_request request)
+{
+    const uint64_t now_ms = all->parts->rt->now_ms, occupied = occupied_cards(all, p);
+    const struct gang_claim *before = gang_host_find(&all->claims, &request.job);
+    const bool was_held = before && before->is_held;
+    struct sched_gpus view;
+    view_gpus(all, p, &view);
+    const enum gang_answer answer = gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
+    if (answer != GANG_HELD || was_held) return answer;
+    const uint64_t chosen = gang_host_find(&all->claims, &request.job)->cards;
+    if (sched_gpu_locks_try(&all->parts->devices->bookings.locks, chosen, SCHED_BOOKED_ALONE)) return GANG_HELD;
+    request.want = GANG_WAIT;
+    return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
+}
+
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
 {
@@ -130,11 +167,13 @@ static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_r
     struct gang_request request = r->gang;
     request.usable &= lent;
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
-    out->answer = gang_host_answer(&all->claims, &request, occupied_cards(all, p), all->parts->rt->now_ms);
+    out->answer = answer_and_book(all, p, request);
     const struct gang_claim *c = gang_host_find(&all->claims, &request.job);
     if (out->answer == GANG_UNANSWERED) return;
     if (out->answer == GANG_BUSY) explain_wait(all, c, out->why);
     if (out->answer == GANG_HELD) out->cards = c->cards;
+    if (out->answer == GANG_HELD && !p->is_used && !request.gpu_memory)
+        (void)card_holder_warn(all->parts->tasks, c->cards, out->why);
     if (out->answer == GANG_HELD && request.want == GANG_TAKE && !p->is_used) p->request = *r;
     const bool has_lost_claim = p->is_used && out->answer != GANG_HELD;
     if (out->answer == GANG_REFUSED || has_lost_claim || out->cards & ~lent)

@@ -42,7 +42,7 @@ struct ranks_request {
 struct ranks_answer {
     enum gang_answer answer;
     uint64_t cards;           // as task_part.gpus
-    char why[TASK_WHY_SIZE];  // continues a sentence that begins with the host's name
+    char why[TASK_WHY_SIZE];  // continues a sentence that begins with the host's name. With HELD, it is a warning
 };
 
 // A job on one of its hosts.
@@ -72,6 +72,8 @@ struct ranks {
 
 // ---- request.c ---- pure
 struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
+// The field `title` of a RANKS_ASK: the text | with --gpu-memory, which needs LEVEL_1_7: u8 0 | u64 its bytes.
+void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory);
 // For untrusted messages. MALFORMED.
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
                                                const struct core_id *self, const struct message_ranks_ask *ask);

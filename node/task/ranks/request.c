@@ -17,6 +17,25 @@ struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number)
     return hash_bytes(bytes, w.size);
 }
 
+void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory)
+{
+    write_bytes(w, title, strlen(title));
+    if (!gpu_memory) return;
+    write_u8(w, 0);
+    write_u64(w, gpu_memory);
+}
+
+// False: it is cut short. Bytes behind the number are left for later releases.
+static bool read_title(struct ranks_request *out, struct slice field)
+{
+    const size_t size = field.size ? strnlen((const char *)field.data, field.size) : 0;
+    script_text_copy(out->title, sizeof out->title, (struct slice){field.data, size}, false);
+    if (size == field.size) return true;
+    struct reader tail = reader_over(field.data + size + 1, field.size - size - 1);
+    out->gang.gpu_memory = read_u64(&tail);
+    return !tail.failed;
+}
+
 enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader, const struct core_id *self,
                                  const struct message_ranks_ask *ask)
 {
@@ -32,14 +51,14 @@ enum core_err ranks_request_read(struct ranks_request *out, const struct core_id
                                       .want = (enum gang_want)ask->want,
                                       .card_count = ask->usable ? out->ranks : 0,
                                       .usable = ask->usable};
-    script_text_copy(out->title, sizeof out->title, ask->title, false);
+    if (!read_title(out, ask->title)) return CORE_ERR_MALFORMED;
     // Without hosts, the job's groups would be open ones.
     return ask->want == GANG_TAKE && !job_scope_has_host(&out->scope, self) ? CORE_ERR_MALFORMED : CORE_ERR_OK;
 }
 
 void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell *tell)
 {
-    out->answer = tell->answer <= GANG_REFUSED ? (enum gang_answer)tell->answer : GANG_REFUSED;
+    out->answer = tell->answer <= GANG_CONTENDED ? (enum gang_answer)tell->answer : GANG_REFUSED;
     out->cards = tell->cards & INT64_MAX;
     script_text_copy(out->why, sizeof out->why, tell->why, false);
 }

@@ -12,6 +12,7 @@
 #include "node/home/self.h"
 #include "node/lent_python.h"
 #include "node/runtime.h"
+#include "node/task/card_holders.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
 #include "node/task/workers/warm_reach.h"
@@ -137,7 +138,10 @@ static void ready(struct warm_channel *c)
     check(s->own.state == SCRIPT_WAITS);
     s->own.state = SCRIPT_STARTS;
     s->own.notes[0] = 0;
-    if (c->device != DEVICE_CPU) s->own.why[0] = 0;  // it may have named the card's last holder
+    if (c->device != DEVICE_CPU) {
+        s->own.why[0] = 0;  // it may have named the card's last holder
+        (void)card_holder_warn(c->all, c->gpus, s->own.why);
+    }
     event_emit(&s->parts->rt->events, "task.script_started", EV_HASH("run", &s->run),
                EV_TEXT("device", devices->device[c->device].name));
     warm_worker_call(c, &(struct warm_call){.seconds = UINT32_MAX, .answer_most = ANSWER_MAX});

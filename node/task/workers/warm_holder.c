@@ -50,21 +50,20 @@ static bool is_sibling(const struct warm_channel *c, const struct warm_order *or
            hash_equal(&c->content, &order->connection);
 }
 
-// The usable GPU with the fewest workers, and without a sibling. 0: there is none.
+// The best usable GPU without a sibling. 0: there is none.
 static uint32_t choose_gpu(const struct tasks *all, const struct slot_set *usable, const struct warm_order *order)
 {
-    uint32_t chosen = 0, fewest = UINT32_MAX;
-    for (uint32_t slot = 0; (slot = slot_set_next(usable, slot)) < TASK_SLOTS_MAX; slot++) {
-        const uint32_t device = kernel_slot_device(all, slot);
-        uint32_t workers = 0;
-        bool is_taken = false;
-        for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
-            workers += c->device == device;
-            is_taken |= c->device == device && is_sibling(c, order);
-        }
-        if (!is_taken && workers <= fewest) chosen = device, fewest = workers;
+    struct sched_gpu_need need = {.count = 1};
+    struct sched_gpus view;
+    gpu_bookings_view(all->devices, &view);
+    for (uint32_t slot = 0; (slot = slot_set_next(usable, slot)) < TASK_SLOTS_MAX; slot++)
+        need.usable |= UINT64_C(1) << (kernel_slot_device(all, slot) - 1);
+    for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
+        if (c->device == DEVICE_CPU) continue;
+        view.gpu[c->device - 1].workers++;
+        if (is_sibling(c, order)) need.usable &= ~(UINT64_C(1) << (c->device - 1));
     }
-    return chosen;
+    return (uint32_t)__builtin_ffsll((long long)sched_gpus_choose(&view, need));
 }
 
 // Siblings get as many as the first of them, so that they are workers of one task and don't compete.
@@ -81,8 +80,8 @@ uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *wh
     static const uint8_t program[] = "env\0" ARRAY_HOLDER_WORD;  // as a launcher begins
     const size_t first = strlen((const char *)order->program.data) + 1;
     const char *wish = first < order->program.size ? (const char *)order->program.data + first : "";
-    const struct slot_set usable =
-        wish[0] ? kernel_slots_for(all, &(struct kernel_wish){.on_gpus = true}, why) : (struct slot_set){{0}};
+    const struct kernel_wish gpus = {.on_gpus = true, .needs_all_gpus = true};
+    const struct slot_set usable = wish[0] ? kernel_slots_for(all, &gpus, why) : (struct slot_set){{0}};
     const uint32_t gpu_holders = warm_role_of(order->program) == WARM_HOLDER ? slot_set_count(&usable) : 0;
     const uint32_t device = choose_gpu(all, &usable, order);
     if (strcmp(wish, "gpu") != 0 || !tasks_slots(all)) why[0] = 0;

@@ -13,6 +13,7 @@
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
 #include "node/task/offered_files.h"
+#include "node/task/part_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
@@ -208,7 +209,7 @@ static struct warm_channel *open_worker(struct tasks *all, struct warm_order *or
     if (role == WARM_RANKS) ranks_worker_adopt(c);
     if (warm_holds_arrays(c)) warm_holder_adopt(c, order, gpu_holders);
     const uint32_t count = role == WARM_HOLDER ? MAX(gpu_holders, 1) : part_room_count(all, &t->warm->spec, why);
-    if (order->gpu && !part_room_gpus_now(t)) (void)card_holder_name(all, UINT64_MAX, t, c->text);
+    if (order->gpu && !part_gpus_count_now(t, 0)) (void)card_holder_name(all, UINT64_MAX, t, c->text);
     warm_channel_say(c, WARM_WAITS, count);
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
     return c;

@@ -8,6 +8,7 @@ from typing import NoReturn
 
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
+from mycel._scheduler._calls import UNITS
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
 
@@ -58,6 +59,14 @@ def _host_ranks(text: str) -> int | str:
     return int(text)
 
 
+def _size(text: str) -> int:
+    found = re.fullmatch(r"(\d+\.?\d*|\.\d+) ?([a-z]+)", text.lower())
+    size = float(found[1]) * UNITS.get(found[2], 0) if found else 0
+    if not 1 <= size <= 1 << 62:
+        raise argparse.ArgumentTypeError(f"expected a size such as 20G or 512MB, not '{text}'")
+    return round(size)
+
+
 def _streams(text: str) -> dict[int, int]:
     """By local rank: 1 for stdout, plus 2 for stderr."""
     if re.fullmatch("[0-3]", text):
@@ -95,6 +104,7 @@ def _make_parser() -> _Parser:
     for name in ("--trust", "--send", "--folder", "--env"):
         parser.add_argument(name, action="append", default=[])
     parser.add_argument("--output", type=lambda path: os.path.abspath(os.path.expanduser(path)))
+    parser.add_argument("--gpu-memory", "--gpu_memory", type=_size, default=0)
     parser.add_argument("--home")
     parser.add_argument("--color", choices=("auto", "never"))
     for name in ("quiet", "verbose", "help"):  # flags of every command
@@ -130,6 +140,8 @@ def _check(options: Options) -> None:
         raise UsageError(f"{given(UNSUPPORTED)} isn't supported; --log-dir, --redirects and --tee are")
     if options.module and options.no_python:
         raise UsageError("--no-python and -m exclude each other")
+    if options.gpu_memory and options.nproc_per_node == "cpu":
+        raise UsageError("--gpu-memory and --nproc-per-node cpu exclude each other")
     if options.standalone and options.nnodes and options.nnodes[0] > 1:
         raise UsageError("--standalone stays on this machine, so it excludes --nnodes above 1")
     is_found = shutil.which(options.script) if options.no_python else options.module or os.path.exists(options.script)

@@ -116,7 +116,8 @@ class Attempt:
             bits = [card.bit for card in host.cards if plan.has_cards]
             rows.append({"member": host.id, "ranks": host.ranks, "cards": sum(set(bits)) if all(bits) else 0})
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
-                   "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces}
+                   "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces,
+                   "gpu_memory": self._options.gpu_memory}
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         self._placement = Placement(self._job.mesh, request, self._hear_placement)
 
@@ -145,6 +146,10 @@ class Attempt:
             say("some hosts are busy, so the plan changes")
             for line in _plan.describe_ranks(hosts, self._plan.has_cards):
                 say(line)
+        warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
+        for host in hosts:
+            if warning := warnings[host.id]:
+                say(f"warning: {host.name} {plain(warning)}; --gpu-memory SIZE would wait for a free one")
         say(f"to watch it: mycel top {self.id[:8]}")
         logs = f"{self._job.logs}/attempt_{self._job.restarts}"
         for number, host in enumerate(hosts):

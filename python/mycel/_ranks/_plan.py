@@ -51,10 +51,20 @@ def _leave_out(host: Host, why: str) -> None:
 
 def _choose_cards(hosts: list[Host], options: Options) -> bool:
     """Cards and processors are never mixed, since all ranks wait for the slowest."""
+    if options.gpu_memory:
+        return True
     wanted = options.nproc_per_node
     if isinstance(wanted, str) and wanted != "auto":
         return wanted == "gpu"
     return any(len(host.cards) >= (wanted if isinstance(wanted, int) else 1) for host in hosts if not host.why)
+
+
+def _drop_small_gpus(host: Host, memory_bytes: int) -> None:
+    large = [card for card in host.cards if card.capacity_bytes >= memory_bytes]
+    if large != host.cards:
+        count = f"only {counted(len(large), 'GPU')}" if large else "no GPU"
+        host.no_card = f"has {count} with the {memory_bytes / (1 << 30):.1f} GiB of --gpu-memory"
+        host.cards = large
 
 
 def _give_ranks(host: Host, wanted: int | str | None, has_cards: bool) -> None:
@@ -76,6 +86,8 @@ def _give_ranks(host: Host, wanted: int | str | None, has_cards: bool) -> None:
 
 def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> Plan:
     """`hosts` begins with this machine. A restart passes the first plan's `has_cards`."""
+    for host in hosts:
+        _drop_small_gpus(host, options.gpu_memory)
     here, taken = hosts[0], {card.pci for card in hosts[0].cards}
     for host in hosts[1:]:
         if host.site != here.site and not options.trust and not options.nnodes:

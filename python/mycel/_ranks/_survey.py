@@ -23,6 +23,7 @@ from mycel._scripts._launch_member import LIBRARIES
 from mycel._shipping import _reach
 
 LEVEL = 30  # of members that run ranks (gossip/level.h)
+GPU_MEMORY_LEVEL = 31
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
 STARTING_SECONDS, RETRY_SECONDS = 30, 0.1
@@ -35,6 +36,7 @@ class Card:
     memory_bytes: int
     bit: int = 0  # in its peer's sets of cards; 0: the peer doesn't know it
     index: int = 0  # PyTorch's, on this machine
+    capacity_bytes: int = 0  # the most that its peer could find free
 
 
 @dataclasses.dataclass
@@ -98,6 +100,9 @@ def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
     bits = {card["pci"].lower(): card["bit"] for card in offer["cards"]}
     if bits or any(map(os.path.exists, DRIVER_FILES)):
         host.cards = [dataclasses.replace(card, bit=bits.get(card.pci, 0)) for card in _own_cards()]
+    capacities = {card["bit"]: card.get("capacity_bytes", 0) for card in offer["cards"]}
+    for card in host.cards:
+        card.capacity_bytes = capacities.get(card.bit, 0)
     host.cpus, host.versions = len(os.sched_getaffinity(0)), _own_versions()
 
 
@@ -117,8 +122,8 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
                             "mycel lend tasks --lend-python DIR")
     else:
         host.versions = {plain(name): plain(version) for name, version in offer["python"].items()}
-    host.cards = [Card(plain(card["name"]), plain(card["pci"]).lower(), int(card["memory_bytes"]), int(card["bit"]))
-                  for card in cards]
+    host.cards = [Card(plain(card["name"]), plain(card["pci"]).lower(), int(card["memory_bytes"]), int(card["bit"]),
+                       capacity_bytes=int(card.get("capacity_bytes", 0))) for card in cards]
     if "torch" in host.versions:  # else the agent finds out
         host.why = judge_torch(host.versions["torch"], options)
     if "torch" in host.versions and "Python" not in host.versions:  # An offer names only versions from 3.10 on.
@@ -170,6 +175,8 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     answer, hosts = mesh.command("peers"), []
     if answer["peers"][0]["level"] < LEVEL:
         raise Error("this machine's peer runs mycel 1.5 or older: restart it with 'mycel down' and 'mycel up --detach'")
+    if options.gpu_memory and answer["peers"][0]["level"] < GPU_MEMORY_LEVEL:
+        raise Error("--gpu-memory needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
     for row in answer["peers"]:
         is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
         if row["state"] == "left" or (options.standalone and not is_wanted):
@@ -183,6 +190,8 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = "can't take part, since --standalone keeps the job on this machine"
         elif row["level"] < LEVEL:
             host.why = f"runs mycel {row['version']}, and ranks need 1.6"
+        elif options.gpu_memory and row["level"] < GPU_MEMORY_LEVEL:
+            host.why = f"runs mycel {row['version']}, and --gpu-memory needs 1.7"
         elif row["state"] == "dead" or (row["id"] in lost and row["state"] != "alive"):
             host.why, host.may_return = "is offline", True
         hosts.append(host)

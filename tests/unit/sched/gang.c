@@ -35,6 +35,7 @@ static struct {
     struct letter letters[LETTERS_MAX];
 } world;
 
+static const struct sched_gpus idle_gpus;
 static uint32_t restarts, most_ranks;
 
 static uint32_t draw(uint32_t bound)
@@ -82,7 +83,7 @@ static void deliver(struct letter l)
     if (l.answer && hash_equal(&l.request.job, &j->request.job))
         gang_leader_hear(&j->leader, l.candidate, l.request.serial, l.answer, world.now_ms);
     if (l.answer || world.now_ms < world.back_ms[host]) return;
-    l.answer = gang_host_answer(&world.hosts[host], &l.request, 0, world.now_ms);
+    l.answer = gang_host_answer(&world.hosts[host], &l.request, &idle_gpus, 0, world.now_ms);
     check_host(&world.hosts[host]);
     const struct gang_claim *c = gang_host_find(&world.hosts[host], &l.request.job);
     if (l.answer && l.request.want == GANG_WAIT) require(!c || !c->is_held, "a waiting job holds a place");

@@ -108,27 +108,6 @@ static void slots_of_a_kernel_spread_over_the_nodes(void **state)
     sched_topology_close(t);
 }
 
-// Two memory nodes with four cards each, of which two share a PCI switch. Cards 0 to 3 lie on the first node.
-static void a_parts_gpus_are_near_each_other(void **state)
-{
-    struct sched_topology *t = synthetic_machine("package:2 numa:1 core:4 pu:1");
-    struct sched_pci cards[8];
-    const struct sched_pci *gpus[8];
-    for (uint16_t i = 0; i < 8; i++) {
-        cards[i] = (struct sched_pci){.nodes = 1 << i / 4, .bridges = {1 + i / 4, 10 + i / 2, 20 + i}};
-        gpus[i] = &cards[i];
-    }
-    assert_int_equal(sched_part_gpus(t, gpus, 0xff, 2), 0x03);
-    assert_int_equal(sched_part_gpus(t, gpus, 0xfe, 2), 0x0c);  // a whole switch, on the node that is in use
-    assert_int_equal(sched_part_gpus(t, gpus, 0xfe, 4), 0xf0);
-    assert_int_equal(sched_part_gpus(t, gpus, 0xbf, 1), 0x80);  // the one whose neighbour is taken
-    assert_int_equal(sched_part_gpus(t, gpus, 0x58, 2), 0x50);  // one node, where no switch is free
-    assert_int_equal(sched_part_gpus(t, gpus, 0x11, 2), 0x11);
-    assert_int_equal(sched_part_gpus(t, gpus, 0x11, 3), 0);
-    assert_int_equal(sched_part_gpus(t, (const struct sched_pci *[3]){0}, 0x06, 2), 0x06);
-    sched_topology_close(t);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,7 +115,6 @@ int main(void)
         cmocka_unit_test(a_peer_without_gpus_says_so),
         cmocka_unit_test(a_part_stays_on_one_memory_node),
         cmocka_unit_test(a_part_with_a_gpu_lies_near_it),
-        cmocka_unit_test(a_parts_gpus_are_near_each_other),
         cmocka_unit_test(threads_of_one_core_come_last),
         cmocka_unit_test(slots_of_a_kernel_spread_over_the_nodes),
     };
