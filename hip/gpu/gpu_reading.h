@@ -24,4 +24,17 @@ struct gpu_reading {
     ((struct gpu_reading){GPU_UNKNOWN, GPU_UNKNOWN, GPU_UNKNOWN, GPU_UNKNOWN, GPU_UNKNOWN, GPU_UNKNOWN, GPU_UNKNOWN, \
                           false})
 
+enum { GPU_PROCESSES_MAX = 256 };
+
+// The processes that have memory on a GPU.
+struct gpu_processes {
+    struct gpu_process {
+        uint32_t pid;  // see gpu_system_shares_pids
+        uint64_t bytes;
+    } of[GPU_PROCESSES_MAX];
+    uint32_t count;
+    bool is_complete;   // the driver has listed them all, each with its memory
+    bool any_computes;  // one of them uses CUDA or ROCm, and doesn't only draw
+};
+
 #endif

@@ -1,11 +1,13 @@
 // Linux's data on GPUs, mostly AMD's, for what their driver doesn't report: access rights, the size of a card's
-// own memory, and its processor. Files of `/dev` and `/sys`; MYCEL_SYSTEM names another root for them.
+// own memory, its processor, and its readings. Files of `/dev`, `/proc` and `/sys`; MYCEL_SYSTEM names another root.
 #ifndef HIP_GPU_GPU_SYSTEM_H
 #define HIP_GPU_GPU_SYSTEM_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "hip/gpu/gpu_reading.h"
 
 // False if no driver can show a GPU, since Linux has no vendor's module and no library is named. It loads nothing.
 bool gpu_system_has_driver(void);
@@ -18,5 +20,21 @@ bool gpu_system_memory(const char *pci, uint64_t *out);
 uint32_t gpu_system_processor(const char *pci, char name[16]);
 // Lists the PCI addresses of AMD's cards that this user can open, in ROCm's order. Returns their number.
 uint32_t gpu_system_list_amd(char (*addresses)[16], uint32_t capacity);
+
+// ---- readings ----
+
+enum gpu_power_state { GPU_STAYS_AWAKE, GPU_MAY_SLEEP, GPU_ASLEEP };
+
+// The state of any vendor's GPU in Linux's runtime power management. Asking doesn't wake it.
+enum gpu_power_state gpu_system_power_state(const char *pci);
+// True if the drivers' process ids are this process's. In a container and in WSL2 they aren't.
+bool gpu_system_shares_pids(void);
+// Sets the total and the used memory of an AMD GPU, which stays asleep.
+void gpu_system_read_memory(const char *pci, struct gpu_reading *r);
+// Sets its utilisation, temperature and power. That asks the firmware, which may wake the GPU, or hang.
+void gpu_system_read_sensors(const char *pci, struct gpu_reading *r);
+// Its id in the kernel's driver for ROCm; 0: unknown.
+uint32_t gpu_system_kfd_id(const char *pci);
+void gpu_system_list_processes(uint32_t kfd_id, struct gpu_processes *out);
 
 #endif

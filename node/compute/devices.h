@@ -116,6 +116,8 @@ struct devices {
     struct hip_found *found;  // all devices that the drivers reported, usable or not
     uint32_t found_count;
     enum { DEVICES_NOT_LOOKED, DEVICES_LOOKING, DEVICES_LOOKED } looked;
+    uint64_t looking_since_ms;
+    struct gpu_readings *readings;
     struct sched_allocation allocation;  // of an ephemeral peer; with one, it doesn't divide the machine with others
     struct sched_limits limits;
     struct sched_placement placement;

@@ -8,7 +8,9 @@
 
 #include "core/check.h"
 #include "hip/foreign_cards.h"
+#include "node/clock.h"
 #include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/node.h"
 #include "node/runtime.h"
 #include "sched/division.h"
@@ -226,6 +228,7 @@ struct find_job {
     struct devices *all;
     struct hip_found found[FOUND_MAX];
     uint32_t count;
+    struct gpu_readings *readings;
 };
 
 static void find_run(struct worker_job *job, struct worker *w)
@@ -233,11 +236,13 @@ static void find_run(struct worker_job *job, struct worker *w)
     (void)w;
     struct find_job *f = (struct find_job *)job;
     f->count = hip_devices_find(f->found, FOUND_MAX);
+    f->readings = gpu_readings_open(f->found, f->count);
 }
 
 static void find_done(struct worker_job *job)
 {
     struct find_job *f = (struct find_job *)job;
+    f->all->readings = f->readings;
     if (!job->err) found(f->all, f->found, f->count);
     free(f);
 }
@@ -250,6 +255,7 @@ static enum core_err look_aside(struct devices *all)
     f->job = (struct worker_job){.name = "find", .priority = JOB_NORMAL, .run = find_run, .done = find_done};
     f->all = all;
     all->looked = DEVICES_LOOKING;
+    all->looking_since_ms = node_clock_ms();
     worker_submit(&all->aside.worker, &f->job);
     return CORE_ERR_OK;
 }
@@ -272,7 +278,10 @@ static enum core_err look_now(struct devices *all, char *why)
         size_t used = strlen(why);
         if (!each[i].usable) snprintf(why + used, SCHED_WHY_SIZE - used, "; %s: %s", each[i].name, each[i].why);
     }
-    if (!err) found(all, each, count);
+    if (!err) {
+        all->readings = gpu_readings_open(each, count);
+        found(all, each, count);
+    }
     free(each);
     return err;
 }
@@ -338,4 +347,6 @@ void devices_close(struct devices *all)
     sched_claims_release(&all->claims);
     free(all->found);
     all->found = NULL;
+    gpu_readings_close(all->readings);
+    all->readings = NULL;
 }

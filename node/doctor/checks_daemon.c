@@ -11,6 +11,7 @@
 #include "node/net/discovery.h"
 #include "node/driver.h"
 #include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/home/members_file.h"
 #include "node/net/network.h"
 #include "node/net/outside.h"
@@ -146,6 +147,22 @@ static void dials(const struct work_parts *p, struct checks *c)
 
 // ---- devices ----
 
+static void hanging_drivers(const struct devices *all, struct checks *c)
+{
+    enum { DETECTION_MS = 20000 };  // It is only a warning, since a driver may be compiling our kernels.
+    char time[CHECKS_SHORT];
+    const uint64_t looking_ms = node_clock_ms() - all->looking_since_ms;
+    if (all->looked == DEVICES_LOOKING && looking_ms >= DETECTION_MS)
+        checks_add(c, TROUBLE_DRIVER_HANGS, NULL, "driver", "the GPU driver", "time",
+                   checks_span(time, looking_ms / 1000), "effect", "the peer has no GPUs yet", NULL);
+    for (int amd = 0; amd < 2; amd++) {
+        const uint64_t hang_ms = gpu_readings_hang_ms(all->readings, amd);
+        if (!hang_ms) continue;
+        checks_add(c, TROUBLE_DRIVER_HANGS, NULL, "driver", amd ? "AMD's driver" : "NVIDIA's driver", "time",
+                   checks_span(time, hang_ms / 1000), "effect", "the free memory of its GPUs is unknown", NULL);
+    }
+}
+
 // Lists devices that this peer has lost, and GPUs that have failed a check.
 static void devices(const struct work_parts *p, struct checks *c)
 {
@@ -195,6 +212,7 @@ void checks_of_node(const struct work_parts *p, struct checks *c)
     if (runtime_disk_is_at_fault(p->rt))
         checks_add(c, TROUBLE_DISK_REFUSES, p->self->own.name, "why", core_error_text(p->rt->disk.err), NULL);
     devices(p, c);
+    hanging_drivers(p->devices, c);
     limits(p, c);
     if (p->devices->crowded_out)
         checks_add(c, TROUBLE_CPU_STARVED, NULL, "why", p->devices->starved, NULL);

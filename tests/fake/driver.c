@@ -163,6 +163,7 @@ void driver_leave(const int *entered)
 static int call(const char *name)
 {
     struct fake_control *c = &fake_control;
+    system_hang();
     c->calls++;
     c->last = name;
     if (!c->fail || strcmp(c->fail, name)) return graph_refuses(name);

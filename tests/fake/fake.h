@@ -4,6 +4,8 @@
 //   MYCEL_CUDA_LIBRARY=LIBRARY, MYCEL_HIP_LIBRARY=LIBRARY   the fake is that vendor's driver (zig build fake:
 //                                zig-out/tests/libfakegpu.so; unit tests find it in MYCEL_FAKE_DRIVER)
 //   MYCEL_CUBLASLT_LIBRARY=LIBRARY, MYCEL_HIPBLASLT_LIBRARY=LIBRARY   and that vendor's bfloat16 products ("" for none)
+//   MYCEL_NVML_LIBRARY=LIBRARY   and NVIDIA's management library, with the readings that a test writes (nvml.c)
+//   MYCEL_FAKE_HANG=FILE         every call hangs while this file is there
 //   MYCEL_FAKE_DEVICES=N         how many devices it shows (2)
 //   MYCEL_FAKE_BUSES=01,81       their PCI buses, two hex digits each (0a,0b ..)
 //   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB)
@@ -86,6 +88,8 @@ struct fake_control {
     size_t live;                             // bytes of device memory in use
     struct fake_kernel *kernels;             // in the order of GPU_KERNELS, once a device was opened
     const char *last;                        // the call made last
+    unsigned long nvml_queries;
+    unsigned nvml_sessions;  // that are open
 };
 
 // Makes the fake both vendors' driver of this process; its control, or NULL (said aloud) where it can't be used.

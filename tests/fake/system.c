@@ -26,6 +26,8 @@ enum {
 
 // ---- what the environment says (fake.h) ----
 
+static const char *hang_file;
+
 // "launch:500" or "launch:500:once".
 static void read_fail(const char *text)
 {
@@ -47,6 +49,7 @@ __attribute__((constructor)) static void read_environment(void)
     if (fail) read_fail(fail);
     const char *capability = getenv("MYCEL_FAKE_CAPABILITY");
     if (capability) fake_control.capability = (int)strtol(capability, NULL, 10);
+    hang_file = getenv("MYCEL_FAKE_HANG");
     fake_control.late = getenv("MYCEL_FAKE_LATE");
     fake_control.lost = getenv("MYCEL_FAKE_LOST");
     fake_control.flip = getenv("MYCEL_FAKE_FLIP");
@@ -203,4 +206,10 @@ void system_trace(int device, const char *call, uint64_t number)
     if (!file) return;
     fprintf(file, "%d %s %llu\n", device, call, (unsigned long long)number);
     fclose(file);
+}
+
+void system_hang(void)
+{
+    enum { LOOK_US = 50000 };
+    while (hang_file && access(hang_file, F_OK) == 0) usleep(LOOK_US);
 }
