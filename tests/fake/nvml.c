@@ -1,4 +1,4 @@
-// NVIDIA's management library, for MYCEL_NVML_LIBRARY. Its GPUs are the folders $MYCEL_SYSTEM/sys/bus/pci/devices/* that
+// NVIDIA's management library, for MYCEL_NVML_LIBRARY. Its GPUs are the folders $MYCEL_SYSTEM/sys/bus/pci/devices/ADDRESS that
 // have a file `nvml`, which a test may replace at any time (tests/e2e/support/gpu_hosts.py). Its lines:
 //
 //   total BYTES, reserved BYTES, used BYTES, utilisation PERCENT, temperature CELSIUS, power MILLIWATTS
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/fake/fake.h"
+#include "tests/fake/own_kernel.h"
 #include "tests/fake/system.h"
 
 enum { UNINITIALIZED = 1, NOT_SUPPORTED = 3, NOT_FOUND = 6, INSUFFICIENT_SIZE = 7, VERSION_MISMATCH = 25 };
