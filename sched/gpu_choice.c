@@ -116,67 +116,77 @@ static uint32_t gpu_distance(const struct sched_topology *t, const struct sched_
     return nodes * (SCHED_MAX_BRIDGES + 1) + SCHED_MAX_BRIDGES - shared;
 }
 
-// The distances from each GPU of one set to each of another.
+// The distances from each GPU of one set to each of another, without those below a bound.
 struct distances {
     uint64_t sum, least;
+    uint32_t nearest_pairs;
 };
 
-static struct distances measure_distances(const struct sched_gpus *host, uint64_t one, uint64_t other)
+static struct distances measure_distances(const struct sched_gpus *host, uint64_t one, uint64_t other, uint64_t bound)
 {
     struct distances d = {.least = UINT64_MAX};
     for (; one; one &= one - 1) {
         for (uint64_t rest = other; rest; rest &= rest - 1) {
             const uint64_t distance =
                 gpu_distance(host->topology, first_gpu(host, one)->place, first_gpu(host, rest)->place);
+            if (distance < bound) continue;
+            if (distance < d.least) d.nearest_pairs = 0;
             d.sum += distance;
             d.least = MIN(d.least, distance);
+            d.nearest_pairs += distance == d.least;
         }
     }
     return d;
 }
 
-struct group {
-    uint64_t gpus;
-    uint64_t spread;       // the sum of the distances within it
-    struct distances gap;  // to the candidates that it leaves
-};
-
-static bool is_better(const struct group *a, const struct group *b)
+// The sum of the distances within the group.
+static uint64_t measure_spread(const struct sched_gpus *host, uint64_t group)
 {
-    if (a->spread != b->spread) return a->spread < b->spread;
-    if (a->gap.least != b->gap.least) return a->gap.least > b->gap.least;
-    return a->gap.sum > b->gap.sum;
+    uint64_t spread = 0;
+    for (; group; group &= group - 1) spread += measure_distances(host, first_of(group), group & (group - 1), 0).sum;
+    return spread;
 }
 
-// Adds the nearest candidate to `gpus` until they are `count`.
-static struct group grow_group(const struct sched_gpus *host, uint64_t gpus, uint64_t candidates, uint32_t count)
+// Of two equally near groups, the better one leaves fewer neighbours among the candidates. The nearest count first.
+static bool is_better(const struct sched_gpus *host, uint64_t a, uint64_t b, uint64_t candidates)
 {
-    struct group group = {.gpus = gpus};
-    while (sched_gpus_count(group.gpus) < count) {
+    const uint64_t spread_a = measure_spread(host, a), spread_b = measure_spread(host, b);
+    if (spread_a != spread_b) return spread_a < spread_b;
+    for (uint64_t bound = 0;;) {
+        const struct distances from_a = measure_distances(host, a, candidates & ~a, bound);
+        const struct distances from_b = measure_distances(host, b, candidates & ~b, bound);
+        if (from_a.least != from_b.least) return from_a.least > from_b.least;
+        if (from_a.nearest_pairs != from_b.nearest_pairs) return from_a.nearest_pairs < from_b.nearest_pairs;
+        if (!from_a.nearest_pairs) return false;
+        bound = from_a.least + 1;
+    }
+}
+
+// Adds the nearest candidate to the group until it has `count` GPUs.
+static uint64_t grow_group(const struct sched_gpus *host, uint64_t group, uint64_t candidates, uint32_t count)
+{
+    while (sched_gpus_count(group) < count) {
         uint64_t nearest = 0, least = UINT64_MAX;
-        for (uint64_t rest = candidates & ~group.gpus; rest; rest &= rest - 1) {
-            const uint64_t distance = measure_distances(host, group.gpus, first_of(rest)).sum;
+        for (uint64_t rest = candidates & ~group; rest; rest &= rest - 1) {
+            const uint64_t distance = measure_distances(host, group, first_of(rest), 0).sum;
             if (distance >= least) continue;
             least = distance;
             nearest = first_of(rest);
         }
         check(nearest);
-        group.gpus |= nearest;
+        group |= nearest;
     }
-    for (uint64_t rest = group.gpus; rest; rest &= rest - 1)
-        group.spread += measure_distances(host, first_of(rest), rest & (rest - 1)).sum;
-    group.gap = measure_distances(host, group.gpus, candidates & ~group.gpus);
     return group;
 }
 
 static uint64_t add_nearest(const struct sched_gpus *host, uint64_t chosen, uint64_t candidates, uint32_t count)
 {
-    struct group best = {.spread = UINT64_MAX};
+    uint64_t best = 0;
     for (uint64_t seeds = candidates; seeds; seeds &= seeds - 1) {
-        const struct group group = grow_group(host, chosen | first_of(seeds), candidates, count);
-        if (is_better(&group, &best)) best = group;
+        const uint64_t group = grow_group(host, chosen | first_of(seeds), candidates, count);
+        if (!best || is_better(host, group, best, candidates)) best = group;
     }
-    return best.gpus;
+    return best;
 }
 
 // ---- the choice ----

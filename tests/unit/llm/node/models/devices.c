@@ -466,6 +466,26 @@ static void what_does_not_fit_goes_by(void **state)
     close_node(&f);
 }
 
+static void training_and_answers_avoid_a_booked_gpu(void **state)
+{
+    struct fixture f = {0};
+    uint32_t finished = 0;
+    if (!open_gpus(&f)) return;
+    setenv("MYCEL_SYSTEM", f.folder, 1);  // Other tests mustn't see the bookings.
+    for (uint32_t i = 0; i < f.all->count; i++) f.all->device[i].rates.gbytes_per_s = 1 + i;
+    for (uint32_t booked = 0; booked < 2; booked++) {
+        struct gpu_holder programs[SCHED_MAX_DEVICES] = {0};
+        struct work w = work_new(&finished, NULL);
+        const char *other = booked ? "nvidia:0" : "nvidia:1";
+        programs[booked].booking = SCHED_BOOKED_ALONE;
+        gpu_bookings_set_programs(f.all, programs);
+        expect_made(&f, &w, other);
+        assert_string_equal(devices_answer_on(f.all, 0)->name, other);
+    }
+    unsetenv("MYCEL_SYSTEM");
+    close_node(&f);
+}
+
 // A quarter of the device's time: after a step as long a pause as three such steps.
 static void the_owners_share_is_kept(void **state)
 {
@@ -529,6 +549,7 @@ int main(void)
         cmocka_unit_test(is_tried_again),
         cmocka_unit_test(peers_divide_the_devices),
         cmocka_unit_test(what_does_not_fit_goes_by),
+        cmocka_unit_test(training_and_answers_avoid_a_booked_gpu),
         cmocka_unit_test(the_owners_share_is_kept),
         cmocka_unit_test(who_answers_comes_first),
         cmocka_unit_test(names_that_are_not_there),
