@@ -6,7 +6,7 @@ import re
 import subprocess
 import time
 
-from harness import GUARD, Peer, Result, World, await_lending, case, equal, expect, next_line, until
+from harness import GUARD, Peer, Result, World, await_lending, case, equal, expect, free_port, next_line, until
 from support import rank_jobs
 from support.gpu_hosts import GIB, GpuHost
 from support.kernels.fake_gpus import lanes
@@ -29,7 +29,9 @@ def await_gpus(peer: Peer, count: int = 2) -> None:
 
 def add_lender(world: World, name: str, sponsor: Peer, host: GpuHost, *flags: str) -> Peer:
     names = ",".join(gpu.name for gpu in host.gpus)
-    peer = world.member(name, sponsor, *LENDS, "--cpus", "4", "--gpus", names, *flags, env=host.variables | MACHINE)
+    peer = world.peer(name)
+    peer.run("join", sponsor.json("invite")["token"], "--name", name, "--listen", f"127.0.0.1:{free_port()}",
+             "--detach", *LENDS, "--gpus", names, *flags, env=host.variables | MACHINE)
     await_lending(peer)
     return peer
 
