@@ -136,14 +136,14 @@ static void add_system(struct bwrap *b)
     }
 }
 
-static void add_etc(struct bwrap *b, bool network)
+static void add_etc(struct bwrap *b, const char *host_name, bool network)
 {
     glob_t found;
     etc_find_shown(&found);
     for (size_t i = 0; i < found.gl_pathc; i++)
         add_all(b, (const char *const[]){"--ro-bind-try", found.gl_pathv[i], found.gl_pathv[i], NULL});
     globfree(&found);
-    b->failed |= !etc_files_make(&b->etc, network);
+    b->failed |= !etc_files_make(&b->etc, host_name, network);
     for (size_t i = 0; i < b->etc.count; i++) {
         char fd[16];
         snprintf(fd, sizeof fd, "%d", BWRAP_ETC_FD + (int)i);
@@ -221,6 +221,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
                 const char *folder, const char *sent)
 {
     char number[16], tells[16], calls[16];
+    const char *host_name = o->host_name ? o->host_name : ETC_USER;
     *b = (struct bwrap){0};
     snprintf(number, sizeof number, "%u", process_limit(o->limits.processes));
     snprintf(tells, sizeof tells, "%d", BWRAP_TELLS_FD);
@@ -229,7 +230,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     if (!(without & BWRAP_WITHOUT_NO_NAMESPACES)) add(b, BWRAP_NO_NAMESPACES);
     add_all(b,
             (const char *const[]){"--unshare-user", "--unshare-all", "--die-with-parent", "--new-session", "--cap-drop",
-                                  "ALL", "--hostname", ETC_USER, "--json-status-fd", tells, "--seccomp", calls, NULL});
+                                  "ALL", "--hostname", host_name, "--json-status-fd", tells, "--seccomp", calls, NULL});
     // These are all the variables, since bubblewrap itself is started without any.
     add_all(b, (const char *const[]){"--setenv", "PATH", path_variable, "--setenv", "HOME", "/task", "--setenv", "LANG",
                                      "C.UTF-8", "--setenv", "XDG_CACHE_HOME", "/tmp", NULL});
@@ -240,7 +241,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     const bool has_root = prepare_root(o);
     if (has_root) add_bind(b, "--bind", folder, "root", "/");
     add_system(b);
-    add_etc(b, o->reach && o->reach->network);
+    add_etc(b, host_name, o->reach && o->reach->network);
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (!o->gpus || !add_gpus(b, o)) add_topology(b);

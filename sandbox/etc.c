@@ -47,7 +47,7 @@ static int begin_file(struct etc_files *files, const char *path)
     return files->fds[files->count++] = memfd_create("etc", MFD_CLOEXEC);
 }
 
-bool etc_files_make(struct etc_files *files, bool network)
+bool etc_files_make(struct etc_files *files, const char *host_name, bool network)
 {
     const bool root = geteuid() == 0;
     const unsigned uid = root ? SANDBOX_UID : getuid(), gid = root ? SANDBOX_UID : getgid();
@@ -55,7 +55,7 @@ bool etc_files_make(struct etc_files *files, bool network)
     dprintf(begin_file(files, "/etc/passwd"), ETC_USER ":x:%u:%u::/task:/bin/sh\n", uid, gid);
     dprintf(begin_file(files, "/etc/group"), ETC_USER ":x:%u:\n", gid);
     const int hosts = begin_file(files, "/etc/hosts");
-    dprintf(hosts, "127.0.0.1 localhost\n::1 localhost\n127.0.0.1 " ETC_USER "\n");
+    dprintf(hosts, "127.0.0.1 localhost\n::1 localhost\n127.0.0.1 %s\n", host_name);
     if (network) {
         copy_lines(hosts, "/etc/hosts", "");
         const int resolver = begin_file(files, "/etc/resolv.conf");

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ETC_USER "mycel"  // the name of a program's user, group and host
+#define ETC_USER "mycel"  // the name of a program's user and group, and usually of its host
 
 enum { ETC_FILES_MAX = 4 };
 
@@ -20,7 +20,7 @@ struct etc_files {
 // Finds the machine's files and folders to show; none of them is private. The caller calls globfree.
 void etc_find_shown(glob_t *found);
 // With `network`, programs also get the machine's names of hosts. Close them also after a failure.
-bool etc_files_make(struct etc_files *files, bool network);
+bool etc_files_make(struct etc_files *files, const char *host_name, bool network);
 void etc_files_close(struct etc_files *files);
 
 #endif

@@ -9,6 +9,7 @@
 //   u8 1: lent writable, plus 2: writable now, plus 4: needed; the folder   u32 count, and the hidden paths
 //   plus 32: it has SANDBOX_OFFER; plus 64: it can't open held GPUs, whose list follows
 //   plus 128: it maps sparsely
+//   its host name, only if it has one
 //
 // Texts are a u32 size and the bytes, without a zero byte.
 #include <string.h>
@@ -70,6 +71,7 @@ size_t holder_order_write(const struct sandbox_order *o, uint8_t *out)
     char held[HELD_GPUS_SIZE];
     held_gpus_get(o->held, held);
     if (o->held) write_text(&w, held);
+    if (o->host_name) write_text(&w, o->host_name);
     return w.overflowed || words > HOLDER_WORDS_MAX || o->sent_count > HOLDER_WORDS_MAX ||
                    o->place_count > HOLDER_PLACES_MAX
                ? 0
@@ -154,6 +156,11 @@ static bool lies_in(const char *folder, const char *top)
     return strncmp(folder, top, size) == 0 && folder[size] == '/' && pack_path_stays_inside(folder + size + 1);
 }
 
+static bool is_host_name(const char *text)
+{
+    return text[0] && !text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-")];
+}
+
 bool holder_order_read(const uint8_t *data, size_t size, const char *top, struct holder_order *out)
 {
     struct reader r = reader_over(data, size);
@@ -186,6 +193,10 @@ bool holder_order_read(const uint8_t *data, size_t size, const char *top, struct
         out->held = (struct held_gpus){.mutex = PTHREAD_MUTEX_INITIALIZER};
         o->held = &out->held;
         held_gpus_set(o->held, read_text(&r, out, &used, HELD_GPUS_SIZE - 1));
+    }
+    if (r.at < r.size) {
+        o->host_name = read_text(&r, out, &used, SANDBOX_HOST_NAME_SIZE - 1);
+        if (r.failed || !is_host_name(o->host_name)) return false;
     }
     if (!reader_finished(&r) || !words || !lies_in(o->folder, top)) return false;
     if (!o->sent[0]) o->sent = NULL;

@@ -21,6 +21,7 @@ enum {
     SANDBOX_CPUS = 1024,
     SANDBOX_PCI_SIZE = 16,
     SANDBOX_GPUS_MAX = 16,
+    SANDBOX_HOST_NAME_SIZE = 64,
 };
 
 #define SANDBOX_OFFER "/offer"
@@ -56,6 +57,7 @@ struct sandbox_order {
     size_t place_count;
     const char *const *words;  // program and arguments; ends with NULL
     const char *worker;        // the value of SANDBOX_WORKER; NULL: none. Only a sandbox made by this process sets it
+    const char *host_name;     // of small letters, digits and dashes; NULL: "mycel". Not for reused sandboxes
     struct sandbox_limits limits;
     const struct sandbox_affinity *affinity;  // NULL: the first `limits.cpus` processors, and all GPUs
     bool gpus;                                // the program may use this machine's GPUs

@@ -38,7 +38,7 @@ uint64_t tasks_disk_left(const struct tasks *all)
 }
 
 // A program without disk space fails, and that would count as the program's fault.
-static bool is_full(const struct tasks *all)
+bool tasks_disk_is_full(const struct tasks *all)
 {
     const uint32_t slots = tasks_slots(all);
     return slots && tasks_disk_left(all) / slots < PART_LEAST;
@@ -55,7 +55,7 @@ const char *tasks_why_not(const struct tasks *all)
     const struct node_options *o = all->self->options;
     if (!o->lend_percent && o->no_models) return "";
     if (o->lend_percent && all->sandbox == SANDBOX_NONE) return all->why;
-    if (o->lend_percent && is_full(all)) return disk_full;
+    if (o->lend_percent && tasks_disk_is_full(all)) return disk_full;
     return all->devices->rests[0] ? all->devices->rests : o->when_idle ? all->idle.why : "";
 }
 
@@ -116,7 +116,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
     else if (all->self->options->store == NODE_STORE_NONE)
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
-    else if (is_full(all))
+    else if (tasks_disk_is_full(all))
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
     else if (strcmp(program, TASK_KERNEL_WORD) == 0)
         return kernel_slots(t, spec, usable, why);

@@ -40,6 +40,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .place_count = places.count,
                                   .words = o->words,
                                   .worker = o->worker,
+                                  .host_name = o->host_name,
                                   .limits = o->limits,
                                   .maps_sparsely = o->maps_sparsely,
                                   .affinity = o->affinity,

@@ -14,6 +14,7 @@ struct program_order {
     const struct task *task;
     const struct part_reach *reach;           // NULL: the task's
     const char *worker;                       // as sandbox_order's
+    const char *host_name;                    // as sandbox_order's
     const char *folder;                       // as sandbox_order's
     const char *const *words;                 // ends with NULL
     const char *const *sent_names;            // files that the caller has put into the task's folder `sent`; ..

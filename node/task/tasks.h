@@ -248,6 +248,7 @@ uint32_t tasks_share(const struct tasks *all);
 void tasks_offer(struct tasks *all, bool has_offers);
 // Disk space that parts and their results may still use. A gigabyte always stays free, or a tenth of a small disk.
 uint64_t tasks_disk_left(const struct tasks *all);
+bool tasks_disk_is_full(const struct tasks *all);  // so this peer refuses work that it would otherwise take
 // The mesh's store should keep the object until the task has ended. `what`: "in" or "out".
 void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
                 const char *what, uint32_t number);

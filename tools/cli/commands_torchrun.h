@@ -11,7 +11,7 @@ static const struct flag torchrun_flags[] = {
     {"nproc-per-node", 0, FLAG_TEXT, "N", "ranks a host; or gpu, cpu, auto (gpu, or else one)", false},
     {"standalone", 0, FLAG_SWITCH, NULL, "stay on this machine (no)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
-    {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share, for checkpoints (none)", false},
+    {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for all ranks; repeatable", true},

@@ -124,9 +124,10 @@ struct warm_channel *ranks_worker_of(const struct ranks *all, const struct ranks
 void verb_ranks_bind(void *own, struct session *s);
 
 // ---- kept_files.c ----
-// On the worker's thread, before and after its process.
-void ranks_kept_lend(const struct warm_channel *c);
+// On the worker's thread, before and after its process. The first returns the worker's limit of disk space.
+uint64_t ranks_kept_lend(const struct warm_channel *c);
 void ranks_kept_take_back(const struct warm_channel *c);
+void ranks_kept_remove_all(const struct tasks *tasks);  // on any thread that may block
 void ranks_kept_note(struct ranks *all, const struct core_id *member);  // its worker runs
 void ranks_kept_expire(struct ranks *all);
 

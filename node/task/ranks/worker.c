@@ -39,11 +39,18 @@ static void copy_own_library(const char *folder)
     close(from);
 }
 
-static enum core_err run_agent(struct warm_channel *c, const struct program_order *order, struct sandbox_end *end)
+static enum core_err run_agent(struct warm_channel *c, const struct program_order *given, struct sandbox_end *end)
 {
+    // Libraries such as TensorBoard tell the hosts' files apart by their host names.
+    char digits[TASKS_DIGITS + 1], host_name[SANDBOX_HOST_NAME_SIZE];
+    hex_encode(digits, c->all->self->key.id.bytes, TASKS_DIGITS / 2);
+    snprintf(host_name, sizeof host_name, "mycel-%s", digits);
+    struct program_order order = *given;
+    order.host_name = host_name;
+
     copy_own_library(c->folder);
-    ranks_kept_lend(c);
-    const enum core_err err = script_worker_run(c, order, end);
+    order.limits.disk_bytes = ranks_kept_lend(c);
+    const enum core_err err = script_worker_run(c, &order, end);
     ranks_kept_take_back(c);
     return err;
 }

@@ -43,11 +43,12 @@ class Agent:
         self._home, self._scratch = home, scratch
         self._inbox = _transfer.Inbox(os.getcwd())
         self._mirror: Mirror | None = None
-        self._replica: Replica | None = None
+        self._replicas: dict[str, Replica] = {}  # by the folders of --output
+        self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
         self._publishing = asyncio.Lock()
         self._own_round = self._settled_round = 0  # the latest that it asked for, and the latest before a barrier
-        self._torn: set[str] = set()  # files whose writers were stopped
+        self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
         handlers = {name.removeprefix("_on_"): getattr(self, name) for name in dir(self) if name.startswith("_on_")}
         self._line = Line(reader, writer, handlers | {"piece": self._inbox.add_piece})
 
@@ -86,8 +87,7 @@ class Agent:
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.get("PYTHONPATH", "")]
         os.environ.update(mirror.variables(), PYTHONPATH=os.pathsep.join(filter(None, folders)))
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
-        if around.output:
-            self._replica = Replica(mirror.root + around.output)
+        self._replicas = mirror.make_replicas()
 
     # ---- ranks ----
 
@@ -103,6 +103,7 @@ class Agent:
                   cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]]) -> None:
         words = list(map(self._mirror.locate, words)) if self._mirror else words
         words[0] = words[0] or sys.executable
+        self._shares_an_output = not self._replicas.keys() >= set(folders["output"])
         common = os.environ | variables | self._common_variables(folders)
         for local_rank, (rank, relayed) in enumerate(ranks):
             own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(0 if is_virtual else local_rank),
@@ -120,7 +121,7 @@ class Agent:
                                                               f"[rank {rank}] " if self._mirror else ""))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
-        if self._replica:
+        if self._replicas:
             self._line.spawn(self._keep_publishing())
 
     def _poll_ranks(self) -> None:
@@ -133,8 +134,8 @@ class Agent:
 
     def _interrupt(self, number: int) -> None:
         """Half a checkpoint mustn't replace a whole one."""
-        if self._replica:
-            self._torn |= self._replica.find_rewritten()
+        for folder, replica in self._replicas.items():
+            self._torn |= {(folder, name) for name in replica.find_rewritten()}
         self._signal_ranks(number)
 
     async def _on_stop(self, number: int, seconds: float) -> None:
@@ -167,7 +168,7 @@ class Agent:
     async def _publish(self) -> None:
         """The lock makes a rank wait for a round that has already taken its changes."""
         async with self._publishing:
-            if not self._replica or self._replica.find_changes():
+            if self._shares_an_output or any(replica.find_changes() for replica in self._replicas.values()):
                 self._own_round = (await self._line.ask("publish"))["number"]
 
     async def _keep_publishing(self) -> None:
@@ -175,19 +176,22 @@ class Agent:
             await asyncio.sleep(PUBLISH_SECONDS)
             await self._publish()
 
-    async def _on_changes(self) -> dict[str, object]:
-        assert self._replica
-        known = self._replica.known
-        changes = {name: entry for name, entry in self._replica.find_changes().items()
-                   if name not in self._torn or entry.size >= known.get(name, entry).size}
-        sent = await _transfer.send(self._line, self._replica.root, changes)
-        self._replica.note(sent)
+    async def _on_changes(self, folder: str) -> dict[str, object]:
+        assert self._mirror
+        replica = self._replicas[folder]
+        changes = {name: entry for name, entry in replica.find_changes().items()
+                   if (folder, name) not in self._torn or entry.size >= replica.known.get(name, entry).size}
+        if self._mirror.is_wiped():
+            raise LineEnded("its owner has deleted the job's files there")
+        sent = await _transfer.send(self._line, replica.root, changes)
+        missed = list(replica.missed & sent.keys())
+        replica.note(sent)
         log.debug("sent %d changes of --output", len(sent))
-        return {"rows": sent, "settled_round": self._settled_round}
+        return {"rows": sent, "settled_round": self._settled_round, "missed": missed,
+                "unreadable": list(replica.unreadable)}
 
-    def _on_apply(self, rows: _transfer.Rows) -> None:
-        assert self._replica
-        self._replica.apply(_transfer.read_entries(rows), self._inbox)
+    def _on_apply(self, folder: str, rows: _transfer.Rows) -> None:
+        self._replicas[folder].apply(_transfer.read_entries(rows), self._inbox)
         log.debug("received %d changes of --output", len(rows))
         self._inbox.clear()
 

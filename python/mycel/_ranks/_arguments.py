@@ -94,7 +94,8 @@ def _make_parser() -> _Parser:
         flag(name)
     for name in ("--trust", "--send", "--folder", "--env"):
         parser.add_argument(name, action="append", default=[])
-    parser.add_argument("--output", type=lambda path: os.path.abspath(os.path.expanduser(path)))
+    parser.add_argument("--output", action="append", default=[], dest="outputs",
+                        type=lambda path: os.path.abspath(os.path.expanduser(path)))
     parser.add_argument("--home")
     parser.add_argument("--color", choices=("auto", "never"))
     for name in ("quiet", "verbose", "help"):  # flags of every command
@@ -135,8 +136,9 @@ def _check(options: Options) -> None:
     is_found = shutil.which(options.script) if options.no_python else options.module or os.path.exists(options.script)
     if not is_found:
         raise UsageError(f"{'program' if options.no_python else 'script'} {options.script} not found")
-    if options.output and os.path.exists(options.output) and not os.path.isdir(options.output):
-        raise UsageError(f"--output names {options.output}, which is no folder")
+    for path in options.outputs:
+        if os.path.exists(path) and not os.path.isdir(path):
+            raise UsageError(f"--output names {path}, which is no folder")
     for path in options.send:
         if not os.path.exists(os.path.expanduser(path)):
             raise UsageError(f"--send names {path}, which doesn't exist")

@@ -236,7 +236,7 @@ class Attempt:
             self._missed.add(path)
             shown = plain(_remedies.shorten(path))
             say(f"warning: rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
-                f"machine has, so the ranks may differ. Add --send {shown}, or --output if the script writes it")
+                f"machine has, so the ranks may differ. Add {_remedies.name_flags(shown)}")
 
     def _on_report(self, node: Node, local_rank: int, totals: list[float], groups: dict[str, list[Any]]) -> None:
         seconds, waited, collectives, size = totals
@@ -298,7 +298,7 @@ class Attempt:
     async def _launch(self) -> None:
         self._take_places(await self._placed)
         lenders = [node for node in self._nodes if not node.host.is_local]
-        self._output = Output(self._options.output) if self._options.output and lenders else None
+        self._output = Output(self._options.outputs, self.id) if self._options.outputs and lenders else None
         await self._open_agents()
         preparing = asyncio.gather(*map(self._prepare, lenders))
         slow = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, self._tell_slow_start, lenders)

@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _log, _payload, _plan, _survey
+from mycel._ranks import _arguments, _log, _payload, _plan, _remedies, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
@@ -65,16 +65,21 @@ class Command:
     def _tell_payload(self, payload: _payload.Payload) -> None:
         sizes = {name: sum(path.stat().st_size for path in paths if path.is_file())
                  for name, paths in payload.groups.items()}
-        if output := self._options.output:
-            replica = Output(output).replica
-            sizes[os.path.relpath(output)] = sum(entry.size for entry in replica.known.values())
+        for folder in Output(self._options.outputs).folders:
+            replica = folder.replica
+            sizes[os.path.relpath(folder.path)] = sum(entry.size for entry in replica.known.values())
             for name in sorted(replica.outward_links)[:_plan.MAX_NAMED]:
-                say(f"warning: the link {name} leads out of --output, so the other hosts don't get it, even by --send")
+                if f"{folder.path}/{name}" not in self._options.outputs:
+                    say(f"warning: the link {name} leads out of --output, so the other hosts don't get it, even by "
+                        "--send. Name it by another --output, or use --mount")
         say("sent to these hosts alone: " + ", ".join(f"{name} ({amount(size)})" for name, size in sizes.items()))
+        if not self._options.quiet:
+            say(_remedies.COPIES)
         for warning in payload.warnings:
             say(warning)
         for path in filter(payload.lacks, {word.rpartition("=")[2] or "." for word in self._options.arguments}):
-            say(f"warning: an argument names {path}, which the other hosts lack. If ranks read it, add --send {path}")
+            say(f"warning: an argument names {path}, which the other hosts lack. If ranks read it, add --send {path}, "
+                "or --mount with its folder")
 
     def _tell_plan(self, plan: _plan.Plan) -> None:
         job = self._job
@@ -84,7 +89,7 @@ class Command:
                 say(line)
         if plan.is_local:
             return
-        if not plan.hosts[0].is_local and not self._options.output:
+        if not plan.hosts[0].is_local and not self._options.outputs:
             raise _errors.UsageError(f"rank 0 will run on {plan.hosts[0].name}, so its files would stay there: "
                                      "name the folder that the script writes to, with --output DIR")
         if not job.payload:
@@ -97,7 +102,7 @@ class Command:
 
     def _make_folders(self) -> None:
         options = self._options
-        for folder in filter(None, [options.output, options.log_dir]):
+        for folder in filter(None, [*options.outputs, options.log_dir]):
             os.makedirs(folder, exist_ok=True)
         if any([*options.redirects.values(), *options.tee.values()]):
             self._job.make_logs()

@@ -92,10 +92,10 @@ def _change_trainer(module: ModuleType) -> None:
         reloads = settings.load_best_model_at_end and not settings.save_on_each_node
         if (reloads or resumed is True) and not _rank.is_common(settings.output_dir, "output", "written"):
             _rank.refuse(f"the Trainer would {'reload its best model' if reloads else 'resume'} from a checkpoint "
-                         f"that only one host has: add --output {settings.output_dir}")
+                         f"that only one host has: add --output {settings.output_dir}, or --mount")
         if isinstance(resumed, str | os.PathLike) and resumed and not _rank.is_common(str(resumed), "output", "read"):
             _rank.refuse(f"the Trainer would resume from {resumed}, which only one host has: "
-                         f"add --output {os.path.dirname(resumed) or resumed}")
+                         f"add --output {os.path.dirname(resumed) or resumed}, or --mount")
         return call()
 
     if _rank.HOSTS > 1:

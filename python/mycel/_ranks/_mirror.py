@@ -14,6 +14,7 @@ import stat
 from collections.abc import Iterator
 
 from mycel._ranks import _transfer
+from mycel._ranks._replica import Replica
 from mycel._ranks._transfer import FILE, Entries, Entry
 from mycel._scripts import _launch_libraries, _launch_member, _launch_paths
 from mycel._workers._world import is_within
@@ -28,7 +29,8 @@ class Surroundings:
     working_folder: str
     import_folders: list[str]
     lent_folders: list[str]
-    output: str  # empty: there is none, or it lies on a shared disk
+    outputs: list[str]  # without those that lie on a shared disk
+    umask: int
     has_network: bool
     path_variables: dict[str, str]
     variables: dict[str, str]
@@ -41,6 +43,11 @@ def _is_unchanged(path: str, entry: Entry | None) -> bool:
         state = os.lstat(path)
         return entry is not None and (state.st_size, state.st_mtime_ns) == (entry.size, entry.modified_ns)
     return False
+
+
+def _is_reusable(path: str, entry: Entry) -> bool:
+    """The last job's ranks may have changed a kept file's bytes or its mode, through its other link."""
+    return _is_unchanged(path, entry) and os.lstat(path).st_mode == stat.S_IFREG | entry.mode
 
 
 def _list_root_files() -> Iterator[str]:
@@ -68,41 +75,53 @@ class Mirror:
         os.makedirs(self._kept, exist_ok=True)
         unused, missing = {entry.path for entry in os.scandir(self._kept)}, []
         for name, entry in self._entries.items():
-            if not _is_unchanged(kept := self._kept_path(name), entry):
+            if not _is_reusable(kept := self._kept_path(name), entry):
                 missing.append(name)
                 continue
             os.makedirs(os.path.dirname(f"{self.root}/{name}"), exist_ok=True)
             os.link(kept, f"{self.root}/{name}")
             unused.remove(kept)
         for path in unused:
-            os.remove(path)
+            with contextlib.suppress(OSError):
+                os.remove(path)
         return missing
 
     def _link_lent(self, path: str) -> None:
         """A copy of --output inside of a lent folder covers the lender's own."""
-        place = pathlib.Path(self.root + path)
+        place, outputs = pathlib.Path(self.root + path), self.surroundings.outputs
         if not os.path.lexists(place):
             place.parent.mkdir(parents=True, exist_ok=True)
             place.symlink_to(path)
-        elif path != self.surroundings.output and is_within(self.surroundings.output, path) and os.path.isdir(path):
+        elif path not in outputs and any(is_within(output, path) for output in outputs) and os.path.isdir(path):
             for name in os.listdir(path):
                 self._link_lent(f"{path}/{name}")
 
     def settle(self, names: list[str], inbox: _transfer.Inbox) -> None:
         """Places the received entries, and completes the mirror."""
         around = self.surroundings
+        os.umask(around.umask)  # so new files have the same modes on all hosts
         for name in names:
             inbox.place(name, self._entries[name], f"{self.root}/{name}")
             if self._entries[name].kind == FILE and self._entries[name].size >= MIN_KEPT_BYTES:
                 with contextlib.suppress(OSError):  # a disk without hard links
                     os.link(f"{self.root}/{name}", self._kept_path(name))
-        os.makedirs(self.root + around.output, exist_ok=True)
+        for folder in around.outputs:
+            os.makedirs(self.root + folder, exist_ok=True)
         for folder in sorted(around.lent_folders):
             self._link_lent(folder)
         for folder in (around.working_folder, around.path_variables["HOME"]):
             os.makedirs(self.root + folder, exist_ok=True)
         _launch_paths.link_into_root(self.root)
         self._root_files = set(_list_root_files())
+
+    def make_replicas(self) -> dict[str, Replica]:
+        """By the folders of --output. One lies inside another only if a link leads to it at the starter."""
+        roots = {folder: os.path.realpath(self.root + folder) for folder in self.surroundings.outputs}
+        return {folder: Replica(root, lambda path: path in roots.values()) for folder, root in roots.items()}
+
+    def is_wiped(self) -> bool:
+        """Whether the lender's owner has deleted the job's files. No path of the script leads to the mirror's root."""
+        return not os.path.isdir(self.root)
 
     def locate(self, word: str) -> str:
         """An argument that is an absolute path leads into the mirror. It stays as it is if it does so already, since
@@ -128,12 +147,13 @@ class Mirror:
         around, found = self.surroundings, {}
         caches = dict(around.path_variables)
         hidden = f"{self.root}{caches.pop('HOME')}/."  # such as ~/.triton
-        skipped = {self.root + path for path in [around.output, *caches.values()]}
+        outputs = {self.root + path for path in around.outputs}
+        skipped = {self.root + path for path in [*around.outputs, *caches.values()]}
 
         def is_searched(path: str) -> bool:
             is_cache = path in skipped or path.rpartition("/")[0] + "/" + os.path.basename(path)[0] == hidden
-            holds_script = is_within(self.root + around.working_folder, path) and path != self.root + around.output
-            return (holds_script or not is_cache) and not path.endswith("__pycache__")
+            holds_script = is_within(self.root + around.working_folder, path) and path not in outputs
+            return (holds_script or not is_cache) and not path.endswith("__pycache__") and os.access(path, os.X_OK)
 
         for folder, folders, leaves in os.walk(self.root):
             folders[:] = [name for name in folders if is_searched(f"{folder}/{name}")]

@@ -36,7 +36,7 @@ class Node:
         self.host, self.number, self.ranks = host, number, ranks
         self.activity = "is still starting its Python; it may be busy, or fetching packages"  # empty: it is ready
         self._job, self._options, self._cards = job, job.options, cards
-        self._inbox = _transfer.Inbox(_output.inbox_parent(job.options.output) if job.options.output else ".")
+        self._inbox = _transfer.Inbox(_output.inbox_parent(job.options.outputs[0]) if job.options.outputs else ".")
         self._cleanup = contextlib.ExitStack()
 
     async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers) -> None:
@@ -98,18 +98,19 @@ class Node:
         """Checks its PyTorch, and sends the files that it hasn't kept from the last job."""
         assert self._job.payload
         self._judge(await self.line.ask("probe", has_cards=bool(self._cards)))
-        entries, copied = self._job.payload.entries(), ""
-        if output and not await self._shares_disk(self._options.output):
-            copied = self._options.output
-            entries |= {f"{copied[1:]}/{name}": entry for name, entry in output.replica.known.items()}
-            output.copies[self.number] = _output.Copy(self.line, self._inbox)
-        surroundings = self._job.payload.surroundings() | {"output": copied}
+        entries, copied = self._job.payload.entries(), []
+        for folder in output.folders if output else []:
+            if not await self._shares_disk(folder.path):
+                copied.append(folder.path)
+                entries |= {f"{folder.path[1:]}/{name}": entry for name, entry in folder.replica.known.items()}
+                folder.copies[self.number] = _output.Copy(self.host.name, self.line, self._inbox)
+        surroundings = self._job.payload.surroundings() | {"outputs": copied, "umask": _transfer.read_umask()}
         names = (await self.line.ask("offer", rows=entries, surroundings=surroundings))["names"]
         wanted = {name: entries[name] for name in names}
         self.activity = f"gets {amount(sum(entry.size for entry in wanted.values()))} of files"
         log.debug("%s %s: %d of %d paths", self.host.name, self.activity, len(wanted), len(entries))
         for name in wanted.keys() - await _transfer.send(self.line, "/", wanted):
-            if not copied or not is_within(f"/{name}", copied):  # a later round brings those
+            if not any(is_within(f"/{name}", path) for path in copied):  # a later round brings those
                 raise Error(f"/{name} has changed while it was being sent")
             del wanted[name]
         await self.line.ask("settle", names=list(wanted))
@@ -154,7 +155,7 @@ class Node:
         sent = [os.path.abspath(os.path.expanduser(path)) for path in options.send]
         self.line.tell("start", words=self._command(), variables=self._variables(job_id, nodes), ranks=rows,
                        cards=[(card.index, card.pci) for card in self._cards], is_virtual=options.virtual_local_rank,
-                       folders={"output": list(filter(None, [options.output])), "written": written,
+                       folders={"output": _output.find_outermost(options.outputs), "written": written,
                                 "read": sent + [folder for folder, _ in options.reach.folders]})
 
     async def fetch_strays(self, folder: str, since: float) -> None:
@@ -164,9 +165,12 @@ class Node:
 
         listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
         wanted = {name: one for name, one in listed.items() if one.kind == _transfer.FILE and not is_written_here(name)}
+        await self.line.ask("fetch", rows=wanted)
+        for name in sorted(wanted.keys() - self._inbox.paths.keys()):
+            _output.warn_of_unreadable(f"/{name}", self.host.name)
+            del wanted[name]
         if not wanted:
             return
-        await self.line.ask("fetch", rows=wanted)
         top = os.path.join(folder, re.sub(r"[^\w-]", "_", self.host.name))
         names = {name: shorten(f"/{name}") for name in wanted}
         for name, entry in wanted.items():

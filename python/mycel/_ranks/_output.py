@@ -1,4 +1,4 @@
-"""The command's side of --output. Its own copy of the folder is the primary one, and changes spread in rounds:
+"""The command's side of --output. Its own copy of each folder is the primary one, and changes spread in rounds:
 
     pull the asking host's changes -> note this machine's -> merge -> push to all hosts -> answer the asking host
 
@@ -7,21 +7,24 @@ Invariants
   2. A rank enters a barrier only after a round has spread its host's changes.
   3. A change replaces that of a lower host only if its own host has passed a barrier that came after that one.
      For that, the ranks of a barrier tell each other the latest rounds that they have waited for.
+  4. An empty file replaces no lower host's version that its host has never had.
+  5. No other host's deletion destroys a file that predates the job (mycel/_ranks/_deleted.py).
 """
 import asyncio
 import contextlib
 import dataclasses
-import filecmp
 import functools
 import os
 import pathlib
+from collections.abc import Iterable
 
 from mycel._base import _secret_files
-from mycel._ranks import _transfer
+from mycel._ranks import _deleted, _transfer
 from mycel._ranks._console import plain
 from mycel._ranks._line import Line, LineEnded
 from mycel._ranks._replica import MISSING, Replica
 from mycel._scripts import _launch
+from mycel._workers._world import is_within
 
 THIS_MACHINE = -1  # as a writer, it goes before all hosts
 
@@ -29,6 +32,24 @@ THIS_MACHINE = -1  # as a writer, it goes before all hosts
 @functools.lru_cache(maxsize=1 << 18)
 def is_secret(path: str) -> bool:
     return _launch._is_secret(pathlib.Path(path)) or _secret_files.leave_out(path, _launch.say)
+
+
+def _is_private(path: str) -> bool:
+    return is_secret(path) or bool(_deleted.FOLDER_NAME.fullmatch(os.path.basename(path)))
+
+
+@functools.cache
+def warn_of_unreadable(path: str, host: str = "this machine") -> None:
+    _launch.say(f"warning: {plain(path)} can't be read on {host}, so the other hosts don't get it")
+
+
+def find_outermost(folders: list[str]) -> list[str]:
+    """Leaves out the folders whose files travel with another one."""
+    def holds(outer: str, inner: str) -> bool:
+        is_really_inside = is_within(os.path.realpath(inner), os.path.realpath(outer))
+        return outer != inner and is_within(inner, outer) and is_really_inside
+
+    return [inner for inner in dict.fromkeys(folders) if not any(holds(outer, inner) for outer in folders)]
 
 
 def inbox_parent(folder: str) -> str:
@@ -42,68 +63,105 @@ def inbox_parent(folder: str) -> str:
 class Copy:
     """The copy on a host that doesn't share this machine's disk."""
 
+    member: str
     line: Line
     inbox: _transfer.Inbox
     outdated: set[str] = dataclasses.field(default_factory=set)
 
 
-class Output:
-    def __init__(self, folder: str) -> None:
-        self.replica = Replica(folder, is_secret)
+class Folder:
+    """One folder of --output. The callers of its coroutines hold the lock of `Output`."""
+
+    def __init__(self, path: str, job_id: str) -> None:
+        self.path = path
+        self._deleted = _deleted.DeletedFiles(os.path.realpath(path), job_id)
+        self.replica = Replica(path, _is_private, self._deleted.discard)
+        self._deleted.protected = {os.path.join(self.replica.root, name) for name in self.replica.known}
         self.copies: dict[int, Copy] = {}  # by the hosts' numbers
-        self.lock = asyncio.Lock()
         self._round = 0
         self._writes: dict[str, tuple[int, int]] = {}  # the round and the host of each path's latest change
-        self._has_warned = False
+        self._conflicts: set[str] = set()  # that were named
+        self._warn_of_unreadable(self.replica.unreadable)
+
+    def _warn_of_unreadable(self, names: Iterable[str], host: str = "this machine") -> None:
+        for name in sorted(names):
+            warn_of_unreadable(os.path.join(self.path, name), host)
 
     def _record(self, names: set[str], writer: int) -> None:
         self._writes.update(dict.fromkeys(names, (self._round, writer)))
         for host, copy in self.copies.items():
             copy.outdated = copy.outdated - names if host == writer else copy.outdated | names
 
-    def _warn_of_conflict(self, name: str, inbox: _transfer.Inbox) -> None:
-        path = os.path.join(self.replica.root, name)
-        if self._has_warned or name not in inbox.paths or not os.path.isfile(path):
+    def _warn_of_conflict(self, name: str, entry: _transfer.Entry, copy: Copy, winner: str = "the lowest rank") -> None:
+        if name in self._conflicts or not self.replica.differs(name, entry, copy.inbox):
             return
-        if not filecmp.cmp(path, inbox.paths[name], shallow=False):
-            self._has_warned = True
-            _launch.say(f"several hosts have written {plain(path)}, with no barrier between them. "
-                        "Of such a file, the lowest rank's version stays")
+        advice = "" if self._conflicts else ". With --mount, hosts share one folder, where appends and locks work"
+        self._conflicts.add(name)
+        _launch.say(f"several hosts have written {plain(os.path.join(self.replica.root, name))}, with no barrier "
+                    f"between them. Only {winner}'s version stays{advice}")
 
-    def _merge(self, host: int, changes: _transfer.Entries, settled_round: int) -> None:
+    def _merge(self, host: int, changes: _transfer.Entries, settled_round: int, missed: set[str]) -> None:
+        """The host never got the latest version of the `missed` paths, since its ranks had these open."""
         copy, accepted = self.copies[host], {}
         for name, entry in changes.items():
             written_round, writer = self._writes.get(name, (0, host))
-            if written_round <= settled_round or host <= writer:
+            is_merely_opened = name in missed and entry.kind == _transfer.FILE and not entry.size
+            is_concurrent = written_round > settled_round or is_merely_opened
+            if not is_concurrent or host <= writer:
                 accepted[name] = entry
-            if written_round > settled_round and host != writer:
-                self._warn_of_conflict(name, copy.inbox)
-        applied = self.replica.apply(accepted, copy.inbox)
+            if host != writer and is_concurrent:
+                self._warn_of_conflict(name, entry, copy)
+            elif host != writer and name in missed:
+                self._warn_of_conflict(name, entry, copy, winner=copy.member)
+        try:
+            applied = self.replica.apply(accepted, copy.inbox)
+        finally:
+            self._deleted.report(copy.member)
         for name in accepted.keys() - applied:
             if accepted[name].kind == _transfer.FILE and not self.replica.stays_inside(name, MISSING):
                 raise PermissionError(f"another host has written {plain(name)}, which lies behind a link here")
-            self._warn_of_conflict(name, copy.inbox)
+            self._warn_of_conflict(name, accepted[name], copy)
         copy.outdated |= changes.keys()
         self._record(applied, host)
 
-    async def _push(self, copy: Copy) -> None:
+    async def pull(self, host: int, round_number: int) -> None:
+        self._round = round_number
+        copy = self.copies.get(host)
+        if copy:
+            copy.inbox.parent = inbox_parent(self.path)  # the folders may lie on different disks
+            answer = await copy.line.ask("changes", folder=self.path)
+        own = self.replica.find_changes()
+        self.replica.note(own)
+        self._record(set(own), THIS_MACHINE)
+        self._warn_of_unreadable(self.replica.unreadable)
+        if copy:
+            self._merge(host, _transfer.read_entries(answer["rows"]), answer["settled_round"], set(answer["missed"]))
+            self._warn_of_unreadable(answer["unreadable"], copy.member)
+            copy.inbox.clear()
+
+    async def _push_to(self, copy: Copy) -> None:
         entries = {name: self.replica.known.get(name, MISSING) for name in copy.outdated}
         with contextlib.suppress(LineEnded):  # the job ends for that reason
             sent = await _transfer.send(copy.line, self.replica.root, entries)
-            await copy.line.ask("apply", rows=sent)
+            await copy.line.ask("apply", folder=self.path, rows=sent)
         copy.outdated = set()
+
+    async def push(self) -> None:
+        await asyncio.gather(*(self._push_to(copy) for copy in self.copies.values() if copy.outdated))
+
+
+class Output:
+    def __init__(self, paths: list[str], job_id: str = "") -> None:
+        self.folders = [Folder(path, job_id) for path in find_outermost(paths)]
+        self.lock = asyncio.Lock()
+        self._round = 0
 
     async def publish(self, host: int = THIS_MACHINE, pushes: bool = True) -> int:
         """Runs a round, and returns its number. LineEnded: the host's changes haven't come."""
         async with self.lock:
             self._round += 1
-            answer = await self.copies[host].line.ask("changes") if host in self.copies else None
-            own = self.replica.find_changes()
-            self.replica.note(own)
-            self._record(set(own), THIS_MACHINE)
-            if answer:
-                self._merge(host, _transfer.read_entries(answer["rows"]), answer["settled_round"])
-                self.copies[host].inbox.clear()
-            if pushes:
-                await asyncio.gather(*(self._push(copy) for copy in self.copies.values() if copy.outdated))
+            for folder in self.folders:
+                await folder.pull(host, self._round)
+                if pushes:
+                    await folder.push()
             return self._round

@@ -17,7 +17,7 @@ from mycel._base._library import library
 from mycel._mesh import Mesh
 from mycel._ranks import _transfer
 from mycel._ranks._arguments import Options
-from mycel._ranks._output import is_secret
+from mycel._ranks._output import is_secret, warn_of_unreadable
 from mycel._scheduler import _tasks
 from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
 from mycel._shipping import _imports, _packages
@@ -45,6 +45,13 @@ def _is_shared(variable: str) -> bool:
     return variable in TORCH_SETTINGS or bool(SHARED_VARIABLE.fullmatch(variable))
 
 
+def _check_readable(path: pathlib.Path) -> bool:
+    is_readable = _transfer.is_readable(path)
+    if not is_readable and os.path.exists(path):
+        warn_of_unreadable(str(path))
+    return is_readable
+
+
 def _python_files(top: str) -> Iterator[pathlib.Path]:
     def is_searched(folder: str, name: str) -> bool:
         is_environment = any(os.path.exists(os.path.join(folder, name, mark)) for mark in ENVIRONMENT_MARKS)
@@ -69,7 +76,7 @@ class Payload:
         os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))  # so that sets have one order in all ranks
         self._search = _imports.Search({"torch", *[options.script] * options.module})
         code = self._find_code()
-        named = _launch._named_paths(options.send)
+        named = _launch._named_paths(options.send, _check_readable)
         searched = [path for files in [*code.values(), *named.values()] for path in files if path.is_file()]
         self.warnings = _launch_secrets.search(self.arguments, searched)
         # The libraries prefer a local folder to the hub's repository of that name.
@@ -90,7 +97,7 @@ class Payload:
         for tree in _parse(below if options.no_python or options.module else entries):
             self._search.add(_imports._of_statement(tree, ""))
         own = {name: _packages._locate(name) for name in _packages.own(self._search)}
-        modules = {name: _launch._module_files(tops) for name, tops in own.items()}
+        modules = {name: list(filter(_check_readable, _launch._module_files(tops))) for name, tops in own.items()}
         # The script hasn't run yet, so any of its texts may name a model or a data set.
         used = [*entries, *(path for files in modules.values() for path in files if path.suffix == ".py")]
         nodes = (node for tree in _parse(used) for node in ast.walk(tree))
@@ -109,7 +116,7 @@ class Payload:
     @functools.cached_property
     def common_folders(self) -> list[str]:
         """The folders that all hosts have anyway."""
-        return [folder for folder, _ in self._options.reach.folders] + list(filter(None, [self._options.output]))
+        return [folder for folder, _ in self._options.reach.folders] + list(self._options.outputs)
 
     @functools.cached_property
     def _present(self) -> set[pathlib.Path]:

@@ -7,6 +7,8 @@ from mycel._ranks._payload import Payload
 
 LAST_LINES = 6
 OFFLINE = re.compile("OfflineMode|LocalEntryNotFound|couldn't connect to|failure in name resolution|Network is unreach")
+COPIES = ("note: the hosts have copies of the files, which agree only at barriers, and folders are listed in sorted "
+          "order. --mount shares a folder itself")
 NOT_JOINED = ("the script {} init_process_group, so each of its {} ranks works on a copy of its own, and nothing is "
               "summed. Give Lightning's Trainer or Fabric strategy=\"ddp\" and num_nodes={}. For a script that isn't "
               "written for torchrun, use mycel.torch.together")
@@ -17,15 +19,20 @@ def shorten(path: str) -> str:
     return os.path.abspath(path) if relative.startswith("..") else relative
 
 
+def name_flags(path: str) -> str:
+    """The flags that give the other hosts a path."""
+    return f"--send {path}, or --output if the script writes it. --mount DIR shows them a whole folder"
+
+
 def find(text: str, member: str, payload: Payload) -> Iterator[str]:
     lines = [re.sub(r"^\[rank\d+\]: ", "", line) for line in text.splitlines()[-LAST_LINES:]]
     message = "\n".join(line for line in lines if not line.startswith(" "))  # without the traceback's frames
     words = [*re.findall(r"""['"]([^'"\n]+)['"]""", message), *re.findall(r"[\w~.-]*[/.][\w./-]*\w", message)]
     if module := re.search(r"No module named '([\w.]+)'", message):
-        yield (f"{member} lacks the module {module[1]}. If it is yours, add --send with its folder; "
+        yield (f"{member} lacks the module {module[1]}. If it is yours, add --send or --mount with its folder; "
                "else its owner must install it in the environment of --lend-python")
     elif path := next(filter(payload.lacks, words), None):
-        yield f"{member} lacks {shorten(path)}: add --send {shorten(path)}, or --output if the script writes it"
+        yield f"{member} lacks {shorten(path)}: add {name_flags(shorten(path))}"
     elif OFFLINE.search(text):
         yield (f"ranks on {member} have no network. Download the files here first: the hub's cached ones are sent, "
                "and others with --send. Or add --network, if its owner lends that")
@@ -33,4 +40,4 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
         yield "ranks can't reach MASTER_ADDR on another host: only the process groups of torch.distributed span hosts"
     elif re.search("No such file|not found|does not exist|(n't|not) find", message):
         yield (f"{member} has only the files that the plan lists. --send PATH adds others, and '--output .' shares all "
-               "that ranks make in the working folder")
+               "that ranks make in the working folder. '--mount .' does both")

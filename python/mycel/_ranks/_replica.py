@@ -1,12 +1,14 @@
-"""One host's copy of the folder of --output: it finds the changes of this host's ranks, and applies those of others."""
+"""One host's copy of a folder of --output: it finds the changes of this host's ranks, and applies those of others."""
 import contextlib
 import fcntl
+import filecmp
 import glob
 import os
 import signal
 import stat
 from collections.abc import Callable, Iterator
 
+from mycel._ranks import _transfer
 from mycel._ranks._transfer import ABSENT, FILE, FOLDER, INBOX_PREFIX, LINK, Entries, Entry, Inbox, file_entry
 from mycel._workers._world import is_within
 
@@ -33,37 +35,55 @@ def _written_inodes() -> Iterator[tuple[int, int]]:
 
 
 class Replica:
-    """`is_private` tells the paths that stay on this host."""
+    """`is_private` tells the paths that stay on this host. `discard` takes a file that another host has deleted."""
 
-    def __init__(self, root: str, is_private: Callable[[str], bool] = lambda _: False) -> None:
-        self.root, self._is_private = os.path.realpath(root), is_private
+    def __init__(self, root: str, is_private: Callable[[str], bool] = lambda _: False,
+                 discard: Callable[[str], None] = os.remove) -> None:
+        self.root, self._is_private, self._discard = os.path.realpath(root), is_private, discard
         self.outward_links: set[str] = set()  # they don't travel
-        self.known = dict(self._walk(""))  # the state that the other hosts have, or will get
+        self.unreadable: set[str] = set()  # nor do these, as of the latest scan
+        self.missed: set[str] = set()  # another host's version came while this one had its own
+        self.known: Entries = {}  # the state that the other hosts have, or will get
+        self.known.update(self._walk(""))
 
     def _look(self, name: str) -> Entry:
         path = os.path.join(self.root, name)
-        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+        try:
             state = os.lstat(path)
-            if stat.S_ISREG(state.st_mode):
-                return file_entry(state)
-            if stat.S_ISDIR(state.st_mode):
-                return Entry(FOLDER)
-            if stat.S_ISLNK(state.st_mode) and is_within(real := os.path.realpath(path), self.root):
-                return Entry(LINK, target=os.path.relpath(real, os.path.dirname(path)))
+        except (FileNotFoundError, NotADirectoryError):
+            return MISSING
+        except PermissionError:  # a closed folder mustn't look like an emptied one
+            return self.known.get(name, MISSING)
+        if stat.S_ISREG(state.st_mode):
+            return file_entry(state)
+        if stat.S_ISDIR(state.st_mode):
+            return Entry(FOLDER, mode=state.st_mode & _transfer.PERMISSIONS)
+        if stat.S_ISLNK(state.st_mode) and is_within(real := os.path.realpath(path), self.root):
+            return Entry(LINK, target=os.path.relpath(real, os.path.dirname(path)))
         return MISSING
 
+    def _is_unreadable(self, name: str, entry: Entry) -> bool:
+        path = os.path.join(self.root, name)
+        if entry.kind == LINK or entry == self.known.get(name):  # a new mode would have changed the entry
+            return False
+        return not _transfer.is_readable(path) and os.path.lexists(path)
+
     def _walk(self, folder: str) -> Iterator[tuple[str, Entry]]:
-        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError, PermissionError):
             for leaf in os.listdir(os.path.join(self.root, folder)):
                 name = folder + leaf
                 if leaf.startswith((INBOX_PREFIX, "__pycache__")) or self._is_private(os.path.join(self.root, name)):
                     continue
-                if (entry := self._look(name)) != MISSING:
+                entry = self._look(name)
+                if entry == MISSING:
+                    if os.path.islink(os.path.join(self.root, name)):
+                        self.outward_links.add(name)
+                elif self._is_unreadable(name, entry):
+                    self.unreadable.add(name)
+                else:
                     yield name, entry
-                elif os.path.islink(os.path.join(self.root, name)):
-                    self.outward_links.add(name)
-                if entry.kind == FOLDER:
-                    yield from self._walk(name + "/")
+                    if entry.kind == FOLDER:
+                        yield from self._walk(name + "/")
 
     def _find_open(self, entries: Entries) -> set[str]:
         found = {name for name, entry in entries.items()
@@ -80,12 +100,13 @@ class Replica:
 
     def find_changes(self) -> Entries:
         """All that differs from `known`, but for files that are still being written."""
+        self.unreadable.clear()
         present = dict.fromkeys(self.known, MISSING) | dict(self._walk(""))
         changes = {name: entry for name, entry in present.items() if self.known.get(name) != entry}
         for name in self._find_open(changes):
             del changes[name]
         for name in [name for name, entry in changes.items() if entry == MISSING]:
-            if self._look(name) != MISSING and self.stays_inside(name, MISSING):  # private, but another host's
+            if self._look(name) != MISSING and self.stays_inside(name, MISSING):  # private or unreadable
                 del changes[name]
         return changes
 
@@ -93,7 +114,18 @@ class Replica:
         """The known files that are being written anew, and are still shorter than they were."""
         return self._find_open({name: old for name, old in self.known.items() if self._look(name).size < old.size})
 
+    def differs(self, name: str, entry: Entry, inbox: Inbox) -> bool:
+        """Whether a choice between another host's version and this one's loses anything."""
+        present = self._look(name)
+        if present.kind == entry.kind == FILE:
+            try:
+                return not filecmp.cmp(os.path.join(self.root, name), inbox.paths[name], shallow=False)
+            except OSError:
+                return True
+        return FILE in (present.kind, entry.kind) or present.target != entry.target
+
     def note(self, changes: Entries) -> None:
+        self.missed.difference_update(changes)
         for name, entry in changes.items():
             if entry == MISSING:
                 self.known.pop(name, None)
@@ -108,10 +140,10 @@ class Replica:
     def _remove(self, name: str) -> bool:
         """A folder stays if this host has written something into it."""
         path = os.path.join(self.root, name)
-        if self._look(name).kind == FOLDER and os.listdir(path):
+        if self._look(name).kind == FOLDER and (not _transfer.is_readable(path) or os.listdir(path)):
             return False
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            (os.rmdir if self._look(name).kind == FOLDER else os.remove)(path)
+            (os.rmdir if self._look(name).kind == FOLDER else self._discard)(path)
         self.known.pop(name, None)
         return True
 
@@ -129,4 +161,5 @@ class Replica:
             elif changes[name] != MISSING:
                 inbox.place(name, changes[name], os.path.join(self.root, name))
                 self.note({name: self._look(name)})
+        self.missed = (self.missed | changes.keys()) - names
         return names

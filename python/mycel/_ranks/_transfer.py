@@ -1,5 +1,6 @@
 """Files over a line. They wait in an inbox until their list follows, so nobody ever sees half a file."""
 import asyncio
+import contextlib
 import os
 import shutil
 import stat
@@ -13,6 +14,7 @@ from mycel._ranks._line import Line
 PIECE_BYTES = 512 << 10
 CLOCK_TICK_SECONDS = 0.011  # within one, a second write leaves a file's time as it is
 INBOX_PREFIX = ".mycel-incoming-"
+PERMISSIONS = 0o777  # the bits of a mode that travel
 FILE, FOLDER, LINK, ABSENT = "file", "folder", "link", "absent"
 
 
@@ -20,7 +22,7 @@ class Entry(NamedTuple):
     kind: str
     size: int = 0
     modified_ns: int = 0
-    is_program: bool = False
+    mode: int = PERMISSIONS
     inode: int = 0
     target: str = ""  # of a link
     changed_ns: int = 0  # unlike the time of modification, no program can set it
@@ -31,8 +33,18 @@ Rows = dict[str, list[Any]]  # the same, as JSON has them
 
 
 def file_entry(state: os.stat_result) -> Entry:
-    return Entry(FILE, state.st_size, state.st_mtime_ns, bool(state.st_mode & stat.S_IXUSR), state.st_ino,
+    return Entry(FILE, state.st_size, state.st_mtime_ns, state.st_mode & PERMISSIONS, state.st_ino,
                  changed_ns=state.st_ctime_ns)
+
+
+def is_readable(path: str | os.PathLike[str]) -> bool:
+    return os.access(path, os.R_OK | os.X_OK if os.path.isdir(path) else os.R_OK)
+
+
+def read_umask() -> int:
+    umask = os.umask(0o077)  # the call that reads it also sets it
+    os.umask(umask)
+    return umask
 
 
 def read_entries(rows: Rows) -> Entries:
@@ -53,12 +65,12 @@ async def _send_file(line: Line, name: str, path: str, entry: Entry) -> bool:
                 await line.drain()
             # A file that was renamed or deleted meanwhile is still whole.
             return file_entry(os.fstat(file.fileno()))._replace(changed_ns=entry.changed_ns) == entry
-    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+    except (FileNotFoundError, NotADirectoryError, IsADirectoryError, PermissionError):
         return False
 
 
 async def send(line: Line, root: str, entries: Mapping[str, Entry]) -> Entries:
-    """Sends the files among the entries. Returns the entries, less the files that have changed since."""
+    """Sends the files among the entries. Returns the entries, less the files that have changed or can't be read."""
     return {name: entry for name, entry in entries.items()
             if entry.kind != FILE or await _send_file(line, name, os.path.join(root, name), entry)}
 
@@ -79,15 +91,17 @@ class Inbox:
 
     def place(self, name: str, entry: Entry, path: str) -> None:
         """Makes the entry appear at `path`."""
-        os.makedirs(path if entry.kind == FOLDER else os.path.dirname(path), exist_ok=True)
-        if entry.kind == LINK:
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        if entry.kind == FOLDER:
+            os.makedirs(path, entry.mode & PERMISSIONS | stat.S_IRWXU, exist_ok=True)  # its files are still to come
+        elif entry.kind == LINK:
             if os.path.lexists(path):
                 os.remove(path)
             os.symlink(entry.target, path)
         elif entry.kind == FILE:
             received = self.paths[name]
-            if entry.is_program:
-                os.chmod(received, os.stat(received).st_mode | stat.S_IXUSR)
+            with contextlib.suppress(OSError):  # a disk without modes
+                os.chmod(received, entry.mode & PERMISSIONS)
             os.utime(received, ns=(entry.modified_ns, entry.modified_ns))
             if os.path.isdir(path):  # `move` would put the file inside
                 raise IsADirectoryError(f"{path} is a folder")

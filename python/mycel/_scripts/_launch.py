@@ -12,7 +12,7 @@ import pathlib
 import shlex
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from mycel._base import _secret_files, _version
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 Place = str | os.PathLike[str]
+PathFilter = Callable[[pathlib.Path], bool]
 Groups = dict[str, list[pathlib.Path]]  # files, by the names under which the plan lists them
 Folder = dict[pathlib.Path, _launch_store.Source]
 
@@ -53,7 +54,7 @@ def _is_secret(path: pathlib.Path) -> bool:
     return is_secret
 
 
-def _walk(path: pathlib.Path, above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
+def _walk(path: pathlib.Path, is_wanted: PathFilter, above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
     """Follows links, except those that lead in a circle. It yields files and folders."""
     if path.name == "__pycache__" or _is_secret(path):
         return
@@ -65,18 +66,19 @@ def _walk(path: pathlib.Path, above: tuple[pathlib.Path, ...] = ()) -> Iterator[
         yield path
     elif path.is_dir() and (real := path.resolve()) not in above:
         yield path
-        for inner in sorted(path.iterdir()):
-            yield from _walk(inner, (*above, real))
+        for inner in filter(is_wanted, sorted(path.iterdir())):
+            yield from _walk(inner, is_wanted, (*above, real))
 
 
-def _named_paths(send: Place | Iterable[Place]) -> Groups:
+def _named_paths(send: Place | Iterable[Place], is_wanted: PathFilter = lambda _: True) -> Groups:
+    """`is_wanted` judges the paths inside of named folders."""
     places = [send] if isinstance(send, str | os.PathLike) else list(send)
     if places and not _secret_files.can_recognise():
         raise UsageError(_secret_files.OLD_LIBRARY)
     for place in places:
         if not _absolute(place).exists():
             raise UsageError(f"send names {os.fspath(place)}, which doesn't exist")
-    return {os.fspath(place): list(_walk(_absolute(place))) for place in places}
+    return {os.fspath(place): list(_walk(_absolute(place), is_wanted)) for place in places}
 
 
 def _module_files(tops: list[pathlib.Path]) -> list[pathlib.Path]:

@@ -3,12 +3,14 @@ import glob
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
 from harness import GUARD, World, case, equal, expect, until
 from support.apps import environment
-from support.rank_jobs import Job, await_mesh, lends, mesh, script, stand_in, write
+from support.doctor import small_disk
+from support.rank_jobs import Job, await_mesh, hand_over, lends, mesh, script, stand_in, write
 
 COVERS = ("node/task/ranks", "python/mycel/_ranks")
 MAIN_CASES = ()
@@ -100,6 +102,102 @@ def a_stopped_rank_leaves_no_half_file(world: World) -> None:
 
 
 @case
+def a_lenders_cleanup_destroys_no_file(world: World) -> None:
+    """Ben's owner deletes a folder of the copy, and in a second job the whole copy."""
+    python = stand_in(world)
+    anna, ben = mesh(world, 2, python)
+    project = write(world, "old/best.pt", "three weeks").parents[1]
+    name = script(world, """
+        if rank:
+            Path("scratch").touch()
+        barrier()
+        if rank:
+            os.remove("scratch")
+        print("waits")
+        wait_for(sys.argv[1])
+        barrier()
+        barrier()
+        assert not os.path.exists("scratch") and bool(list(Path().glob("mycel-kept*"))) == (rank == 0)""")
+
+    def start(flag: str) -> tuple[Job, str]:
+        job = Job(world, anna, python, "--trust=ben", "--output=.", name, flag).says("waits", 2)
+        until(lambda: len(glob.glob(f"{ben.home}/tasks/*/*/files/starter")) == 1, "ben has one copy")
+        return job, glob.glob(f"{ben.home}/tasks/*/*/files/starter")[0]
+
+    job, mirror = start("go")
+    shutil.rmtree(f"{mirror}{project}/old")
+    write(world, "go", "")
+    job.ends(0, "has deleted old/best.pt", "-deleted, and stay there until you delete them", "agree only at barriers")
+    kept = [path for path in project.glob("mycel-kept-*-deleted/**/*") if path.is_file()]
+    equal([(path.name, path.read_text()) for path in kept], [("best.pt", "three weeks")], "the files that are aside")
+
+    job, mirror = start("never")
+    os.rename(mirror, f"{mirror}-trash")
+    job.ends(1, "its owner has deleted the job's files")
+    expect((project / name).exists(), "the script is in its place")
+
+
+@case
+def copies_keep_modes_and_name_conflicts(world: World) -> None:
+    """Three hosts write to several folders of --output. One lies inside another, and one behind a link."""
+    python = stand_in(world)
+    anna, *_ = mesh(world, 3, python)
+    project = write(world, "out/private", "old").parents[1]
+    (project / "out/private").chmod(0o600)
+    (project / "out/far").symlink_to(write(world, "elsewhere/before", "").parent)
+    name = script(world, """
+        import socket
+        log = open("logs/log", "w")
+        barrier()
+        if rank == 0:
+            log.write("loss")
+            log.close()
+        barrier()
+        log.close()
+        files = [open(path, "w") for path in ("out/rows", "out/scores", "out/equal")]
+        barrier()
+        for file, text in zip(files, [rank, rank, "equal"]):
+            print(text, file=file)
+            file.close()
+        Path("out/inner", socket.gethostname()).touch()
+        if rank == 1:
+            assert socket.gethostbyname(socket.gethostname()) == "127.0.0.1"
+            Path("out/private").write_text("new")
+            Path("out/far/tool").touch()
+            os.chmod("out/far/tool", 0o751)
+        barrier()
+        assert Path("logs/log").read_text() == "loss" and len(os.listdir("out/inner")) == 3
+        assert [os.stat(path).st_mode & 0o777 for path in ("out/private", "out/far/tool")] == [0o600, 0o751]""")
+    outputs = [f"--output={folder}" for folder in ("out/inner", "out", "logs", "out/far")]
+    text = Job(world, anna, python, "--trust=ben,cleo", *outputs, name).ends(0, "With --mount")
+    equal(sorted(re.findall(r"several hosts have written \S*/(\w+),", text)), ["log", "rows", "scores"], "conflicts")
+    equal((project / "out/private").read_text(), "new", "the private file")
+
+
+@case
+def unreadable_files_end_no_job(world: World) -> None:
+    """They are named, on either side. A folder that becomes unreadable doesn't count as deleted."""
+    python = stand_in(world)
+    anna, _ = mesh(world, 2, python)
+    closed = [write(world, "out/theirs", "x"), write(world, "out/lost+found/a", "x").parent, write(world, "data/b", "x")]
+    for path in closed:
+        path.chmod(0)
+    result = write(world, "out/results/a", "stays")
+    name = script(world, """
+        if rank:
+            os.chmod("out/results", 0)
+            Path("out/locked").touch(0)
+            Path("stray").touch(0)
+        barrier()""")
+    text = Job(world, anna, python, "--trust=ben", "--output=out", "--send=data", name).ends()
+    closed[1].chmod(0o700)
+    equal(sorted(re.findall(r"([^/]+) can't be read on ben", text)), ["locked", "results", "stray"], "ben's")
+    if os.stat(world.folder).st_uid:  # root reads everything
+        equal(sorted(re.findall(r"([^/]+) can't be read on this", text)), ["b", "lost+found", "theirs"], "anna's")
+    equal(result.read_text(), "stays", "the file in the closed folder")
+
+
+@case
 def sent_files_travel_once(world: World) -> None:
     """A lender keeps them for the next job. A cached data set of the same name doesn't take their place."""
     python = stand_in(world)
@@ -118,6 +216,24 @@ def sent_files_travel_once(world: World) -> None:
         Job(world, anna, python, "--trust=ben", "--send=data", name).ends(0, f"on ben] reads {3 * letter}")
         equal(anna.json("status", status=None)["tx_bytes"] - before > 30e6, is_new, "whether the file has travelled")
         until(lambda: len(glob.glob(f"{ben.home}/tasks/kept-*/*")) == 1, "ben keeps the last version alone")
+
+
+@case
+def kept_files_count_as_free_room(world: World) -> None:
+    """A job may fill half of 180 MiB. It runs again beside its kept files, and these go when the disk is nearly full."""
+    python = stand_in(world)
+    disk = small_disk(world, "ben", "200m,mode=700")
+    hand_over(world, disk)
+    anna, _ = mesh(world, 2, python)
+    write(world, "data", "x" * (68 << 20))
+    name = script(world, "time.sleep(3)  # the sandbox measures its folder meanwhile")
+    for _ in range(2):
+        Job(world, anna, python, "--trust=ben", "--send=data", name).ends(0, "2 ranks on 2 hosts")
+        until(lambda: glob.glob(f"{disk}/tasks/kept-*/*"), "ben keeps the file")
+    until(lambda: not glob.glob(f"{disk}/tasks/*/worker-*"), "ben has removed the job's other files")
+    pathlib.Path(disk, "filler").write_bytes(bytes(shutil.disk_usage(disk).free - (22 << 20)))
+    until(lambda: not glob.glob(f"{disk}/tasks/kept-*"), "ben drops the kept files")
+    Job(world, anna, python, "--trust=ben", name).ends(0, "2 ranks on 2 hosts")
 
 
 @case

@@ -91,6 +91,18 @@ static void a_reach_comes_through(void **state)
     assert_false(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
 }
 
+static void a_host_name_comes_through(void **state)
+{
+    struct sandbox_order order = {.folder = "/top/run/1-1", .words = (const char *const[]){"true", NULL}};
+    assert_true(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
+    assert_null(back.order.host_name);
+    order.host_name = "mycel-0a1b2c3d";
+    assert_true(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
+    assert_string_equal(back.order.host_name, order.host_name);
+    order.host_name = "two\nlines";  // it goes into /etc/hosts
+    assert_false(holder_order_read(packet, holder_order_write(&order, packet), "/top", &back));
+}
+
 static bool takes(const char *folder, const char *sent, const char *name)
 {
     const char *const words[] = {"true", NULL};
@@ -286,6 +298,7 @@ int main(void)
     const struct CMUnitTest pure[] = {
         cmocka_unit_test(an_order_comes_through_whole),
         cmocka_unit_test(a_reach_comes_through),
+        cmocka_unit_test(a_host_name_comes_through),
         cmocka_unit_test(an_order_leads_nowhere_else),
         cmocka_unit_test(others_are_not_served),
     };

@@ -1,0 +1,42 @@
+"""Files of --output that predate the job, and that vanished on a lender. A scan can't tell whether a rank deleted them
+or the lender's owner did. So the deletion spreads, but this machine moves its files aside."""
+import os
+import re
+import shutil
+
+from mycel._ranks._console import plain
+from mycel._scripts._launch import say
+
+FOLDER_NAME = re.compile(r"mycel-kept-[0-9a-f]{8}-deleted")
+MAX_NAMED = 8
+
+
+class DeletedFiles:
+    """`root` is the real path of a folder of --output."""
+
+    def __init__(self, root: str, job_id: str) -> None:
+        self.protected: set[str] = set()  # the paths at the job's start
+        self._base = os.getcwd() if os.access(".", os.W_OK) else root
+        self._folder = os.path.join(self._base, f"mycel-kept-{job_id[:8]}-deleted")
+        self._untold: list[str] = []
+
+    def discard(self, path: str) -> None:
+        if path not in self.protected:
+            os.remove(path)
+            return
+        name = path.removeprefix(self._base + "/")
+        place = os.path.join(self._folder, name.lstrip("/"))
+        os.makedirs(os.path.dirname(place), exist_ok=True)
+        shutil.move(path, place)
+        self.protected.remove(path)
+        self._untold.append(name)
+
+    def report(self, member: str) -> None:
+        if not self._untold:
+            return
+        shown = ", ".join(sorted(self._untold)[:MAX_NAMED])
+        if len(self._untold) > MAX_NAMED:
+            shown += f" and {len(self._untold) - MAX_NAMED} more"
+        say(f"a rank on {member}, or that machine's owner, has deleted {plain(shown)}. Files from before the job "
+            f"are moved to {os.path.relpath(self._folder)}, and stay there until you delete them")
+        self._untold.clear()
