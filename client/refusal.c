@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 
-_Static_assert(REFUSAL_STARTING == 6 && REFUSAL_LACKS_PYTHON == 10 && REFUSALS == 15,
+_Static_assert(REFUSAL_STARTING == 6 && REFUSAL_LACKS_PYTHON == 10 && REFUSALS == 16,
                "as python/mycel/_base/_refusals.py");
 
 static const char *const words[REFUSALS] = {
@@ -23,6 +23,7 @@ static const char *const words[REFUSALS] = {
     [REFUSAL_TOTAL_TOO_LARGE] = "the total has more than",
     [REFUSAL_NO_VECTOR] = "no program gave a vector",
     [REFUSAL_CANCELLED_JOB] = "has cancelled the job",
+    [REFUSAL_OWNERS_TASKS] = "runs its owner's tasks",
 };
 
 const char *refusal_words(enum task_refusal refusal)

@@ -21,6 +21,7 @@ enum task_refusal {
     REFUSAL_TOTAL_TOO_LARGE,
     REFUSAL_NO_VECTOR,
     REFUSAL_CANCELLED_JOB,  // `mycel torchrun` leaves this member out of its restarts
+    REFUSAL_OWNERS_TASKS,
     REFUSALS
 };
 

@@ -86,9 +86,10 @@ enum core_err gossip_open(struct gossip **out, const struct gossip_options *opti
     g->ticked_ms = now_ms;
     g->self =
         (struct member_record){.id = *self, .incarnation = o->incarnation, .host = o->host, .watchers = g->watchers};
-    const uint32_t bits = LEVEL_BIT_HIDDEN | LEVEL_BIT_HELPER | LEVEL_BIT_STOPPED | LEVEL_BIT_EPHEMERAL;
+    const uint32_t bits =
+        LEVEL_BIT_HIDDEN | LEVEL_BIT_HELPER | LEVEL_BIT_STOPPED | LEVEL_BIT_EPHEMERAL | LEVEL_BIT_DORMANT;
     const uint32_t random = ((uint32_t)rng_u64(&g->rng) & ~bits) | (o->helper ? LEVEL_BIT_HELPER : 0) |
-                            (o->ephemeral ? LEVEL_BIT_EPHEMERAL : 0);
+                            (o->ephemeral ? LEVEL_BIT_EPHEMERAL : 0) | (o->dormant ? LEVEL_BIT_DORMANT : 0);
     g->self.session = level_session(self, level_with_line(random, o->line), LEVEL_NOW - o->levels_behind);
     g->self.site = keep(g->site, o->site);
     g->self.name = keep(g->name, o->name);
@@ -460,6 +461,11 @@ void gossip_stopped_set(struct gossip *g, bool stopped, uint64_t now_ms, struct 
     const uint64_t before = g->self.session;
     set_session_bit(g, LEVEL_BIT_STOPPED, stopped, LEVEL_STOPS, now_ms, out);
     if (stopped && g->self.session != before) send_last_record(g, out);
+}
+
+void gossip_dormant_set(struct gossip *g, bool dormant, uint64_t now_ms, struct outbox *out)
+{
+    set_session_bit(g, LEVEL_BIT_DORMANT, dormant, LEVEL_1_7, now_ms, out);
 }
 
 void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct outbox *out)

@@ -86,6 +86,7 @@ struct gossip_options {
     struct core_hash host;
     uint64_t incarnation;  // at least 1 above that of every earlier start (1 if unknown: the mesh corrects it)
     bool helper;           // it only forwards for others, and takes part in no work
+    bool dormant;          // at its start, as in gossip/level.h
     bool ephemeral;        // as gossip/members.h says
     uint32_t line;         // class of this peer's line, as in gossip_line_set
     struct gossip_callbacks callbacks;
@@ -125,6 +126,7 @@ struct gossip_member {
     bool helper;      // as in gossip_options
     bool ephemeral;   // as in gossip_options
     bool stopped;     // it announced its stop (gossip_stopped_set)
+    bool dormant;     // it needs no share of its host (gossip_dormant_set)
     bool site_found;  // its site isn't one that its owner named
     uint32_t line;    // class of its line (gossip/level.h); 0: unknown
     uint64_t incarnation;
@@ -213,6 +215,8 @@ void gossip_hidden_set(struct gossip *g, bool hidden, uint64_t now_ms, struct ou
 // Announces in this peer's record that it is about to stop, or to sleep with its machine, so that its absence isn't a
 // failure. False once it is awake again. Keep the links open until the outbox is sent.
 void gossip_stopped_set(struct gossip *g, bool stopped, uint64_t now_ms, struct outbox *out);
+// Announces whether this peer is dormant (gossip/level.h).
+void gossip_dormant_set(struct gossip *g, bool dormant, uint64_t now_ms, struct outbox *out);
 // Sets the class of this peer's line. Its record is renewed if the line is more than twice as fast or slow as
 // announced.
 void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct outbox *out);

@@ -411,6 +411,7 @@ static bool same_bytes(struct slice a, struct slice b)
 
 static bool is_notable(const struct member_record *a, const struct member_record *b)
 {
+    if (level_dormant(&a->id, a->session) != level_dormant(&b->id, b->session)) return true;
     return a->incarnation != b->incarnation || level_hidden(&a->id, a->session) != level_hidden(&b->id, b->session) ||
            level_stopped(&a->id, a->session) != level_stopped(&b->id, b->session) || a->left != b->left ||
            !hash_equal(&a->host, &b->host) || a->located != b->located ||

@@ -536,6 +536,12 @@ enum core_err peer_addresses_set(struct peer *p, struct slice addresses, uint64_
     return err;
 }
 
+void peer_dormant_set(struct peer *p, bool dormant, uint64_t now_ms, struct outbox *out)
+{
+    gossip_dormant_set(p->gossip, dormant, now_ms, peer_step_begin(p, now_ms));
+    peer_step_finish(p, now_ms, out);
+}
+
 void peer_hidden_set(struct peer *p, bool hidden, uint64_t now_ms, struct outbox *out)
 {
     gossip_hidden_set(p->gossip, hidden, now_ms, peer_step_begin(p, now_ms));

@@ -192,6 +192,7 @@ uint32_t peer_members_forget(struct peer *p, const struct core_id *ids, uint32_t
                              struct outbox *out);
 // As gossip_hidden_set. Runs that this peer enters later don't ask it to sum in its first round.
 void peer_hidden_set(struct peer *p, bool hidden, uint64_t now_ms, struct outbox *out);
+void peer_dormant_set(struct peer *p, bool dormant, uint64_t now_ms, struct outbox *out);  // as gossip_dormant_set
 // Limits the memory that runs side by side may keep together; 0, the default: no limit. The first run always goes on.
 void peer_memory_limit_set(struct peer *p, uint64_t bytes);
 CORE_MUST_USE enum core_err peer_cast(struct peer *p, enum cast_topic topic, struct slice payload, uint64_t now_ms,

@@ -21,6 +21,7 @@
 #include "node/vote_handover.h"
 #include "node/net/bulk_inbox.h"
 #include "node/store/keeper.h"
+#include "node/host_share.h"
 #include "node/lending.h"
 #include "node/look/http.h"
 #include "node/look/map.h"
@@ -56,6 +57,7 @@ struct node {
     struct devices devices;
     struct rest_control rest_control;
     struct lending lending;
+    struct host_share host_share;
     struct borrowers borrowers;
     struct shared_store store;
     struct blobs blobs;

@@ -122,6 +122,8 @@ struct driver {
     // Deletes some stored data of the kind `what`, to free disk space. False: there is none.
     bool (*give_up)(void *own, enum disk_spare what);
     void (*lending)(void *own);  // the owner has changed what the peer lends (node/lending.h)
+    // Does it run work that would end with another share of the host (node/host_share.h)?
+    bool (*needs_share)(const void *own);
 
     // ---- apps ----
     void (*cancelled)(void *own, struct app *app, uint64_t call);  // it wants no answer to the call any more

@@ -35,25 +35,6 @@ enum {
 
 // ---- once a second ----
 
-// Computes this peer's part of the machine, by the live peers on its host.
-static void share_machine(struct node *n)
-{
-    const struct gossip *g = peer_gossip(n->protocol.peer);
-    uint32_t peers = 0, index = 0;
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (!hash_equal(&m.host, &n->self.host) || (!m.self && m.state != GOSSIP_ALIVE && m.state != GOSSIP_SUSPECT))
-            continue;
-        if (m.self) index = peers;
-        peers++;
-    }
-    if (peers) (void)devices_share(&n->devices, index, peers);
-    if (n->blobs.limit == n->devices.memory_bytes / 2) return;  // `lend` also changes the limit
-    n->blobs.limit = n->devices.memory_bytes / 2;
-    peer_memory_limit_set(n->protocol.peer, n->devices.memory_bytes / 2);
-}
-
 static uint32_t jobs_waiting(struct node *n)
 {
     return devices_load(&n->devices) + worker_load(&n->rt.sums) + worker_load(&n->rt.io);
@@ -84,7 +65,8 @@ static void each_second(struct node *n)
     devices_tick(&n->devices);
     bulk_parts_tick(&n->bulk_inbox.parts, n->rt.now_ms);
     rest_control_second(&n->rest_control);
-    if (n->members.changed) share_machine(n);
+    if (n->members.changed) host_share_review(&n->host_share, &n->work);
+    host_share_second(&n->host_share, &n->work);
     members_file_tick(&n->members);
     standings_file_save(&n->rt);
     self_line_keep(&n->self, &n->rt, peer_line(n->protocol.peer));
@@ -269,7 +251,8 @@ enum core_err node_loop(struct node *n, int signals)
         }
         if (n->rt.disk.lost) err = n->rt.disk.err;
         // At once where that is cheap: a worker keeps the processors that it begins with.
-        if (n->members.changed && gossip_member_count(peer_gossip(n->protocol.peer)) <= FEW_MEMBERS) share_machine(n);
+        if (n->members.changed && gossip_member_count(peer_gossip(n->protocol.peer)) <= FEW_MEMBERS)
+            host_share_review(&n->host_share, &n->work);
         each_second(n);
         if (n->rt.state == NODE_GOING) drivers_going(&n->drivers);
         vote_handover_tick(&n->vote_handover);

@@ -109,6 +109,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
     struct peer_options options = {
         .gossip = {.key = n->self.key,
                    .helper = n->self.helper,
+                   .dormant = n->self.helper || n->lending.nothing,
                    .ephemeral = n->self.settings.ephemeral,
                    .ephemeral_ms = n->self.day_ms < SELF_DAY_MS ? (uint32_t)n->self.day_ms : 0,
                    .levels_behind = n->self.levels_behind,

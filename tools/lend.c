@@ -11,6 +11,7 @@
 #include "node/clock.h"
 #include "node/lent_python.h"
 #include "tools/cli/client.h"
+#include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"
 
 static bool is_on(const struct args *args, const char *flag)
@@ -223,41 +224,82 @@ int command_lend(struct call *call)
     return lend(call, fields);
 }
 
-// Waits until no part runs on the peer, or until `end_ms`. `parts` receives the number of those that still do.
-static int drain(struct call *call, uint64_t end_ms, int *parts)
+// The work that a drain still waits for.
+struct drain {
+    bool awaits_own_jobs;  // a stop would end them, but a pause doesn't
+    bool has_begun;        // the peer takes no further work
+    uint32_t parts;
+    json_t *jobs;  // as in running_jobs.h
+};
+
+// Renews the drain, and looks at the peer's work. The first look only finds out whether the drain may begin.
+static int renew_drain(struct call *call, struct drain *d)
+{
+    json_t *answer;
+    if (d->has_begun) {
+        const int status = client_ask(call, "task_drain", NULL, CLIENT_PATIENCE_MS, &answer);
+        d->parts = (uint32_t)field_number(answer, "parts", 0);
+        json_decref(answer);
+        if (status) return status;
+    }
+    const int status = client_ask(call, "status", NULL, CLIENT_PATIENCE_MS, &answer);
+    if (!answer) return status;  // with an answer, the status only tells the peer's health
+    json_object_clear(d->jobs);
+    running_jobs_add(d->jobs, json_object_get(answer, "work"), d->awaits_own_jobs);
+    const bool begins = !d->has_begun && !running_jobs_end_by_drain(answer);
+    json_decref(answer);
+    d->has_begun |= begins;
+    return begins ? renew_drain(call, d) : 0;
+}
+
+// Waits until no part and no job runs on the peer, or until `end_ms`.
+static int drain(struct call *call, uint64_t end_ms, struct drain *d)
 {
     enum { AGAIN_NS = 500000000 };
-    char count[TEXT_SIZE];
-    for (*parts = 0;; nanosleep(&(struct timespec){.tv_nsec = AGAIN_NS}, NULL)) {
-        json_t *answer;
-        const int status = client_ask(call, "task_drain", NULL, CLIENT_PATIENCE_MS, &answer), before = *parts;
-        *parts = (int)field_number(answer, "parts", 0);
-        json_decref(answer);
-        if (status || !*parts || node_clock_ms() >= end_ms) return status;
-        if (*parts != before) output_note(&call->out, "Waiting for %s.", text_things(count, *parts, "running part"));
+    char work[RUNNING_TEXT_SIZE], told[RUNNING_TEXT_SIZE] = "";
+    for (;; nanosleep(&(struct timespec){.tv_nsec = AGAIN_NS}, NULL)) {
+        const int status = renew_drain(call, d);
+        running_work_text(work, d->parts, d->jobs);
+        if (status || !work[0] || node_clock_ms() >= end_ms) return status;
+        if (strcmp(work, told) != 0) output_note(&call->out, "Waiting for %s.", work);
+        memcpy(told, work, sizeof told);
     }
+}
+
+static int report_drain(const struct call *call, const struct drain *d)
+{
+    char text[RUNNING_TEXT_SIZE];
+    const bool has_jobs = json_object_size(d->jobs) > 0;
+    if (call->out.json) {
+        json_t *rows = json_array(), *row;
+        const char *id;
+        json_object_foreach(d->jobs, id, row) json_array_append(rows, row);
+        output_json(json_pack("{s:i, s:o}", "parts", (int)d->parts, "jobs", rows));
+    } else if (has_jobs) {
+        printf("Not finished: %s.\n", running_work_text(text, d->parts, d->jobs));
+    } else {
+        printf("%s running.\n", d->parts ? text_things(text, d->parts, "part") : "No part is");
+    }
+    return d->parts || has_jobs ? core_error_exit(CORE_ERR_TIMED_OUT) : 0;
 }
 
 int command_lend_drain(struct call *call)
 {
-    char count[TEXT_SIZE];
-    int parts;
+    struct drain d = {.awaits_own_jobs = true, .jobs = json_object()};
     const uint64_t end_ms = args_has(&call->args, "timeout")
                                 ? node_clock_ms() + 1000 * args_seconds(&call->args, "timeout", 0)
                                 : UINT64_MAX;
-    const int status = drain(call, end_ms, &parts);
-    if (status) return status;
-    if (call->out.json)
-        output_json(json_pack("{s:i}", "parts", parts));
-    else
-        printf("%s running.\n", parts ? text_things(count, parts, "part") : "No part is");
-    return parts ? core_error_exit(CORE_ERR_TIMED_OUT) : 0;
+    int status = drain(call, end_ms, &d);
+    if (!status) status = report_drain(call, &d);
+    json_decref(d.jobs);
+    return status;
 }
 
 int command_lend_pause(struct call *call)
 {
-    int parts;
-    const int status = args_has(&call->args, "drain") ? drain(call, UINT64_MAX, &parts) : 0;
+    struct drain d = {.jobs = json_object()};
+    const int status = args_has(&call->args, "drain") ? drain(call, UINT64_MAX, &d) : 0;
+    json_decref(d.jobs);
     return status ? status : lend(call, json_pack("{s:s}", "action", "pause"));
 }
 

@@ -123,6 +123,7 @@ struct devices {
     uint64_t claims_ms;  // time of the last placement
     struct sched_lanes load;
     uint32_t peers, index;  // number of peers on this host, and this peer's index
+    bool is_dormant;        // the host's other peers use its part, too (node/host_share.h), so it claims no cores
     bool closing;
     _Atomic uint64_t answered_us;  // when a model last wrote text for the owner: trainers pause for it
     _Atomic uint64_t trained_us;   // until then the processor trains: answers for others pause for it

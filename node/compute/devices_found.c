@@ -120,7 +120,7 @@ void devices_place(struct devices *all)
                                     .cpu_rate = all->device[DEVICE_CPU].rates.gflops};
     sched_allocation_gpus(&all->allocation, request.devices_count, &request.limits);
     const struct sched_cpus services = all->placement.services;
-    sched_claims_plan(&all->claims, atomic_load(&all->throttles.root), &request, fresh);
+    sched_claims_plan(&all->claims, all->is_dormant ? NULL : atomic_load(&all->throttles.root), &request, fresh);
     all->claims_ms = all->rt->now_ms;
     atomic_store(&all->throttles.peers, all->peers);
     struct sched_lanes load, before = all->load;

@@ -156,7 +156,8 @@ void load_meter_read(struct load_meter *m, const struct work_parts *p)
     write_bytes(&row, devices, w.size);
     m->row_size = row.size;
     m->at_ms = p->rt->now_ms;
-    for (int i = LOAD_HOSTS; i <= LOAD_DISK_FREE && all->index > 0; i++) numbers[i] = 0;
+    for (int i = LOAD_HOSTS; i <= LOAD_DISK_FREE && (all->index > 0 || all->is_dormant); i++) numbers[i] = 0;
+    if (all->is_dormant) numbers[LOAD_GPUS] = numbers[LOAD_GPUS_BUSY] = 0;  // its host's other peers count them
 }
 
 // ---- JSON ----

@@ -85,6 +85,19 @@ static void work(void *own, uint32_t what, struct slice payload)
         tasks_work(own, what, payload);
 }
 
+// Ranks, scripts, workers and shards end when their GPU, processors or memory are no longer lent. Parts of tasks go on.
+static bool needs_share(const void *own)
+{
+    const struct tasks *tasks = own;
+    if (tasks->claimed_gpus || tasks->shard_bytes) return true;
+    for (const struct warm_channel *c = tasks->warm.first; c; c = c->next) {
+        const bool is_running_worker = c->runs && c->task && c->task->warm;
+        const bool is_needed = c->is_script || warm_holds_arrays(c) || !c->frozen;
+        if (is_running_worker && is_needed) return true;
+    }
+    return false;
+}
+
 static void going(void *own)
 {
     for (struct task *t = ((struct tasks *)own)->first; t; t = t->next)
@@ -271,6 +284,7 @@ const struct driver map_driver = {
     .going = going,
     .news = news,
     .lending = lending,
+    .needs_share = needs_share,
     .status = status,
     .list_work = list_work,
     .arrays = warm_holders_json,

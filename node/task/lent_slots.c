@@ -95,7 +95,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "is stopping");
         return 0;
     }
-    if (all->rt->now_ms < all->drains_ms) {
+    if (all->rt->now_ms < all->drains_ms && !t->outlasts_drain) {
         snprintf(why, TASK_WHY_SIZE, "is being drained");
         return 0;
     }

@@ -140,7 +140,7 @@ static bool takes_slots_from(const struct task_part *running, const struct task 
 {
     if (!running->has_slots) return false;
     if (is_script) return running->is_script && (holder_socket() || id_equal(&running->task->owner, &t->owner));
-    return !running->is_script || task_is_own(t);
+    return !running->is_script || task_evicts_scripts(t);
 }
 
 // The slots that are free for the work of `asker`, with those of `ignored`, which may be NULL.
@@ -277,7 +277,7 @@ static uint32_t slots_needed(const struct task_part *p)
     const struct tasks *all = p->task->all;
     char why[SCHED_WHY_SIZE];
     const uint32_t wanted = slots_for(p, why);
-    if (!wanted || p->is_script || task_is_own(p->task)) return wanted;
+    if (!wanted || p->is_script || task_evicts_scripts(p->task)) return wanted;
     const uint32_t with_filled = wanted + filled_slots(all), slots = room_of(all).slots;
     return MIN(with_filled, slots);
 }

@@ -55,6 +55,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     if (order.gpus && !(o->affinity && o->affinity->gpu[0])) order.held = &o->task->all->held_gpus;
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
     if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
+    order.dedicated |= o->has_normal_priority;
     if (!err && o->also_hidden) err = hide_files(&reach.reach, o->also_hidden);
     if (!err) err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
     program_reach_close(&reach);

@@ -22,6 +22,7 @@ struct program_order {
     bool whole_paths;                         // it sees the sent files at their original paths (render_places.h)
     const struct sandbox_affinity *affinity;  // NULL: none
     struct sandbox_limits limits;
+    bool has_normal_priority;            // also on a machine that isn't dedicated
     bool maps_sparsely;                  // as sandbox_order's
     const struct lent_reach *also_lent;  // folders that it may read beside the lent ones; may be NULL
     const glob_t *also_hidden;           // files in these that it mustn't read; may be NULL

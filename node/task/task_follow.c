@@ -12,6 +12,7 @@
 #include "node/task/carried_objects.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/live_output.h"
+#include "node/task/ranks/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"
@@ -50,6 +51,7 @@ struct following {
     bool warns;                   // the client wants a `warning` if no member can run the task
     uint64_t fit_ms;              // until then a detached submission waits to hear whether one can; 0: it doesn't
     bool told_halt;
+    uint32_t told_eviction;  // its count, as in struct ranks_eviction
     struct verdicts_told verdicts;
     bool needs_objects;   // the client may fetch carried results from the store
     bool awaits_objects;  // some results weren't reported for that reason
@@ -236,6 +238,14 @@ static void warn(const struct following *f, struct session *s, const struct task
     json_decref(cause);
 }
 
+static void tell_eviction(struct following *f, struct session *s)
+{
+    const struct ranks_eviction *eviction = &f->all->ranks->eviction;
+    if (eviction->count == f->told_eviction || !hash_equal(&eviction->task, &f->run)) return;
+    f->told_eviction = eviction->count;
+    session_send(s, json_pack("{s:o}", "evicted", json_path(eviction->text)));
+}
+
 // A detached submission ends once a worker has accepted its job, or all have refused it. False: it waits for that.
 static bool tell_fit(struct following *f, struct session *s, const struct task_ref *ref, uint64_t now_ms)
 {
@@ -358,6 +368,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
     const bool reduced = status.spec->reduce && !f->every;
     const bool is_early = f->early && !status.spec->tail.audits;
     if (is_early && !reduced && !ref.is_entry) tell_signed(f, s, job, &status);
+    if (f->warns) tell_eviction(f, s);
     verdict_report_news(f->all, &ref, &f->verdicts, s);
     const bool all_told = reduced ? tell_reduced(f, s, &ref) : tell_parts(f, s, &ref);
     if (reduced) task_ref_of_job(job, &ref);  // it may have ended the task

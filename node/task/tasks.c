@@ -47,14 +47,25 @@ static void lower_priority(struct worker *w)
 static void use_all_cpus(struct worker *w)
 {
     cpu_set_t cpus;
-    lower_priority(w);
+    (void)w;
     memset(&cpus, 0xff, sizeof cpus);
     (void)sched_setaffinity(0, sizeof cpus, &cpus);
+}
+
+static void begin_low_thread(struct worker *w)
+{
+    lower_priority(w);
+    use_all_cpus(w);
 }
 
 bool task_is_own(const struct task *t)
 {
     return id_equal(&t->owner, &t->all->self->key.id);
+}
+
+bool task_evicts_scripts(const struct task *t)
+{
+    return task_is_own(t) && !charter_is_cluster(&t->all->self->charter);
 }
 
 bool task_is_whole(const struct task *t)
@@ -64,7 +75,12 @@ bool task_is_whole(const struct task *t)
 
 bool tasks_start_thread(struct tasks *all, struct worker *thread)
 {
-    return thread->started || worker_start(thread, "task", &all->rt->inbox, use_all_cpus, NULL, all) == CORE_ERR_OK;
+    return thread->started || worker_start(thread, "task", &all->rt->inbox, begin_low_thread, NULL, all) == CORE_ERR_OK;
+}
+
+bool tasks_start_normal_thread(struct tasks *all, struct worker *thread)
+{
+    return worker_start(thread, "task", &all->rt->inbox, use_all_cpus, NULL, all) == CORE_ERR_OK;
 }
 
 bool tasks_thread(struct tasks *all, uint32_t slot)

@@ -99,6 +99,7 @@ struct task {
     struct core_hash run;
     struct core_hash list;  // of such entries; zero: this is the whole task
     struct core_id owner;   // the member that created it
+    bool outlasts_drain;    // its worker has a job's ranks, for which a drain waits
     char folder[TASKS_PATH];
     enum { TASK_NEW, TASK_FETCHING, TASK_READY } state;
     struct task_inputs inputs;
@@ -233,9 +234,12 @@ bool task_program_is_here(const struct tasks *all, const struct task_spec *spec,
 bool task_made_here(const struct tasks *all, const struct job *job);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
+// Do others' scripts and ranks give way to it? They do to the owner's tasks, and a cluster's host has no owner.
+bool task_evicts_scripts(const struct task *t);
 // Starts the thread with this number if necessary.
 bool tasks_thread(struct tasks *all, uint32_t slot);
 bool tasks_start_thread(struct tasks *all, struct worker *thread);  // the same for a thread that the caller stops
+bool tasks_start_normal_thread(struct tasks *all, struct worker *thread);  // likewise, with the peer's own priority
 // Tells the task what this peer lends to it, if that has changed.
 void task_say_lent(struct task *t);
 // The last step after fetching the task's files has ended. `what`: "read the model".

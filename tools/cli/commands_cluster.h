@@ -44,7 +44,7 @@ static const struct flag cluster_admin_flags[] = {
 
 #define DRAIN_FLAG                                                                               \
     {                                                                                            \
-        "drain", 0, FLAG_SWITCH, NULL, "let running parts finish before their peer stops", false \
+        "drain", 0, FLAG_SWITCH, NULL, "let running parts and jobs of ranks finish first", false \
     }
 
 static const struct flag cluster_up_flags[] = {
@@ -63,6 +63,7 @@ static const struct flag cluster_up_flags[] = {
 static const struct flag cluster_upgrade_flags[] = {
     HOSTS_FLAG,
     WAIT_FLAG,
+    {"drain", 0, FLAG_SWITCH, NULL, "also wait for jobs of ranks, which otherwise fail", false},
     {"now", 0, FLAG_SWITCH, NULL, "don't wait for running parts; they begin again", false},
 };
 static const struct flag cluster_down_flags[] = {HOSTS_FLAG, DRAIN_FLAG};

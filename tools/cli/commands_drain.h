@@ -5,7 +5,7 @@
 #include "tools/cli/verbs.h"
 
 static const struct flag lend_pause_flags[] = {
-    {"drain", 0, FLAG_SWITCH, NULL, "first let running parts of tasks finish", false},
+    {"drain", 0, FLAG_SWITCH, NULL, "first let running parts and others' ranks finish", false},
 };
 
 static const struct flag lend_drain_flags[] = {
@@ -16,8 +16,8 @@ static const struct flag lend_drain_flags[] = {
 #define DRAIN_COMMANDS                                                                                                 \
     {"lend", "pause", "", 0, 0, false, FLAGS(lend_pause_flags), "stop all computing until 'lend resume'",              \
      "This includes your own runs. The peer still votes, stores objects and answers you.", command_lend_pause},        \
-    {"lend", "drain", "", 0, 0, false, FLAGS(lend_drain_flags), "wait until the parts that run here have finished",    \
-     "No part of a task begins on this peer while the command waits, and for 30 s after it: "                          \
+    {"lend", "drain", "", 0, 0, false, FLAGS(lend_drain_flags), "wait until parts and ranks here have finished",       \
+     "No part, and no other member's job, begins here while the command waits, and for 30 s after it: "                \
      "'mycel lend drain && mycel down' loses no work.",                                                                \
      command_lend_drain}
 // clang-format on

@@ -22,6 +22,7 @@
 #include "node/clock.h"
 #include "node/machine.h"
 #include "tools/cli/client.h"
+#include "tools/cli/running_jobs.h"
 #include "tools/cli/tour_build.h"
 #include "tools/cluster/host_list.h"
 #include "tools/cluster/place.h"
@@ -256,42 +257,68 @@ static void await(struct fleet *f, struct remote *host)
     remote_ask_lending(host);
 }
 
+// Before one host's peers restart: waits for their parts, and with --drain for their jobs. It names what it ends.
 static void finish_parts(struct fleet *f, struct remote *host)
 {
-    char count[TEXT_SIZE];
-    bool drains = f->plan.drains;
-    for (uint32_t before = 0, parts; (parts = remote_drain(host, &drains)); before = parts) {
-        text_things(count, parts, "running part");
-        if (!drains) {
-            output_note(&f->call->out, "Ending %s on %s%s.", count, host->destination,
-                        f->plan.drains ? ", whose mycel is too old to drain" : "");
-            return;
+    const struct output *out = &f->call->out;
+    char work[RUNNING_TEXT_SIZE], told[RUNNING_TEXT_SIZE] = "";
+    bool drains = f->plan.drains, has_warned = false;
+    do {
+        json_t *jobs = json_object();
+        const uint32_t parts = remote_drain(host, &drains, jobs);
+        if (!f->plan.awaits_jobs && json_object_size(jobs) && !has_warned) {
+            output_note(out, "Warning: the restart of %s ends %s (--drain waits instead).", host->destination,
+                        running_work_text(work, 0, jobs));
+            has_warned = true;
         }
-        if (parts != before)
-            output_note(&f->call->out, "Waiting for %s on %s (--now doesn't).", count, host->destination);
-    }
+        running_work_text(work, parts, f->plan.awaits_jobs ? jobs : NULL);
+        json_decref(jobs);
+        if (!work[0]) return;
+        if (!drains)
+            output_note(out, "Ending %s on %s%s.", work, host->destination,
+                        f->plan.drains ? ", whose mycel is too old to drain" : "");
+        else if (strcmp(work, told) != 0)
+            output_note(out, "Waiting for %s on %s (--now doesn't).", work, host->destination);
+        memcpy(told, work, sizeof told);
+    } while (drains);
 }
 
 static void count_running(struct fleet *f, struct remote *host)
 {
-    bool drains = args_has(&f->call->args, "drain");
-    atomic_fetch_add(&f->running, remote_drain(host, &drains));
+    bool drains = f->plan.awaits_jobs;
+    host->jobs = json_object();
+    atomic_fetch_add(&f->running, remote_drain(host, &drains, host->jobs));
+}
+
+// Returns the jobs of all hosts, and sets `f->running`.
+static json_t *find_running(struct fleet *f)
+{
+    json_t *jobs = json_object();
+    atomic_store(&f->running, 0);
+    on_all(f, count_running);
+    for (struct remote *host = f->hosts; host < f->hosts + f->named.count; host++) {
+        json_object_update_new(jobs, host->jobs);
+        host->jobs = NULL;
+    }
+    return jobs;
 }
 
 // Before all hosts' peers stop or restart: says what that ends, or with --drain waits for it.
 static void finish_all_parts(struct fleet *f)
 {
-    char count[TEXT_SIZE];
-    for (uint32_t before = 0, parts = 1; parts; before = parts) {
-        atomic_store(&f->running, 0);
-        on_all(f, count_running);
-        parts = atomic_load(&f->running);
-        text_things(count, parts, "running part");
-        if (parts && !args_has(&f->call->args, "drain")) {
-            output_note(&f->call->out, "Ending %s, to begin again from the start (--drain waits instead).", count);
+    char work[RUNNING_TEXT_SIZE], told[RUNNING_TEXT_SIZE] = "";
+    for (;;) {
+        json_t *jobs = find_running(f);
+        const char *sequel = json_object_size(jobs) ? "" : ", to begin again from the start";
+        running_work_text(work, atomic_load(&f->running), jobs);
+        json_decref(jobs);
+        if (!work[0]) return;
+        if (!f->plan.awaits_jobs) {
+            output_note(&f->call->out, "Ending %s%s (--drain waits instead).", work, sequel);
             return;
         }
-        if (parts && parts != before) output_note(&f->call->out, "Waiting for %s.", count);
+        if (strcmp(work, told) != 0) output_note(&f->call->out, "Waiting for %s.", work);
+        memcpy(told, work, sizeof told);
     }
 }
 
@@ -496,7 +523,9 @@ static int run_verb(struct call *call, enum remote_verb verb)
                                    .folder = f->folder,
                                    .per_gpu = args_has(&call->args, "per-gpu"),
                                    .drains = !args_has(&call->args, "now"),
+                                   .awaits_jobs = args_has(&call->args, "drain"),
                                    .wait_ms = 1000 * args_seconds(&call->args, "timeout", DEFAULT_CLUSTER_WAIT_S)};
+    if (f->plan.awaits_jobs && !f->plan.drains) return refuse(call, (char[]){"--drain and --now exclude each other"});
     const bool exists = cluster_place_find(call, call->args.words[0]);
     if (name_hosts(f, error) || ((exists || verb == REMOTE_UP) && recall_hosts(f, exists, error)))
         return refuse(call, error);

@@ -10,6 +10,7 @@
 #include "core/check.h"
 #include "node/clock.h"
 #include "tools/cli/client.h"
+#include "tools/cli/running_jobs.h"
 #include "tools/cluster/remote_script.h"
 
 enum { AGAIN_NS = 200000000, TRIAL_MS = 5000, LIST_SIZE = REMOTE_PEERS_MAX * 64 };
@@ -364,32 +365,51 @@ static void await_runs(struct remote *r, const struct remote_peer *peer, const j
 }
 
 // A peer of 1.1 can't be drained, but tells what it runs.
-static uint32_t count_parts(struct remote *r, const struct remote_peer *peer)
+static uint32_t count_parts(const json_t *status)
 {
-    json_t *status = ask(r, peer, "status"), *task;
+    json_t *task;
     uint32_t parts = 0;
     size_t i;
     json_array_foreach(json_object_get(status, "tasks"), i, task) parts +=
         (uint32_t)field_number(task, "running_here", 0);
+    return parts;
+}
+
+static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains, json_t *jobs)
+{
+    json_t *status = ask(r, peer, "status"), *answer = NULL;
+    const bool is_too_early = r->plan->awaits_jobs && running_jobs_end_by_drain(status);
+    if (*drains && !is_too_early) {
+        answer = ask(r, peer, "lend drain --timeout 1s");
+        *drains = answer;
+    }
+    const uint32_t parts = answer ? (uint32_t)field_number(answer, "parts", 0) : count_parts(status);
+
+    // A drain of 1.6 neither lists jobs nor waits for them.
+    const json_t *rows = json_object_get(answer, "jobs");
+    running_jobs_add(jobs, rows ? rows : json_object_get(status, "work"), true);
+    if (!rows && r->plan->awaits_jobs && json_object_size(jobs)) nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+    json_decref(answer);
     json_decref(status);
     return parts;
 }
 
-static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains)
-{
-    json_t *answer = *drains ? ask(r, peer, "lend drain --timeout 1s") : NULL;
-    const uint32_t parts = answer ? (uint32_t)field_number(answer, "parts", 0) : count_parts(r, peer);
-    *drains = answer;
-    json_decref(answer);
-    return parts;
-}
-
-uint32_t remote_drain(struct remote *r, bool *drains)
+uint32_t remote_drain(struct remote *r, bool *drains, json_t *jobs)
 {
     uint32_t parts = 0;
     for (size_t i = 0; i < r->peer_count; i++)
-        if (r->peers[i].pid) parts += drain_peer(r, &r->peers[i], drains);
+        if (r->peers[i].pid) parts += drain_peer(r, &r->peers[i], drains, jobs);
     return parts;
+}
+
+static void await_drain(struct remote *r, const struct remote_peer *peer)
+{
+    for (bool drains = r->plan->drains, is_busy = true; drains && is_busy;) {
+        json_t *jobs = json_object();
+        is_busy = drain_peer(r, peer, &drains, jobs) > 0;
+        is_busy |= r->plan->awaits_jobs && json_object_size(jobs);
+        json_decref(jobs);
+    }
 }
 
 uint32_t remote_count_unfetched(struct remote *r)
@@ -413,7 +433,7 @@ void remote_replace(struct remote *r)
         struct remote_peer *peer = &r->peers[i];
         if (!peer->pid) continue;
         // Its drain may have ended while the host's other peers restarted.
-        for (bool drains = r->plan->drains && i; drains && drain_peer(r, peer, &drains);) continue;
+        if (i) await_drain(r, peer);
         json_t *members = list_alive(r, peer, NULL), *rounds = list_rounds(r, peer);
         if (run(r, no_input, "ask %s down --if-needed", peer->index)) fail_with(r, "cannot stop its peer");
         start_peer(r, peer, as_service);

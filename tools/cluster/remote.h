@@ -17,7 +17,8 @@ struct remote_plan {
     struct program_archive program;
     struct slice file;  // the cluster file's text
     bool per_gpu;
-    bool drains;  // running parts finish before their peer stops
+    bool drains;       // running parts finish before their peer stops
+    bool awaits_jobs;  // so do jobs of ranks
     uint64_t wait_ms;
 };
 
@@ -40,6 +41,7 @@ struct remote {
     const char *boot;               // "systemd" or "cron" starts its peers after a reboot; NULL: nothing does
     bool replaces;                  // its running peers have to restart with a new program
     bool copied, upgraded, changed;
+    json_t *jobs;        // that run there, while all hosts are drained at once
     size_t seen;         // by remote_await: peers that all of its own see
     char no_tasks[160];  // why its peer lends itself to tasks, but can't run any
     char cause[REMOTE_CAUSE_SIZE];
@@ -51,8 +53,8 @@ bool remote_runs(const struct remote *r);
 // Hands over the file, starts the peers that don't run, and arranges their start after a reboot.
 void remote_start(struct remote *r);
 // Returns the number of parts that run on the host, after a second at most. With `*drains` no further ones begin for a
-// while; it is cleared if a peer is too old for that.
-uint32_t remote_drain(struct remote *r, bool *drains);
+// while; it is cleared if a peer is too old for that. Adds its jobs to `jobs` (tools/cli/running_jobs.h).
+uint32_t remote_drain(struct remote *r, bool *drains, json_t *jobs);
 // Returns the number of tasks that were given on the host, and whose results nobody has fetched.
 uint32_t remote_count_unfetched(struct remote *r);
 // Restarts the peers one by one with the new program. Each is back in the mesh and in its runs before the next stops.

@@ -278,6 +278,15 @@ static void say_warning(const struct taking *t, const json_t *warning)
                     field_text(warning, "remedy", ""));
 }
 
+static void say_eviction(const struct taking *t, const char *job)
+{
+    char line[256];
+    if (!job) return;
+    snprintf(line, sizeof line, "%s", job);
+    output_line(line);
+    output_note(t->out, "This task has ended %s, since your tasks go first on your machine.", line);
+}
+
 static void take_task(struct taking *t, json_t *task)
 {
     const struct task_take *take = t->take;
@@ -316,6 +325,7 @@ static void take_answer(struct taking *t, json_t *answer)
     say_members(t, json_object_get(answer, "members"));
     if (task && !t->id[0]) take_task(t, task);
     say_warning(t, json_object_get(answer, "warning"));
+    say_eviction(t, field_text(answer, "evicted", NULL));
     if (t->take->detach) return;
     if (output && t->out->json)
         output_json(json_pack("{s:O}", "output", output));

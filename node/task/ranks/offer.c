@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/refusal.h"
 #include "core/json_values.h"
 #include "gossip/level.h"
 #include "node/compute/devices.h"
@@ -30,17 +31,16 @@ uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member)
     return (UINT64_C(1) << (devices->count + devices->foreign_count - 1)) - 1;
 }
 
-// Does a part of the owner's wait for ranks or scripts, or would it once they run?
-static bool owner_waits(const struct tasks *tasks)
+const struct task_part *ranks_find_evicting_part(const struct tasks *tasks)
 {
     for (const struct task *t = tasks->first; t; t = t->next)
-        for (const struct task_part *p = t->parts; p && task_is_own(t); p = p->next)
+        for (const struct task_part *p = t->parts; p && task_evicts_scripts(t); p = p->next)
             if (p->stage == PART_QUEUED && !p->is_script && (!tasks->running_scripts || part_room_waits_for_scripts(p)))
-                return true;
-    return false;
+                return p;
+    return NULL;
 }
 
-bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach,
+bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach, bool have_begun,
                        char why[TASK_WHY_SIZE])
 {
     struct tasks *tasks = all->parts->tasks;
@@ -50,11 +50,12 @@ bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, co
     why[0] = 0;
     if (id_equal(member, &tasks->self->key.id)) return true;
     script_write_words(&words, reach, &(struct script_folders){.count = 1, .own_count = 1}, "-");
-    const struct warm_order order = {.member = *member, .program = {bytes, words.size}, .is_script = true};
+    const struct warm_order order = {
+        .member = *member, .program = {bytes, words.size}, .is_script = true, .outlasts_drain = have_begun};
     if (!o->lend_percent || !o->lends_tasks)
         snprintf(why, TASK_WHY_SIZE, "lends no tasks (mycel lend tasks)");
-    else if (owner_waits(tasks))
-        snprintf(why, TASK_WHY_SIZE, "runs its owner's tasks");
+    else if (ranks_find_evicting_part(tasks))
+        snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(REFUSAL_OWNERS_TASKS));
     else
         return warm_worker_count(tasks, &order, why) > 0;
     return false;
@@ -79,9 +80,11 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     const struct tasks *tasks = all->parts->tasks;
     const struct node_options *o = tasks->self->options;
     char why[TASK_WHY_SIZE], no_card[TASK_WHY_SIZE] = "";
-    const bool is_allowed = ranks_are_allowed(all, member, reach, why);
-    const bool is_needed = tasks->devices->rests[0] || (o->when_idle && !tasks->idle.idle) || owner_waits(tasks);
-    const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || tasks->sandbox == SANDBOX_TRYING);
+    const bool is_allowed = ranks_are_allowed(all, member, reach, false, why);
+    const bool is_needed =
+        tasks->devices->rests[0] || (o->when_idle && !tasks->idle.idle) || ranks_find_evicting_part(tasks);
+    const bool is_changing = tasks->sandbox == SANDBOX_TRYING || tasks->rt->now_ms < tasks->drains_ms;
+    const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || is_changing);
     json_t *offer = json_pack("{s:o, s:b}", "why", json_path(is_allowed ? "" : why), "may_return", may_return);
     if (!is_allowed) return offer;
     script_cards_explain(tasks, no_card);

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/refusal.h"
 #include "core/check.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
@@ -55,6 +56,22 @@ void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *wh
     }
     gang_host_remove(&all->claims, &p->request.scope.job);
     note_claimed_cards(all);
+}
+
+// Tells this peer's owner that a task of theirs ends the place's ranks.
+static void report_eviction(struct ranks *all, const struct ranks_place *p)
+{
+    const struct task_part *part = ranks_find_evicting_part(all->parts->tasks);
+    char name[64], id[TASKS_DIGITS + 1];
+    check(part);
+    if (!p->is_used || p->refusal[0]) return;
+    hex_encode(id, p->request.scope.job.bytes, TASKS_DIGITS / 2);
+    snprintf(all->eviction.text, sizeof all->eviction.text, "%s's job %s (%s)",
+             member_name(all->parts->protocol->peer, &p->leader, name), id, p->request.title);
+    all->eviction.task = part->id;
+    all->eviction.count++;
+    event_emit(&all->parts->rt->events, "ranks.evicted", EV_HASH("job", &p->request.scope.job),
+               EV_ID("peer", &p->leader), EV_HASH("task", &part->id));
 }
 
 // Sessions are closed only here, since that calls other drivers.
@@ -154,10 +171,11 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
     if (r->gang.want == GANG_LEAVE) return;
     // The peer has no slots while it tries its sandbox, as it does after each change of its settings.
     const bool is_trying = p && all->parts->tasks->sandbox == SANDBOX_TRYING;
-    const bool is_allowed = is_trying || ranks_are_allowed(all, leader, "", out->why);
+    const bool is_allowed = is_trying || ranks_are_allowed(all, leader, "", p && p->is_used, out->why);
     if (!p && is_allowed && !(p = add_place(all, leader, r))) snprintf(out->why, sizeof out->why, "has too many jobs");
     if (!p) return;
     const struct warm_channel *worker = ranks_worker_of(all, p);
+    if (!is_allowed && refusal_of(out->why) == REFUSAL_OWNERS_TASKS) report_eviction(all, p);
     if (!is_allowed) ranks_place_refuse(all, p, out->why);
     if (worker && worker->retires) ranks_place_refuse(all, p, "lends something else now");
     if (p->is_used && all->parts->rt->now_ms >= p->until_ms)

@@ -64,6 +64,12 @@ struct ranks {
     struct ranks_survey *surveys;  // that wait for an answer
     uint32_t offers;               // that a thread is completing
     int ready;                     // epoll, over the places' listeners; 0: none yet
+    // The latest job that a task of the owner's has ended, for the clients that follow this task.
+    struct ranks_eviction {
+        struct core_hash task;
+        uint32_t count;  // of all evictions so far
+        char text[2 * RANKS_TITLE_SIZE];
+    } eviction;
     struct ranks_kept {
         struct core_id member;
         uint64_t used_ms;  // 0: unused
@@ -82,8 +88,10 @@ bool ranks_words_read(struct slice program, const char **reach, const char **pyt
 // ---- offer.c ----
 // The cards that the member's ranks may get.
 uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member);
-// Do the owner's rules allow the member's ranks now? `reach` may be empty.
-bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach,
+// A part of the owner's that waits for ranks or scripts, or would once they run; NULL: there is none.
+const struct task_part *ranks_find_evicting_part(const struct tasks *tasks);
+// Do the owner's rules allow the member's ranks now? `reach` may be empty. A drain spares those that `have_begun`.
+bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach, bool have_begun,
                        char why[TASK_WHY_SIZE]);
 void verb_ranks_survey(void *own, struct session *s);
 void ranks_survey_asked(struct ranks *all, const struct core_id *from, const struct message_ranks_survey *m);
@@ -127,7 +135,7 @@ void verb_ranks_bind(void *own, struct session *s);
 // On the worker's thread, before and after its process. The first returns the worker's limit of disk space.
 uint64_t ranks_kept_lend(const struct warm_channel *c);
 void ranks_kept_take_back(const struct warm_channel *c);
-void ranks_kept_remove_all(const struct tasks *tasks);  // on any thread that may block
+void ranks_kept_remove_all(const struct tasks *tasks);                  // on any thread that may block
 void ranks_kept_note(struct ranks *all, const struct core_id *member);  // its worker runs
 void ranks_kept_expire(struct ranks *all);
 

@@ -16,6 +16,7 @@
 #include "node/control/control_server.h"
 #include "node/folder_glob.h"
 #include "node/home/self.h"
+#include "node/rest_control.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/scripts.h"
 
@@ -101,6 +102,8 @@ void ranks_worker_adopt(struct warm_channel *c)
     c->gpus = gang_host_find(&all->claims, &c->content)->cards;
     c->is_script = true;
     c->run = run_agent;
+    c->task->outlasts_drain = true;
+    c->has_normal_priority = all->parts->rest_control->rules.never;  // all hosts of a job wait for its slowest rank
 }
 
 bool ranks_worker_prepare(struct warm_channel *c)

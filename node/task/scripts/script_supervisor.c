@@ -52,7 +52,7 @@ static struct core_hash setup_of(const struct script *s, uint32_t device)
 static bool is_in_owners_way(const struct script *s)
 {
     for (const struct task *t = s->parts->tasks->first; t; t = t->next) {
-        for (const struct task_part *p = t->parts; p && task_is_own(t); p = p->next) {
+        for (const struct task_part *p = t->parts; p && task_evicts_scripts(t); p = p->next) {
             if (p->is_script || (p->worker && p->worker->frozen)) continue;
             if (p->stage == PART_QUEUED || (p->stage == PART_RUNNING && !s->worker)) return true;
         }

@@ -140,6 +140,7 @@ struct warm_channel {
     uint64_t answers, hold_ms;  // hold_ms: until then its answers aren't read
     uint64_t terms[4];          // the processors, memory, share and GPUs that the peer lent when the worker began
     bool is_script;             // as warm_order's
+    bool has_normal_priority;   // whatever the priority of this peer's other programs
     bool in_call, frozen;
     bool retires;                  // it ends after its next answer
     bool is_late, is_garbled;      // why this peer has ended it as WARM_EXCEEDED

@@ -145,6 +145,7 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
     const char *wrong = warm_reach_read(&reach, order->program, &all->self->key);
     const struct task_spec spec = spec_of(order, &reach);
     const bool is_trying = all->sandbox == SANDBOX_TRYING && (all->self->options->lend_percent || order->offered);
+    struct task trial = {.all = all, .offered = order->offered, .outlasts_drain = order->outlasts_drain};
     why[0] = 0;
     if (!is_valid(order))
         snprintf(why, TASK_WHY_SIZE, "got an invalid program");
@@ -156,7 +157,7 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
         snprintf(why, TASK_WHY_SIZE, "lends no GPU with its offers");
     else if (order->offered && !task_reach_is_empty(&spec.tail.reach))
         snprintf(why, TASK_WHY_SIZE, "lends no folders, variables or network with its offers");
-    else if (!all->stopping && task_slots_lent(&(struct task){.all = all, .offered = order->offered}, &spec, why, NULL))
+    else if (!all->stopping && task_slots_lent(&trial, &spec, why, NULL))
         return part_room_count(all, &spec, why);
     else if (!why[0])
         snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(is_trying ? REFUSAL_STARTING : REFUSAL_LENDS_NOTHING));

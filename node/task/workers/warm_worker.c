@@ -45,6 +45,7 @@ static void run_process(struct worker_job *job, struct worker *thread)
                                         .words = words,
                                         .affinity = &c->affinity,
                                         .limits = c->limits,
+                                        .has_normal_priority = c->has_normal_priority,
                                         .cancelled = &job->cancelled,
                                         .asker = c->steer[1]};
     job->err = words[WORDS_MAX - 1] ? CORE_ERR_TOO_LARGE
@@ -87,6 +88,13 @@ static bool open_descriptors(struct warm_channel *c)
            (c->role != WARM_RANKS || ranks_worker_prepare(c));
 }
 
+// The process inherits its thread's priority, and only root could raise that again.
+static bool start_thread(struct warm_channel *c)
+{
+    if (c->has_normal_priority) return tasks_start_normal_thread(c->all, &c->thread);
+    return tasks_start_thread(c->all, &c->thread);
+}
+
 bool warm_worker_start(struct warm_channel *c)
 {
     const struct task_part *p = c->part;
@@ -95,7 +103,7 @@ bool warm_worker_start(struct warm_channel *c)
     c->limits = p->limits;
     c->limits.seconds = TASK_SECONDS_MAX;  // each call has its own limit
     if (!warm_bytes_add(&c->program, p->program) || !program_make_folder(c->folder) || !open_descriptors(c) ||
-        !tasks_start_thread(c->all, &c->thread)) {
+        !start_thread(c)) {
         warm_stream_close(&c->stream);
         warm_channel_end(c, WARM_REFUSED, 0, "has no descriptors for a worker");
         return false;

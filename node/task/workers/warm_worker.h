@@ -60,6 +60,7 @@ struct warm_order {
     const struct sandbox_affinity *affinity;  // NULL: the scheduler chooses its processors
     struct offered_files *offered;            // that it sees. The caller has checked the member's right; may be NULL
     uint32_t idle_s;                          // it ends after so long without calls; 0: never
+    bool outlasts_drain;                      // as in struct task, for warm_worker_count
 };
 
 struct warm_call {

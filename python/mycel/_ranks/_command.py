@@ -132,8 +132,7 @@ class Command:
                 outcome = self._try(plan)
                 if outcome.is_final or (outcome.has_run and self._job.restarts == self._options.max_restarts):
                     if outcome.lost and not outcome.is_final:
-                        say("the job has failed, since it has lost a host. --max-restarts starts it again, and a "
-                            "lender with --rest never doesn't rest")
+                        say(_remedies.explain_loss(outcome.text))
                     return outcome.status
                 if outcome.has_run:
                     self._lost.clear()

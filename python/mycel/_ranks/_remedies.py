@@ -3,6 +3,7 @@ import os
 import re
 from collections.abc import Iterator
 
+from mycel._base import _refusals
 from mycel._ranks._payload import Payload
 
 LAST_LINES = 6
@@ -22,6 +23,15 @@ def shorten(path: str) -> str:
 def name_flags(path: str) -> str:
     """The flags that give the other hosts a path."""
     return f"--send {path}, or --output if the script writes it. --mount DIR shows them a whole folder"
+
+
+def explain_loss(cause: str) -> str:
+    """The last line of a job that has lost a host, and has no restart left."""
+    if _refusals.has(cause, _refusals.OWNERS_TASKS):
+        return ("the job has failed, since a task of a lender's owner needed its place; outside of a cluster, the "
+                "owner goes first. --max-restarts starts the job again")
+    return ("the job has failed, since it has lost a host. --max-restarts starts it again, and a lender with "
+            "--rest never doesn't rest")
 
 
 def find(text: str, member: str, payload: Payload) -> Iterator[str]:

@@ -33,8 +33,8 @@ Rows = dict[str, list[Any]]  # the same, as JSON has them
 
 
 def file_entry(state: os.stat_result) -> Entry:
-    return Entry(FILE, state.st_size, state.st_mtime_ns, state.st_mode & PERMISSIONS, state.st_ino,
-                 changed_ns=state.st_ctime_ns)
+    mode = state.st_mode & PERMISSIONS | stat.S_IRUSR  # root reads a file without that bit, but a lender would not
+    return Entry(FILE, state.st_size, state.st_mtime_ns, mode, state.st_ino, changed_ns=state.st_ctime_ns)
 
 
 def is_readable(path: str | os.PathLike[str]) -> bool:

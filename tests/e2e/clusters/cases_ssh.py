@@ -4,6 +4,7 @@ import os
 import random
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import GUARD, ROOT, TINY_MODEL, Result, Skipped, World, case, equal, expect, sentences, until
 from support.network.ssh_hosts import Hosts, ssh_hosts
@@ -11,7 +12,8 @@ from support.network.ssh_hosts import Hosts, ssh_hosts
 COVERS = ("tools/cluster", "tools/login.c")
 MAIN_CASES = ("one_command_starts_two_hosts", "bad_hosts_found_no_cluster")
 GATE_CASES = ("one_command_makes_a_cluster",)
-LONG_CASES = ("a_failed_upgrade_spares_the_other_hosts", "new_settings_and_down_say_what_they_end")
+LONG_CASES = ("a_failed_upgrade_spares_the_other_hosts", "new_settings_and_down_say_what_they_end",
+              "an_upgrade_waits_for_a_job_only_with_drain")
 COUNT = 12 if os.environ.get("MYCEL_FULL") else 3
 PATIENT = ("--timeout", f"{GUARD}s")
 
@@ -151,6 +153,27 @@ def new_settings_and_down_say_what_they_end(world: World) -> None:
         until(runs, "the part runs again")
         said = hosts.on_head(*cluster, "down", "lab", "n1", "--drain").good().err
         expect("Waiting for 1 running part" in said and "1 task with unfetched results" in said, said)
+
+
+@case
+def an_upgrade_waits_for_a_job_only_with_drain(world: World) -> None:
+    """Without that flag it warns, and the job fails. `down --drain` waits, too."""
+    with ThreadPoolExecutor() as pool, ssh_hosts(world, 1) as hosts:
+        hosts.boot("n1")
+        hosts.on_head(world.binary, "cluster", "up", "lab", "n1", *PATIENT).good()
+        for program, words, wanted, status in (
+                (another_build(world), "upgrade lab --drain", "Waiting for n1's job", 0),
+                (world.binary, "upgrade lab", "the restart of n1 ends n1's job", 1),
+                (world.binary, "down lab --drain", "Waiting for n1's job", 0)):
+            # The rank ends once the command has told of its wait.
+            log = world.file("n1/home/lab/said", "")
+            rank = "sh -c 'until grep -q Waiting.for.n1 said; do sleep 0.1; done'"
+            job = pool.submit(hosts.on_head, "ssh", "n1", f".local/bin/mycel torchrun --standalone --no-python {rank}")
+            until(lambda: any(row["state"] == "running" for row in hosts.ask("n1", "status")["work"]), "the job runs")
+            said = hosts.on_head("sh", "-c", f"{program} cluster {words} 2>{log} && cat {log}").good().out
+            expect(wanted in said, said)
+            job.result().good(status)
+        world.run("cluster", "upgrade", "lab", "--drain", "--now").good(2)
 
 
 @case

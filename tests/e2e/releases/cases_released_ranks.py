@@ -10,7 +10,8 @@ from support.releases import as_released
 
 COVERS = ("node/task/ranks", "python/mycel/_ranks", "tools/torchrun.c")
 MAIN_CASES = ()
-RELEASES_NEEDED = {"a_member_of_1_6_lends_to_todays_ranks": "1.6", "todays_member_lends_to_ranks_of_1_6": "1.6"}
+RELEASES_NEEDED = {"a_member_of_1_6_lends_to_todays_ranks": "1.6", "todays_member_lends_to_ranks_of_1_6": "1.6",
+                   "a_drain_spares_the_ranks_on_a_peer_of_1_6": "1.6"}
 GATHERS = """
     Path("out").mkdir(exist_ok=True)
     Path(f"out/{rank}").write_text(f"from rank {rank}")
@@ -52,6 +53,21 @@ def run_jobs(starter: World, lender: World, python: str) -> None:
         job.says(f"rank {rank} reads from rank {1 - rank}").says(f"rank {rank} gathers 7 8")
     write(starter, "fails.py", FAILS)
     Job(starter, anna, python, "--trust=ben", "fails.py").ends(1, "rank 1 on ben has failed", "the real cause")
+
+
+@case
+def a_drain_spares_the_ranks_on_a_peer_of_1_6(world: World) -> None:
+    """Its own drain would end them. Today's command meets such a peer during an upgrade."""
+    python = stand_in(world)
+    anna = world.founder("anna")
+    ben = install_1_6(world).member("ben", anna, *lends(python))
+    await_mesh([anna, ben])
+    name = script(world, 'print("waits"); wait_for("out/go")')
+    job = Job(world, anna, python, "--trust=ben", "--output=out", name).says("waits", 2)
+    left = world.run("--home", ben.home, "lend", "drain", "--timeout", "5s", "--json").good(5).json
+    equal([row["by"] for row in left["jobs"]], ["anna"], "the owners of the jobs that still run")
+    write(world, "out/go", "")
+    job.ends()
 
 
 @case

@@ -296,10 +296,8 @@ int main(void)
     snprintf(tasks, sizeof tasks, "%s/tasks", top);
     if (mkdir(tasks, 0755)) return 1;
     const struct CMUnitTest pure[] = {
-        cmocka_unit_test(an_order_comes_through_whole),
-        cmocka_unit_test(a_reach_comes_through),
-        cmocka_unit_test(a_host_name_comes_through),
-        cmocka_unit_test(an_order_leads_nowhere_else),
+        cmocka_unit_test(an_order_comes_through_whole), cmocka_unit_test(a_reach_comes_through),
+        cmocka_unit_test(a_host_name_comes_through),    cmocka_unit_test(an_order_leads_nowhere_else),
         cmocka_unit_test(others_are_not_served),
     };
     const struct CMUnitTest held[] = {cmocka_unit_test(programs_run_on_the_other_side),

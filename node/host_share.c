@@ -1,0 +1,91 @@
+#include "node/host_share.h"
+
+#include "gossip/level.h"
+#include "node/blobs.h"
+#include "node/compute/devices.h"
+#include "node/driver.h"
+#include "node/home/self.h"
+#include "node/lending.h"
+#include "node/protocol.h"
+#include "node/runtime.h"
+
+enum { AWAKE_MS = 30000 };  // longer than a pause between two rounds or answers, since each change is a broadcast
+
+struct position {
+    uint32_t index, peers;
+    bool is_dormant;  // the other peers use this part, too
+};
+
+static void count_peer(struct position *position, const struct gossip_member *m)
+{
+    if (m->self) position->index = position->peers;
+    position->peers++;
+}
+
+static struct position find_position(const struct work_parts *p)
+{
+    const struct gossip *g = peer_gossip(p->protocol->peer);
+    struct position among_all = {0}, among_awake = {0};
+    bool has_older_peer = false, is_dormant = false;
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        gossip_member_at(g, i, &m);
+        const bool is_live = m.self || m.state == GOSSIP_ALIVE || m.state == GOSSIP_SUSPECT;
+        if (!is_live || !hash_equal(&m.host, &p->self->host)) continue;
+        count_peer(&among_all, &m);
+        if (!m.dormant) count_peer(&among_awake, &m);
+        has_older_peer |= m.level < LEVEL_1_7;
+        is_dormant |= m.self && m.dormant;
+    }
+    if (has_older_peer || !among_awake.peers) return among_all;
+    among_all.is_dormant = is_dormant;
+    return is_dormant ? among_all : among_awake;
+}
+
+static bool has_work_to_lose(const struct drivers *drivers)
+{
+    bool has_work = false;
+    DRIVERS_EACH(drivers, needs_share, has_work |= row->needs_share(own));
+    return has_work;
+}
+
+void host_share_review(struct host_share *share, const struct work_parts *p)
+{
+    struct devices *devices = p->devices;
+    const struct position position = find_position(p);
+    const bool is_new = position.index != devices->index || position.peers != devices->peers;
+    share->is_outdated = is_new && position.peers > 1 && has_work_to_lose(p->drivers);
+    if (position.is_dormant != devices->is_dormant) {
+        devices->is_dormant = position.is_dormant;
+        devices_place(devices);
+    }
+    if (position.peers && !share->is_outdated) (void)devices_share(devices, position.index, position.peers);
+
+    if (p->blobs->limit == devices->memory_bytes / 2) return;  // `lend` also changes the limit
+    p->blobs->limit = devices->memory_bytes / 2;
+    peer_memory_limit_set(p->protocol->peer, p->blobs->limit);
+}
+
+// Measuring a device, as a peer does at its start, is no work for a run, and doesn't count.
+static bool is_computing(const struct work_parts *p)
+{
+    for (const struct device *d = p->devices->device; d < p->devices->device + p->devices->count; d++) {
+        const bool works_for_run = d->current && !hash_is_zero(&d->current->subject);
+        if (works_for_run || d->answers || d->programs.doing) return true;
+    }
+    return false;
+}
+
+void host_share_second(struct host_share *share, const struct work_parts *p)
+{
+    const uint64_t now_ms = p->rt->now_ms;
+    const bool lends_nothing = p->self->helper || p->lending->nothing;
+    if (lends_nothing && is_computing(p)) share->awake_until_ms = now_ms + AWAKE_MS;
+    const bool is_dormant = lends_nothing && now_ms >= share->awake_until_ms;
+
+    struct gossip_member self;
+    if (p->rt->state != NODE_UP || !gossip_member_find(peer_gossip(p->protocol->peer), &p->self->key.id, &self)) return;
+    const bool is_news = self.level >= LEVEL_1_7 && self.dormant != is_dormant;
+    if (is_news) peer_dormant_set(p->protocol->peer, is_dormant, now_ms, &p->protocol->out);
+    if (is_news || share->is_outdated) host_share_review(share, p);
+}

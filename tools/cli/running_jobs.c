@@ -1,0 +1,45 @@
+#include "tools/cli/running_jobs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "gossip/level.h"
+#include "tools/cli/client.h"
+
+void running_jobs_add(json_t *jobs, const json_t *rows, bool with_own)
+{
+    json_t *row;
+    size_t i;
+    json_array_foreach(rows, i, row)
+    {
+        const bool is_job = strcmp(field_text(row, "kind", ""), "ranks") == 0;
+        const bool runs = strcmp(field_text(row, "state", ""), "running") == 0;
+        const bool counts = field_true(row, "own") ? with_own : field_number(row, "busy_here", 0) > 0;
+        if (is_job && runs && counts) json_object_set(jobs, field_text(row, "id", ""), row);
+    }
+}
+
+bool running_jobs_end_by_drain(const json_t *status)
+{
+    json_t *jobs = json_object();
+    running_jobs_add(jobs, json_object_get(status, "work"), false);
+    const bool has_jobs = json_object_size(jobs) > 0;
+    json_decref(jobs);
+    return has_jobs && field_number(status, "level", 0) < LEVEL_1_7;
+}
+
+const char *running_work_text(char out[RUNNING_TEXT_SIZE], uint32_t parts, json_t *jobs)
+{
+    const char *id;
+    json_t *row;
+    out[0] = 0;
+    if (parts) text_things(out, parts, "running part");
+    json_object_foreach(jobs, id, row)
+    {
+        const size_t used = strlen(out);
+        snprintf(out + used, RUNNING_TEXT_SIZE - used, "%s%s's job %.8s (%s)", used ? " and " : "",
+                 field_text(row, "by", "a member"), id, field_text(row, "title", ""));
+    }
+    output_line(out);
+    return out;
+}
