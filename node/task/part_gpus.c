@@ -14,10 +14,10 @@ enum { HEAD_START_MS = 2500 };  // several times what an idle member needs to st
 
 // ---- sets ----
 
-// Only scripts and ranks can use foreign GPUs.
-static uint64_t all_gpus(const struct devices *devices, bool with_foreign)
+// Without the foreign ones, which only scripts and ranks can use.
+static uint64_t all_gpus(const struct devices *devices)
 {
-    const uint32_t count = devices->count - 1 + (with_foreign ? devices->foreign_count : 0);
+    const uint32_t count = devices->count - 1;
     return count ? UINT64_MAX >> (64 - count) : 0;
 }
 
@@ -57,7 +57,7 @@ static bool gives_head_start(const struct task *t)
 
 static uint64_t usable_for(const struct task *t, const struct sched_gpus *view)
 {
-    const uint64_t gpus = all_gpus(t->all->devices, false);
+    const uint64_t gpus = all_gpus(t->all->devices);
     return gives_head_start(t) ? gpus & ~sched_gpus_contended(view, gpus) : gpus;
 }
 
@@ -78,7 +78,7 @@ uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *
 {
     struct sched_gpus view;
     gpu_bookings_view(all->devices, &view);
-    const uint64_t large = sched_gpus_large_enough(&view, all_gpus(all->devices, false), spec->tail.gpu_memory);
+    const uint64_t large = sched_gpus_large_enough(&view, all_gpus(all->devices), spec->tail.gpu_memory);
     const uint32_t count = sched_gpus_count(large);
     if (count >= task_spec_gpus(spec)) return count;
     snprintf(why, TASK_WHY_SIZE, "lends %s with the %.1f GiB that a part needs", count ? "too few GPUs" : "no GPU",
@@ -121,6 +121,14 @@ bool part_gpus_wait_for_outsiders(const struct task_part *p)
     if (!p->need.gpus || assigned_gpus(p) || !p->task->all->self->options->lends_gpus) return false;
     gpu_bookings_view(p->task->all->devices, &view);
     return sched_gpus_wait_for_outsiders(&view, need_of(p, &view, held_for_days(p->task->all)));
+}
+
+bool part_gpus_are_out_of_reach(const struct task_part *p)
+{
+    struct sched_gpus view;
+    if (!p->gpu_memory || p->stage != PART_QUEUED) return false;
+    gpu_bookings_view(p->task->all->devices, &view);
+    return sched_gpus_wait_for_outsiders(&view, need_of(p, &view, 0));
 }
 
 static enum work_item_kind kind_of(const struct task_part *p)

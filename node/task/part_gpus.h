@@ -26,6 +26,8 @@ uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *
 bool part_gpus_are_lacking(const struct task_part *p);  // now
 // Would they be lacking even after this peer's other parts have ended, apart from scripts and ranks?
 bool part_gpus_wait_for_outsiders(const struct task_part *p);
+// Would its --gpu-memory be lacking even without these? Then it mustn't end them.
+bool part_gpus_are_out_of_reach(const struct task_part *p);
 // Chooses and books the GPUs of a part that is about to start. False: another peer of the host was faster.
 bool part_gpus_book(struct task_part *p);
 struct gpu_holder part_gpus_holder(const struct task_part *p);

@@ -282,7 +282,20 @@ static void say_shared_gpu(const struct taking *t, const char *text)
 {
     struct output out = *t->out;
     out.quiet = false;
-    if (text) output_note(&out, "Warning: %s; --gpu-memory SIZE would wait for a free one.", text);
+    char line[256];
+    if (!text) return;
+    snprintf(line, sizeof line, "%s", text);
+    output_line(line);
+    output_note(&out, "Warning: %s; --gpu-memory SIZE would wait for a free one.", line);
+}
+
+static void say_eviction(const struct taking *t, const char *job)
+{
+    char line[256];
+    if (!job) return;
+    snprintf(line, sizeof line, "%s", job);
+    output_line(line);
+    output_note(t->out, "This task has ended %s, since your tasks go first on your machine.", line);
 }
 
 static void take_task(struct taking *t, json_t *task)
@@ -324,6 +337,7 @@ static void take_answer(struct taking *t, json_t *answer)
     if (task && !t->id[0]) take_task(t, task);
     say_warning(t, json_object_get(answer, "warning"));
     say_shared_gpu(t, field_text(answer, "shared_gpu", NULL));
+    say_eviction(t, field_text(answer, "evicted", NULL));
     if (t->take->detach) return;
     if (output && t->out->json)
         output_json(json_pack("{s:O}", "output", output));

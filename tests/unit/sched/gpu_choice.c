@@ -26,9 +26,13 @@ static struct sched_gpus gpus_of(const struct sched_topology *t)
 static void busy_gpus_come_last(void **state)
 {
     // The worst comes first, and the last one drives a desktop.
-    const struct sched_gpus host = {.gpu = {{.own_booking = SCHED_BOOKED_ALONE}, {.other_booking = SCHED_BOOKED_ALONE},
-                                            gpu_with_outsider(20 * GIB), gpu_with_outsider(5 * GIB), {.workers = 2},
-                                            {.workers = 1}, gpu_with_outsider(GIB)}};
+    const struct sched_gpus host = {.gpu = {{.own_booking = SCHED_BOOKED_ALONE},
+                                            {.other_booking = SCHED_BOOKED_ALONE},
+                                            gpu_with_outsider(20 * GIB),
+                                            gpu_with_outsider(5 * GIB),
+                                            {.workers = 2},
+                                            {.workers = 1},
+                                            gpu_with_outsider(GIB)}};
     for (uint32_t count = 1; count <= 7; count++) assert_int_equal(choose(&host, 0x7f, count), 0x80 - (0x80 >> count));
     assert_int_equal(choose(&host, 0x7f, 8), 0);
     assert_int_equal(choose(&host, 0x7f, SCHED_ALL), 0x70);
@@ -56,7 +60,8 @@ static void a_job_that_waits_for_outsiders_holds_up_no_other(void **state)
     static struct gang_host claims;
     struct sched_gpus host = {.gpu = {gpu_with_outsider(20 * GIB), gpu_with_outsider(0)}};
     struct gang_request older = {.job = {{1}}, .want = GANG_WAIT, .card_count = 2, .usable = 3, .gpu_memory = 8 * GIB};
-    const struct gang_request younger = {.job = {{2}}, .created_ms = 1, .want = GANG_WAIT, .card_count = 1, .usable = 3};
+    const struct gang_request younger = {
+        .job = {{2}}, .created_ms = 1, .want = GANG_WAIT, .card_count = 1, .usable = 3};
     assert_int_equal(gang_host_answer(&claims, &older, &host, 0, 0), GANG_BUSY);
     assert_int_equal(gang_host_answer(&claims, &younger, &host, 0, 0), GANG_FREE);
 

@@ -207,8 +207,9 @@ static enum gang_answer answer_leader(struct sim_peer *p, struct gang_request re
     const enum gang_answer answer = gang_host_answer(&p->claims, &request, &view, gpus_of(p, SCRIPT), 0);
     if (answer != GANG_BUSY && request.want != GANG_TAKE) return answer;
     const uint64_t chosen = gang_host_cards(&p->claims);
-    const struct sched_gpu_need need = {
-        .usable = request.usable & ~gpus_of(p, SCRIPT), .count = request.card_count, .memory_bytes = request.gpu_memory};
+    const struct sched_gpu_need need = {.usable = request.usable & ~gpus_of(p, SCRIPT),
+                                        .count = request.card_count,
+                                        .memory_bytes = request.gpu_memory};
     check_choice(p, need, chosen);
     require(sched_gpu_locks_try(&p->locks, chosen, SCHED_BOOKED_ALONE), "a booking fails without a rival");
     p->work[RANKS] = (struct work){chosen, request.gpu_memory / GIB};
