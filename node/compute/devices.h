@@ -14,6 +14,7 @@
 
 #include "node/compute/compute.h"
 #include "node/compute/device_kernels.h"
+#include "node/compute/gpu_bookings.h"
 #include "node/compute/worker.h"
 #include "sched/allocation.h"
 #include "sched/claims.h"
@@ -116,13 +117,17 @@ struct devices {
     struct hip_found *found;  // all devices that the drivers reported, usable or not
     uint32_t found_count;
     enum { DEVICES_NOT_LOOKED, DEVICES_LOOKING, DEVICES_LOOKED } looked;
+    uint64_t looking_since_ms;
+    struct gpu_readings *readings;
     struct sched_allocation allocation;  // of an ephemeral peer; with one, it doesn't divide the machine with others
     struct sched_limits limits;
     struct sched_placement placement;
     struct sched_claims claims;
     uint64_t claims_ms;  // time of the last placement
+    struct gpu_bookings bookings;
     struct sched_lanes load;
     uint32_t peers, index;  // number of peers on this host, and this peer's index
+    bool is_dormant;        // the host's other peers use its part, too (node/host_share.h), so it claims no cores
     bool closing;
     _Atomic uint64_t answered_us;  // when a model last wrote text for the owner: trainers pause for it
     _Atomic uint64_t trained_us;   // until then the processor trains: answers for others pause for it

@@ -46,7 +46,9 @@ static void unfold_run(struct worker_job *job, struct worker *w)
     struct fetching *f = (struct fetching *)job;
     mount_cache_evict(f->all, pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home)));
     char trouble[256], tasks[TASKS_PATH];
-    const bool fits = pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home)) <= tasks_disk_left(f->all);
+    const uint64_t needed = pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home));
+    if (needed > tasks_disk_left(f->all)) ranks_kept_remove_all(f->all);
+    const bool fits = needed <= tasks_disk_left(f->all);
     job->err = unlink(f->path) ? core_error_from_errno(errno)
                : fits          ? pack_unfold(f->fd, f->path, trouble)
                                : CORE_ERR_NO_SPACE;

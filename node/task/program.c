@@ -60,6 +60,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .place_count = places.count,
                                   .words = o->words,
                                   .worker = o->worker,
+                                  .host_name = o->host_name,
                                   .limits = o->limits,
                                   .maps_sparsely = o->maps_sparsely,
                                   .affinity = o->affinity,
@@ -74,6 +75,7 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     if (order.gpus && !(o->affinity && o->affinity->gpu[0])) order.held = &o->task->all->held_gpus;
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
     if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
+    order.dedicated |= o->has_normal_priority;
     if (!err && o->also_hidden) err = hide_files(&reach.reach, o->also_hidden);
     if (!err && o->mounts.points)
         err = run_with_mounts(&o->mounts, order, end);

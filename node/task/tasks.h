@@ -45,6 +45,8 @@ struct task_part {
     char worker_name[64];      // this peer's, for SANDBOX_WORKER; "": its replica must have the same variables
     uint32_t number, seconds, priority;
     struct sched_part_need need;
+    uint64_t gpu_memory;               // as in task_tail
+    char gpu_warning[TASK_WHY_SIZE];   // of card_holder_warn, at its start; "": none
     bool is_script;                    // as warm_order's
     bool has_slots;                    // while it runs (part_room.c), it holds ..
     struct slot_set slots;             // .. these, ..
@@ -99,6 +101,7 @@ struct task {
     struct core_hash run;
     struct core_hash list;  // of such entries; zero: this is the whole task
     struct core_id owner;   // the member that created it
+    bool outlasts_drain;    // its worker has a job's ranks, for which a drain waits
     char folder[TASKS_PATH];
     enum { TASK_NEW, TASK_FETCHING, TASK_READY } state;
     struct task_inputs inputs;
@@ -114,9 +117,12 @@ struct task {
     int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     bool is_deferred;               // admission.c
-    bool is_mixed;                  // it is a mixed queue
-    uint32_t slots, ahead;          // as it was told last, ..
-    uint32_t gpus, version;         // .. and these only to a mixed queue
+    uint64_t wants_gpu_ms;          // since when a part has waited for a GPU (part_gpus.h); 0: none does
+    bool takes_contended_gpus;      // the other members' head start is over
+    bool has_warned_of_gpu;
+    bool is_mixed;           // it is a mixed queue
+    uint32_t slots, ahead;   // as it was told last, ..
+    uint32_t gpus, version;  // .. and these only to a mixed queue
     uint64_t busy_until_ms;
     char why[TASK_WHY_SIZE];
 };
@@ -233,9 +239,12 @@ bool task_program_is_here(const struct tasks *all, const struct task_spec *spec,
 bool task_made_here(const struct tasks *all, const struct job *job);
 // Did this peer's owner create the task? Then it goes before others'.
 bool task_is_own(const struct task *t);
+// Do others' scripts and ranks give way to it? They do to the owner's tasks, and a cluster's host has no owner.
+bool task_evicts_scripts(const struct task *t);
 // Starts the thread with this number if necessary.
 bool tasks_thread(struct tasks *all, uint32_t slot);
 bool tasks_start_thread(struct tasks *all, struct worker *thread);  // the same for a thread that the caller stops
+bool tasks_start_normal_thread(struct tasks *all, struct worker *thread);  // likewise, with the peer's own priority
 // Tells the task what this peer lends to it, if that has changed.
 void task_say_lent(struct task *t);
 // The last step after fetching the task's files has ended. `what`: "read the model".
@@ -248,6 +257,7 @@ uint32_t tasks_share(const struct tasks *all);
 void tasks_offer(struct tasks *all, bool has_offers);
 // Disk space that parts and their results may still use. A gigabyte always stays free, or a tenth of a small disk.
 uint64_t tasks_disk_left(const struct tasks *all);
+bool tasks_disk_is_full(const struct tasks *all);  // so this peer refuses work that it would otherwise take
 // The mesh's store should keep the object until the task has ended. `what`: "in" or "out".
 void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
                 const char *what, uint32_t number);
@@ -313,7 +323,6 @@ const char *tasks_slots_limit(const struct tasks *all);
 uint32_t part_room_count(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Number of the task's parts that can run beside those of other tasks now.
 uint32_t part_room_now(const struct task *t, const struct task_spec *spec);
-uint32_t part_room_gpus_now(const struct task *t);  // that no part of another task holds
 // The time by which the running parts of other tasks have reached their limits; 0: there are none.
 uint64_t part_room_busy_until_ms(const struct task *t);
 // The time by which the running parts' limits have freed enough slots for this one.
@@ -322,11 +331,10 @@ uint64_t part_room_shadow_ms(const struct task_part *p);
 uint32_t part_room_slots(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 // Does the peer lend too little for the part, whatever runs? `why` has the reason.
 bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE]);
-bool part_room_waits_for_gpus(const struct task_part *p);     // other parts hold them
 bool part_room_waits_for_scripts(const struct task_part *p);  // it can't start before one of them has ended
 // Is there room for the part now?
 bool part_room_fits(const struct task_part *p);
-// Takes the room, which must fit, and sets the part's slot, limits and affinity.
+// Takes the room, which must fit, and sets the part's slot, limits and affinity. Its GPUs must be booked.
 void part_room_take(struct task_part *p);
 void part_room_free(struct task_part *p);
 void part_room_second(struct tasks *all);  // ends the sandboxes of slots that have been free for a while

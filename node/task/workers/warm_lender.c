@@ -13,6 +13,7 @@
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
 #include "node/task/offered_files.h"
+#include "node/task/part_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
@@ -145,6 +146,7 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
     const char *wrong = warm_reach_read(&reach, order->program, &all->self->key);
     const struct task_spec spec = spec_of(order, &reach);
     const bool is_trying = all->sandbox == SANDBOX_TRYING && (all->self->options->lend_percent || order->offered);
+    struct task trial = {.all = all, .offered = order->offered, .outlasts_drain = order->outlasts_drain};
     why[0] = 0;
     if (!is_valid(order))
         snprintf(why, TASK_WHY_SIZE, "got an invalid program");
@@ -156,7 +158,7 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
         snprintf(why, TASK_WHY_SIZE, "lends no GPU with its offers");
     else if (order->offered && !task_reach_is_empty(&spec.tail.reach))
         snprintf(why, TASK_WHY_SIZE, "lends no folders, variables or network with its offers");
-    else if (!all->stopping && task_slots_lent(&(struct task){.all = all, .offered = order->offered}, &spec, why, NULL))
+    else if (!all->stopping && task_slots_lent(&trial, &spec, why, NULL))
         return part_room_count(all, &spec, why);
     else if (!why[0])
         snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(is_trying ? REFUSAL_STARTING : REFUSAL_LENDS_NOTHING));
@@ -211,7 +213,7 @@ static struct warm_channel *open_worker(struct tasks *all, struct warm_order *or
     if (role == WARM_RANKS) mount_worker_adopt(c, asked);
     if (warm_holds_arrays(c)) warm_holder_adopt(c, order, gpu_holders);
     const uint32_t count = role == WARM_HOLDER ? MAX(gpu_holders, 1) : part_room_count(all, &t->warm->spec, why);
-    if (order->gpu && !part_room_gpus_now(t)) (void)card_holder_name(all, UINT64_MAX, t, c->text);
+    if (order->gpu && !part_gpus_count_now(t, 0)) (void)card_holder_name(all, UINT64_MAX, t, c->text);
     warm_channel_say(c, WARM_WAITS, count);
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
     return c;
