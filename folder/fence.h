@@ -17,8 +17,8 @@ enum folder_fence {
     FENCE_ALL_RANKS = 'A',   // before a collective of the whole job
     FENCE_SOME_RANKS = 'S',  // before any other exchange
     FENCE_FAILURE = 'F',     // A rank has failed, so its host's present drafts may be torn.
-    FENCE_END = 'E',  // All ranks of the host have ended, ..
-    FENCE_SUCCESS = '0',  // .. or all with status 0, which makes the files of their killed children count, too.
+    FENCE_END = 'E',         // All ranks of the host have ended, ..
+    FENCE_SUCCESS = '0',     // .. or all with status 0, which makes the files of their killed children count, too.
 };
 
 struct folder_epoch {

@@ -23,7 +23,7 @@ struct folder_fence_request {
     uint32_t local_rank;
 };
 
-bool folder_fences_open(struct folder_fences *f, int listener);                           // false and errno
+bool folder_fences_open(struct folder_fences *f, int listener);                            // false and errno
 bool folder_fences_next(const struct folder_fences *f, struct folder_fence_request *out);  // false: none has come
 void folder_fences_pass(const struct folder_fences *f, int connection);
 

@@ -62,8 +62,8 @@ enum {
 enum { WRITE_APPEND = 1, WRITE_PRIVATE = 2 };
 enum { SET_MODE = 1, SET_SIZE = 2, SET_MTIME = 4, SET_MTIME_NOW = 8 };
 enum { RENAME_EXCLUSIVE = 1 };
-enum { PUBLISH_OPEN = 1 };  // Its writer goes on with it, under a lock or by appending.
-enum { PUBLISH_LOST = 1 };  // in the reply: another host's version stays
+enum { PUBLISH_OPEN = 1 };               // Its writer goes on with it, under a lock or by appending.
+enum { PUBLISH_LOST = 1 };               // in the reply: another host's version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
 enum { HELLO_ALONE = 1 };                // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };

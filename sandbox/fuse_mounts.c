@@ -132,10 +132,26 @@ static bool enter_folder(char *path)
     return true;
 }
 
-static void mount_all(const char *namespace, struct fuse_mount_points *points, int socket, struct progress *progress)
+static bool mount_devices(const struct fuse_devices *devices, struct fuse_mount_points *points,
+                          struct progress *progress)
+{
+    for (uint32_t i = 0; i < points->count; i++) {
+        char options[96];
+        *progress = (struct progress){.step = STEP_FOLDER, .index = i};
+        if (!enter_folder(points->paths[i])) return false;
+        progress->step = STEP_MOUNT;
+        snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=%u,group_id=%u", devices->descriptors[i],
+                 devices->user, devices->group);
+        if (mount("mycel", ".", "fuse", MS_NOSUID | MS_NODEV, options)) return false;
+    }
+    return true;
+}
+
+static void mount_all(const char *namespaces, struct fuse_mount_points *points, int socket, struct progress *progress)
 {
     // The program itself is in a further user namespace, which doesn't own its mounts.
-    const int mounts = open(namespace, O_RDONLY);
+    const int all = open(namespaces, O_PATH), mounts = openat(all, "mnt", O_RDONLY),
+              processes = openat(all, "pid", O_RDONLY);
     if (mounts < 0 || !become_sandbox_user() || setns(ioctl(mounts, NS_GET_USERNS), CLONE_NEWUSER)) return;
 
     // Linux wants the device opened in the mount's user namespace, and the sandbox's /dev lacks it.
@@ -146,17 +162,15 @@ static void mount_all(const char *namespace, struct fuse_mount_points *points, i
         if (devices.descriptors[i] < 0) return;
     }
     progress->step = STEP_JOIN;
-    if (setns(mounts, CLONE_NEWNS)) return;
+    if (setns(mounts, CLONE_NEWNS) || setns(processes, CLONE_NEWPID)) return;
 
-    for (uint32_t i = 0; i < points->count; i++) {
-        char options[96];
-        *progress = (struct progress){.step = STEP_FOLDER, .index = i};
-        if (!enter_folder(points->paths[i])) return;
-        progress->step = STEP_MOUNT;
-        snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=%u,group_id=%u", devices.descriptors[i],
-                 devices.user, devices.group);
-        if (mount("mycel", ".", "fuse", MS_NOSUID | MS_NODEV, options)) return;
-    }
+    // FUSE names callers as the mounting process sees them. That process has our memory, so it ends before the program runs.
+    const pid_t inside = fork();
+    if (inside == 0) _exit(mount_devices(&devices, points, progress) ? 0 : errno);
+    int status;
+    if (inside < 0 || waitpid(inside, &status, 0) < 0) return;
+    errno = WEXITSTATUS(status);
+    if (status) return;
     send_devices(socket, &devices);
     progress->step = STEP_DONE;
 }
@@ -187,13 +201,13 @@ bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE])
 // A process with threads can't enter a user namespace.
 static struct progress mount_in_child(pid_t process, struct fuse_mount_points *points, int socket)
 {
-    char namespace[64];
-    snprintf(namespace, sizeof namespace, "/proc/%ld/ns/mnt", (long)process);
+    char namespaces[64];
+    snprintf(namespaces, sizeof namespaces, "/proc/%ld/ns", (long)process);
     struct progress *shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED) return (struct progress){.error = errno};
     const pid_t child = fork();
     if (child == 0) {
-        mount_all(namespace, points, socket, shared);
+        mount_all(namespaces, points, socket, shared);
         shared->error = errno;
         _exit(0);
     }

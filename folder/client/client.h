@@ -35,10 +35,10 @@ struct folder_node {
     uint32_t references;     // from its parent, calls, requests, openings and queues
     uint8_t mount;
     bool is_detached;
-    bool is_busy;          // A request that changes its state is under way, so its calls wait.
-    bool has_stale_pages;  // in the kernel, perhaps
-    bool is_seen;          // in the listing that is arriving
-    bool was_noted;        // to the user
+    bool is_busy;                    // A request that changes its state is under way, so its calls wait.
+    bool has_stale_pages;            // in the kernel, perhaps
+    bool is_seen;                    // in the listing that is arriving
+    bool was_noted;                  // to the user
     struct folder_listing *listing;  // of a folder
     struct folder_file *file;        // of a file that is open or a draft; else NULL
 };

@@ -109,7 +109,8 @@ static int ask_handle(struct folder_client *c, struct folder_call *call, uint32_
     return result;
 }
 
-static int finish_truncation(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
+static int finish_truncation(struct folder_client *c, const struct folder_question *q,
+                             const struct folder_message *reply)
 {
     (void)c;
     q->node->is_busy = false;
@@ -152,7 +153,8 @@ int folder_call_open(struct folder_client *c, struct folder_call *call)
 }
 
 // NULL: the folder or the name has changed meanwhile.
-static struct folder_node *add_created(struct folder_client *c, const struct folder_question *q, struct folder_entry *entry)
+static struct folder_node *add_created(struct folder_client *c, const struct folder_question *q,
+                                       struct folder_entry *entry)
 {
     struct folder_node *parent = q->call->node, *node = folder_node_update(c, parent, entry);
     if (!node && q->request.flags & OPEN_DRAFT && !parent->is_detached) {
@@ -238,7 +240,8 @@ int folder_call_fsync(struct folder_client *c, struct folder_call *call)
 {
     const struct folder_file *file = call->node->file;
     if (!file->is_handle_writable) return 0;
-    (void)folder_ask(c, (struct folder_question){.call = call, .request = {.type = FOLDER_FSYNC, .handle = file->handle}});
+    (void)folder_ask(c,
+                     (struct folder_question){.call = call, .request = {.type = FOLDER_FSYNC, .handle = file->handle}});
     return CALL_WAITS;
 }
 

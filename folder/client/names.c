@@ -144,7 +144,8 @@ int folder_call_make(struct folder_client *c, struct folder_call *call)
 {
     struct folder_node *child;
     struct folder_question q = {.finish = finish_make, .call = call};
-    q.request = (struct folder_message){.type = FOLDER_MAKE, .mode = call->mode, .target = (const char *)call->data.data};
+    q.request =
+        (struct folder_message){.type = FOLDER_MAKE, .mode = call->mode, .target = (const char *)call->data.data};
     const int result = folder_need_child(c, call, call->node, call->name, &child);
     if (result) return result;
     if (child) return EEXIST;

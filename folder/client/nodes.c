@@ -185,7 +185,8 @@ static void remove_name(struct folder_client *c, struct folder_node *node)
     folder_node_detach(c, node);
 }
 
-struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent, const struct folder_entry *e)
+struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent,
+                                       const struct folder_entry *e)
 {
     struct folder_node *node = folder_node_child(parent, e->name);
     if (parent->is_detached || (node && folder_is_private(node))) return node;

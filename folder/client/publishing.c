@@ -159,7 +159,8 @@ int folder_call_fence(struct folder_client *c, struct folder_call *call)
     if (fence == FENCE_FAILURE) return 0;
     if (fence == FENCE_ALL_RANKS && complete && !call->has_awaited) {
         c->awaits++;
-        (void)folder_ask(c, (struct folder_question){.finish = finish_await, .call = call, .request.type = FOLDER_AWAIT});
+        (void)folder_ask(c,
+                         (struct folder_question){.finish = finish_await, .call = call, .request.type = FOLDER_AWAIT});
         return CALL_WAITS;
     }
     folder_publish_closed(c, NULL);

@@ -25,8 +25,8 @@ struct folder_file {
     bool is_draft;    // It is private, and waits to be published.
     bool has_lost;    // against another host's version
     bool is_shown;
-    bool was_killed;   // Its last closer was, ..
-    bool is_suspect;   // .. or a rank has failed meanwhile. Either may have torn it.
+    bool was_killed;    // Its last closer was, ..
+    bool is_suspect;    // .. or a rank has failed meanwhile. Either may have torn it.
     uint64_t since_ms;  // of its opening, or without writers its closing
     uint64_t closed_epoch;
     TAILQ_ENTRY(folder_file) link;
@@ -34,7 +34,8 @@ struct folder_file {
 
 struct folder_question;
 // The result ends the question's call, if it has one. With CALL_WAITS, that call begins again.
-typedef int folder_reply_fn(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply);
+typedef int folder_reply_fn(struct folder_client *c, const struct folder_question *q,
+                            const struct folder_message *reply);
 
 // A request that waits for its reply.
 struct folder_question {
@@ -97,7 +98,8 @@ static inline bool folder_opens_to_write(uint32_t flags)
 // Sends the request, and returns the question's copy.
 struct folder_question *folder_ask(struct folder_client *c, struct folder_question q);
 // The same with the path of a node, or of a name in it. Returns CALL_WAITS, or an errno if there is no such path.
-int folder_ask_about(struct folder_client *c, const struct folder_node *node, const char *name, struct folder_question q);
+int folder_ask_about(struct folder_client *c, const struct folder_node *node, const char *name,
+                     struct folder_question q);
 void folder_note(struct folder_client *c, struct folder_node *node, enum folder_notice notice);  // once for a node
 // False: the reply has an error, or no valid entry.
 bool folder_reply_entry(struct folder_client *c, const struct folder_message *reply, struct folder_entry *out);
@@ -112,7 +114,8 @@ void folder_node_detach(struct folder_client *c, struct folder_node *node);  // 
 void folder_node_move(struct folder_client *c, struct folder_node *node, struct folder_node *parent, const char *name);
 void folder_node_revoke(struct folder_client *c, struct folder_node *node, bool ends_name);
 // Takes the server's entry for a name, unless a draft has that name. Returns the name's node; NULL: none.
-struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent, const struct folder_entry *e);
+struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent,
+                                       const struct folder_entry *e);
 bool folder_nodes_take(struct folder_client *c, const struct folder_message *m);  // LISTING or UPDATE; false: invalid
 void folder_nodes_free(struct folder_client *c);
 

@@ -6,26 +6,26 @@
 #include <fuse3/fuse_lowlevel.h>
 #include <stdbool.h>
 
-#define FOLDER_FUSE_FUNCTIONS(X)     \
-    X(add_direntry)                  \
-    X(lowlevel_notify_inval_entry)   \
-    X(lowlevel_notify_inval_inode)   \
-    X(reply_attr)                    \
-    X(reply_buf)                     \
-    X(reply_create)                  \
-    X(reply_entry)                   \
-    X(reply_err)                     \
-    X(reply_lock)                    \
-    X(reply_none)                    \
-    X(reply_open)                    \
-    X(reply_readlink)                \
-    X(reply_statfs)                  \
-    X(reply_write)                   \
-    X(req_ctx)                       \
-    X(req_interrupted)               \
-    X(req_userdata)                  \
-    X(session_mount)                 \
-    X(session_process_buf)           \
+#define FOLDER_FUSE_FUNCTIONS(X)   \
+    X(add_direntry)                \
+    X(lowlevel_notify_inval_entry) \
+    X(lowlevel_notify_inval_inode) \
+    X(reply_attr)                  \
+    X(reply_buf)                   \
+    X(reply_create)                \
+    X(reply_entry)                 \
+    X(reply_err)                   \
+    X(reply_lock)                  \
+    X(reply_none)                  \
+    X(reply_open)                  \
+    X(reply_readlink)              \
+    X(reply_statfs)                \
+    X(reply_write)                 \
+    X(req_ctx)                     \
+    X(req_interrupted)             \
+    X(req_userdata)                \
+    X(session_mount)               \
+    X(session_process_buf)         \
     X(session_receive_buf)
 
 extern struct folder_fuse {

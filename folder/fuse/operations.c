@@ -112,7 +112,8 @@ static void answer_list(fuse_req_t request, const struct folder_call *call)
 
 static void answer_lock(fuse_req_t request, const struct folder_call *call)
 {
-    const struct flock found = {.l_type = (short)call->mode, .l_start = (off_t)call->offset, .l_len = (off_t)call->size};
+    const struct flock found = {
+        .l_type = (short)call->mode, .l_start = (off_t)call->offset, .l_len = (off_t)call->size};
     if (call->flags & LOCK_TEST)
         libfuse.reply_lock(request, &found);
     else

@@ -82,7 +82,8 @@ static bool open_sessions(struct program *p)
         *m = (struct folder_mount){.client = p->client, .user = p->options->user, .group = p->options->group};
         m->root = folder_client_mount(p->client, p->mount_count);
         // A library that is older than the header knows the operations up to this one.
-        m->session = libfuse.session_new(&arguments, &folder_operations, offsetof(struct fuse_lowlevel_ops, fallocate), m);
+        m->session =
+            libfuse.session_new(&arguments, &folder_operations, offsetof(struct fuse_lowlevel_ops, fallocate), m);
         snprintf(device, sizeof device, "/dev/fd/%d", fd);
         if (!m->root || !m->session || libfuse.session_mount(m->session, device)) return false;
         folder_set_nonblocking(fd);
@@ -136,7 +137,8 @@ static const char *serve(struct program *p)
             return "the starter has sent an unusable answer";
         if (!p->mount_count && folder_client_mount(p->client, 0) && !open_sessions(p)) return "libfuse3 refuses";
         for (uint32_t i = 0; i < p->mount_count; i++)
-            if (p->polled[POLL_DEVICES + i].revents && !take_calls(&p->mounts[i], TURN_CALLS)) return "it was unmounted";
+            if (p->polled[POLL_DEVICES + i].revents && !take_calls(&p->mounts[i], TURN_CALLS))
+                return "it was unmounted";
         if (p->polled[POLL_FENCES].revents) take_fence(p);
         if (!folder_stream_write(stream, p->options->out)) return lost;
     }

@@ -46,8 +46,10 @@ struct folder_revoker *folder_revoker_start(void (*revoke)(const struct folder_r
     const int finished = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (finished < 0) return NULL;
     struct folder_revoker *r = folder_allocate(sizeof *r);
-    *r = (struct folder_revoker){
-        .revoke = revoke, .finished = finished, .mutex = PTHREAD_MUTEX_INITIALIZER, .has_work = PTHREAD_COND_INITIALIZER};
+    *r = (struct folder_revoker){.revoke = revoke,
+                                 .finished = finished,
+                                 .mutex = PTHREAD_MUTEX_INITIALIZER,
+                                 .has_work = PTHREAD_COND_INITIALIZER};
     const int error = pthread_create(&thread, NULL, run, r);
     if (!error) {
         pthread_detach(thread);

@@ -128,7 +128,8 @@ static void take_event(struct folder_server *s, const struct inotify_event *even
     if (!watch || !event->len || strncmp(event->name, PASSING_PREFIX, strlen(PASSING_PREFIX)) == 0) return;
     snprintf(path, sizeof path, "%s/%s", watch->path, event->name);
     // Some events come for a draft, too, under a name such as "#1234" that no folder has.
-    if (event->name[0] == '#' && !(event->mask & ENDS_NAME) && !folder_id_of(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW)) return;
+    if (event->name[0] == '#' && !(event->mask & ENDS_NAME) && !folder_id_of(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW))
+        return;
     struct folder_spot at = {.watch = watch, .path = path, .name = event->name};
     const struct folder_host *author = find_author(s, path, event->mask);
     const bool has_moved_watches = author && event->mask & IN_MOVED_TO;

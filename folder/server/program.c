@@ -35,7 +35,8 @@ static void print_hex(const char *text)
     for (; text && *text; text++) printf("%02x", (unsigned char)*text);
 }
 
-static void notify(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept, int error)
+static void notify(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,
+                   int error)
 {
     (void)context;
     printf("%d %u %d", notice, host, error);

@@ -9,9 +9,9 @@
 #include "folder/server/state.h"
 
 enum {
-    BACKLOG_BYTES = 8 << 20,    // of unsent replies, above which a host's requests wait
-    UNSENT_MAX = 1 << 30,       // updates for a host that reads nothing
-    AWAIT_MS = 5000,            // The starter's rank may in turn be waiting for the host's.
+    BACKLOG_BYTES = 8 << 20,  // of unsent replies, above which a host's requests wait
+    UNSENT_MAX = 1 << 30,     // updates for a host that reads nothing
+    AWAIT_MS = 5000,          // The starter's rank may in turn be waiting for the host's.
     HOST_WAITS_MAX = 4096,
     HOST_NOTES_MAX = 1000,
     ANSWERS_LATER = -1,

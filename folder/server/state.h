@@ -195,7 +195,7 @@ int folder_serve_publish(struct folder_server *s, struct folder_request *r);
 
 // ---- placing.c ----
 bool folder_files_are_equal(struct folder_server *s, int a, int b);
-int folder_file_copy(int from, int to);                        // with its mode and time
+int folder_file_copy(int from, int to);                       // with its mode and time
 int folder_file_place(int fd, int folder, const char *name);  // atomically, in place of any other file
 // Puts the host's version of the path into the folder of unpublished files, and tells the user.
 void folder_file_keep(struct folder_server *s, const struct folder_host *host, enum folder_notice why, const char *path,

@@ -12,6 +12,7 @@ static const struct flag torchrun_flags[] = {
     {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
     {"standalone", 0, FLAG_SWITCH, NULL, "stay on this machine (no)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
+    {"mount", 0, FLAG_TEXT, "DIR[:ro]", "your folder, which all hosts then see; repeatable", true},
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
@@ -25,7 +26,7 @@ static const struct flag torchrun_flags[] = {
 #define TORCHRUN_COMMAND \
     {"torchrun", NULL, ARGS_SCRIPT_WORDS, 1, ARGS_WORDS_MAX, false, FLAGS(torchrun_flags), \
      "run a distributed PyTorch script on the mesh's GPUs", \
-     "mycel torchrun --trust ben,cleo --send data --output out train.py --lr 3e-4\n" \
+     "mycel torchrun --trust ben,cleo --mount . train.py --lr 3e-4\n" \
      "Flags stand before SCRIPT, and torchrun's others work, too. Rank 0 runs on this machine, and the other hosts' " \
      "ranks in their lenders' sandboxes. It uses the python3 on your PATH, and ranks on several hosts need PyTorch " \
      "2.4 or newer (docs/torchrun.md).", \

@@ -34,7 +34,7 @@ def can_recognise() -> bool:
     return hasattr(library, "mycel_secret_describe")
 
 
-def _describe(path: str | os.PathLike[str]) -> str:
+def describe(path: str | os.PathLike[str]) -> str:
     if not can_recognise():
         _warn_once(OLD_LIBRARY)
         return ""
@@ -44,12 +44,12 @@ def _describe(path: str | os.PathLike[str]) -> str:
 
 def leave_out(path: str | os.PathLike[str], say: Callable[[str], None] = _warn_once) -> bool:
     """Checks a path that a walk has found. True: the caller must leave it out, and the user has been told."""
-    if description := _describe(path):
+    if description := describe(path):
         say(f"{path} isn't sent, since it holds {description}")
     return bool(description)
 
 
 def warn_of_named(path: str | os.PathLike[str], say: Callable[[str], None] = _warn_once) -> None:
     """Warns if a path that the user has named is a secret. The caller still sends it."""
-    if description := _describe(path):
+    if description := describe(path):
         say(f"warning: {path} holds {description}. It is sent since you named it, so members may read it")

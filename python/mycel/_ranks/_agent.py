@@ -3,7 +3,7 @@
     the command   probe, look, offer, piece, settle    before the start, on a lender
                   verbose, start, stop
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
-                  strays, fetch                        at the end
+                  last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
                   store, joined, report, stepped, missed, raised, collective_failed, log    go on to the command
 """
@@ -21,7 +21,7 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _log, _probe, _processes, _rank, _transfer
+from mycel._ranks import _fences, _log, _probe, _processes, _rank, _transfer
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -46,6 +46,7 @@ class Agent:
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
         self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
+        self._has_mounts = False  # on a lender
         self._publishing = asyncio.Lock()
         self._own_round = self._settled_round = 0  # the latest that it asked for, and the latest before a barrier
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
@@ -87,7 +88,7 @@ class Agent:
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.get("PYTHONPATH", "")]
         os.environ.update(mirror.variables(), PYTHONPATH=os.pathsep.join(filter(None, folders)))
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
-        self._replicas = mirror.make_replicas()
+        self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
 
     # ---- ranks ----
 
@@ -126,7 +127,16 @@ class Agent:
 
     def _poll_ranks(self) -> None:
         for rank in self._ranks:
-            rank.poll()
+            if not rank.poll() or not rank.status:
+                continue
+            # In /proc, the mount itself sees which files a signal has cut off.
+            if rank.status > 0 or not os.path.exists("/proc/self"):
+                self._distrust_drafts()
+
+    def _distrust_drafts(self) -> None:
+        """An exception closes half a file as if it were whole."""
+        if self._has_mounts:
+            _fences.pass_fence(self._home, _fences.FAILURE)
 
     def _signal_ranks(self, number: int) -> None:
         for rank in self._ranks:
@@ -151,6 +161,8 @@ class Agent:
         if verb == "publish":
             await self._publish()
             return max(self._own_round, self._settled_round)
+        if verb == "raised":
+            self._distrust_drafts()
         if verb == "passed":
             self._settled_round = max(self._settled_round, fields["number"])
         else:
@@ -194,6 +206,10 @@ class Agent:
         self._replicas[folder].apply(_transfer.read_entries(rows), self._inbox)
         log.debug("received %d changes of --output", len(rows))
         self._inbox.clear()
+
+    async def _on_last_fence(self) -> None:
+        kind = _fences.END if any(rank.status for rank in self._ranks) else _fences.SUCCESS
+        await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
     def _on_strays(self) -> dict[str, _transfer.Entries]:
         assert self._mirror

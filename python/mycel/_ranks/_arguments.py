@@ -9,8 +9,10 @@ from typing import NoReturn
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
 from mycel._scheduler._calls import UNITS
+from mycel._ranks._mounts import Mounts
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
+from mycel._workers._world import is_within
 
 MAX_HOSTS, MAX_HOST_RANKS = 64, 16
 UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master-port", "local-addr",
@@ -101,7 +103,7 @@ def _make_parser() -> _Parser:
         flag(name, default=False)
     for name in ("rdzv-id", "log-dir", *UNNEEDED, *UNSUPPORTED):
         flag(name)
-    for name in ("--trust", "--send", "--folder", "--env"):
+    for name in ("--trust", "--send", "--mount", "--folder", "--env"):
         parser.add_argument(name, action="append", default=[])
     parser.add_argument("--output", action="append", default=[], dest="outputs",
                         type=lambda path: os.path.abspath(os.path.expanduser(path)))
@@ -158,6 +160,21 @@ def _check(options: Options) -> None:
         say(f"ignoring {given(UNNEEDED)}, since the mesh places, connects and watches the ranks")
 
 
+def _apply_mounts(options: Options) -> None:
+    """Below a mount, --send only prefetches, and --output only makes its folder."""
+    mounts = options.mounts = Mounts(options.mount)
+    for path in options.outputs:
+        if mounts.holds(path) and not mounts.is_writable(path):
+            raise UsageError(f"--output names {path}, which is mounted read-only")
+        if not mounts.holds(path) and any(is_within(point, os.path.realpath(path)) for point in mounts.points):
+            raise UsageError(f"--output names {path}, which has a mounted folder inside: mount it, too")
+    options.made_folders = options.outputs
+    options.outputs = [path for path in options.outputs if not mounts.holds(path)]
+    sent = {path: os.path.realpath(os.path.expanduser(path)) for path in options.send}
+    options.prefetched = [real for real in sent.values() if mounts.holds(real)]
+    options.send = [path for path, real in sent.items() if not mounts.holds(real)]
+
+
 def _find_script(path: str) -> str:
     """The docs name our example by its path in the repository. Without such a file, it means the installed copy."""
     if os.path.exists(path) or not path.startswith("examples/ranks/"):
@@ -181,4 +198,5 @@ def parse(words: list[str]) -> Options:
     options.trust = [name for names in options.trust for name in names.split(",")]
     options.reach = _reach.asked(options.folder, options.env, options.network)
     _check(options)
+    _apply_mounts(options)
     return options

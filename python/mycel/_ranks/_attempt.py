@@ -29,9 +29,11 @@ from mycel._ranks._figures import Figures
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
+from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
 from mycel._ranks._output import THIS_MACHINE, Output
-from mycel._ranks._payload import KEPT_PREFIX, Payload, store_program
+from mycel._ranks._paths import name_kept_folder, shorten
+from mycel._ranks._payload import Payload, store_program
 from mycel._ranks._placement import Placement
 from mycel._ranks._progress import GroupState, Progress, Report
 from mycel._scheduler._tasks import ending
@@ -83,6 +85,7 @@ class Attempt:
         self._placement: Placement | None = None
         self._nodes: list[Node] = []
         self._output: Output | None = None
+        self._mount_server: MountServer | None = None
         self._keys, self._progress = Keys(), Progress([])
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
@@ -239,7 +242,7 @@ class Attempt:
         is_news = path not in self._missed and len(self._missed) < MAX_MISSED
         if is_news and self._job.payload and self._job.payload.lacks(path) and os.stat(path).st_ctime < self._started:
             self._missed.add(path)
-            shown = plain(_remedies.shorten(path))
+            shown = plain(shorten(path))
             say(f"warning: rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
                 f"machine has, so the ranks may differ. Add {_remedies.name_flags(shown)}")
 
@@ -269,12 +272,23 @@ class Attempt:
         except LineEnded:
             pass  # _lose has the cause
         except OSError as error:
-            text = f"the folder of --output can't be kept: {error}"
-            if self._outcome.done():
-                say(text)
-            self._end(Outcome(text=text, is_final=True))
-            self._outcome.result().status = self._outcome.result().status or 1
+            self._fail_for_files(f"the folder of --output can't be kept: {error}")
         return 0
+
+    def _fail_for_files(self, text: str) -> None:
+        """It counts even after the ranks have ended well."""
+        if self._outcome.done():
+            say(text)
+        self._end(Outcome(text=text, is_final=True))
+        self._outcome.result().status = self._outcome.result().status or 1
+
+    def _lose_mounts(self, text: str) -> None:
+        """Without the server, a lender's ranks wait in their calls, and not even SIGKILL ends them."""
+        self._fail_for_files(text)
+        for node in self._nodes:
+            if not node.host.is_local:
+                self._outcome.result().lost.append(node.host.id)
+                node.close()
 
     def _lose(self, node: Node, cause: asyncio.Future[str]) -> None:
         self._end(Outcome(text=f"lost {node.host.name}: {plain(cause.result())}", lost=[node.host.id]))
@@ -292,6 +306,13 @@ class Attempt:
             await node.open(self.id, self._placement.home, stored, self._handlers(node))
             node.line.ended.add_done_callback(functools.partial(self._lose, node))
 
+    async def _serve_mounts(self, lenders: list[Node]) -> None:
+        assert self._placement and self._job.payload
+        clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id)) for node in lenders]
+        server = MountServer(clients, self._job.payload.lacks, self._lose_mounts)
+        await server.start(self._options, self.id, self._placement.home, own_ranks=lenders[0].ranks.start)
+        self._mount_server = server
+
     async def _prepare(self, node: Node) -> None:
         try:
             await node.prepare(self._output)
@@ -305,6 +326,8 @@ class Attempt:
         lenders = [node for node in self._nodes if not node.host.is_local]
         self._output = Output(self._options.outputs, self.id) if self._options.outputs and lenders else None
         await self._open_agents()
+        if self._options.mounts and lenders:
+            await self._serve_mounts(lenders)
         preparing = asyncio.gather(*map(self._prepare, lenders))
         slow = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, self._tell_slow_start, lenders)
         try:
@@ -370,9 +393,11 @@ class Attempt:
             if node.host.is_local or node.host.id in outcome.lost:
                 continue
             try:
+                if self._mount_server:
+                    await node.line.ask("last_fence")
                 if self._output:
                     await self._output.publish(node.number, pushes=False)
-                await node.fetch_strays(f"{KEPT_PREFIX}{self.id[:8]}", self._started)
+                await node.fetch_strays(name_kept_folder(self.id), self._started)
             except (LineEnded, OSError) as error:
                 say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1
@@ -402,3 +427,5 @@ class Attempt:
         finally:
             for node in self._nodes:
                 node.close()
+            if self._mount_server:
+                await self._mount_server.stop()

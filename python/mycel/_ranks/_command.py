@@ -72,8 +72,11 @@ class Command:
                 if f"{folder.path}/{name}" not in self._options.outputs:
                     say(f"warning: the link {name} leads out of --output, so the other hosts don't get it, even by "
                         "--send. Name it by another --output, or use --mount")
-        say("sent to these hosts alone: " + ", ".join(f"{name} ({amount(size)})" for name, size in sizes.items()))
-        if not self._options.quiet:
+        for line in payload.mounts.describe() if payload.mounts else ():
+            say(line)
+        if sizes or not payload.mounts:
+            say("sent to these hosts alone: " + ", ".join(f"{name} ({amount(size)})" for name, size in sizes.items()))
+        if not self._options.quiet and (self._options.outputs or not payload.mounts.holds(".")):
             say(_remedies.COPIES)
         for warning in payload.warnings:
             say(warning)
@@ -89,9 +92,9 @@ class Command:
                 say(line)
         if plan.is_local:
             return
-        if not plan.hosts[0].is_local and not self._options.outputs:
+        if not plan.hosts[0].is_local and not self._options.outputs and not self._options.mounts.takes_results:
             raise _errors.UsageError(f"rank 0 will run on {plan.hosts[0].name}, so its files would stay there: "
-                                     "name the folder that the script writes to, with --output DIR")
+                                     "name the folder that the script writes to, with --output DIR or --mount DIR")
         if not job.payload:
             job.payload = _payload.Payload(self._options)
             self._tell_payload(job.payload)
@@ -102,7 +105,7 @@ class Command:
 
     def _make_folders(self) -> None:
         options = self._options
-        for folder in filter(None, [*options.outputs, options.log_dir]):
+        for folder in filter(None, [*options.made_folders, options.log_dir]):
             os.makedirs(folder, exist_ok=True)
         if any([*options.redirects.values(), *options.tee.values()]):
             self._job.make_logs()

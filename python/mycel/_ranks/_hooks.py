@@ -90,10 +90,11 @@ def _change_trainer(module: ModuleType) -> None:
     def train(call: Call, given: Given) -> object:
         settings, resumed = given["self"].args, given.get("resume_from_checkpoint")
         reloads = settings.load_best_model_at_end and not settings.save_on_each_node
-        if (reloads or resumed is True) and not _rank.is_common(settings.output_dir, "output", "written"):
+        if (reloads or resumed is True) and not _rank.is_common(settings.output_dir, "mounted", "output", "written"):
             _rank.refuse(f"the Trainer would {'reload its best model' if reloads else 'resume'} from a checkpoint "
                          f"that only one host has: add --output {settings.output_dir}, or --mount")
-        if isinstance(resumed, str | os.PathLike) and resumed and not _rank.is_common(str(resumed), "output", "read"):
+        names_checkpoint = isinstance(resumed, str | os.PathLike) and resumed
+        if names_checkpoint and not _rank.is_common(str(resumed), "mounted", "output", "read"):
             _rank.refuse(f"the Trainer would resume from {resumed}, which only one host has: "
                          f"add --output {os.path.dirname(resumed) or resumed}, or --mount")
         return call()
@@ -135,11 +136,21 @@ class _SortedEntries(contextlib.AbstractContextManager["_SortedEntries"]):
         self._entries = iter(())
 
 
+def _is_mounted(folder: str | int | None) -> bool:
+    if not _rank.folders()["mounted"]:
+        return False
+    path = f"/proc/self/fd/{folder}" if isinstance(folder, int) else os.fsdecode(folder or ".")
+    return _rank.is_common(path, "mounted")
+
+
 def _sort_listings() -> None:
     """Each disk lists a folder in its own order. Ranks that divide such a list would repeat some files, and miss
-    others."""
+    others. A mount has the starter's order on all hosts."""
     def arranged(original: Callable[..., Any], order: Callable[[Any], object]) -> Callable[..., object]:
-        return lambda path=None: order(original(path))
+        def list_folder(path: str | int | None = None) -> object:
+            entries = original(path)
+            return entries if _is_mounted(path) else order(entries)
+        return list_folder
 
     for name, order in (("listdir", sorted), ("scandir", _SortedEntries)):
         replace(os, name, arranged(getattr(os, name), order))
@@ -179,13 +190,18 @@ def install() -> None:
         "torch.distributed.distributed_c10d": _change_groups,
         "torch.optim.optimizer": steps.watch,
         "transformers.trainer_callback": _watch_trainer}
-    if _rank.JOB:
+    folders = _rank.folders()
+    has_copies = folders["output"] or folders["read"] or not _is_mounted(".")
+    if _rank.JOB and folders["output"]:
         changes["torch.distributed.checkpoint.filesystem"] = _change_checkpoints
+    if _rank.JOB:
         changes["transformers.trainer"] = _change_trainer
-    if _rank.HOSTS > 1:
+    if _rank.HOSTS > 1 and has_copies:
         _sort_listings()
+    if _rank.MIRROR and not _is_mounted("."):
+        _watch_missed_files()
     if _rank.MIRROR:
         changes["torch.distributed.fsdp"] = changes["torch.distributed._composable.fsdp"] = _change_sharding
-        _watch_missed_files()
-        _launch_variables.watch(os.environ["MYCEL_RANKS_UNSENT"].split(), _rank.MIRROR, _refuse_variable)
+        own_code = (_rank.MIRROR, *folders["mounted"])
+        _launch_variables.watch(os.environ["MYCEL_RANKS_UNSENT"].split(), own_code, _refuse_variable)
     _launch_libraries.change_on_import(changes)

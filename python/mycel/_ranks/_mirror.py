@@ -29,6 +29,7 @@ class Surroundings:
     working_folder: str
     import_folders: list[str]
     lent_folders: list[str]
+    mounts: dict[str, str]  # their real paths, by each path that leads there at the starter
     outputs: list[str]  # without those that lie on a shared disk
     umask: int
     has_network: bool
@@ -96,6 +97,12 @@ class Mirror:
             for name in os.listdir(path):
                 self._link_lent(f"{path}/{name}")
 
+    def _link_mount(self, path: str, real: str) -> None:
+        place = pathlib.Path(self.root + path)
+        if not os.path.lexists(place) and place.parent.resolve().is_relative_to(self.root):
+            place.parent.mkdir(parents=True, exist_ok=True)
+            place.symlink_to(real)
+
     def settle(self, names: list[str], inbox: _transfer.Inbox) -> None:
         """Places the received entries, and completes the mirror."""
         around = self.surroundings
@@ -109,6 +116,8 @@ class Mirror:
             os.makedirs(self.root + folder, exist_ok=True)
         for folder in sorted(around.lent_folders):
             self._link_lent(folder)
+        for path, real in sorted(around.mounts.items()):
+            self._link_mount(path, real)
         for folder in (around.working_folder, around.path_variables["HOME"]):
             os.makedirs(self.root + folder, exist_ok=True)
         _launch_paths.link_into_root(self.root)
@@ -136,6 +145,8 @@ class Mirror:
         paths = {name: self.locate(path) for name, path in around.path_variables.items()}
         own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
                "PWD": self.locate(around.working_folder), "TMPDIR": os.environ.get("TMPDIR", "/tmp")}
+        if around.mounts:  # All hosts would write the same files, each after a round trip.
+            own["PYTHONDONTWRITEBYTECODE"] = "1"
         without_network = {} if around.has_network else offline | around.stand_ins | {"WANDB_MODE": "offline"}
         return without_network | paths | own | around.variables
 

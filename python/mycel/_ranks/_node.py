@@ -2,7 +2,6 @@
 import asyncio
 import contextlib
 import os
-import re
 import socket
 import subprocess
 import sys
@@ -14,8 +13,8 @@ from mycel._ranks import _console, _figures, _output, _start, _survey, _transfer
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._line import Handlers, Line
 from mycel._ranks._log import log
+from mycel._ranks._paths import name_member_folder, shorten
 from mycel._ranks._plan import MAX_NAMED, counted
-from mycel._ranks._remedies import shorten
 from mycel._scripts._launch import amount, say
 from mycel._workers._world import is_within
 
@@ -23,6 +22,7 @@ if TYPE_CHECKING:
     from mycel._ranks._attempt import Job
 
 WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
+MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
 
 
 class Unfit(Exception):
@@ -48,6 +48,8 @@ class Node:
                 self._cleanup.enter_context(subprocess.Popen(words, pass_fds=[theirs.fileno()], start_new_session=True))
             else:
                 words = [WORKER_WORD, _survey.reach_of(self._options)]
+                if self._options.mounts:
+                    words = [MOUNTED_WORKER_WORD, words[1], "\n".join(self._options.mounts.points)]
                 words += [sys.prefix] * self._job.mesh._roster.is_own_machine()
                 self._job.mesh.command("worker_open", file=theirs.fileno(), member=self.host.id, connection=job_id,
                                        program=words, stored=stored)
@@ -57,6 +59,15 @@ class Node:
         self._cleanup.callback(self.line.close, "it was given up")
         if self._options.verbose:
             self.line.tell("verbose")
+
+    def open_folder_channel(self, job_id: str) -> socket.socket:
+        """For the server of the mounted folders. `close` cuts it here, even if the lender can't be reached."""
+        ours, theirs = socket.socketpair()
+        self._cleanup.callback(self._hang_up, ours)
+        with theirs:
+            self._job.mesh.command("worker_open", file=theirs.fileno(), member=self.host.id, connection=job_id,
+                                   program=[FOLDER_WORD], stored=[])
+        return ours
 
     @staticmethod
     def _hang_up(end: socket.socket) -> None:
@@ -153,9 +164,11 @@ class Node:
             rows.append((rank, _console.logged_streams(options, local_rank) if has_terminal else STDOUT | STDERR))
         written = [folder for folder, is_writable in options.reach.folders if is_writable]
         sent = [os.path.abspath(os.path.expanduser(path)) for path in options.send]
+        mounted = [] if nodes[-1].host.is_local else options.mounts.points
         self.line.tell("start", words=self._command(), variables=self._variables(job_id, nodes), ranks=rows,
                        cards=[(card.index, card.pci) for card in self._cards], is_virtual=options.virtual_local_rank,
                        folders={"output": _output.find_outermost(options.outputs), "written": written,
+                                "mounted": mounted,
                                 "read": sent + [folder for folder, _ in options.reach.folders]})
 
     async def fetch_strays(self, folder: str, since: float) -> None:
@@ -171,7 +184,7 @@ class Node:
             del wanted[name]
         if not wanted:
             return
-        top = os.path.join(folder, re.sub(r"[^\w-]", "_", self.host.name))
+        top = os.path.join(folder, name_member_folder(self.host.name))
         names = {name: shorten(f"/{name}") for name in wanted}
         for name, entry in wanted.items():
             self._inbox.place(name, entry, os.path.join(top, names[name].lstrip("/")))

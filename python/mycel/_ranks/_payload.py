@@ -18,6 +18,7 @@ from mycel._mesh import Mesh
 from mycel._ranks import _transfer
 from mycel._ranks._arguments import Options
 from mycel._ranks._output import is_secret, warn_of_unreadable
+from mycel._ranks._paths import KEPT_PREFIX
 from mycel._scheduler import _tasks
 from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
 from mycel._shipping import _imports, _packages
@@ -36,7 +37,6 @@ TORCH_SETTINGS = frozenset({
     "TORCH_LOGS", "TORCH_CPP_LOG_LEVEL", "TORCH_SHOW_CPP_STACKTRACES", "TORCH_DISABLE_ADDR2LINE",
 })
 ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
-KEPT_PREFIX = "mycel-kept-"
 
 
 def _is_shared(variable: str) -> bool:
@@ -71,13 +71,14 @@ def _parse(paths: list[pathlib.Path]) -> Iterator[ast.AST]:
 
 class Payload:
     def __init__(self, options: Options) -> None:
-        self._options = options
+        self._options, self.mounts = options, options.mounts
         self.arguments = _launch_secrets.withhold(options.arguments)
         os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))  # so that sets have one order in all ranks
         self._search = _imports.Search({"torch", *[options.script] * options.module})
         code = self._find_code()
         named = _launch._named_paths(options.send, _check_readable)
-        searched = [path for files in [*code.values(), *named.values()] for path in files if path.is_file()]
+        searched = [path for files in [*code.values(), *named.values()] for path in files
+                    if path.is_file() and not self.mounts.holds(str(path))]
         self.warnings = _launch_secrets.search(self.arguments, searched)
         # The libraries prefer a local folder to the hub's repository of that name.
         cached = [group for group in _launch_hub.named_files(self._texts).items() if not os.path.isdir(group[0])]
@@ -91,13 +92,15 @@ class Payload:
         options = self._options
         top = os.getcwd() if options.module else os.path.dirname(os.path.abspath(options.script))
         sys.path.insert(0, top)  # as in a rank
-        below = list(_python_files(top))
+        starts_anywhere = options.no_python or options.module
+        below = [] if self.mounts.holds(top) and not starts_anywhere else list(_python_files(top))
         named = [_launch._absolute(word) for word in [options.script, *options.arguments]]
         entries = [path for path in named if os.path.isfile(path) and (path.suffix == ".py" or path == named[0])]
-        for tree in _parse(below if options.no_python or options.module else entries):
+        for tree in _parse(below if starts_anywhere else entries):
             self._search.add(_imports._of_statement(tree, ""))
         own = {name: _packages._locate(name) for name in _packages.own(self._search)}
-        modules = {name: list(filter(_check_readable, _launch._module_files(tops))) for name, tops in own.items()}
+        modules = {name: list(filter(_check_readable, _launch._module_files(tops))) for name, tops in own.items()
+                   if not all(self.mounts.holds(str(one)) for one in tops)}
         # The script hasn't run yet, so any of its texts may name a model or a data set.
         used = [*entries, *(path for files in modules.values() for path in files if path.suffix == ".py")]
         nodes = (node for tree in _parse(used) for node in ast.walk(tree))
@@ -116,7 +119,8 @@ class Payload:
     @functools.cached_property
     def common_folders(self) -> list[str]:
         """The folders that all hosts have anyway."""
-        return [folder for folder, _ in self._options.reach.folders] + list(self._options.outputs)
+        lent = [folder for folder, _ in self._options.reach.folders]
+        return [*lent, *self._options.outputs, *self.mounts.points, *self.mounts.aliases]
 
     @functools.cached_property
     def _present(self) -> set[pathlib.Path]:
@@ -142,7 +146,8 @@ class Payload:
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
                 "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
-                "unsent_variables": _launch_variables.list_unsent()}
+                "unsent_variables": _launch_variables.list_unsent(),
+                "mounts": self.mounts.aliases | {point: point for point in self.mounts.points}}
 
     @functools.cached_property
     def packages(self) -> _launch_modules.Packages:

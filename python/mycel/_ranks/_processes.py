@@ -69,11 +69,18 @@ class RankProcess:
         self._exited = asyncio.Event()
         line.spawn(self._follow())
 
-    def poll(self) -> None:
-        """Call it at each SIGCHLD."""
-        if not self._exited.is_set() and self._process.poll() is not None:
-            self.send_signal(signal.SIGKILL)  # its loaders' workers
-            self._exited.set()
+    @property
+    def status(self) -> int:
+        """Negative after a signal, and 0 while it runs."""
+        return self._process.returncode or 0
+
+    def poll(self) -> bool:
+        """Call it at each SIGCHLD. True: it has ended since the last call."""
+        if self._exited.is_set() or self._process.poll() is None:
+            return False
+        self.send_signal(signal.SIGKILL)  # its loaders' workers
+        self._exited.set()
+        return True
 
     def send_signal(self, number: int) -> None:
         if not self._exited.is_set():

@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator
 from typing import NoReturn, cast
 
+from mycel._ranks import _fences
 from mycel._workers._world import is_within
 
 # Scripts may change their variables.
@@ -65,7 +66,7 @@ def log(text: str) -> None:
 
 @functools.cache
 def folders() -> dict[str, list[str]]:
-    """The paths that all hosts have: the "output", those that are lent to be "written", and those to be "read"."""
+    """The paths that all hosts have: the "mounted", the "output", those lent to be "written", and those to be "read"."""
     return dict(json.loads(FOLDERS))
 
 
@@ -85,8 +86,20 @@ def publish() -> int:
         span[1] = time.monotonic()
 
 
+def pass_fence(is_for_all_ranks: bool = False) -> None:
+    """Before this rank tells another anything. All hosts then see the mounted files that it has closed."""
+    if HOSTS < 2 or not folders()["mounted"]:
+        return
+    span = [time.monotonic(), math.inf]
+    _publications.append(span)
+    try:
+        _fences.pass_fence(HOME, _fences.ALL_RANKS if is_for_all_ranks else _fences.SOME_RANKS, int(LOCAL_RANK))
+    finally:
+        span[1] = time.monotonic()
+
+
 def count_publishing_seconds(last_seconds: float) -> float:
-    """The time in `publish` within so many seconds before now. Any thread."""
+    """The time in `publish` and at fences within so many seconds before now. Any thread."""
     now = time.monotonic()
     return sum(max(min(end, now) - max(start, now - last_seconds), 0) for start, end in _publications.copy())
 

@@ -1,9 +1,9 @@
 """Remedies for the failures that a rank has only in a lender's sandbox, found in its last lines."""
-import os
 import re
 from collections.abc import Iterator
 
 from mycel._base import _refusals
+from mycel._ranks._paths import shorten
 from mycel._ranks._payload import Payload
 
 LAST_LINES = 6
@@ -13,11 +13,6 @@ COPIES = ("note: the hosts have copies of the files, which agree only at barrier
 NOT_JOINED = ("the script {} init_process_group, so each of its {} ranks works on a copy of its own, and nothing is "
               "summed. Give Lightning's Trainer or Fabric strategy=\"ddp\" and num_nodes={}. For a script that isn't "
               "written for torchrun, use mycel.torch.together")
-
-
-def shorten(path: str) -> str:
-    relative = os.path.relpath(path)
-    return os.path.abspath(path) if relative.startswith("..") else relative
 
 
 def name_flags(path: str) -> str:
@@ -48,6 +43,9 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
                "and others with --send. Or add --network, if its owner lends that")
     elif re.search("Connection refused|client socket has (failed|timed out)", message):
         yield "ranks can't reach MASTER_ADDR on another host: only the process groups of torch.distributed span hosts"
-    elif re.search("No such file|not found|does not exist|(n't|not) find", message):
+    elif payload.mounts and re.search("No such device|ENODEV", message):
+        yield (f"{member} can't map an existing file of a mount that it has opened for writing, since hosts would "
+               "overwrite each other's pages. Open it read-only, as by mode='r' of numpy.memmap or LMDB's lock=False")
+    elif not payload.mounts.holds(".") and re.search("No such file|not found|does not exist|(n't|not) find", message):
         yield (f"{member} has only the files that the plan lists. --send PATH adds others, and '--output .' shares all "
                "that ranks make in the working folder. '--mount .' does both")

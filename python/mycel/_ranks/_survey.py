@@ -23,7 +23,7 @@ from mycel._scripts._launch_member import LIBRARIES
 from mycel._shipping import _reach
 
 LEVEL = 30  # of members that run ranks (gossip/level.h)
-GPU_MEMORY_LEVEL = 31
+LEVEL_1_7 = 31
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
 STARTING_SECONDS, RETRY_SECONDS = 30, 0.1
@@ -110,6 +110,9 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
     if offer["why"]:
         host.why, host.may_return = plain(offer["why"]), bool(offer["may_return"])
         return
+    if options.mounts and offer["no_mount"]:
+        host.why = plain(offer["no_mount"])
+        return
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
     cards = offer["cards"]
@@ -170,13 +173,21 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
         host.why = "sent an invalid offer"
 
 
+def _name_novelty(options: Options) -> str:
+    """A wish of the job that members of 1.6 don't know; else an empty text."""
+    if options.gpu_memory:
+        return "--gpu-memory"
+    return "--mount" if options.mounts else ""
+
+
 def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> list[Host]:
     """This machine first, then its site, then the other sites. Members in `lost` aren't waited for."""
     answer, hosts = mesh.command("peers"), []
     if answer["peers"][0]["level"] < LEVEL:
         raise Error("this machine's peer runs mycel 1.5 or older: restart it with 'mycel down' and 'mycel up --detach'")
-    if options.gpu_memory and answer["peers"][0]["level"] < GPU_MEMORY_LEVEL:
-        raise Error("--gpu-memory needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
+    novelty = _name_novelty(options)
+    if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
+        raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
     for row in answer["peers"]:
         is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
         if row["state"] == "left" or (options.standalone and not is_wanted):
@@ -190,8 +201,8 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = "can't take part, since --standalone keeps the job on this machine"
         elif row["level"] < LEVEL:
             host.why = f"runs mycel {row['version']}, and ranks need 1.6"
-        elif options.gpu_memory and row["level"] < GPU_MEMORY_LEVEL:
-            host.why = f"runs mycel {row['version']}, and --gpu-memory needs 1.7"
+        elif novelty and row["level"] < LEVEL_1_7:
+            host.why = f"runs mycel {row['version']}, and {novelty} needs 1.7"
         elif row["state"] == "dead" or (row["id"] in lost and row["state"] != "alive"):
             host.why, host.may_return = "is offline", True
         hosts.append(host)

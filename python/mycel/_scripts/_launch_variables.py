@@ -38,7 +38,7 @@ def list_unsent() -> list[str]:
     return sorted(map(_hash, name_unsent()))
 
 
-def _lies_in(file: str, folder: str) -> bool:
+def _lies_in(file: str, folder: str | tuple[str, ...]) -> bool:
     """The starter's absolute paths are links into the folder."""
     return file.startswith(folder) or (os.path.isabs(file) and os.path.realpath(file).startswith(folder))
 
@@ -53,7 +53,7 @@ def guard(unsent: list[str], folder: str, leave: Callable[[int], NoReturn]) -> N
     watch(unsent, folder, explain)
 
 
-def watch(unsent: list[str], folder: str, missed: Callable[[str], None]) -> None:
+def watch(unsent: list[str], folder: str | tuple[str, ...], missed: Callable[[str], None]) -> None:
     """Calls `missed` with each unsent variable that code in `folder` looks for."""
     read = type(os.environ).__getitem__
 

@@ -37,6 +37,7 @@ def print(*words, file=sys.stdout, flush=True):  # in one piece, since ranks sha
     file.write(" ".join(map(str, words)) + "\\n")
     file.flush()
 def barrier():
+    _rank.pass_fence(is_for_all_ranks=True)
     _rank.pass_barrier(max(map(int, team().all_gather(b"%d" % _rank.publish()))))
 def wait_for(path):
     while not os.path.exists(path):

@@ -34,7 +34,8 @@ static void secrets_stay_hidden_through_links_and_renames(void **state)
     char key[200];
     struct opened f;
     snprintf(key, sizeof key, "mycel key v1\nseed %0150d\n", 7);
-    for (const char *const *name = (const char *const[]){".git", ".local", ".local/state", ".local/state/mycel", NULL}; *name; name++)
+    for (const char *const *name = (const char *const[]){".git", ".local", ".local/state", ".local/state/mycel", NULL};
+         *name; name++)
         make_folder(*name);
     for (size_t i = 0; i < 6; i++)
         if (i != 1) disk_save(hidden[i], text(i == 3 ? key : "secret"));
@@ -149,7 +150,8 @@ static void an_overflow_of_events_revokes_everything(void **state)
     disk_save("b", text("old"));
     job_begin(LENDERS, 1 << 30);
     expect(lender_has(ben, "d/a", text("old")) && lender_has(ben, "b", text("old")));
-    for (long i = strtol(number, NULL, 10); i >= 0; i--) expect(chmod(join(world.project, i % 2 ? "b" : "d"), 0755) == 0);
+    for (long i = strtol(number, NULL, 10); i >= 0; i--)
+        expect(chmod(join(world.project, i % 2 ? "b" : "d"), 0755) == 0);
     disk_save("d/a", text("new"));
     expect(collective() && lender_has(ben, "d/a", text("new")));
 }
@@ -168,7 +170,8 @@ static void one_host_shows_its_log_and_its_loss_restores_the_old_file(void **sta
     pass_time(0);
     expect(disk_has(world.project, "log", text("step 1, 2")));
     lose(ben);
-    expect(disk_has(world.project, "log", text("old")) && disk_has(world.top, "kept/ben/project/log", text("step 1, 2")));
+    expect(disk_has(world.project, "log", text("old")) &&
+           disk_has(world.top, "kept/ben/project/log", text("step 1, 2")));
 }
 
 static void an_old_checkpoint_goes_only_after_the_new_one_has_come(void **state)

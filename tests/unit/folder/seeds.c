@@ -36,9 +36,10 @@ struct operation {
 
 static struct operation draw_operation(uint32_t area)
 {
-    static const enum folder_operation kinds[] = {CALL_WRITE, CALL_WRITE,  CALL_WRITE,  CALL_WRITE,  CALL_MAKE,
+    static const enum folder_operation kinds[] = {CALL_WRITE,  CALL_WRITE,  CALL_WRITE,  CALL_WRITE,  CALL_MAKE,
                                                   CALL_REMOVE, CALL_RENAME, CALL_RENAME, CALL_SETATTR};
-    static const uint32_t flags[] = {O_CREAT | O_TRUNC, O_CREAT | O_TRUNC, O_CREAT | O_EXCL, O_CREAT | O_APPEND, O_CREAT, 0};
+    static const uint32_t flags[] = {O_CREAT | O_TRUNC,  O_CREAT | O_TRUNC, O_CREAT | O_EXCL,
+                                     O_CREAT | O_APPEND, O_CREAT,           0};
     struct operation op = {.call.operation = kinds[draw(9)]};
     const bool takes_both = op.call.operation == CALL_REMOVE || op.call.operation == CALL_RENAME;
     const bool is_folder = op.call.operation == CALL_MAKE || (takes_both && draw(3) == 0);
@@ -64,7 +65,8 @@ static int apply_to_disk(const char *top, const struct operation *op)
     if (c->operation == CALL_MAKE) (void)mkdir(path, 0755);
     if (c->operation == CALL_REMOVE) (void)unlinkat(AT_FDCWD, path, S_ISDIR(c->mode) ? AT_REMOVEDIR : 0);
     if (c->operation == CALL_RENAME) (void)rename(path, join(top, op->to));
-    if (c->operation == CALL_SETATTR) (void)!(c->flags == SET_MODE ? chmod(path, c->mode) : truncate(path, (off_t)c->size));
+    if (c->operation == CALL_SETATTR)
+        (void)!(c->flags == SET_MODE ? chmod(path, c->mode) : truncate(path, (off_t)c->size));
     if (c->operation != CALL_WRITE || (fd = open(path, (int)c->flags, 0644)) < 0) return errno;
     expect(pwrite(fd, c->data.data, c->data.size, (off_t)c->offset) == (ssize_t)c->data.size);
     return close(fd);
@@ -84,7 +86,8 @@ static int apply_to_lender(struct lender *l, const struct operation *op)
     }
     if (!node && call.operation != CALL_MAKE) return ENOENT;
     if (call.operation == CALL_RENAME && strcmp(op->path, op->to) == 0) return 0;
-    if (call.operation != CALL_SETATTR) return change_name(l, call, op->path, call.operation == CALL_RENAME ? op->to : NULL);
+    if (call.operation != CALL_SETATTR)
+        return change_name(l, call, op->path, call.operation == CALL_RENAME ? op->to : NULL);
     call.node = node;
     find_cached(l, node)->has_pages = false;
     return perform(l, &call, NULL);
@@ -119,7 +122,8 @@ static void compare(struct lender *l, const char *path, bool is_fenced)
         return;
     }
     struct writer seen = {0}, wanted = list_disk(twin, path), ordered = list_disk(world.project, path);
-    expect(perform(l, &(struct folder_call){.operation = CALL_LIST, .node = node}, &seen) == 0 && seen.size == wanted.size);
+    expect(perform(l, &(struct folder_call){.operation = CALL_LIST, .node = node}, &seen) == 0 &&
+           seen.size == wanted.size);
     expect(!is_fenced || are_equal((struct slice){seen.data, seen.size}, (struct slice){ordered.data, ordered.size}));
     for (size_t at = 0; at < wanted.size; at += 2) {
         char inner[PATH_SIZE];
@@ -140,7 +144,8 @@ static void run_round(void)
         const struct operation op = draw_operation(area);
         const int expected = apply_to_disk(twin, &op);
         if (expected == EINVAL) continue;  // The kernel itself refuses to move a folder into itself.
-        expect(expected == (host == LENDERS ? apply_to_disk(world.project, &op) : apply_to_lender(&world.lenders[host], &op)));
+        expect(expected ==
+               (host == LENDERS ? apply_to_disk(world.project, &op) : apply_to_lender(&world.lenders[host], &op)));
         if (host < LENDERS && draw(6) == 0) compare(&world.lenders[host], (char[]){(char)('0' + area), 0}, false);
         if (draw(20) == 0) world.now_ms += 2000;
     }
@@ -182,7 +187,8 @@ static void save_as_rank(uint32_t rank, struct slice bytes, bool renames)
         return;
     }
     lender_save(&world.lenders[rank - 1], name, bytes);
-    expect(!renames || !change_name(&world.lenders[rank - 1], (struct folder_call){.operation = CALL_RENAME}, name, "model"));
+    expect(!renames ||
+           !change_name(&world.lenders[rank - 1], (struct folder_call){.operation = CALL_RENAME}, name, "model"));
 }
 
 static void of_simultaneous_saves_the_lowest_rank_stays(void **state)
@@ -221,7 +227,8 @@ static void save_with_fault(struct lender *l, enum fault fault, struct slice who
     expect(open_file(l, "model", O_WRONLY | O_TRUNC, &f) == 0);
     expect(write_at(&f, 0, (struct slice){whole.data, is_cut ? 1 + draw((uint32_t)whole.size - 1) : whole.size}) == 0);
     if (fault != LOST_WHILE_WRITING) close_file(&f, fault == KILLED_WRITER);
-    if (fault == RAISED_WRITER) expect(!perform(l, &(struct folder_call){.operation = CALL_FENCE, .mode = FENCE_FAILURE}, NULL));
+    if (fault == RAISED_WRITER)
+        expect(!perform(l, &(struct folder_call){.operation = CALL_FENCE, .mode = FENCE_FAILURE}, NULL));
     world.now_ms += draw(4000);
     for (uint32_t steps = draw(8); steps; steps--) step();
     if (fault == LOST_WHILE_WRITING || fault == LOST_AFTER_CLOSING) lose(l);

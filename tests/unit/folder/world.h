@@ -128,7 +128,8 @@ static void on_answer(void *context, const struct folder_call *call, int error)
     a->call = *call;
     if (error) return;
     if (call->found || call->operation == CALL_REMOVE) give_name(context, call->found, call->node, call->name);
-    if (call->operation == CALL_RENAME) give_name(context, named ? named->node : NULL, call->new_parent, call->new_name);
+    if (call->operation == CALL_RENAME)
+        give_name(context, named ? named->node : NULL, call->new_parent, call->new_name);
     if (call->operation == CALL_READ) folder_append(a->data, call->data.data, call->data.size);
     if (call->operation != CALL_LIST) return;
     for (struct folder_node *n = TAILQ_FIRST(&call->node->listing->children); n; n = TAILQ_NEXT(n, sibling))

@@ -1,7 +1,7 @@
 """The backend in a rank of `mycel torchrun`, in place of whichever the script names (mycel/_ranks/_hooks.py).
 
-The command keeps the store's keys, as torchrun's agent does. Around the collectives, a rank spreads its files before a
-barrier, reports its waits, and holds back errors that only echo another rank's failure.
+The command keeps the store's keys, as torchrun's agent does. Around the collectives, a rank spreads its files,
+reports its waits, and holds back errors that only echo another rank's failure.
 """
 
 from __future__ import annotations
@@ -105,6 +105,7 @@ class RankGroup(ProcessGroup):
             joined.set()
         super().__init__(cast(Link, _QuietLink(link)), timeout)
         self.calls, self.is_nccl = calls, is_nccl
+        _rank.pass_fence(is_for_all_ranks=len(calls.ranks) == _rank.SIZE)
         _rank.log(f"{maker}: all ranks have joined group {calls.name}")
 
     def _open_part(self, name: str, store: dist.Store, ranks: list[int], timeout: timedelta) -> RankGroup:
@@ -140,10 +141,19 @@ class RankGroup(ProcessGroup):
             _rank.publish()
         return super().broadcast(tensors, opts)
 
+    def send(self, tensors: list[torch.Tensor], rank: int, tag: int) -> Work:
+        _rank.pass_fence()
+        return super().send(tensors, rank, tag)
+
+    def _receive(self, tensors: list[torch.Tensor], rank: int | None, tag: int) -> Work:
+        _rank.pass_fence()  # This rank's later writes then follow the sender's earlier ones.
+        return super()._receive(tensors, rank, tag)
+
 
 def _watched(name: str, method: Callable[..., Work]) -> Callable[..., Work]:
     @functools.wraps(method)
     def collective(group: RankGroup, tensors: object, *arguments: object, **named: object) -> Work:
+        _rank.pass_fence(is_for_all_ranks=group.size() == _rank.SIZE)
         work = method(group, tensors, *arguments, **named)
         group.calls.add(name, work.done, work.streams)
         group.calls.tensor_bytes += _size_of(tensors)
@@ -217,6 +227,7 @@ class _JobStore(AskingStore):
         self._ask("append", key=key, value=_text(value))
 
     def _request(self, question: dict[str, Any], seconds: float | None) -> object:
+        _rank.pass_fence()
         try:
             return _rank.ask("store", seconds, question=question)
         except TimeoutError:

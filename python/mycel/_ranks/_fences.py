@@ -1,0 +1,26 @@
+"""Fences of the mounted folders (folder/fence.h). After one, all hosts see the files that this host has closed."""
+import os
+import socket
+
+ALL_RANKS, SOME_RANKS, FAILURE, END, SUCCESS = b"A", b"S", b"F", b"E", b"0"
+
+_idle: list[socket.socket] = []  # A fence has a connection to itself, so any thread or signal handler may pass one.
+os.register_at_fork(after_in_child=_idle.clear)
+
+
+def name_socket(home: str) -> str:
+    """`home` is the folder with the job's socket of the peer."""
+    return f"{home}/fences"
+
+
+def pass_fence(home: str, kind: bytes, local_rank: int = 0) -> None:
+    try:
+        connection = _idle.pop()
+    except IndexError:
+        connection = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        connection.settimeout(None)  # whatever default the script has set
+        connection.connect(name_socket(home))
+    connection.send(kind + bytes([local_rank]))
+    if not connection.recv(1):
+        raise ConnectionError("the job's mounted folders have ended")
+    _idle.append(connection)

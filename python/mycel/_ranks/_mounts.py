@@ -1,0 +1,117 @@
+"""The folders that a job's hosts mount (docs/reference/mount.md): those of --mount, and Hugging Face's caches."""
+import contextlib
+import importlib.util
+import os
+import stat
+from collections.abc import Iterator
+
+from mycel._base import _secret_files
+from mycel._base._errors import LimitReached, UsageError
+from mycel._ranks._paths import shorten
+from mycel._scripts import _launch_hub, _launch_secrets
+from mycel._workers._world import is_within
+
+MAX_MOUNTS = 32  # as in folder/programs.h
+# A sandbox has its own files there (sandbox/fuse_mounts.c).
+SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64")
+SYSTEM_PARENTS = ("/", "/tmp", "/opt")
+HUB_CACHES = ("HF_HUB_CACHE", "HF_DATASETS_CACHE", "HF_MODULES_CACHE")
+
+
+def is_system(path: str) -> bool:
+    return path in SYSTEM_PARENTS or any(is_within(path, folder) for folder in SYSTEM_FOLDERS)
+
+
+def _check_folder(named: str) -> None:
+    real = os.path.realpath(named)
+    if not os.path.isdir(real):
+        raise UsageError(f"--mount names {named}, which is no folder")
+    if is_system(real):
+        raise UsageError(f"{real} can't be mounted, since a sandbox has its own files there")
+    if not real.isprintable():
+        raise UsageError(f"{real!r} can't be mounted, since its path has a control character, or isn't UTF-8")
+    name = os.path.basename(real)
+    secret = _secret_files.describe(real)
+    if secret or (name.startswith(".") and _launch_secrets.FILE.fullmatch(name)):
+        raise UsageError(f"{named} can't be mounted, since it holds {secret or 'secrets'}")
+
+
+class Mounts:
+    """False without any. Folders may lie inside each other, and the innermost then decides about writing."""
+
+    def __init__(self, flags: list[str]) -> None:
+        self.folders: dict[str, bool] = {}  # whether each is writable, by its real path
+        self.aliases: dict[str, str] = {}  # real paths, by the paths with links that the user knows them under
+        for flag in flags:
+            named = os.path.expanduser(flag.removesuffix(":ro").removesuffix(":rw"))
+            _check_folder(named)
+            self.add(named, is_writable=not flag.endswith(":ro"))
+        self._named = dict(self.folders)
+        self._has_hub = False
+        if flags:
+            self._add_hub_caches()
+        if len(self.points) > MAX_MOUNTS:
+            raise LimitReached(f"a job has at most {MAX_MOUNTS} mounts, with those of Hugging Face's caches")
+
+    def __bool__(self) -> bool:
+        return bool(self.folders)
+
+    def add(self, path: str, is_writable: bool) -> None:
+        real = os.path.realpath(path)
+        self.folders[real] = is_writable and self.folders.get(real, True)
+        as_in_shell = os.path.normpath(os.path.join(os.environ.get("PWD", ""), path))
+        for alias in {os.path.abspath(path), os.path.abspath(as_in_shell)} - {real}:
+            if os.path.realpath(alias) == real:
+                self.aliases[alias] = real
+
+    def _add_hub_caches(self) -> None:
+        """The folder above them has the tokens, and stays here."""
+        variables = _launch_hub.variables()
+        is_used = os.path.isdir(variables["HF_HOME"]) or importlib.util.find_spec("huggingface_hub")
+        for cache in (variables[name] for name in HUB_CACHES):
+            if is_used:
+                with contextlib.suppress(OSError):
+                    os.makedirs(cache, exist_ok=True)
+            if os.path.isdir(cache) and not is_system(os.path.realpath(cache)):
+                self.add(cache, is_writable=True)
+                self._has_hub = True
+        with contextlib.suppress(OSError):
+            for entry in os.scandir(os.path.realpath(variables["HF_HUB_CACHE"])):
+                is_repository = "--" in entry.name and stat.S_ISDIR(entry.stat(follow_symlinks=False).st_mode)
+                if is_repository and self.holds(entry.path):
+                    self.folders.setdefault(entry.path, False)
+
+    @property
+    def points(self) -> list[str]:
+        """The outermost folders, in the order in which the server and the sandboxes number them."""
+        points: list[str] = []
+        for folder in sorted(self.folders):
+            if not any(is_within(folder, point) for point in points):
+                points.append(folder)
+        return points
+
+    def _find_innermost(self, path: str) -> str:
+        real = os.path.realpath(path)
+        return max((folder for folder in self.folders if is_within(real, folder)), key=len, default="")
+
+    def holds(self, path: str) -> bool:
+        return bool(self.folders and self._find_innermost(path))
+
+    def is_writable(self, path: str) -> bool:
+        return self.folders.get(self._find_innermost(path), False)
+
+    @property
+    def takes_results(self) -> bool:
+        return any(self._named.values())
+
+    def describe(self) -> Iterator[str]:
+        """The plan's lines about what the job's hosts can read and change."""
+        rights = []
+        for verb, is_writable in (("read, change and delete", True), ("read", False)):
+            if paths := [path for path in self._named if self._named[path] == is_writable]:
+                rights.append(f"{verb} all in {', '.join(paths)}")
+        yield f"mounted: while they hold their places, these hosts can {', and '.join(rights)}, except secret files"
+        if self._has_hub:
+            cache = shorten(os.path.dirname(_launch_hub.variables()["HF_HUB_CACHE"]))
+            yield (f"mounted: Hugging Face's cache {cache}, without tokens. Its present models are read-only, "
+                   "and the rest is writable")
