@@ -164,7 +164,7 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
     progress->step = STEP_JOIN;
     if (setns(mounts, CLONE_NEWNS) || setns(processes, CLONE_NEWPID)) return;
 
-    // FUSE names callers as the mounting process sees them. That process has our memory, so it ends before the program runs.
+    // FUSE names callers as the mounting process sees them. That has our memory, so it ends before the program runs.
     const pid_t inside = fork();
     if (inside == 0) _exit(mount_devices(&devices, points, progress) ? 0 : errno);
     int status;

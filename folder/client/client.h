@@ -1,8 +1,8 @@
 // Client of the mounted folders, on a lender: a state machine between the kernel's calls and the server's stream. It
 // has no socket, thread or clock, and knows no FUSE. folder/README.md has the protocol.
 //
-// It keeps a replica of each folder that was looked into, as a tree of *nodes*. A call that lacks something asks for it,
-// and is tried again after each message.
+// It keeps a replica of each folder that was looked into, as a tree of *nodes*. A call that lacks something asks for
+// it, and is tried again after each message.
 //
 // Invariants
 //   1. A listed folder has the server's names as of the last message, and this host's drafts in their place.

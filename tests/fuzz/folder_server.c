@@ -44,7 +44,8 @@ static void ignore_notice(void *context, enum folder_notice notice, uint32_t hos
 {
     (void)context;
     (void)error;
-    check(notice <= NOTICE_BAD_REQUEST && host < 2 && path && (!kept || !strstr(kept, "/../")));
+    check(notice <= NOTICE_BAD_REQUEST && host < 2 && path);
+    check(!kept || !strstr(kept, "/../"));
 }
 
 // The secret is the folder's own name backwards, which no input knows.

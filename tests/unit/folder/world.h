@@ -57,8 +57,13 @@ static struct {
     struct lender lenders[LENDERS];
 } world;
 
-#define expect(condition) \
-    ((condition) ? (void)0 : (print_error("seed %d: %s\n", (int)world.seed, #condition), fail(), abort()))
+__attribute__((noreturn)) static void fail_seed(const char *condition, int line)
+{
+    fail_msg("seed %d, line %d: %s", (int)world.seed, line, condition);
+    abort();
+}
+
+#define expect(condition) ((condition) ? (void)0 : fail_seed(#condition, __LINE__))
 
 static inline uint32_t draw(uint32_t bound)
 {
