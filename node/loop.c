@@ -55,6 +55,13 @@ static void trim_memory(struct node *n)
         n->protocol.out.arena.peak = 0;
 }
 
+// A new share takes effect at once where that is cheap, since a worker keeps the processors that it begins with.
+static void share_host_early(struct node *n)
+{
+    if (n->members.changed && gossip_member_count(peer_gossip(n->protocol.peer)) <= FEW_MEMBERS)
+        host_share_review(&n->host_share, &n->work);
+}
+
 static void each_second(struct node *n)
 {
     if (n->rt.now_ms < n->second_ms) return;
@@ -250,9 +257,7 @@ enum core_err node_loop(struct node *n, int signals)
             node_perform(n);
         }
         if (n->rt.disk.lost) err = n->rt.disk.err;
-        // At once where that is cheap: a worker keeps the processors that it begins with.
-        if (n->members.changed && gossip_member_count(peer_gossip(n->protocol.peer)) <= FEW_MEMBERS)
-            host_share_review(&n->host_share, &n->work);
+        share_host_early(n);
         each_second(n);
         if (n->rt.state == NODE_GOING) drivers_going(&n->drivers);
         vote_handover_tick(&n->vote_handover);

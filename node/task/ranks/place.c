@@ -70,7 +70,7 @@ static void report_eviction(struct ranks *all, const struct ranks_place *p)
              member_name(all->parts->protocol->peer, &p->leader, name), id, p->request.title);
     all->eviction.task = part->id;
     all->eviction.count++;
-    event_emit(&all->parts->rt->events, "ranks.evicted", EV_HASH("job", &p->request.scope.job),
+    event_emit(&all->parts->rt->events, "task.evicted_ranks", EV_HASH("job", &p->request.scope.job),
                EV_ID("peer", &p->leader), EV_HASH("task", &part->id));
 }
 

@@ -161,15 +161,19 @@ def an_upgrade_waits_for_a_job_only_with_drain(world: World) -> None:
     with ThreadPoolExecutor() as pool, ssh_hosts(world, 1) as hosts:
         hosts.boot("n1")
         hosts.on_head(world.binary, "cluster", "up", "lab", "n1", *PATIENT).good()
-        for program, words, wanted, status in (
-                (another_build(world), "upgrade lab --drain", "Waiting for n1's job", 0),
-                (world.binary, "upgrade lab", "the restart of n1 ends n1's job", 1),
-                (world.binary, "down lab --drain", "Waiting for n1's job", 0)):
+        program = another_build(world)
+        for words, wanted, status in (("upgrade lab --drain", "Waiting for n1's job", 0),
+                                      ("upgrade lab", "the restart of n1 ends n1's job", 1),
+                                      ("down lab --drain", "Waiting for n1's job", 0)):
+            hosts.on_head(world.binary, "cluster", "upgrade", "lab").good()  # only this build has the Python package
             # The rank ends once the command has told of its wait.
             log = world.file("n1/home/lab/said", "")
-            rank = "sh -c 'until grep -q Waiting.for.n1 said; do sleep 0.1; done'"
+            os.chmod(log, 0o666)
+            rank = "sh -c 'echo >said; until grep -q Waiting.for.n1 said; do sleep 0.1; done'"
             job = pool.submit(hosts.on_head, "ssh", "n1", f".local/bin/mycel torchrun --standalone --no-python {rank}")
-            until(lambda: any(row["state"] == "running" for row in hosts.ask("n1", "status")["work"]), "the job runs")
+            until(lambda job=job, log=log: job.done() or os.path.getsize(log), "the rank runs")
+            if job.done():
+                job.result().good()
             said = hosts.on_head("sh", "-c", f"{program} cluster {words} 2>{log} && cat {log}").good().out
             expect(wanted in said, said)
             job.result().good(status)

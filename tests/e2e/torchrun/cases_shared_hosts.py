@@ -51,7 +51,7 @@ def an_idle_peer_takes_no_share(world: World) -> None:
     run = anna.json("train", "--data", world.file("text.txt", sentences(200_000)), "--for", "10m", "--detach",
                     "--model", world.file("tiny.model", TINY_MODEL))
     until(lambda: count_gpus(ben) == 1, "anna takes her share")
-    anna.run("runs", "stop", run["id"])
+    anna.run("runs", "cancel", run["run"])
     until(lambda: count_gpus(ben) == 2, "anna gives it back", guard=2 * GUARD)
     world.member("old", anna, "--lend", "none", env={"MYCEL_FAULT": "level30"})
     until(lambda: count_gpus(ben) < 2, "all peers count")
@@ -92,7 +92,8 @@ def an_eviction_is_explained_to_both(world: World) -> None:
     job = start_job(world, anna, python).says(f"on ben] runs with niceness {os.nice(0)}\n")
     name = f"anna's job {rows(ben)[0]['id'][:8]} (torchrun script.py)"
     said = ben.run("task", "run", "--", "true").err
-    expect(f"This task has ended {name}" in said and "ranks.evicted" in ben.log(), said)
+    expect(f"This task has ended {name}" in said, said)
+    until(lambda: "task.evicted_ranks" in ben.log(), "ben logs it")
     text = job.ends(1, "runs its owner's tasks", "a task of a lender's owner needed its place")
     expect("--rest never" not in text, text)
 

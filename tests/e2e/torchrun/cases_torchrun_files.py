@@ -179,7 +179,7 @@ def unreadable_files_end_no_job(world: World) -> None:
     """They are named, on either side. A folder that becomes unreadable doesn't count as deleted."""
     python = stand_in(world)
     anna, _ = mesh(world, 2, python)
-    closed = [write(world, "out/theirs", "x"), write(world, "out/lost+found/a", "x").parent, write(world, "data/b", "x")]
+    closed = [write(world, "out/theirs", "x"), write(world, "out/lost+found/a", "x").parent, write(world, "data/b", "")]
     for path in closed:
         path.chmod(0)
     result = write(world, "out/results/a", "stays")
@@ -220,7 +220,7 @@ def sent_files_travel_once(world: World) -> None:
 
 @case
 def kept_files_count_as_free_room(world: World) -> None:
-    """A job may fill half of 180 MiB. It runs again beside its kept files, and these go when the disk is nearly full."""
+    """A job may fill half of 180 MiB. It runs again beside its kept files, which go when the disk is nearly full."""
     python = stand_in(world)
     disk = small_disk(world, "ben", "200m,mode=700")
     hand_over(world, disk)
