@@ -101,18 +101,28 @@ static struct sched_gpu_need need_of(const struct task_part *p, const struct sch
     return (struct sched_gpu_need){.usable = usable & ~held, .count = p->need.gpus, .memory_bytes = p->gpu_memory};
 }
 
-static uint64_t choose_gpus(const struct task_part *p)
+static uint64_t choose_gpus(const struct task_part *p, uint64_t reserved)
 {
     const struct tasks *all = p->task->all;
     const uint64_t held = held_by_parts(all, NULL) | (all->claimed_gpus & ~p->claimed_gpus);
     struct sched_gpus view;
     gpu_bookings_view(all->devices, &view);
-    return sched_gpus_choose(&view, need_of(p, &view, held));
+    return sched_gpus_choose(&view, need_of(p, &view, held | reserved));
 }
 
-bool part_gpus_are_lacking(const struct task_part *p)
+uint64_t part_gpus_awaited(const struct task_part *p)
 {
-    return p->need.gpus && !choose_gpus(p);
+    struct sched_gpus view;
+    if (!p->gpu_memory) return p->need.gpus ? UINT64_MAX : 0;
+    gpu_bookings_view(p->task->all->devices, &view);
+    struct sched_gpu_need need = need_of(p, &view, 0);
+    need.counts_reclaimable = true;
+    return sched_gpus_suitable(&view, need);
+}
+
+bool part_gpus_are_lacking(const struct task_part *p, uint64_t reserved)
+{
+    return p->need.gpus && !choose_gpus(p, reserved);
 }
 
 bool part_gpus_wait_for_outsiders(const struct task_part *p)
@@ -158,13 +168,13 @@ static void note_contention(struct task_part *p, const struct gpu_holder *holder
     event_emit(&t->all->rt->events, "task.shares_gpu", EV_HASH("work", &holder->id), EV_TEXT("why", p->gpu_warning));
 }
 
-bool part_gpus_book(struct task_part *p)
+bool part_gpus_book(struct task_part *p, uint64_t reserved)
 {
     struct tasks *all = p->task->all;
     if (!p->need.gpus) return true;
     const struct gpu_holder holder = part_gpus_holder(p);
     gpu_bookings_refresh(all->devices);
-    const uint64_t gpus = choose_gpus(p);
+    const uint64_t gpus = choose_gpus(p, reserved);
     if (!gpus || !sched_gpu_locks_try(&all->devices->bookings.locks, gpus, holder.booking)) return false;
     check(!(gpus & held_by_parts(all, NULL)));
     p->gpus = gpus;

@@ -23,13 +23,15 @@ uint32_t part_gpus_count_now(const struct task *t, uint64_t memory_bytes);
 // The number of GPUs that have the task's --gpu-memory in all. If a part needs more, it is 0 and `why` says so.
 uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE]);
 
-bool part_gpus_are_lacking(const struct task_part *p);  // now
+// The GPUs that no later part may take while this one waits: all, but for those that lack its --gpu-memory.
+uint64_t part_gpus_awaited(const struct task_part *p);
+bool part_gpus_are_lacking(const struct task_part *p, uint64_t reserved);  // now, without the reserved ones
 // Would they be lacking even after this peer's other parts have ended, apart from scripts and ranks?
 bool part_gpus_wait_for_outsiders(const struct task_part *p);
 // Would its --gpu-memory be lacking even without these? Then it mustn't end them.
 bool part_gpus_are_out_of_reach(const struct task_part *p);
 // Chooses and books the GPUs of a part that is about to start. False: another peer of the host was faster.
-bool part_gpus_book(struct task_part *p);
+bool part_gpus_book(struct task_part *p, uint64_t reserved);
 struct gpu_holder part_gpus_holder(const struct task_part *p);
 // Call it when a part or a job of ranks has taken or left GPUs.
 void part_gpus_note_holders(struct tasks *all);

@@ -263,7 +263,7 @@ bool part_room_fits(const struct task_part *p)
 {
     const uint32_t needed = slots_needed(p);
     const struct slot_set free = free_slots(p->task, p->is_script, NULL);
-    return needed && slot_set_count(&free) >= needed && !part_gpus_are_lacking(p);
+    return needed && slot_set_count(&free) >= needed && !part_gpus_are_lacking(p, 0);
 }
 
 // ---- processors ----

@@ -6,13 +6,14 @@
 enum { QUEUED_MAX = 16 * TASK_SLOTS_MAX };
 
 struct part_filter {
-    bool with_gpus;
-    uint64_t until_ms;  // only parts that fit now, and reach their time limit by then; 0: any
+    uint64_t reserved_gpus;  // only parts that can get their GPUs now without these; 0: any
+    uint64_t until_ms;       // only parts that fit now, and reach their time limit by then; 0: any
 };
 
 static bool passes(const struct task_part *p, struct part_filter filter)
 {
-    if (p->stage != PART_QUEUED || p->stopped || (p->need.gpus && !filter.with_gpus)) return false;
+    if (p->stage != PART_QUEUED || p->stopped) return false;
+    if (filter.reserved_gpus && part_gpus_are_lacking(p, filter.reserved_gpus)) return false;
     // These waits may take days, so they hold up no other part.
     if (part_room_waits_for_scripts(p) || part_gpus_wait_for_outsiders(p)) return false;
     if (!filter.until_ms) return true;
@@ -44,7 +45,7 @@ bool parts_compete(const struct tasks *all)
 {
     static struct task_part *found[QUEUED_MAX];  // the loop's, and too large for its stack
     static struct slot_scheduler_part parts[QUEUED_MAX];
-    const uint32_t count = find_queued(all, (struct part_filter){.with_gpus = true}, found, parts);
+    const uint32_t count = find_queued(all, (struct part_filter){0}, found, parts);
     for (uint32_t i = 1; i < count; i++)
         if (!id_equal(&parts[i].owner, &parts[0].owner)) return true;
     return false;
@@ -65,7 +66,7 @@ static struct task_part *choose_next(const struct tasks *all, struct part_filter
 
 struct task_part *parts_next(const struct tasks *all)
 {
-    return choose_next(all, (struct part_filter){.with_gpus = true});
+    return choose_next(all, (struct part_filter){0});
 }
 
 bool part_keeps_turn(struct task_part *p, const struct task_part *rival)
@@ -91,14 +92,16 @@ void part_leave_slot(struct task_part *p)
 }
 
 // The next part may need more slots than are free. So that it doesn't wait forever, only parts whose time limits can't
-// prolong that wait overtake it. While it waits for GPUs, all parts that need none do.
+// prolong that wait overtake it. While it waits for GPUs, all parts that need none of these do.
 void parts_start(struct tasks *all)
 {
     while (!all->stopping) {
         struct task_part *next = parts_next(all);
-        struct part_filter filter = {.with_gpus = next && !next->need.gpus};
+        if (!next) return;
+        const struct task_part *first = next;
+        struct part_filter filter = {.reserved_gpus = part_gpus_awaited(first)};
         char why[TASK_WHY_SIZE];
-        if (next && part_gpus_are_lacking(next) && !part_room_lacks(next, why)) next = choose_next(all, filter);
+        if (part_gpus_are_lacking(next, 0) && !part_room_lacks(next, why)) next = choose_next(all, filter);
         if (next && part_room_lacks(next, why)) {
             part_lose(next, why);  // the owner lends less than when it came
             continue;
@@ -108,7 +111,7 @@ void parts_start(struct tasks *all)
             next = filter.until_ms ? choose_next(all, filter) : NULL;
         }
         if (!next) return;
-        if (part_gpus_book(next)) part_start(next);
+        if (part_gpus_book(next, next == first ? 0 : filter.reserved_gpus)) part_start(next);
     }
 }
 
