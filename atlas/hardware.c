@@ -64,7 +64,7 @@ static struct use use_of(const struct atlas_peer *p, const char *place)
     const char *name = u.device ? text_of(u.device, "name") : place;
     u.lane = entry_with(json_object_get(p->hw, "peer"), "lanes", "device", name);
     u.load = entry_with(p->load, "devices", "device", name);
-    u.busy = number_of(u.load, "busy", NONE);
+    u.busy = number_of(u.load, "utilisation", number_of(u.load, "busy", NONE));
     // Parts of tasks run outside the peer's own threads, so a processor has the machine's load, as in `top`.
     const double cpus = number_of(p->load, "cpus", 0);
     if (strcmp(name, "cpu") == 0 && cpus > 0) u.busy = number_of(p->load, "cpus_busy", 0) / cpus;
@@ -179,6 +179,36 @@ static void add_arrays(const struct machine *m, uint32_t box)
     }
 }
 
+static void add_reading(const struct machine *m, uint32_t box, const json_t *gpu)
+{
+    const double used = number_of(gpu, "used_bytes", NONE), celsius = number_of(gpu, "temperature_celsius", NONE);
+    const double utilisation = number_of(gpu, "utilisation", NONE);
+    char size[ATLAS_LABEL_MAX + 1], memory[48] = "", percent[24] = "", temperature[24] = "", line[96];
+    const json_t *user;
+    if (used >= 0) snprintf(memory, sizeof memory, ", %s used", atlas_bytes(size, used));
+    if (utilisation >= 0) snprintf(percent, sizeof percent, ", %.3g%%", 100 * utilisation);
+    if (celsius >= 0) snprintf(temperature, sizeof temperature, ", %.3g C", celsius);
+    snprintf(line, sizeof line, "%s%s%s", memory, percent, temperature);
+    if (line[0]) atlas_boxes_add(m->b, box, ITEM_LINE, "%s", line + strlen(", "));
+    for (size_t i = 0; i < USERS_MAX && (user = entry_at(gpu, "used_by", i)); i++)
+        if (json_is_string(user)) atlas_boxes_add(m->b, box, ITEM_LINE, "%s", json_string_value(user));
+}
+
+// The GPU's reading and users; of several hosts, the number of those where it is free. False: no peer tells them.
+static bool add_readings(const struct machine *m, uint32_t box, const char *place)
+{
+    uint32_t told = 0, free_count = 0;
+    for (uint32_t i = 0; i < m->peer_count; i++) {
+        const json_t *gpu = entry_with(m->s->peers[m->peers[i]].load, "gpu_rows", "pci", place);
+        if (!gpu) continue;
+        if (!told && m->host_count == 1) add_reading(m, box, gpu);
+        told++;
+        free_count += strcmp(text_of(gpu, "state"), "free") == 0;
+    }
+    if (told && m->host_count > 1) atlas_boxes_add(m->b, box, ITEM_LINE, "%u of %u free", free_count, told);
+    return told > 0;
+}
+
 static void add_gpu(const struct machine *m, uint32_t parent, const char *place, const char *model)
 {
     char memory[ATLAS_LABEL_MAX + 1] = "";
@@ -193,7 +223,7 @@ static void add_gpu(const struct machine *m, uint32_t parent, const char *place,
         atlas_boxes_add(m->b, parent, ITEM_GPU, "%.16s%s%s", place + (strncmp(place, "0000:", 5) == 0 ? 5 : 0),
                         memory[0] ? ", " : "", memory);
     atlas_boxes_add(m->b, box, ITEM_LINE, "%.28s", model[0] ? model : "GPU");
-    if (!users) atlas_boxes_add(m->b, box, ITEM_LINE, "not used");
+    if (!add_readings(m, box, place) && !users) atlas_boxes_add(m->b, box, ITEM_LINE, "not used");
     add_shards(m, box, place, NONE);
     if (m->folded || users > USERS_MAX) {
         add_summary(m, box, place);

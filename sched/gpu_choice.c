@@ -49,7 +49,7 @@ static uint64_t cost_of(const struct sched_gpu *g)
     const enum gpu_class class = class_of(g);
     uint32_t order = 2 * g->workers + (g->other_booking != SCHED_UNBOOKED);
     if (class == CLASS_FILLED || class == CLASS_BOOKED_BY_OTHER) order = UINT32_MAX - (uint32_t)(free_bytes(g) / GIB);
-    return (uint64_t)class << 32 | order;
+    return (uint64_t) class << 32 | order;
 }
 
 static uint64_t find_cheapest(const struct sched_gpus *host, uint64_t set)

@@ -211,7 +211,7 @@ static void print_lanes(const struct output *out, const json_t *lanes)
         table_add(&table, TINT_NONE, "%s", here ? text_bytes(size, field_number(l, "memory_bytes", 0)) : "-");
         table_add(&table, TINT_NONE, here ? "%.0f %%" : "-", field_number(l, "duty_percent", 100));
         table_add(&table, TINT_NONE, here && json_object_get(l, "busy") ? "%.0f %%" : "-",
-                  100 * field_number(l, "busy", 0));
+                  100 * field_number(l, "utilisation", field_number(l, "busy", 0)));
         table_add(&table, TINT_NONE, "%s%s%.8s", field_text(l, "doing", "-"), run[0] ? " " : "", run);
         table_add(&table, TINT_NONE, json_object_get(l, "waiting") ? "%u" : "-", count_of(l, "waiting"));
     }

@@ -106,6 +106,35 @@ static void print_trial(const char *lead, const char *subject, const json_t *tri
     json_array_foreach((json_t *)on_cores, i, each) print_line("", json_string_value(each));
 }
 
+static void append_sensor(char line[LINE_SIZE], const char *name, double value, const char *unit)
+{
+    char text[2 * TEXT_SIZE];
+    if (value < 0)
+        snprintf(text, sizeof text, "%s unknown", name);
+    else
+        snprintf(text, sizeof text, "%s %.0f %s", name, value, unit);
+    append(line, text);
+}
+
+static void print_reading(const json_t *r)
+{
+    char line[LINE_SIZE], used[TEXT_SIZE], total[TEXT_SIZE], others[TEXT_SIZE] = "an unknown part";
+    if (!r) return;
+    if (field_number(r, "other_bytes", -1) >= 0) text_bytes(others, field_number(r, "other_bytes", 0));
+    if (field_number(r, "used_bytes", -1) < 0)
+        snprintf(line, sizeof line, "free memory unknown: %s", field_text(r, "why", "it wasn't read"));
+    else
+        snprintf(line, sizeof line, "%s of %s used, %s by other programs",
+                 text_bytes(used, field_number(r, "used_bytes", 0)),
+                 text_bytes(total, field_number(r, "total_bytes", 0)), others);
+    print_line("readings", line);
+    line[0] = 0;
+    append_sensor(line, "utilisation", 100 * field_number(r, "utilisation", -1), "%");
+    append_sensor(line, "temperature", field_number(r, "temperature_celsius", -1), "C");
+    append_sensor(line, "power", field_number(r, "power_watts", -1), "W");
+    print_line("", line);
+}
+
 static void print_device(const json_t *d)
 {
     const json_t *test = json_object_get(d, "test");
@@ -115,6 +144,7 @@ static void print_device(const json_t *d)
     printf("\n%s: %s\n", name, !test ? "not usable" : field_true(test, "passed") ? "passed" : "FAILED");
     if (!test) {
         print_line("error", field_text(d, "why", "it cannot be used"));
+        print_reading(json_object_get(d, "reading"));
         return;
     }
     if (gpu)
@@ -125,6 +155,7 @@ static void print_device(const json_t *d)
         snprintf(line, sizeof line, "%s, %s", text_things(size, field_number(d, "threads", 1), "thread"),
                  field_text(d, "image", ""));
     print_line("device", line);
+    print_reading(json_object_get(d, "reading"));
     print_bits(d, test, gpu);
     if (field_text(test, "error", "")[0]) print_line("error", field_text(test, "error", ""));
     if (json_object_get(test, "kernel")) print_kernel(json_object_get(test, "kernel"));

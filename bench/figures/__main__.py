@@ -9,7 +9,7 @@ sys.path[0] = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # whe
 BINARY = os.path.join(os.path.dirname(sys.path[0]), "zig-out", "bin", "mycel")
 NAMES = ("arrays", "audits", "banking", "builds", "busy-group", "calls", "calm", "commands", "cores", "diloco", "documents", "draft-model", "fine-tuning", "first-launch",
          "first-token", "gloo", "interference", "joiner", "kernel", "large-model", "lesson", "lines", "long-prompt", "long-run", "loop-audits", "manual",
-         "nvcc", "offers", "old-jobs", "own-machines", "page", "peer-memory",
+         "gpu-readings", "nvcc", "offers", "old-jobs", "own-machines", "page", "peer-memory",
          "reduction", "render", "scripts", "serve", "single-jobs", "sites", "spread", "steps", "store", "tables", "task-audits", "textbook", "together-sft",
          "top", "torchrun", "torchrun-sft", "tpch", "whole-model", "written-answers")
 
@@ -22,7 +22,7 @@ def main() -> int:
     name, words = (sys.argv[1], sys.argv[2:]) if len(sys.argv) > 1 else ("--help", [])
     if name in ("-h", "--help"):
         print(f"{__doc__}\n")
-        for known in NAMES:
+        for known in sorted(NAMES):
             print(f"    {known:<15} {description(known).splitlines()[0]}")
         print("\npython3 bench/figures NAME --help has a measurement's method and options.")
         return 0

@@ -8,6 +8,7 @@
 
 #include "core/json_values.h"
 #include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/compute/wsl.h"
 #include "node/home/settings.h"
 
@@ -149,6 +150,30 @@ json_t *hw_unusable_json(const struct hip_found *f)
     return json_pack("{s:s, s:b, s:b, s:s}", "name", f->name, "usable", 0, "forbidden", f->forbidden, "why", f->why);
 }
 
+static json_t *whole_or_null(uint64_t value)
+{
+    return value == GPU_UNKNOWN ? json_null() : json_integer((json_int_t)value);
+}
+
+static json_t *fraction_or_null(uint64_t value, double divisor)
+{
+    return value == GPU_UNKNOWN ? json_null() : json_real((double)value / divisor);
+}
+
+json_t *hw_reading_json(const struct gpu_reading *r)
+{
+    json_t *o = json_object();
+    json_object_set_new(o, "total_bytes", whole_or_null(r->total_bytes));
+    json_object_set_new(o, "used_bytes", whole_or_null(r->used_bytes));
+    json_object_set_new(o, "mycel_bytes", whole_or_null(r->mycel_bytes));
+    json_object_set_new(o, "other_bytes", whole_or_null(r->other_bytes));
+    json_object_set_new(o, "utilisation", fraction_or_null(r->utilisation_percent, 100));
+    json_object_set_new(o, "temperature_celsius", whole_or_null(r->temperature_celsius));
+    json_object_set_new(o, "power_watts", fraction_or_null(r->power_milliwatts, 1000));
+    json_object_set_new(o, "asleep", json_boolean(r->is_asleep));
+    return o;
+}
+
 json_t *hw_devices_json(const struct devices *all)
 {
     json_t *list = json_array();
@@ -178,6 +203,7 @@ static json_t *peer_device_json(struct devices *all, struct device *d)
     json_object_set_new(o, "run", subject && !hash_is_zero(subject) ? json_hash(subject) : json_null());
     put(o, "waiting", device_waiting(d));
     json_object_set_new(o, "busy", json_number(device_busy(d)));
+    json_object_set_new(o, "utilisation", fraction_or_null(gpu_readings_latest(d).utilisation_percent, 100));
     put(o, "threads", place ? place->threads : 0);
     json_object_set_new(o, "cpus", place ? cpus_text(&place->cpus) : json_string(""));
     put(o, "memory_bytes", place ? place->memory_bytes : 0);

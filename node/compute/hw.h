@@ -9,6 +9,7 @@
 
 struct device_kernels;
 struct devices;
+struct gpu_reading;
 struct hip_facts;
 struct hip_found;
 struct home;
@@ -37,6 +38,7 @@ CORE_MUST_USE enum core_err hw_begin(const char *home, struct sched_topology **t
 void hw_find_cpu(const struct sched_topology *t, struct hip_found *cpu);
 json_t *hw_device_json(const char *name, const struct hip_facts *f, const struct rates *rates);
 json_t *hw_unusable_json(const struct hip_found *f);
+json_t *hw_reading_json(const struct gpu_reading *r);
 json_t *hw_machine_json(const struct sched_topology *t);
 // The detected devices, and how this peer uses them.
 json_t *hw_devices_json(const struct devices *all);

@@ -15,6 +15,7 @@
 #include "core/json_values.h"
 #include "node/build_info.h"
 #include "node/clock.h"
+#include "node/compute/gpu_readings.h"
 #include "node/compute/hw.h"
 #include "node/compute/hw_trial.h"
 #include "node/home/settings.h"
@@ -38,6 +39,11 @@ struct test {
     const struct device_kernels *kernels;
     struct hip_found found[SUBJECTS];
     struct hw_trial trials[SUBJECTS];
+    struct {
+        struct gpu_reading values;
+        char why[HIP_WHY_SIZE];
+        bool is_taken;
+    } readings[SUBJECTS];
     uint32_t count;
 };
 
@@ -111,12 +117,24 @@ static void try_gpus(struct test *t, struct child *children, uint64_t deadline_m
     }
 }
 
+// The child's exit ends the threads.
+static void take_readings(struct test *t)
+{
+    struct gpu_readings *all = gpu_readings_open(t->found + 1, t->count - 1);
+    for (uint32_t i = 1; i < t->count; i++) {
+        if (!t->found[i].facts.name[0]) continue;  // It stands for a driver.
+        t->readings[i].values = gpu_readings_find(all, t->found[i].name, t->readings[i].why);
+        t->readings[i].is_taken = true;
+    }
+}
+
 // A driver that doesn't let its devices be found is listed as an unusable one.
 static void find_gpus(struct test *t, uint64_t deadline_ms)
 {
     struct child c;
     if (child_start(&c)) {
         t->count = 1 + hip_devices_find(t->found + 1, SUBJECTS - 1);
+        take_readings(t);
         _exit(0);
     }
     while (!child_look(&c, deadline_ms)) pause_briefly();
@@ -170,6 +188,15 @@ static json_t *conclude(const struct hip_found *f, const struct hw_trial *t, con
     return o;
 }
 
+static void put_reading(const struct test *t, uint32_t i, json_t *device)
+{
+    const char *why = t->readings[i].why;
+    if (!t->readings[i].is_taken) return;
+    json_t *reading = hw_reading_json(&t->readings[i].values);
+    json_object_set_new(reading, "why", why[0] ? json_string(why) : json_null());
+    json_object_set_new(device, "reading", reading);
+}
+
 static json_t *run_test(struct test *t, const struct sched_topology *topology)
 {
     struct child children[SUBJECTS] = {0};
@@ -187,6 +214,7 @@ static json_t *run_test(struct test *t, const struct sched_topology *topology)
     bool passed = t->found[0].usable && (usable_gpus || t->count == 1);
     for (uint32_t i = 0; i < t->count; i++)
         json_array_append_new(devices, conclude(&t->found[i], &t->trials[i], &children[i], &passed));
+    for (uint32_t i = 1; i < t->count; i++) put_reading(t, i, json_array_get(devices, i));
     (void)uname(&system);
     return json_pack("{s:o, s:o, s:n, s:{s:b, s:s, s:s, s:s, s:o}}", "machine", hw_machine_json(topology), "devices",
                      devices, "peer", "test", "passed", passed, "version", NODE_VERSION, "linux", system.release,

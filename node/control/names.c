@@ -20,6 +20,20 @@ const char *member_name(const struct peer *peer, const struct core_id *id, char 
 }
 
 // Ephemeral members are named after their hosts, on which several may run.
+const char *member_label(const struct peer *peer, const struct core_id *id, char out[MEMBER_LABEL_SIZE])
+{
+    const size_t size = strlen(member_name(peer, id, out));
+    if (member_has_namesake(peer, id))
+        snprintf(out + size, MEMBER_LABEL_SIZE - size, "#%02x%02x", id->bytes[0], id->bytes[1]);
+    return out;
+}
+
+const char *host_id_text(const struct core_hash *host, char out[HOST_ID_SIZE])
+{
+    hex_encode(out, host->bytes, HOST_ID_SIZE / 2);
+    return out;
+}
+
 bool member_has_namesake(const struct peer *peer, const struct core_id *id)
 {
     const struct gossip *g = peer_gossip(peer);

@@ -9,10 +9,16 @@
 
 struct peer;
 
+enum { MEMBER_LABEL_SIZE = 72, HOST_ID_SIZE = 13 };
+
 // A member's name, or its id's first 8 digits. `out` holds 64 bytes.
 const char *member_name(const struct peer *peer, const struct core_id *id, char out[64]);
 // Does another living member have that member's name?
 bool member_has_namesake(const struct peer *peer, const struct core_id *id);
+// Its name, with the first digits of its id if it has a namesake: "lab3#4f1c".
+const char *member_label(const struct peer *peer, const struct core_id *id, char out[MEMBER_LABEL_SIZE]);
+// The digits that the peers of one host have in common, until it restarts.
+const char *host_id_text(const struct core_hash *host, char out[HOST_ID_SIZE]);
 // Finds a member by name, id or unique prefix of one; fails the session otherwise. Absent members count, so that
 // nobody gets another's permissions by taking its name while its machine is off.
 bool member_resolve(const struct peer *peer, struct session *s, const char *text, struct core_id *out);

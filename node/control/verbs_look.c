@@ -278,6 +278,9 @@ static json_t *peer_json(const struct work_parts *p, const struct gossip_member 
     set_site(o, m);
     json_object_set_new(o, "coordinates", m->located ? coordinates_json(&m->coordinates) : json_null());
     json_object_set_new(o, "same_host", json_boolean(hash_equal(&m->host, &p->self->host)));
+    char host[HOST_ID_SIZE];
+    const bool is_present = m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
+    json_object_set_new(o, "host_id", is_present ? json_string(host_id_text(&m->host, host)) : json_null());
     json_object_set_new(o, "incarnation", json_integer((json_int_t)m->incarnation));
     const uint64_t since_ms =
         m->state == GOSSIP_DEAD ? p->rt->now_ms - members_file_dead_ms(p->members, m) : m->since_ms;

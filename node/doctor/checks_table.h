@@ -240,8 +240,8 @@
       "work")                                                                                                          \
     X(DRIVER_MISSING, "driver-missing", DEVICES, WARN, "this machine has {device}, but no driver for it",              \
       "install the vendor's driver, or leave it: the CPU does the work")                                               \
-    X(DRIVER_HANGS, "driver-hangs", DEVICES, WARN, "{driver} hasn't answered for {time}, so {effect}", \
-      "if that lasts, check `dmesg` and restart the machine; `mycel up --gpus none` runs the peer without GPUs") \
+    X(DRIVER_HANGS, "driver-hangs", DEVICES, WARN, "{driver} hasn't answered for {time}, so {effect}",                 \
+      "if that lasts, check `dmesg` and restart the machine; `mycel up --gpus none` runs the peer without GPUs")       \
     X(DRIVER_SILENT, "driver-silent", DEVICES, FAIL, "the GPU driver did not answer within {time}",                    \
       "check `dmesg` and restart the machine; `mycel up --gpus none` runs the peer without GPUs")
 

@@ -86,6 +86,7 @@ static enum core_err asked(struct inspect *all, const struct core_id *from, cons
         write_u64(&w, node_wall_ms());
         inspect_tell(all, from, ask->nonce, CORE_ERR_OK, (struct slice){time, w.size});
         break;
+    case INSPECT_GPUS:
     case INSPECT_LOAD: return load_asked(all, from, ask);
     case INSPECT_HW:
     case INSPECT_CHECKS:

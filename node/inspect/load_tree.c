@@ -33,16 +33,17 @@ static enum core_err add_rows(struct load_tree *t, struct slice rows)
     return CORE_ERR_OK;
 }
 
-enum core_err load_tree_open(struct load_tree *t, struct slice list, const uint64_t sums[LOAD_SUMS], struct slice row,
-                             uint64_t wait_ms, uint64_t now_ms)
+enum core_err load_tree_open(struct load_tree *t, struct load_limits limits, struct slice list,
+                             const uint64_t sums[LOAD_SUMS], struct slice row, uint64_t wait_ms, uint64_t now_ms)
 {
-    uint8_t own[8 + 4 + LOAD_ROW_MAX];
+    uint8_t own[8 + 4 + LOAD_GPUS_ROW_MAX];
     struct writer w = writer_over(own, sizeof own);
     size_t shown = 0;
     if (wait_ms > WAIT_MOST_MS) wait_ms = WAIT_MOST_MS;
-    *t = (struct load_tree){.until_ms = now_ms + wait_ms, .child_wait_ms = wait_ms * 3 / 4, .size = SUMS_SIZE};
+    *t = (struct load_tree){
+        .limits = limits, .until_ms = now_ms + wait_ms, .child_wait_ms = wait_ms * 3 / 4, .size = SUMS_SIZE};
     for (size_t at = 8; at < list.size; at += LOAD_ENTRY) shown += list.data[at] & LOAD_SHOWN;
-    if (!list.size || list.size % LOAD_ENTRY || shown > LOAD_SHOWN_MAX || row.size > LOAD_ROW_MAX)
+    if (!list.size || list.size % LOAD_ENTRY || shown > limits.shown || row.size > limits.row_size)
         return CORE_ERR_MALFORMED;
     t->list = malloc(list.size);
     if (!t->list) return CORE_ERR_NO_MEMORY;
@@ -71,12 +72,12 @@ void load_tree_close(struct load_tree *t)
 }
 
 // Each row uses up its member's flag, in this peer's own copy of the list.
-static bool are_asked_for(struct reader *rows, uint8_t *piece, size_t size)
+static bool are_asked_for(struct reader *rows, size_t row_max, uint8_t *piece, size_t size)
 {
     while (rows->at < rows->size) {
         const uint64_t key = read_u64(rows);
         uint8_t *entry = piece;
-        (void)read_slice(rows, LOAD_ROW_MAX);
+        (void)read_slice(rows, row_max);
         while (entry < piece + size && !(entry[8] & LOAD_SHOWN && key_at(entry) == key)) entry += LOAD_ENTRY;
         if (rows->failed || entry == piece + size) return false;
         entry[8] &= (uint8_t)~LOAD_SHOWN;
@@ -95,7 +96,7 @@ enum core_err load_tree_told(struct load_tree *t, uint64_t child, struct slice a
     if (!answer.size) return CORE_ERR_OK;
     for (int i = 0; i < LOAD_SUMS; i++) sums[i] = read_u64(&in);
     if (in.failed || sums[LOAD_ANSWERED] > c->list.size / LOAD_ENTRY || sums[LOAD_HIDDEN] > sums[LOAD_ANSWERED] ||
-        !are_asked_for(&in, t->list + (c->list.data - t->list), c->list.size))
+        !are_asked_for(&in, t->limits.row_size, t->list + (c->list.data - t->list), c->list.size))
         return CORE_ERR_MALFORMED;
     const enum core_err err = add_rows(t, (struct slice){answer.data + SUMS_SIZE, answer.size - SUMS_SIZE});
     for (int i = 0; i < LOAD_SUMS && !err; i++)

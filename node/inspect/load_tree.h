@@ -8,6 +8,8 @@
 //   list     for each member: u64 key, the first 8 bytes of its id, big-endian | u8 LOAD_SHOWN, LOAD_REACHED
 //   answer   u64 sums[LOAD_SUMS] | for each shown member that has answered: u64 key | u32 size, row (load.h)
 //
+// The question for GPUs goes the same way. Its rows (gpu_report.h) are longer, so fewer members are shown at once.
+//
 // Invariants
 //   1. A child has less time than its parent, so a silent member costs only the answers of its own piece.
 //   2. A child's answer counts once, for at most the members of its piece, with one row at most for each shown one.
@@ -56,6 +58,14 @@ enum {
     LOAD_ANSWER_MAX = 8 * LOAD_SUMS + LOAD_SHOWN_MAX * (8 + 4 + LOAD_ROW_MAX),
 };
 
+enum { LOAD_GPUS_SHOWN_MAX = 32, LOAD_GPUS_ROW_MAX = 3840 };
+
+struct load_limits {
+    size_t shown, row_size;
+};
+#define LOAD_LIMITS      ((struct load_limits){LOAD_SHOWN_MAX, LOAD_ROW_MAX})
+#define LOAD_GPUS_LIMITS ((struct load_limits){LOAD_GPUS_SHOWN_MAX, LOAD_GPUS_ROW_MAX})
+
 struct load_child {
     uint64_t key;
     struct slice list;  // its piece, beginning with itself
@@ -63,6 +73,7 @@ struct load_child {
 };
 
 struct load_tree {
+    struct load_limits limits;
     uint8_t *list;
     struct load_child children[LOAD_FANOUT];
     uint32_t child_count;
@@ -73,8 +84,9 @@ struct load_tree {
 };
 
 // `list` begins with this peer, which has `sums` and `row`. MALFORMED, NO_MEMORY; close it in any case.
-CORE_MUST_USE enum core_err load_tree_open(struct load_tree *t, struct slice list, const uint64_t sums[LOAD_SUMS],
-                                           struct slice row, uint64_t wait_ms, uint64_t now_ms);
+CORE_MUST_USE enum core_err load_tree_open(struct load_tree *t, struct load_limits limits, struct slice list,
+                                           const uint64_t sums[LOAD_SUMS], struct slice row, uint64_t wait_ms,
+                                           uint64_t now_ms);
 void load_tree_close(struct load_tree *t);
 // An empty answer: that child can't be asked. MALFORMED, NO_MEMORY: nothing of it counts.
 CORE_MUST_USE enum core_err load_tree_told(struct load_tree *t, uint64_t child, struct slice answer);

@@ -1,14 +1,19 @@
 // The verb load, and other watchers' questions: load_tree.h over links. The first question of a verb goes to all
 // members and brings the totals; if more than LOAD_SHOWN_MAX rows are wanted, further ones go only to those members.
+// Then the members whose rows have come are asked for their GPUs, in a tree without older members.
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "core/json_values.h"
 #include "gossip/level.h"
+#include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
+#include "node/inspect/gpu_table.h"
 #include "node/inspect/inspect.h"
 #include "node/look/work_list.h"
 #include "node/node.h"
@@ -23,10 +28,13 @@ struct load_verb {
     uint8_t *wanted;  // entries of the members whose rows are still to be asked for
     size_t wanted_count;
     json_t *answer;
+    size_t gpus_from, gpus_end;  // the answer's rows that the open question for GPUs is about
+    struct gpu_table gpus;
 };
 
 struct load_asking {
     struct load_asking *next;
+    enum inspect_what what;  // INSPECT_LOAD or INSPECT_GPUS
     struct load_tree tree;
     uint64_t nonce;
     struct core_id parent;  // zero: this peer is the watcher
@@ -70,6 +78,7 @@ static void drop(struct inspect *all, struct load_asking *a)
     if (a->verb.session) a->verb.session->state = NULL;
     load_tree_close(&a->tree);
     free(a->verb.wanted);
+    gpu_table_close(&a->verb.gpus);
     json_decref(a->verb.answer);
     free(a);
 }
@@ -81,28 +90,46 @@ static struct load_asking *add(struct inspect *all)
     for (const struct load_asking *a = all->loads; a; a = a->next) open++;
     struct load_asking *a = open < OPEN_MAX ? calloc(1, sizeof *a) : NULL;
     if (!a) return NULL;
+    a->what = INSPECT_LOAD;
     a->next = all->loads;
     return all->loads = a;
 }
 
-static enum core_err begin(struct inspect *all, struct load_asking *a, struct slice list, uint64_t wait_ms)
+// Opens the tree with this peer's own row.
+static enum core_err open_tree(struct inspect *all, struct load_asking *a, struct slice list, uint64_t wait_ms)
 {
     static const uint64_t hidden[LOAD_SUMS] = {[LOAD_ANSWERED] = 1, [LOAD_HIDDEN] = 1};
     const bool shown = id_is_zero(&a->parent) || self_shows_load(all->parts->self);
     const struct load_meter *own = &all->meter;
-    if (shown) load_meter_read(&all->meter, all->parts);
+    const uint64_t now_ms = all->parts->rt->now_ms;
+    if (shown) gpu_readings_watch(all->parts->devices->readings);
+    if (a->what == INSPECT_GPUS) {
+        uint8_t row[LOAD_GPUS_ROW_MAX];
+        struct writer w = writer_over(row, sizeof row);
+        gpu_report_write_all(&w, all->parts->devices, shown);
+        return load_tree_open(&a->tree, LOAD_GPUS_LIMITS, list, (uint64_t[LOAD_SUMS]){0}, (struct slice){row, w.size},
+                              wait_ms, now_ms);
+    }
+    if (!shown)
+        return load_tree_open(&a->tree, LOAD_LIMITS, list, hidden, (struct slice){own->row, 0}, wait_ms, now_ms);
+    load_meter_read(&all->meter, all->parts);
+    return load_tree_open(&a->tree, LOAD_LIMITS, list, own->sums, (struct slice){own->row, own->row_size}, wait_ms,
+                          now_ms);
+}
+
+static enum core_err begin(struct inspect *all, struct load_asking *a, struct slice list, uint64_t wait_ms)
+{
+    const uint32_t level = a->what == INSPECT_GPUS ? LEVEL_1_7 : LEVEL_1_1;
     load_tree_close(&a->tree);
     random_bytes(&a->nonce, sizeof a->nonce);
-    const enum core_err err =
-        load_tree_open(&a->tree, list, shown ? own->sums : hidden, (struct slice){own->row, shown ? own->row_size : 0},
-                       wait_ms, all->parts->rt->now_ms);
+    const enum core_err err = open_tree(all, a, list, wait_ms);
     for (struct load_child *c = a->tree.children; !err && c < a->tree.children + a->tree.child_count; c++) {
         struct gossip_member m;
-        c->over = !find_key(inspect_gossip(all), c->key, &m) || !can_answer(&m);
+        c->over = !find_key(inspect_gossip(all), c->key, &m) || !can_answer(&m) || m.level < level;
         if (c->over) continue;
         inspect_ask(all, &m.id,
                     (struct message_inspect_ask){
-                        .nonce = a->nonce, .what = INSPECT_LOAD, .argument = a->tree.child_wait_ms, .body = c->list});
+                        .nonce = a->nonce, .what = a->what, .argument = a->tree.child_wait_ms, .body = c->list});
     }
     return err;
 }
@@ -113,6 +140,7 @@ enum core_err load_asked(struct inspect *all, const struct core_id *from, const 
     if (read_u64(&in) != key_of(&all->parts->self->key.id)) return CORE_ERR_MALFORMED;
     struct load_asking *a = add(all);
     if (!a) return CORE_ERR_OK;
+    a->what = (enum inspect_what)ask->what;
     a->parent = *from;
     a->parent_nonce = ask->nonce;
     const enum core_err err = begin(all, a, ask->body, ask->argument);
@@ -310,6 +338,83 @@ void verb_load(struct inspect *all, struct session *s)
     session_fail(s, err, "try again in a moment", "can't ask for the members' load: %s", core_error_text(err));
 }
 
+// ---- the watcher's table of GPUs ----
+
+// The member of one of the answer's rows. False: it is forgotten by now.
+static bool find_reporter(const struct inspect *all, const struct load_verb *verb, size_t index,
+                          struct gossip_member *m, struct gpu_reporter *out)
+{
+    json_t *row = json_array_get(json_object_get(verb->answer, "rows"), index);
+    struct core_id id;
+    check(hex_decode(id.bytes, CORE_ID_SIZE, json_string_value(json_object_get(row, "id"))));
+    if (!find_key(inspect_gossip(all), key_of(&id), m)) return false;
+    *out = (struct gpu_reporter){.row = row, .host = m->host, .is_watcher = m->self};
+    return true;
+}
+
+static void take_gpu_reports(const struct inspect *all, struct load_verb *verb, const struct gpu_reporter *from,
+                             struct slice row)
+{
+    struct reader in = reader_over(row.data, row.size);
+    for (struct gpu_report report; gpu_report_read(&in, &report);) {
+        struct gossip_member owner;
+        char name[MEMBER_LABEL_SIZE] = "";
+        if (find_key(inspect_gossip(all), report.member, &owner))
+            member_label(all->parts->protocol->peer, &owner.id, name);
+        gpu_table_add(&verb->gpus, from, &report, name);
+    }
+}
+
+// False: that member wasn't asked, or hasn't answered.
+static bool find_gpu_reports(struct load_tree *tree, uint64_t key, struct slice *row)
+{
+    const struct slice answer = load_tree_answer(tree);
+    struct reader in = reader_over(answer.data + sizeof tree->sums, answer.size - sizeof tree->sums);
+    while (in.at < in.size && !in.failed) {
+        const bool is_found = read_u64(&in) == key;
+        *row = read_slice(&in, LOAD_GPUS_ROW_MAX);
+        if (is_found) return true;
+    }
+    return false;
+}
+
+static void take_gpus(const struct inspect *all, struct load_asking *a)
+{
+    for (size_t i = a->verb.gpus_from; i < a->verb.gpus_end; i++) {
+        struct gossip_member m;
+        struct gpu_reporter from;
+        struct slice row;
+        if (!find_reporter(all, &a->verb, i, &m, &from)) continue;
+        if (find_gpu_reports(&a->tree, key_of(&m.id), &row))
+            take_gpu_reports(all, &a->verb, &from, row);
+        else
+            gpu_table_add_older(&a->verb.gpus, &from);
+    }
+}
+
+// Asks the members of the next rows. False: none is left.
+static bool ask_for_gpus(struct inspect *all, struct load_asking *a)
+{
+    struct load_verb *verb = &a->verb;
+    uint8_t list[(1 + LOAD_GPUS_SHOWN_MAX) * LOAD_ENTRY];
+    struct writer own = writer_over(list, LOAD_ENTRY),
+                  others = writer_over(list + LOAD_ENTRY, sizeof list - LOAD_ENTRY);
+    bool shows_own = false;
+    verb->gpus_from = verb->gpus_end;
+    verb->gpus_end = MIN(verb->gpus_from + LOAD_GPUS_SHOWN_MAX, json_array_size(json_object_get(verb->answer, "rows")));
+    if (verb->gpus_from == verb->gpus_end) return false;
+    for (size_t i = verb->gpus_from; i < verb->gpus_end; i++) {
+        struct gossip_member m;
+        struct gpu_reporter from;
+        if (!find_reporter(all, verb, i, &m, &from)) continue;
+        shows_own |= m.self;
+        if (can_answer(&m) && m.level >= LEVEL_1_7) write_entry(&others, &m, true);
+    }
+    write_entry(&own, &(struct gossip_member){.id = all->parts->self->key.id}, shows_own);
+    a->what = INSPECT_GPUS;
+    return !begin(all, a, (struct slice){list, own.size + others.size}, WAIT_MS);
+}
+
 // ---- ends ----
 
 // False: it goes on.
@@ -319,8 +424,14 @@ static bool finish(struct inspect *all, struct load_asking *a)
         inspect_tell(all, &a->parent, a->parent_nonce, CORE_ERR_OK, load_tree_answer(&a->tree));
         return true;
     }
-    take_answer(all, a);
-    if (ask_for_more(all, a)) return false;
+    if (a->what == INSPECT_GPUS) {
+        take_gpus(all, a);
+    } else {
+        take_answer(all, a);
+        if (ask_for_more(all, a)) return false;
+    }
+    if (ask_for_gpus(all, a)) return false;
+    gpu_table_finish(&a->verb.gpus, a->verb.answer);
     a->verb.session->state = NULL;
     session_end(a->verb.session, 0, json_incref(a->verb.answer));
     return true;

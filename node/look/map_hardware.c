@@ -36,6 +36,14 @@ static int by_id(const void *id, const void *peer)
     return id_compare(id, &((const struct atlas_peer *)peer)->id);
 }
 
+static struct atlas_peer *find_peer(const struct atlas_snapshot *s, const json_t *digits)
+{
+    struct core_id id;
+    if (!hex_decode(id.bytes, CORE_ID_SIZE, json_string_value(digits))) return NULL;
+    return bsearch(&id, s->peers, s->peer_count, sizeof *s->peers, by_id);
+}
+
+// Each GPU goes into the load of one peer of its host.
 static void take_load(void *context, const json_t *line)
 {
     const struct atlas_snapshot *s = context;
@@ -43,10 +51,15 @@ static void take_load(void *context, const json_t *line)
     size_t i;
     json_array_foreach(json_object_get(line, "rows"), i, row)
     {
-        struct core_id id;
-        if (!hex_decode(id.bytes, CORE_ID_SIZE, json_string_value(json_object_get(row, "id")))) continue;
-        struct atlas_peer *p = bsearch(&id, s->peers, s->peer_count, sizeof *p, by_id);
+        struct atlas_peer *p = find_peer(s, json_object_get(row, "id"));
         if (p && !p->load) p->load = json_deep_copy(row);
+    }
+    json_array_foreach(json_object_get(line, "gpu_rows"), i, row)
+    {
+        const struct atlas_peer *p = find_peer(s, json_object_get(row, "told_by"));
+        if (!p) continue;
+        if (!json_object_get(p->load, "gpu_rows")) json_object_set_new(p->load, "gpu_rows", json_array());
+        json_array_append_new(json_object_get(p->load, "gpu_rows"), json_deep_copy(row));
     }
 }
 

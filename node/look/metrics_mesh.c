@@ -44,6 +44,15 @@ static const struct gauge of_devices[] = {
     {"mycel_member_device_memory_used_bytes", "memory_used_bytes", "Memory of a GPU that mycel uses."},
 };
 
+static const struct gauge of_gpus[] = {
+    {"mycel_gpu_memory_bytes", "total_bytes", "Memory of a GPU, without its driver's reserve."},
+    {"mycel_gpu_memory_used_bytes", "used_bytes", "Memory that any program uses."},
+    {"mycel_gpu_memory_other_bytes", "other_bytes", "Memory that programs other than mycel use."},
+    {"mycel_gpu_utilisation_ratio", "utilisation", "Share of the time in which it computes, for any program."},
+    {"mycel_gpu_temperature_celsius", "temperature_celsius", "Its temperature."},
+    {"mycel_gpu_power_watts", "power_watts", "The power that it draws."},
+};
+
 static const char *text_of(const json_t *o, const char *key)
 {
     const char *text = json_string_value(json_object_get(o, key));
@@ -113,6 +122,53 @@ static void add_devices(struct metrics *m, const struct gauge *g, const json_t *
     }
 }
 
+// A sample with the GPU's labels, and `count` (3 at most) more. A host's id changes at each boot, so a peer's stands in.
+static void add_for_gpu(struct metrics *m, const char *name, double value, const json_t *gpu,
+                        const struct metrics_label *more, size_t count)
+{
+    char id[ID_LABEL_SIZE];
+    struct metrics_label labels[7] = {
+        {"host", text_of(gpu, "host")}, {"id", id}, {"device", text_of(gpu, "device")}, {"pci", text_of(gpu, "pci")}};
+    snprintf(id, sizeof id, "%s", text_of(gpu, "told_by"));
+    for (size_t i = 0; i < count; i++) labels[4 + i] = more[i];
+    metrics_sample(m, name, value, labels, 4 + count);
+}
+
+// The work's id is no label, since each task would begin a new series.
+static void add_holders(struct metrics *m, const json_t *gpu)
+{
+    const json_t *holders = json_object_get(gpu, "holders"), *holder;
+    size_t i;
+    json_array_foreach(holders, i, holder)
+    {
+        const struct metrics_label more[] = {
+            {"kind", text_of(holder, "kind")}, {"by", text_of(holder, "by")}, {"peer", text_of(holder, "peer")}};
+        if (!is_repeated(holders, i, "peer")) add_for_gpu(m, "mycel_gpu_holder", 1, gpu, more, 3);
+    }
+}
+
+static void add_gpus(struct metrics *m, const json_t *gpus)
+{
+    const json_t *gpu;
+    size_t i;
+    metrics_family(m, "mycel_gpu_info", "gauge", "1 for each GPU of the mesh.");
+    json_array_foreach(gpus, i, gpu)
+    {
+        const struct metrics_label more[] = {{"model", text_of(gpu, "model")}, {"state", text_of(gpu, "state")}};
+        add_for_gpu(m, "mycel_gpu_info", 1, gpu, more, 2);
+    }
+    metrics_family(m, "mycel_gpu_holder", "gauge", "1 for each piece of work that holds a GPU.");
+    json_array_foreach(gpus, i, gpu) add_holders(m, gpu);
+    for (const struct gauge *g = of_gpus; g < of_gpus + sizeof of_gpus / sizeof *of_gpus; g++) {
+        metrics_family(m, g->name, "gauge", g->help);
+        json_array_foreach(gpus, i, gpu)
+        {
+            const json_t *value = json_object_get(gpu, g->field);
+            if (json_is_number(value)) add_for_gpu(m, g->name, json_number_value(value), gpu, NULL, 0);
+        }
+    }
+}
+
 void metrics_of_mesh(struct metrics *m, const json_t *peers, const json_t *load)
 {
     const json_t *rows = json_object_get(load, "rows"), *row;
@@ -131,4 +187,5 @@ void metrics_of_mesh(struct metrics *m, const json_t *peers, const json_t *load)
         metrics_family(m, g->name, "gauge", g->help);
         json_array_foreach(rows, i, row) add_devices(m, g, row);
     }
+    add_gpus(m, json_object_get(load, "gpu_rows"));
 }

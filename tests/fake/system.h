@@ -18,7 +18,7 @@ void system_context_release(void);
 bool system_attribute(int attribute, int *value);
 bool system_is_mapped_file(const void *address);
 void system_trace(int device, const char *call, uint64_t number);  // MYCEL_FAKE_TRACE of fake.h
-void system_hang(void);  // MYCEL_FAKE_HANG
+void system_hang(void);                                            // MYCEL_FAKE_HANG
 // Flips a bit of a large download, with MYCEL_FAKE_FLIP=users.
 void system_spoil(const void *results, size_t size);
 // Each multiprocessor runs so many blocks of this size at once. All of these are a wave, which takes a fixed time.

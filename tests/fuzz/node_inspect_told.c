@@ -1,8 +1,9 @@
-// Any bytes as what a member tells: its report, its row of load, a list to ask, an answer from below, its details.
+// Any bytes as what a member tells: its report, its load and GPUs, a list to ask, an answer from below, its details.
 #include "core/check.h"
 #include "fuzz/any_signature.h"
 #include "fuzz/input.h"
 #include "node/inspect/details_filter.h"
+#include "node/inspect/gpu_table.h"
 #include "node/inspect/load.h"
 #include "node/inspect/report.h"
 
@@ -23,6 +24,27 @@ static void read_report(struct reader in)
     for (uint32_t i = 0; i < report.count; i++) (void)device_number_name(report.problems[i].a, name);
 }
 
+// The bytes are both a member's GPUs and its row of load.
+static void read_gpus(struct slice bytes)
+{
+    struct reader in = reader_over(bytes.data, bytes.size);
+    struct gpu_reporter from = {.row = load_row_json(bytes)};
+    json_t *load = json_pack("{s:i, s:[o*]}", "gpus", 1, "rows", from.row), *gpu;
+    struct gpu_table table = {0};
+    size_t i;
+    gpu_table_add_older(&table, &from);
+    for (struct gpu_report r; gpu_report_read(&in, &r);) {
+        from.host.bytes[0] = r.member & 1;
+        gpu_table_add(&table, &from, &r, "anna");
+    }
+    gpu_table_finish(&table, load);
+    check(!table.count == !json_array_size(json_object_get(load, "gpu_rows")));
+    json_array_foreach(json_object_get(load, "gpu_rows"), i, gpu)
+        check(json_array_size(json_object_get(gpu, "used_by")));
+    gpu_table_close(&table);
+    json_decref(load);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (!size) return 0;
@@ -30,8 +52,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const size_t listed = (size_t)data[0] * LOAD_ENTRY < bytes.size ? (size_t)data[0] * LOAD_ENTRY : bytes.size;
     struct load_tree t;
     read_report(reader_over(bytes.data, bytes.size));
-    json_decref(load_row_json(bytes));
-    if (!load_tree_open(&t, (struct slice){bytes.data, listed}, (uint64_t[LOAD_SUMS]){1}, (struct slice){0}, 1000, 0)) {
+    read_gpus(bytes);
+    if (!load_tree_open(&t, LOAD_LIMITS, (struct slice){bytes.data, listed}, (uint64_t[LOAD_SUMS]){1},
+                        (struct slice){0}, 1000, 0)) {
         (void)!load_tree_told(&t, t.children[0].key, (struct slice){bytes.data + listed, bytes.size - listed});
         check(t.sums[LOAD_ANSWERED] <= listed / LOAD_ENTRY && load_tree_answer(&t).size <= LOAD_ANSWER_MAX);
     }

@@ -193,6 +193,7 @@ static const struct flag logs_flags[] = {
 
 static const struct flag top_flags[] = {
     {"once", 0, FLAG_SWITCH, NULL, "print plain text once and exit", false},
+    {"gpus", 0, FLAG_SWITCH, NULL, "print every GPU of the mesh with its users, and exit", false},
 };
 
 #endif

@@ -230,7 +230,7 @@ static void print_lanes(const json_t *s)
             printf(" %.0f thread%s,", field_number(l, "threads", 0), field_number(l, "threads", 0) == 1 ? "" : "s");
         else
             printf(" %.24s,", field_text(l, "model", ""));
-        printf(" %.0f %% busy", 100 * field_number(l, "busy", 0));
+        printf(" %.0f %% busy", 100 * field_number(l, "utilisation", field_number(l, "busy", 0)));
         if (doing) printf(", %s%s%.8s", doing, field_text(l, "run", NULL) ? " " : "", field_text(l, "run", ""));
         if (waiting > 0) printf(", %.0f waiting", waiting);
         printf("\n");

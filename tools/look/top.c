@@ -17,6 +17,7 @@
 #include "tools/look/work_text.h"
 
 enum { ASK_EVERY_MS = 1000, LOAD_EVERY_MS = 2000, ASK_GAP_MS = 400, LOAD_PATIENCE_MS = 15000 };
+enum { METERED_MAX = 128 };  // members
 enum { KEY_WAIT_MS = 50, ESCAPE_MS = 25, ESCAPE = 27, DELETE = 127 };
 enum { PEERS_A_SECOND = 32, PEERS_EVERY_MAX = 30 };  // a long list of peers is asked for less often
 
@@ -252,7 +253,12 @@ static void wish(struct screen *s, const struct top_lines *view, uint32_t room)
     const struct top_display *d = &s->display;
     const bool table = d->tab == TOP_PEERS && !d->details[0], member = d->tab != TOP_RUNS && d->details[0];
     // Members' rows also tell of loops and calls that this peer has no part in.
-    const bool needs_all = d->tab == TOP_RUNS || (table && d->sort >= SORT_CPU && d->sort <= SORT_SENT);
+    const bool lists_all = d->tab == TOP_RUNS || d->tab == TOP_DEVICES;
+    const bool sorts_by_load = table && d->sort >= SORT_CPU && d->sort <= SORT_SENT;
+    // The header's meter shows readings only if all rows are asked for.
+    const bool meters_gpus =
+        top_gpu_share(t->data.load) >= 0 && field_number(t->data.load, "members", 0) <= METERED_MAX;
+    const bool needs_all = lists_all || sorts_by_load || meters_gpus;
     json_t *ids = needs_all ? NULL : json_array();
     for (uint32_t i = view->fixed + s->scroll; table && i < view->count && i < view->fixed + s->scroll + room; i++)
         if (view->ids[i]) json_array_append_new(ids, json_string(view->ids[i]));
@@ -538,6 +544,7 @@ int command_top(struct call *call)
 {
     if (home_holder(call->home) == 0) return client_no_daemon(call);
     setlocale(LC_CTYPE, "");
+    if (args_has(&call->args, "gpus")) return top_once_gpus(call);
     static struct top t = {.mutex = PTHREAD_MUTEX_INITIALIZER};
     memcpy(t.home, call->home, sizeof t.home);
     char training[TOP_ID_SIZE];

@@ -58,6 +58,8 @@ const json_t *top_find(const json_t *list, const char *key, const char *value);
 // `used` / `all` of a row or the totals, 0 to 1; -1 if `all` is 0 or missing.
 double top_share(const json_t *load, const char *used, const char *all);
 double top_disk_share(const json_t *load);
+double top_gpu_share(const json_t *load);
+size_t top_count_hosts(const json_t *list);  // of GPUs, or of the members that are alive
 
 // ---- lines (top_lines.c) ----
 
@@ -139,6 +141,10 @@ void top_view(const struct top_data *d, const struct top_display *display, struc
 // top_print.c: the header and all tabs but the events, on standard output and as wide as its terminal. If the data has
 // a training, only that. Returns the exit status.
 int top_once(struct call *call, struct top_data *d);
+int top_once_gpus(struct call *call);  // only the GPUs, also as JSON
+
+// top_gpus.c. False: the answer of `load` has no GPU, and no line is added.
+bool top_gpus(const json_t *load, const struct top_display *display, struct top_lines *out);
 
 // top_training.c
 void top_training(const json_t *view, const struct top_display *display, struct top_lines *out);

@@ -134,6 +134,24 @@ double top_disk_share(const json_t *load)
     return left < 0 ? -1 : 1 - left;
 }
 
+// A daemon of 1.6 has only its estimate.
+double top_gpu_share(const json_t *load)
+{
+    if (!json_object_get(load, "gpu_count")) return top_share(load, "gpus_busy", "gpus");
+    return top_share(load, "gpus_utilised", "gpu_count");
+}
+
+size_t top_count_hosts(const json_t *list)
+{
+    json_t *seen = json_object();
+    const json_t *item;
+    size_t i;
+    json_array_foreach(list, i, item) json_object_set_new(seen, field_text(item, "host_id", NULL), json_true());
+    const size_t count = json_object_size(seen);
+    json_decref(seen);
+    return count;
+}
+
 static void continue_history(json_t *load, const json_t *before)
 {
     json_t *history = json_incref(json_object_get(before, "history"));

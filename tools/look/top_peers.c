@@ -39,6 +39,7 @@ struct row {
     const json_t *peer, *load;  // load: NULL while it wasn't asked for
     double rank;                // the highest is first; NaN: last in both orders
     size_t place;               // in the daemon's order, by name
+    char label[TABLE_CELL_MAX];
 };
 
 // ---- a member ----
@@ -112,7 +113,7 @@ static double number_of(const struct row *r, enum top_sort sort)
     case SORT_STATE: value = urgency[top_state_tint(state_of(r->peer))]; break;
     case SORT_CPU: value = top_share(r->load, "cpus_busy", "cpus"); break;
     case SORT_MEMORY: value = top_share(r->load, "memory_used_bytes", "memory_bytes"); break;
-    case SORT_GPU: value = top_share(r->load, "gpus_busy", "gpus"); break;
+    case SORT_GPU: value = top_gpu_share(r->load); break;
     case SORT_DISK: value = top_disk_share(r->load); break;
     case SORT_SENT: value = field_number(r->load, "tx_bytes_per_s", -1); break;
     case SORT_RTT: value = field_number(r->peer, "rtt_ms", -1); break;
@@ -135,11 +136,11 @@ static void append_cell(char *cell, enum column c, const struct row *r, uint32_t
     char text[TABLE_CELL_MAX];
     const double number = columns[c].sort == TOP_SORTS ? NAN : number_of(r, columns[c].sort);
     switch (c) {
-    case NAME:
+    case NAME: top_append(cell, "%s%s", field_true(r->peer, "self") ? BOLD : "", r->label); break;
     case SITE:
     case VERSION:
-        atlas_label(text, field_text(r->peer, c == NAME ? "name" : c == SITE ? "site" : "version", ""), width);
-        top_append(cell, "%s%s", c == NAME && field_true(r->peer, "self") ? BOLD : "", text);
+        atlas_label(text, field_text(r->peer, c == SITE ? "site" : "version", ""), width);
+        top_append(cell, "%s", text);
         break;
     case STATE: top_append(cell, "%s%.8s", top_marks[top_state_tint(state_of(r->peer))], state_of(r->peer)); break;
     case HISTORY: top_append_history(cell, r->load, width, utf8); break;
@@ -206,7 +207,7 @@ static bool matches(const struct row *r, const char *filter)
     static const char *const keys[] = {"name", "site", "state", "health", "version"};
     char line[TOP_LINE_SIZE];
     if (!filter[0] || strncmp(field_text(r->peer, "id", ""), filter, strlen(filter)) == 0) return true;
-    snprintf(line, sizeof line, "%s %s ", state_of(r->peer), health_address(r->peer));
+    snprintf(line, sizeof line, "%s %s %s ", r->label, state_of(r->peer), health_address(r->peer));
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) top_append(line, "%s ", field_text(r->peer, keys[i], ""));
     append_note(line, r->peer, NULL);
     return strcasestr(line, filter) != NULL;
@@ -220,6 +221,41 @@ static int by_rank(const void *a, const void *b)
     return (x->place > y->place) - (x->place < y->place);
 }
 
+// The member after which each host is named, by `host_id`: as in the table of GPUs, or else its first one.
+static json_t *name_hosts(const struct top_data *d)
+{
+    json_t *names = json_object();
+    const json_t *item;
+    size_t i;
+    json_array_foreach(json_object_get(d->load, "gpu_rows"), i, item)
+        json_object_set(names, field_text(item, "host_id", NULL), json_object_get(item, "host"));
+    json_array_foreach(json_object_get(d->last.peers, "peers"), i, item)
+    {
+        const char *host = field_text(item, "host_id", NULL);
+        if (host && !json_object_get(names, host)) json_object_set(names, host, json_object_get(item, "name"));
+    }
+    return names;
+}
+
+// Tells the peers of one host apart: "sam@lab3" in a mesh of several hosts, and "lab3#4f1c" for namesakes.
+static void write_label(struct row *r, const json_t *peers, const json_t *hosts, uint32_t width)
+{
+    const char *name = field_text(r->peer, "name", "");
+    const char *host = field_text(hosts, field_text(r->peer, "host_id", ""), name);
+    const json_t *before = json_array_get(peers, r->place - 1), *after = json_array_get(peers, r->place + 1);
+    const bool has_namesake =
+        !strcmp(field_text(before, "name", ""), name) || !strcmp(field_text(after, "name", ""), name);
+    char own[ATLAS_LABEL_MAX + 1], of_host[ATLAS_LABEL_MAX + 1];
+    atlas_label(own, name, width);
+    atlas_label(of_host, host, width);
+    if (has_namesake)
+        snprintf(r->label, sizeof r->label, "%s#%.4s", own, field_text(r->peer, "id", ""));
+    else if (json_object_size(hosts) > 1 && strcmp(host, name) != 0)
+        snprintf(r->label, sizeof r->label, "%s@%s", own, of_host);
+    else
+        snprintf(r->label, sizeof r->label, "%s", own);
+}
+
 void top_peers(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
     const json_t *all = json_object_get(d->last.peers, "peers"), *peer;
@@ -227,16 +263,17 @@ void top_peers(const struct top_data *d, const struct top_display *display, stru
     uint32_t names = sizeof "NAME";
     size_t i, count = 0;
     if (!rows) return;
+    json_t *hosts = name_hosts(d);
     json_array_foreach(all, i, peer)
     {
-        char name[ATLAS_LABEL_MAX + 1];
-        const size_t length = atlas_label(name, field_text(peer, "name", ""), width_of(NAME, display));
         struct row *r = &rows[count];
         *r = (struct row){.peer = peer, .load = load_of(d, peer), .place = i};
         r->rank = (display->reversed ? -1 : 1) * number_of(r, display->sort);
+        write_label(r, all, hosts, width_of(NAME, display));
         count += matches(r, display->filter);
-        if (length > names) names = (uint32_t)length;
+        if (top_width(r->label) > names) names = top_width(r->label);
     }
+    json_decref(hosts);
     qsort(rows, count, sizeof *rows, by_rank);
     add_headings(names, display, out);
     for (i = 0; i < count; i++) add_row(&rows[i], names, display, out);
@@ -267,8 +304,9 @@ void top_meters(const json_t *load, const struct top_display *display, struct to
                  text_bytes(whole, field_number(load, "memory_bytes", 0)), bar, display->utf8);
     top_lines_add(out, "%s", line);
     line[0] = 0;
-    append_gauge(line, "GPU", top_share(load, "gpus_busy", "gpus"),
-                 text_things(whole, field_number(load, "gpus", 0), "GPU"), bar, display->utf8);
+    append_gauge(line, "GPU", top_gpu_share(load),
+                 text_things(whole, field_number(load, "gpu_count", field_number(load, "gpus", 0)), "GPU"), bar,
+                 display->utf8);
     top_append(line, "%*s", top_width(line) < left ? (int)(left - top_width(line)) : 0, "");
     append_gauge(line, "  DISK", top_disk_share(load), text_bytes(whole, field_number(load, "disk_bytes", 0)), bar,
                  display->utf8);
@@ -289,8 +327,8 @@ static void add_devices(const json_t *load, const json_t *hw, const struct top_d
         top_append(line, "%-9.9s %-20s %s%-4.9s" PLAIN " ", name,
                    top_safe(model, top_find(lanes, "device", name), "model", ""), top_marks[top_state_tint(state)],
                    state);
-        if (loads)
-            top_append_meter(line, field_number(device, "busy", 0), display->width < WIDE ? 8 : 20, display->utf8);
+        const double busy = field_number(device, "utilisation", field_number(device, "busy", 0));
+        if (loads) top_append_meter(line, busy, display->width < WIDE ? 8 : 20, display->utf8);
         if (loads && field_number(device, "memory_bytes", 0) > 0)
             top_append(line, " %s/%s", text_bytes(used, field_number(device, "memory_used_bytes", 0)),
                        text_bytes(all, field_number(device, "memory_bytes", 0)));

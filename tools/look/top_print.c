@@ -6,7 +6,7 @@
 #include "tools/cli/client.h"
 #include "tools/look/top.h"
 
-enum { RATES_US = 800000, LOAD_PATIENCE_MS = 15000, STATUS_PATIENCE_MS = 2000, ANY_TIME_MS = 1 };
+enum { RATES_US = 800000, SENSORS_US = 200000, LOAD_PATIENCE_MS = 15000, STATUS_PATIENCE_MS = 2000, ANY_TIME_MS = 1 };
 
 static void print_lines(const struct top_lines *l, uint32_t width, const struct output *out)
 {
@@ -58,6 +58,48 @@ static void print_training(const struct top_data *d, const struct output *out)
     top_lines_free(&view);
 }
 
+// Rates are averages since the previous question, which also makes the members read their GPUs' sensors.
+static void start_measuring(const struct call *call, useconds_t wait_us)
+{
+    json_decref(client_ask_quietly(call->home, "load", json_pack("{s:[]}", "peers"), LOAD_PATIENCE_MS));
+    usleep(wait_us);
+}
+
+static void print_gpus(const json_t *load, const struct output *out)
+{
+    const struct top_display display = {.width = output_columns(), .utf8 = output_utf8()};
+    const double silent = field_number(load, "members", 0) - field_number(load, "answered", 0);
+    struct top_lines view = {0};
+    char count[TEXT_SIZE];
+    if (!top_gpus(load, &display, &view)) top_lines_add(&view, "no member reports a GPU");
+    if (silent > 0) top_lines_add(&view, WARN "%s didn't answer", text_things(count, silent, "member"));
+    print_lines(&view, display.width, out);
+    top_lines_free(&view);
+}
+
+int top_once_gpus(struct call *call)
+{
+    json_t *load = NULL;
+    if (call->args.word_count) {
+        output_error(&call->out, "USAGE", "--gpus shows all GPUs, and takes no RUN");
+        return core_error_exit(CORE_ERR_USAGE);
+    }
+    start_measuring(call, SENSORS_US);
+    int status = client_ask(call, "load", json_object(), LOAD_PATIENCE_MS, &load);
+    if (status) return status;
+    if (!json_object_get(load, "gpu_rows")) {
+        output_error(&call->out, "UNSUPPORTED",
+                     "the running peer is older than 1.7; run `mycel down` and `mycel up --detach`");
+        status = core_error_exit(CORE_ERR_UNSUPPORTED);
+    } else if (call->out.json) {
+        output_json(json_incref(load));
+    } else {
+        print_gpus(load, &call->out);
+    }
+    json_decref(load);
+    return status;
+}
+
 int top_once(struct call *call, struct top_data *d)
 {
     struct top_answers answers;
@@ -72,9 +114,7 @@ int top_once(struct call *call, struct top_data *d)
         print_training(d, &call->out);
         return 0;
     }
-    // Rates are averages since the previous question.
-    json_decref(client_ask_quietly(call->home, "load", json_pack("{s:[]}", "peers"), LOAD_PATIENCE_MS));
-    usleep(RATES_US);
+    start_measuring(call, RATES_US);
     top_data_take_load(d, client_ask_quietly(call->home, "load", NULL, LOAD_PATIENCE_MS), NULL);
     answers = (struct top_answers){.status = client_ask_quietly(call->home, "status", NULL, STATUS_PATIENCE_MS)};
     top_data_take(d, &answers, ANY_TIME_MS);  // with the work that the members have just told

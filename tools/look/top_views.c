@@ -47,7 +47,7 @@ static void member_problems(const struct top_data *d, const struct top_display *
 
 static void totals(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
-    char line[TOP_LINE_SIZE] = "", tx[TEXT_SIZE], rx[TEXT_SIZE];
+    char line[TOP_LINE_SIZE] = "", tx[TEXT_SIZE], rx[TEXT_SIZE], count[TEXT_SIZE];
     const json_t *load = d->load;
     if (display->height >= TALL) top_meters(load, display, out);
     if (!load) {
@@ -65,6 +65,8 @@ static void totals(const struct top_data *d, const struct top_display *display, 
                answered, field_number(load, "members", 0));
     if (field_number(load, "private", 0) > 0) top_append(line, ", %.0f private", field_number(load, "private", 0));
     if (older > 0) top_append(line, ", %.0f not told", older);
+    const size_t hosts = top_count_hosts(json_object_get(d->last.peers, "peers"));
+    if (hosts) top_append(line, ", on %s", text_things(count, (double)hosts, "host"));
     top_lines_say(out, display->width, 4, "%s" PLAIN, line);
 }
 
@@ -188,12 +190,13 @@ static void devices(const struct top_data *d, const struct top_display *display,
     struct table t;
     size_t i;
     json_t *lane;
+    if (top_gpus(d->load, display, out)) top_lines_add(out, "%s", "");
     top_table_open(&t, columns, sizeof columns / sizeof *columns, display);
     json_array_foreach((json_t *)lanes, i, lane)
     {
         char model[ATLAS_LABEL_MAX + 1];
         const char *state = field_text(lane, "state", "?");
-        const double busy = field_number(lane, "busy", 0);
+        const double busy = field_number(lane, "utilisation", field_number(lane, "busy", 0));
         char bar[TOP_LINE_SIZE] = "";
         for (int k = 0; k < BAR; k++) top_append(bar, "%s", top_bar_cell(k + 0.5 <= busy * BAR, display->utf8));
         table_add(&t, TINT_NONE, "%s", field_text(lane, "device", "?"));

@@ -14,15 +14,43 @@ function showMeter(cell, part, otherwise) {
   cell.replaceChildren(meter);
 }
 
+function countHosts(list) { return new Set(list.map((item) => item.host_id).filter(Boolean)).size; }
+
+function gpuRow(gpu) {
+  const row = el("tr"), host = el("th"), device = el("td", gpu.device), busy = el("td", null, "number"), users = el("td");
+  const known = (value, format) => (value === null ? "–" : format(value));
+  host.scope = "row";
+  host.append(named(gpu.host));
+  device.append(el("p", gpu.model, "dim"));
+  showMeter(busy, gpu.utilisation, "–");
+  users.dataset.gpu = gpu.state;
+  users.append(...gpu.used_by.map((text) => el("p", text)));
+  const memory = el("td", known(gpu.used_bytes, bytes), "number");
+  memory.append(el("p", `of ${known(gpu.total_bytes, bytes)}`, "dim"));
+  const heat = el("td", known(gpu.temperature_celsius, (degrees) => `${degrees} °C`), "number");
+  heat.append(el("p", known(gpu.power_watts, (watts) => `${Math.round(watts)} W`), "dim"));
+  row.append(host, device, users, memory, busy, heat);
+  return row;
+}
+
+function showGpus(gpus) {
+  const free = gpus.filter((gpu) => gpu.state === "free").length;
+  $("gpus").hidden = gpus.length === 0;
+  say($("gpu-count"), `${count(free)} of ${count(gpus.length)} free, on ${plural(countHosts(gpus), "host")}`);
+  $("gpu-rows").replaceChildren(...gpus.map(gpuRow));
+}
+
 function takeLoad(load) {
   const of = (part, whole) => (part === null ? "–" : `${Math.round(100 * part)} % of ${whole}`);
   const others = [[load.private, "private"], [load.not_told, "not told"]].filter(([n]) => n).map(([n, what]) => `, ${count(n)} ${what}`);
   now.load = new Map(load.rows.map((row) => [row.id, row]));
   facts($("totals"), [["CPUs", of(share(load, "cpus_busy", "cpus"), count(load.cpus))],
     ["memory", of(share(load, "memory_used_bytes", "memory_bytes"), bytes(load.memory_bytes))],
-    ["GPUs", of(share(load, "gpus_busy", "gpus"), count(load.gpus))],
+    ["GPUs", of(share(load, "gpus_utilised", "gpu_count"), count(load.gpu_count))],
+    ["hosts", count(countHosts(now.peers))],
     [`answered${others.join("")}`, `${count(load.answered)} of ${count(load.members)}`]]);
   showPeers();
+  showGpus(load.gpu_rows);
 }
 
 // The shapes of `mycel map --hw` (node/look/http_layout.c).

@@ -109,7 +109,7 @@ function showProblems(list, problems) {
 
 const HEALTHS = ["failing", "warning", "not told", "healthy", "absent"], NAMES = new Intl.Collator("en", { numeric: true });
 const SHARES = [(load) => share(load, "cpus_busy", "cpus"), (load) => share(load, "memory_used_bytes", "memory_bytes"),
-  (load) => share(load, "gpus_busy", "gpus"), diskShare];
+  (load) => share(load, "gpus_utilised", "gpu_count"), diskShare];
 const fullest = (k) => (p) => -(SHARES[k](now.load.get(p.id)) ?? -1);
 const troubles = (p) => [...new Set((p.problems || []).map((t) => t.trouble))].join(", ");
 

@@ -17,15 +17,24 @@ function gauge(label, part, whole) {
   return node;
 }
 
+// A peer of 1.6 has only its estimate.
+function gpuGauge(load) {
+  if (load?.gpu_count === undefined) return gauge("GPU", shareOf(load, "gpus_busy", "gpus"), load?.gpus);
+  return gauge("GPU", shareOf(load, "gpus_utilised", "gpu_count"), load.gpu_count);
+}
+
 function gauges(load) {
   return [gauge("CPU", shareOf(load, "cpus_busy", "cpus"), load?.cpus), gauge("Memory", shareOf(load, "memory_used_bytes", "memory_bytes"), bytes(load?.memory_bytes)),
-    gauge("GPU", shareOf(load, "gpus_busy", "gpus"), load?.gpus)];
+    gpuGauge(load)];
 }
 
 // CPUs and memory are the whole machine's in each peer's row; GPUs and parts are each peer's own.
 function loadOfHost(peers) {
   const rows = peers.map((p) => p.load).filter((row) => row && !row.private), sum = (field) => rows.reduce((n, row) => n + row[field], 0);
-  return rows.length ? { ...rows[0], gpus: sum("gpus"), gpus_busy: sum("gpus_busy"), parts: sum("parts") } : null;
+  if (!rows.length) return null;
+  const measured = peers.flatMap((p) => p.gpus).filter((gpu) => gpu.utilisation !== null);
+  const utilised = measured.length ? measured.reduce((n, gpu) => n + gpu.utilisation, 0) : sum("gpus_busy");
+  return { ...rows[0], gpu_count: measured.length || sum("gpus"), gpus_utilised: utilised, parts: sum("parts") };
 }
 
 // Hosts by site and name, those with problems first. A host has the names of its peers.
@@ -34,7 +43,8 @@ function hostsOf(members, map, load) {
   for (const m of members) {
     const known = mapped.get(m.id), key = known ? `${known.site}/${known.host}` : m.id;
     if (!hosts.has(key)) hosts.set(key, { site: known?.site || "", peers: [] });
-    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, version: m.version, addresses: m.addresses, problems: m.problems, hw: known?.hw, load: rows.get(m.id) });
+    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, version: m.version, addresses: m.addresses, problems: m.problems, hw: known?.hw, load: rows.get(m.id),
+      gpus: (load.gpu_rows || []).filter((gpu) => gpu.told_by === m.id) });
   }
   const all = [...hosts.values()].map((h) => ({ ...h, name: h.peers.map((p) => p.name).sort(byName).join(", "), load: loadOfHost(h.peers),
     problems: h.peers.flatMap((p) => p.problems.map((problem) => ({ ...problem, peer: p.name }))) }));
@@ -59,6 +69,8 @@ function hostState(host) {
   if (!host.load) return host.peers.some((p) => p.load?.private) ? "load is private" : "load not told";
   const told = host.peers.flatMap((p) => p.load?.work || []).map((w) => `${w.kind} for ${w.by}`);
   const doing = new Set(told.length ? told : host.peers.flatMap((p) => p.load?.devices || []).map((d) => d.doing).filter(Boolean));
+  const gpus = host.peers.flatMap((p) => p.gpus), free = gpus.filter((gpu) => gpu.state === "free").length;
+  if (gpus.some((gpu) => gpu.state !== "unknown")) doing.add(`${free} of ${many(gpus.length, "GPU", "GPUs")} free`);
   return [host.load.parts && many(host.load.parts, "part", "parts"), shards && many(shards, "shard", "shards"), ...doing].filter(Boolean).join(", ") || "idle";
 }
 
@@ -78,7 +90,19 @@ function gpusOf(host, machine) {
       gpus.set(d.pci || d.name, { ...before, name: d.name, model: d.model, memory: d.memory_bytes, load: load || before?.load });
     }
   }
+  for (const reading of host.peers.flatMap((p) => p.gpus).filter((gpu) => gpu.pci)) {
+    gpus.set(reading.pci, { ...gpus.get(reading.pci), name: reading.device, model: reading.model, memory: reading.total_bytes, reading });
+  }
   return [...gpus.values()];
+}
+
+// "other programs: 20 GB used, 71 °C, 250 W"
+function gpuUse(reading) {
+  const figures = [];
+  if (reading.used_bytes !== null) figures.push(`${bytes(reading.used_bytes)} used`);
+  if (reading.temperature_celsius !== null) figures.push(`${reading.temperature_celsius} °C`);
+  if (reading.power_watts !== null) figures.push(`${Math.round(reading.power_watts)} W`);
+  return [reading.used_by.join(", "), figures.join(", ")].filter(Boolean).join(": ");
 }
 
 function hostDevices(host) {
@@ -95,7 +119,9 @@ function hostDevices(host) {
   }
   for (const g of gpusOf(host, machine)) {
     const facts = [g.model, g.memory && bytes(g.memory), g.nodes?.length === 1 && `near memory ${g.nodes[0]}`, g.load ? g.load.state !== "up" && g.load.state : !g.memory && "not used"];
-    list.append(deviceRow(g.name, facts.filter(Boolean).join(", "), shardsAt(host, (held) => held.device === g.name), g.load && gauge("Busy", g.load.busy, "its time")));
+    const lines = shardsAt(host, (held) => held.device === g.name), busy = g.reading?.utilisation ?? g.load?.busy;
+    if (g.reading) lines.unshift(gpuUse(g.reading));
+    list.append(deviceRow(g.name, facts.filter(Boolean).join(", "), lines, busy !== undefined && gauge("Busy", busy, "its time")));
   }
   return list;
 }

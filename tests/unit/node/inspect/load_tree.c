@@ -20,7 +20,8 @@ static uint64_t key_at(struct slice list)
 static void open_at(struct load_tree *t, struct slice list, uint64_t wait_ms)
 {
     const uint64_t sums[LOAD_SUMS] = {[LOAD_ANSWERED] = 1, [LOAD_CPUS] = key_at(list)};
-    assert_int_equal(load_tree_open(t, list, sums, (struct slice){(uint8_t[ROW]){0}, ROW}, wait_ms, 0), CORE_ERR_OK);
+    assert_int_equal(load_tree_open(t, LOAD_LIMITS, list, sums, (struct slice){(uint8_t[ROW]){0}, ROW}, wait_ms, 0),
+                     CORE_ERR_OK);
 }
 
 static void ask(struct load_tree *t, struct slice list, uint64_t wait_ms)  // NOLINT(misc-no-recursion): four levels
