@@ -40,7 +40,7 @@ uint64_t tasks_disk_left(const struct tasks *all)
 }
 
 // A program without disk space fails, and that would count as the program's fault.
-static bool is_full(const struct tasks *all)
+bool tasks_disk_is_full(const struct tasks *all)
 {
     const uint32_t slots = tasks_slots(all);
     return slots && tasks_disk_left(all) / slots < PART_LEAST;
@@ -57,7 +57,7 @@ const char *tasks_why_not(const struct tasks *all)
     const struct node_options *o = all->self->options;
     if (!o->lend_percent && o->no_models) return "";
     if (o->lend_percent && all->sandbox == SANDBOX_NONE) return all->why;
-    if (o->lend_percent && is_full(all)) return disk_full;
+    if (o->lend_percent && tasks_disk_is_full(all)) return disk_full;
     return all->devices->rests[0] ? all->devices->rests : o->when_idle ? all->idle.why : "";
 }
 
@@ -97,7 +97,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "is stopping");
         return 0;
     }
-    if (all->rt->now_ms < all->drains_ms) {
+    if (all->rt->now_ms < all->drains_ms && !t->outlasts_drain) {
         snprintf(why, TASK_WHY_SIZE, "is being drained");
         return 0;
     }
@@ -118,7 +118,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
     else if (all->self->options->store == NODE_STORE_NONE)
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
-    else if (is_full(all))
+    else if (tasks_disk_is_full(all))
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
     else if (spec->tail.gpu_memory && all->devices->looked == DEVICES_LOOKING)
         snprintf(why, TASK_WHY_SIZE, "is still looking for its GPUs");

@@ -16,6 +16,7 @@
 #include "node/control/control_server.h"
 #include "node/folder_glob.h"
 #include "node/home/self.h"
+#include "node/rest_control.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/scripts.h"
 
@@ -39,11 +40,18 @@ static void copy_own_library(const char *folder)
     close(from);
 }
 
-static enum core_err run_agent(struct warm_channel *c, const struct program_order *order, struct sandbox_end *end)
+static enum core_err run_agent(struct warm_channel *c, const struct program_order *given, struct sandbox_end *end)
 {
+    // Libraries such as TensorBoard tell the hosts' files apart by their host names.
+    char digits[TASKS_DIGITS + 1], host_name[SANDBOX_HOST_NAME_SIZE];
+    hex_encode(digits, c->all->self->key.id.bytes, TASKS_DIGITS / 2);
+    snprintf(host_name, sizeof host_name, "mycel-%s", digits);
+    struct program_order order = *given;
+    order.host_name = host_name;
+
     copy_own_library(c->folder);
-    ranks_kept_lend(c);
-    const enum core_err err = script_worker_run(c, order, end);
+    order.limits.disk_bytes = ranks_kept_lend(c);
+    const enum core_err err = script_worker_run(c, &order, end);
     ranks_kept_take_back(c);
     return err;
 }
@@ -94,6 +102,8 @@ void ranks_worker_adopt(struct warm_channel *c)
     c->gpus = gang_host_find(&all->claims, &c->content)->cards;
     c->is_script = true;
     c->run = run_agent;
+    c->task->outlasts_drain = true;
+    c->has_normal_priority = all->parts->rest_control->rules.never;  // all hosts of a job wait for its slowest rank
 }
 
 bool ranks_worker_prepare(struct warm_channel *c)
