@@ -24,6 +24,12 @@ void compute_open(struct compute *c, const char *name, const struct sched_topolo
     pthread_mutex_init(&c->mutex, NULL);
 }
 
+void compute_abandon(struct compute *c)
+{
+    c->left = NULL;
+    c->device = NULL;
+}
+
 void compute_shut(struct compute *c)
 {
     compute_leave(c, NULL, NULL);

@@ -71,5 +71,7 @@ void compute_steps(struct compute *c);
 void compute_pace(struct compute *c, const _Atomic bool *cancelled);
 // Closes the device and the state on it: they now belong to another peer, or the device is lost.
 void compute_shut(struct compute *c);
+// Forgets them without a call of the driver. The process's exit frees them.
+void compute_abandon(struct compute *c);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "core/check.h"
 #include "node/clock.h"
+#include "node/compute/gpu_readings.h"
 #include "node/runtime.h"
 
 enum { OWN_NICE = 1, ASIDE_NICE = 10, BUSY_TICK_US = 1000000, CLAIM_AGAIN_MS = 5000, NEXT_ROUND_MS = 60000 };
@@ -449,6 +450,13 @@ void devices_tick(struct devices *all)
 
 // ---- shutdown ----
 
+static bool driver_hangs(const struct devices *all, const struct device *d)
+{
+    bool amd;
+    uint32_t index;
+    return hip_gpu_name_parse(d->name, &amd, &index) && gpu_readings_hang_ms(all->readings, amd);
+}
+
 void devices_stop(struct devices *all)
 {
     all->closing = true;
@@ -457,6 +465,7 @@ void devices_stop(struct devices *all)
     for (uint32_t i = 0; i < all->count; i++) worker_stop(&all->device[i].worker);
     for (uint32_t i = 0; i < all->count + 2; i++) {
         struct device *d = i < all->count ? &all->device[i] : i == all->count ? &all->aside : &all->lent;
+        if (driver_hangs(all, d)) compute_abandon(&d->compute);
         compute_shut(&d->compute);  // the drivers, which close next, own what its state refers to
         for (int kind = 0; kind < SCHED_CLASSES; kind++) {
             for (struct device_job *j; (j = pop(d, (enum sched_class)kind));) {

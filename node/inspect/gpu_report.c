@@ -11,10 +11,12 @@
 enum { PERCENT_MAX = 100, CELSIUS_MAX = 200, MILLIWATTS_MAX = 100000000 };
 #define MEMORY_MAX (UINT64_C(1) << 50)
 
+// Big-endian, as the keys of load_tree.h.
 static uint64_t beginning_of(const uint8_t *id)
 {
-    struct reader in = reader_over(id, sizeof(uint64_t));
-    return read_u64(&in);
+    uint64_t number = 0;
+    for (size_t i = 0; i < sizeof number; i++) number = number << 8 | id[i];
+    return number;
 }
 
 static void add_load(const struct devices *all, uint32_t device, struct gpu_report *r)
@@ -60,7 +62,7 @@ void gpu_report_write_all(struct writer *w, const struct devices *all, bool show
         struct gpu_report r = {.number = device_number(d->name), .reading = GPU_READING_UNKNOWN};
         snprintf(r.pci, sizeof r.pci, "%s", d->facts.pci);
         snprintf(r.model, sizeof r.model, "%.*s", GPU_REPORT_MODEL, d->facts.name);
-        if (is_own) r.flags |= GPU_REPORT_OWN;
+        if (is_own && !all->is_dormant) r.flags |= GPU_REPORT_OWN;
         if (shows_load)
             add_load(all, i, &r);
         else
