@@ -230,7 +230,9 @@ static void add_gpu(const struct machine *m, uint32_t parent, const char *place,
         return;
     }
     for (uint32_t i = 0; i < m->peer_count; i++) {
-        const struct use u = use_of(&m->s->peers[m->peers[i]], place);
+        struct use u = use_of(&m->s->peers[m->peers[i]], place);
+        // A reading is of the whole GPU, and stands above with the work.
+        if (json_object_get(u.load, "utilisation")) u = (struct use){.lane = u.lane, .busy = NONE};
         if (u.lane) add_user(m, box, m->peers[i], &u, "");
     }
 }

@@ -165,7 +165,7 @@ json_t *hw_reading_json(const struct gpu_reading *r)
     json_t *o = json_object();
     json_object_set_new(o, "total_bytes", whole_or_null(r->total_bytes));
     json_object_set_new(o, "used_bytes", whole_or_null(r->used_bytes));
-    json_object_set_new(o, "mycel_bytes", whole_or_null(r->mycel_bytes));
+    json_object_set_new(o, "own_bytes", whole_or_null(r->mycel_bytes));
     json_object_set_new(o, "other_bytes", whole_or_null(r->other_bytes));
     json_object_set_new(o, "utilisation", fraction_or_null(r->utilisation_percent, 100));
     json_object_set_new(o, "temperature_celsius", whole_or_null(r->temperature_celsius));

@@ -142,9 +142,24 @@ static void set_mesh(json_t *o, const struct charter *charter)
     json_object_set_new(o, "fault_model", json_string(charter_fault_model_name(charter->fault_model)));
 }
 
+static size_t count_living_hosts(const struct gossip *g)
+{
+    json_t *seen = json_object();
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        char host[HOST_ID_SIZE];
+        gossip_member_at(g, i, &m);
+        if (m.self || m.state == GOSSIP_ALIVE) json_object_set_new(seen, host_id_text(&m.host, host), json_true());
+    }
+    const size_t count = json_object_size(seen);
+    json_decref(seen);
+    return count;
+}
+
 static void set_peers(json_t *o, const struct work_parts *p)
 {
     const struct seen_members seen = see_members(p);
+    json_object_set_new(o, "hosts_up", json_integer((json_int_t)count_living_hosts(peer_gossip(p->protocol->peer))));
     json_object_set_new(o, "peers_up", json_integer(seen.up));
     json_object_set_new(o, "peers_presumed", json_integer(seen.presumed));
     json_object_set_new(o, "peers_known", json_integer(seen.known));

@@ -64,13 +64,14 @@ uint64_t inspect_wait_anew(struct inspect_wait *w, uint64_t wait_ms)
 
 // ---- messages ----
 
-static bool may_ask(struct inspect *all, const struct core_id *from)
+static bool may_ask(struct inspect *all, uint8_t counts[INSPECT_ASKERS], const struct core_id *from)
 {
     const uint64_t now_ms = all->parts->rt->now_ms;
-    uint8_t *asked = &all->asked[from->bytes[0] % INSPECT_ASKERS];
+    uint8_t *asked = &counts[from->bytes[0] % INSPECT_ASKERS];
     if (now_ms >= all->asked_ms + 1000) {
         all->asked_ms = now_ms;
         memset(all->asked, 0, sizeof all->asked);
+        memset(all->asked_for_gpus, 0, sizeof all->asked_for_gpus);
     }
     if (*asked == ASKS_A_SECOND) return false;
     ++*asked;
@@ -115,11 +116,14 @@ static enum core_err message(void *own, const struct core_id *from, const struct
 {
     struct inspect *all = own;
     const struct message_inspect_tell *tell = &m->inspect_tell;
-    if (m->type == MESSAGE_INSPECT_ASK) return may_ask(all, from) ? asked(all, from, &m->inspect_ask) : CORE_ERR_OK;
+    if (m->type == MESSAGE_INSPECT_ASK) {
+        uint8_t *counts = m->inspect_ask.what == INSPECT_GPUS ? all->asked_for_gpus : all->asked;
+        return may_ask(all, counts, from) ? asked(all, from, &m->inspect_ask) : CORE_ERR_OK;
+    }
     if (m->type == MESSAGE_INSPECT_FILL) {
         if (m->inspect_fill.answers)
             wake(all, from, m->inspect_fill.nonce, 0, m->bulk);
-        else if (may_ask(all, from))
+        else if (may_ask(all, all->asked, from))
             path_fill_asked(all, from, &m->inspect_fill);
         return CORE_ERR_OK;
     }

@@ -109,12 +109,13 @@ struct inspect {
     struct bulk_ports bulk_ports;
     struct clocks clocks;
     struct load_meter meter;
-    struct heard_work *heard;       // other members' work, from their latest rows (load_verb.c)
-    struct load_asking *loads;      // open questions for load
-    struct inspect_wait *waiting;   // sessions that wait for one member's answer
-    uint32_t probes_for_others;     // that haven't ended
-    uint64_t asked_ms;              // beginning of the second ..
-    uint8_t asked[INSPECT_ASKERS];  // .. in which so many questions came, by the first byte of the asker's id
+    struct heard_work *heard;                // other members' work, from their latest rows (load_verb.c)
+    struct load_asking *loads;               // open questions for load
+    struct inspect_wait *waiting;            // sessions that wait for one member's answer
+    uint32_t probes_for_others;              // that haven't ended
+    uint64_t asked_ms;                       // beginning of the second ..
+    uint8_t asked[INSPECT_ASKERS];           // .. in which so many questions came, by the first byte of the asker's id
+    uint8_t asked_for_gpus[INSPECT_ASKERS];  // These count apart, since one follows each question for load.
 };
 
 // ---- driver.c ----

@@ -122,7 +122,7 @@ static void add_devices(struct metrics *m, const struct gauge *g, const json_t *
     }
 }
 
-// A sample with the GPU's labels, and `count` (3 at most) more. A host's id changes at each boot, so a peer's stands in.
+// A sample with the GPU's labels, and `count` (3 at most) more. A host's id changes at boot, so a peer's stands in.
 static void add_for_gpu(struct metrics *m, const char *name, double value, const json_t *gpu,
                         const struct metrics_label *more, size_t count)
 {

@@ -1,4 +1,4 @@
-// NVIDIA's management library, for MYCEL_NVML_LIBRARY. Its GPUs are the folders $MYCEL_SYSTEM/sys/bus/pci/devices/ADDRESS that
+// NVIDIA's management library, for MYCEL_NVML_LIBRARY. Its GPUs are the PCI folders under MYCEL_SYSTEM that
 // have a file `nvml`, which a test may replace at any time (tests/e2e/support/gpu_hosts.py). Its lines:
 //
 //   total BYTES, reserved BYTES, used BYTES, utilisation PERCENT, temperature CELSIUS, power MILLIWATTS

@@ -237,18 +237,30 @@ static json_t *name_hosts(const struct top_data *d)
     return names;
 }
 
+// The number of present members, by name.
+static json_t *count_bearers(const json_t *peers)
+{
+    json_t *counts = json_object();
+    const json_t *peer;
+    size_t i;
+    json_array_foreach(peers, i, peer)
+    {
+        const char *name = field_text(peer, "name", "");
+        if (field_text(peer, "host_id", NULL))
+            json_object_set_new(counts, name, json_real(field_number(counts, name, 0) + 1));
+    }
+    return counts;
+}
+
 // Tells the peers of one host apart: "sam@lab3" in a mesh of several hosts, and "lab3#4f1c" for namesakes.
-static void write_label(struct row *r, const json_t *peers, const json_t *hosts, uint32_t width)
+static void write_label(struct row *r, const json_t *bearers, const json_t *hosts, uint32_t width)
 {
     const char *name = field_text(r->peer, "name", "");
     const char *host = field_text(hosts, field_text(r->peer, "host_id", ""), name);
-    const json_t *before = json_array_get(peers, r->place - 1), *after = json_array_get(peers, r->place + 1);
-    const bool has_namesake =
-        !strcmp(field_text(before, "name", ""), name) || !strcmp(field_text(after, "name", ""), name);
     char own[ATLAS_LABEL_MAX + 1], of_host[ATLAS_LABEL_MAX + 1];
     atlas_label(own, name, width);
     atlas_label(of_host, host, width);
-    if (has_namesake)
+    if (field_number(bearers, name, 0) > 1)
         snprintf(r->label, sizeof r->label, "%s#%.4s", own, field_text(r->peer, "id", ""));
     else if (json_object_size(hosts) > 1 && strcmp(host, name) != 0)
         snprintf(r->label, sizeof r->label, "%s@%s", own, of_host);
@@ -263,17 +275,18 @@ void top_peers(const struct top_data *d, const struct top_display *display, stru
     uint32_t names = sizeof "NAME";
     size_t i, count = 0;
     if (!rows) return;
-    json_t *hosts = name_hosts(d);
+    json_t *hosts = name_hosts(d), *bearers = count_bearers(all);
     json_array_foreach(all, i, peer)
     {
         struct row *r = &rows[count];
         *r = (struct row){.peer = peer, .load = load_of(d, peer), .place = i};
         r->rank = (display->reversed ? -1 : 1) * number_of(r, display->sort);
-        write_label(r, all, hosts, width_of(NAME, display));
+        write_label(r, bearers, hosts, width_of(NAME, display));
         count += matches(r, display->filter);
         if (top_width(r->label) > names) names = top_width(r->label);
     }
     json_decref(hosts);
+    json_decref(bearers);
     qsort(rows, count, sizeof *rows, by_rank);
     add_headings(names, display, out);
     for (i = 0; i < count; i++) add_row(&rows[i], names, display, out);

@@ -51,7 +51,7 @@ def every_view_has_a_row_for_each_gpu(world: World) -> None:
 
     task = anna.run("task", "run", "--detach", "--gpus", "1", "--", "sleep", "600").out.strip()[:8]
     host.gpus[0].fill(4 * GIB, ben.pid())
-    await_rows(anna, "used_by mycel_bytes", ([f"anna's task {task}"], 4 * GIB), (["other programs"], 0))
+    await_rows(anna, "used_by own_bytes", ([f"anna's task {task}"], 4 * GIB), (["other programs"], 0))
     load = anna.json("top", "--gpus")
     equal((load["gpu_count"], load["gpus_utilised"]), (2, 0.9), "the totals, while the task sleeps")
     for words in ("top", "--gpus"), ("top", "--once"):
@@ -61,7 +61,6 @@ def every_view_has_a_row_for_each_gpu(world: World) -> None:
                      r"ben +nvidia:1 +Emulated.* 20.0/24.0 GB +90% +71.?C +other programs"):
             expect(re.search(f"^{line}$", text, re.MULTILINE), f"{words} lacks {line}:\n{text}")
     expect("45% of 2 GPUs" in text, f"the header's meter:\n{text}")
-    open('/tmp/m-top.txt','w').write(text+anna.run('map','--hw').out) #X
     picture = anna.run("map", "--hw").out
     expect(all(part in picture for part in (f"anna's task {task}", "other programs", "90%, 71 C")), picture)
     metrics = get(port, "/metrics/mesh").body.decode()
@@ -107,6 +106,7 @@ def gpu_views_tell_hosts_and_their_peers_apart(world: World) -> None:
                         "--detach", "--cpus", "1", "--show", "load", *lends],
                        env=world.env | host.variables, check=True, capture_output=True, timeout=GUARD)
     await_rows(anna, "host state", ("anna", "free"), ("anna", "free"), ("rack", "free"), ("rack", "filled"))
+    equal(anna.json("status")["hosts_up"], 2, "the hosts")
     top = Terminal(anna, "top", rows=40)
     top.shows("ida")
     top.press("3")
@@ -114,7 +114,6 @@ def gpu_views_tell_hosts_and_their_peers_apart(world: World) -> None:
     top.press("q")
     text = until(lambda: "5 of 5 answered, on 2 hosts" in (out := anna.run("top", "--once").out) and out, "all answer")
     expect("\nida@rack " in text and "4 GPUs on 2 hosts: 3 free, 1 filled" in text, text)
-    open("/tmp/m-top2.txt","w").write(text) #X
     equal(len(re.findall(r"\nsam#[0-9a-f]{4}", text)), 2, f"namesakes in\n{text}")
 
 
@@ -129,7 +128,7 @@ def the_starters_ranks_are_mycels_own(world: World) -> None:
     job = rank_jobs.Job(world, anna, python, "--standalone", "--nproc-per-node", "1", "train.py")
     host.gpus[0].fill(GIB, int(until(lambda: re.search(r"process (\d+)\.", job.text), "the rank runs")[1]))
     host.gpus[0].set_sensors(percent=80, celsius=60, watts=200)
-    await_rows(anna, "mycel_bytes other_bytes utilisation used_by",
+    await_rows(anna, "own_bytes other_bytes utilisation used_by",
                (GIB, 0, 0.8, [f"anna's ranks {rank_jobs.rows(anna)[0]['id'][:8]}"]))
 
 
@@ -180,13 +179,11 @@ def both_pages_show_each_gpu(world: World) -> None:
         rows = "document.getElementById('gpu-rows')?.textContent"
         shown.wait(f"/amd:0.*free.*amd:1.*other programs20.0 GB.*90 %71 °C250 W/.test({rows})")
         accessible(shown, "the table of GPUs")
-        shown.picture("/tmp/m-live.png") #X
         shown.open(opened(world, anna.home))
         shown.wait("document.querySelector('nav [data-room=machines]')?.offsetParent != null")
         room(shown, "machines")
         hosts = "document.getElementById('sites').textContent"
         shown.wait(f"/1 of 2 GPUs free.*other programs: 20.*GB used, 71 °C/.test({hosts})")
-        shown.picture("/tmp/m-open.png") #X
         equal(shown.complaints(), [], "the browser's complaints")
     finally:
         shown.close()

@@ -122,6 +122,7 @@ function hostDevices(host) {
     const lines = shardsAt(host, (held) => held.device === g.name), busy = g.reading?.utilisation ?? g.load?.busy;
     if (g.reading) lines.unshift(gpuUse(g.reading));
     list.append(deviceRow(g.name, facts.filter(Boolean).join(", "), lines, busy !== undefined && gauge("Busy", busy, "its time")));
+    list.lastChild.classList.toggle("free", g.reading?.state === "free");
   }
   return list;
 }

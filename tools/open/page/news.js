@@ -4,7 +4,7 @@ function inWords(names) { return names.length < 2 ? names.join("") : `${names.sl
 function many(count, one, more) { return count === 1 ? `one ${one}` : `${count} ${more}`; }
 
 function newsOfRun(r, self, nameOf) {
-  const whose = r.creator === self ? "" : ` for ${nameOf(r.creator)}`, machines = r.peers ? ` on ${many(r.peers, "machine", "machines")}` : "", left = timeLeft(r);
+  const whose = r.creator === self ? "" : ` for ${nameOf(r.creator)}`, machines = r.peers ? ` on ${many(r.peers, "member", "members")}` : "", left = timeLeft(r);
   const resting = (r.resting || []).length ? ` ${inWords(r.resting)} ${r.resting.length === 1 ? "rests" : "rest"}.` : "";
   const text = r.state === "paused" ? "has paused its training." : r.state === "waiting" ? "waits to be trained." : `learns${machines}${whose}${left && `, ${left}`}.${resting}`;
   return { icon: "teach", about: r.name || "A model", text, room: "teach", done: shareTrained(r), all: 1 };
@@ -13,7 +13,7 @@ function newsOfRun(r, self, nameOf) {
 function newsText(w) {
   if (w.kind === "queue") return `has ${queueText(w)}.`;
   const done = progressText(w);
-  if (w.state === "running") return `runs on ${many(w.host_count, "machine", "machines")}${done && `: ${done} done`}.`;
+  if (w.state === "running") return `runs on ${many(w.host_count, "member", "members")}${done && `: ${done} done`}.`;
   return `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
 }
 

@@ -85,7 +85,7 @@ function showPeer(s) {
   $("rooms").hidden = $("past").hidden = false;
   say($("mesh"), s.mesh_title);
   document.title = `${s.mesh_title} – mycel`;
-  say($("health"), s.healthy ? many(s.peers_up + 1, "machine", "machines") : `${n} ${n === 1 ? "problem" : "problems"}`);  // hints stand on the home screen
+  say($("health"), s.healthy ? many(s.hosts_up ?? s.peers_up + 1, "machine", "machines") : `${n} ${n === 1 ? "problem" : "problems"}`);  // hints stand on the home screen
   $("health").dataset.state = s.healthy ? "good" : "bad";
   if (began) for (const [id] of ROOMS) $(id).hidden = id !== now.room;
   if (began) backToPlace();
