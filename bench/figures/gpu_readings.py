@@ -47,7 +47,7 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
         time.sleep(SETTLING_S)
         before = {vendor: counters(peer) for vendor, peer in peers.items()}
         time.sleep(args.seconds)
-        print_machine(f"{args.seconds:.0f} s")
+        print_machine(f", for {args.seconds:.0f} s")
         print_head("GPUs", "% of a core", "of that, the readings", "bytes sent a second")
         for vendor, peer in peers.items():
             pairs = zip(before[vendor], counters(peer), strict=True)

@@ -45,7 +45,7 @@ struct process_v1 {
 
 // A query is NULL if the library lacks it.
 struct nvml {
-#define NVML_FIELD(field, symbol, arguments) int(*field) arguments;
+#define NVML_FIELD(field, symbol, arguments) int(*field) arguments;  // NOLINT(bugprone-macro-parentheses)
     NVML_CALLS(NVML_FIELD)
 #undef NVML_FIELD
     const char *(*error_text)(int error);

@@ -118,6 +118,17 @@ def gpu_views_tell_hosts_and_their_peers_apart(world: World) -> None:
 
 
 @case
+def gpus_of_many_members_are_all_asked_for(world: World) -> None:
+    """That takes two questions, and members that pass one on. Each peer has a GPU at an address of its own."""
+    anna, _ = watcher(world)
+    variables = GpuHost(world, "rack", "amd", count=1).variables | {"MYCEL_FAKE_UNUSABLE": "0"}  # None is measured.
+    buses = [f"{number:02x}" for number in range(1, 35)]
+    for bus in buses:
+        world.member(f"p{bus}", anna, env=variables | {"MYCEL_FAKE_BUSES": bus})
+    await_rows(anna, "pci", *[(f"0000:{bus}:00.0",) for bus in buses])
+
+
+@case
 def the_starters_ranks_are_mycels_own(world: World) -> None:
     """They are no children of the peer."""
     python = rank_jobs.stand_in(world, buses="0a")

@@ -8,7 +8,7 @@
 
 #include "node/compute/gpu_sampler.h"
 #include "test_folder.h"
-#include "tests/fake/fake.h"
+#include "fake/fake.h"
 #include "unit_test.h"
 
 #define PCI "0000:0a:00.0"
