@@ -35,6 +35,7 @@ enum inspect_what {
     INSPECT_SUBTOTAL = 7,  // from LEVEL_1_4 on; body and argument: node/look/member_account.h; answer: JSON
     INSPECT_TRAINING = 8,  // from LEVEL_1_6 on; body: a training's id; answer: JSON (node/overview/overview.h)
     INSPECT_OUTPUT = 9,    // the same; argument: the number of the first line
+    INSPECT_GPUS = 10,     // from LEVEL_1_7 on; as INSPECT_LOAD, with the rows of gpu_report.h
 };
 
 enum { INSPECT_BODY_MAX = 120000, INSPECT_ANSWER_MS = 5000, INSPECT_ASKERS = 64 };
@@ -108,12 +109,13 @@ struct inspect {
     struct bulk_ports bulk_ports;
     struct clocks clocks;
     struct load_meter meter;
-    struct heard_work *heard;       // other members' work, from their latest rows (load_verb.c)
-    struct load_asking *loads;      // open questions for load
-    struct inspect_wait *waiting;   // sessions that wait for one member's answer
-    uint32_t probes_for_others;     // that haven't ended
-    uint64_t asked_ms;              // beginning of the second ..
-    uint8_t asked[INSPECT_ASKERS];  // .. in which so many questions came, by the first byte of the asker's id
+    struct heard_work *heard;                // other members' work, from their latest rows (load_verb.c)
+    struct load_asking *loads;               // open questions for load
+    struct inspect_wait *waiting;            // sessions that wait for one member's answer
+    uint32_t probes_for_others;              // that haven't ended
+    uint64_t asked_ms;                       // beginning of the second ..
+    uint8_t asked[INSPECT_ASKERS];           // .. in which so many questions came, by the first byte of the asker's id
+    uint8_t asked_for_gpus[INSPECT_ASKERS];  // These count apart, since one follows each question for load.
 };
 
 // ---- driver.c ----
