@@ -14,7 +14,7 @@
 
 static char root[64];
 
-static void put(const char *path, const char *text)
+static inline void put(const char *path, const char *text)
 {
     char whole[256];
     snprintf(whole, sizeof whole, "%s/%s", root, path);
