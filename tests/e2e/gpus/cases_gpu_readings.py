@@ -168,6 +168,7 @@ def a_hanging_gpu_driver_is_named(world: World) -> None:
 
 @case
 def the_hardware_test_reports_readings(world: World) -> None:
+    """Without NVML, it says why there are none."""
     host = GpuHost(world, "desk", "nvidia", count=1, memory_bytes=MEMORY)
     host.gpus[0].fill(FILLED)
     variables = host.variables | {"MYCEL_FAKE_FAIL": "launch:0"}  # That spares the long trial.
@@ -180,6 +181,7 @@ def the_hardware_test_reports_readings(world: World) -> None:
 
 @case
 def both_pages_show_each_gpu(world: World) -> None:
+    """In Chromium: the live page, and the screen Machines of `mycel open`."""
     anna, port = watcher(world)
     world.member("ben", anna, "--show", "load", env=busy_host(world, "amd").variables)
     await_rows(anna, "state", ("free",), ("filled",))
