@@ -1,4 +1,4 @@
-// `mycel torchrun`: hands the command line to the Python package (python/mycel/_ranks), in the user's own Python.
+// `mycel torchrun` and `mycel job run`: both hand their command line to python/mycel/_ranks, in the user's own Python.
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -22,26 +22,42 @@ static const char *find_python(const char *prefix, char beside[PATH_MAX])
 }
 
 // The package that came with this program goes before an installed one, so the environment needn't have any.
-int command_torchrun(struct call *call)
+static int become_python(struct call *call, const char *verb, const char *const *given, size_t given_count)
 {
     char prefix[PATH_MAX], beside[PATH_MAX];
     glob_t package;
     folder_of_installation(prefix);
-    const char **words = calloc(call->args.rest_count + 7, sizeof *words);
+    const char **words = calloc(given_count + 8, sizeof *words);
     size_t count = 0;
     if (!words) return core_error_exit(CORE_ERR_NO_MEMORY);
     (void)folder_glob(prefix, "{lib/mycel/python,lib/python3*/*-packages,../python}/mycel/_ranks/_start.py", &package);
     words[count++] = find_python(prefix, beside);
     words[count++] = package.gl_pathc ? package.gl_pathv[0] : "-mmycel._ranks._start";
     words[count++] = "command";
+    words[count++] = verb;
     words[count++] = "--home";
     words[count++] = call->home;
     if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
-    for (size_t i = 0; i < call->args.rest_count; i++) words[count++] = call->args.rest[i];
+    for (size_t i = 0; i < given_count; i++) words[count++] = given[i];
     if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) execvp(words[0], (char **)(uintptr_t)words);
     output_error(&call->out, core_error_name(CORE_ERR_NOT_FOUND),
-                 "cannot start %s: %s; activate the environment that has PyTorch", words[0], strerror(errno));
+                 "cannot start %s: %s; activate an environment with Python", words[0], strerror(errno));
     globfree(&package);
     free(words);
     return core_error_exit(CORE_ERR_NOT_FOUND);
+}
+
+int command_torchrun(struct call *call)
+{
+    return become_python(call, "torchrun", (const char *const *)call->args.rest, call->args.rest_count);
+}
+
+int command_job_run(struct call *call)
+{
+    char **given = call->argv + 1;
+    size_t count = 0;
+    while (strcmp(*given++, "job") != 0) continue;
+    while (strcmp(*given++, "run") != 0) continue;
+    while (given[count]) count++;
+    return become_python(call, "job", (const char *const *)given, count);
 }

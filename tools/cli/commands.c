@@ -6,6 +6,7 @@
 #include "tools/cli/commands_cluster.h"
 #include "tools/cli/commands_drain.h"
 #include "tools/cli/commands_kernel.h"
+#include "tools/cli/commands_job.h"
 #include "tools/cli/commands_torchrun.h"
 #include "tools/cli/commands_offers.h"
 #include "tools/cli/commands_peer.h"
@@ -259,6 +260,7 @@ static const struct command commands[] = {
      "All copies are deleted, unless another member wants to keep the object.", command_store_rm},
     TASK_COMMANDS,
     KERNEL_COMMANDS,
+    JOB_COMMANDS,
     TORCHRUN_COMMAND,
     {"render", NULL, "FILE.blend", 1, 1, false, FLAGS(render_flags),
      "render a film's frames with the members' Blenders",
@@ -362,7 +364,7 @@ static const struct command commands[] = {
 
 static const struct command_group groups[] = {
     {"Start or join a mesh", "open init invite join up down rename leave cluster mine lend conf"},
-    {"Compute and store", "task kernel cc torchrun render store data"},
+    {"Compute and store", "task kernel cc job torchrun render store data"},
     {"Inspect it", "status doctor peers ping top map hw logs"},
     {"Decide and account", "council credits record"},
     {"Train language models", "train runs trace model"},

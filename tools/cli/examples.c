@@ -55,6 +55,8 @@ static const struct {
     {"kernel run", "kernel run examples/kernels/primes.hip --over 1e7 count=sum:1"},
     {"kernel check", "kernel check examples/kernels/primes.hip --over 1e4 count=sum:1"},
     {"cc", "cc -O2 examples/kernels/plate.cu -o plate"},
+    {"job", "job run --gpus 1 --detach -- python train.py"},
+    {"job run", "job run --gpus 1 --detach -- python train.py"},
     {"torchrun", "torchrun --trust attic --output out examples/ranks/train.py"},
     {"render", "render film.blend --frames 1-24 -o frames"},
     {"store", "store put text.txt"},

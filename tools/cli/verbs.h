@@ -40,6 +40,7 @@ int command_task_logs(struct call *call);
 int command_task_cancel(struct call *call);
 int command_task_hold(struct call *call);
 int command_cc(struct call *call);
+int command_job_run(struct call *call);
 int command_torchrun(struct call *call);
 int cc_main(struct call *call, size_t count, const char *const *words);  // the words behind `cc`
 int command_kernel_run(struct call *call);

@@ -148,7 +148,7 @@ def main(words: list[str]) -> int:
     with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
-        options = _arguments.parse(words)
+        options = _arguments.parse(words[1:])
         if options.verbose:
             _log.print_steps()
             log.debug("mycel %s, Python %s, %s", _version.read(), platform.python_version(), platform.platform())

@@ -1,0 +1,36 @@
+// The rows of `job` in the command table. python/mycel/_ranks/_arguments.py reads the flags of `job run`, too.
+#ifndef TOOLS_CLI_COMMANDS_JOB_H
+#define TOOLS_CLI_COMMANDS_JOB_H
+
+#include "tools/cli/commands.h"
+
+// clang-format off
+static const struct flag job_run_flags[] = {
+    {"gpus", 0, FLAG_NUMBER, "N", "wait for so many free GPUs, in all (none)", false},
+    {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
+    {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (1)", false},
+    {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
+    {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
+    {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its program's)", false},
+    {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
+    {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
+    {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
+    {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
+    {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
+    {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
+    {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for the command (yours); repeatable", true},
+    {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},
+    {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},
+};
+
+#define JOB_COMMANDS \
+    {"job", NULL, "", 0, 0, false, NULL, 0, "run any command on the mesh's free GPUs, for days", NULL, NULL}, \
+    {"job", "run", "", 0, 0, true, FLAGS(job_run_flags), "run a command in this project, on free GPUs", \
+     "mycel job run --gpus 8 --nnodes 2 -- ./train.sh\n" \
+     "The command runs once, on a trusted host that sees your project and your activated environment. Its exit " \
+     "status is the job's. With --nnodes, the launchers of PyTorch, Accelerate and DeepSpeed start their ranks on " \
+     "all hosts of the job (docs/jobs.md).", \
+     command_job_run}
+// clang-format on
+
+#endif
