@@ -32,6 +32,7 @@ enum cast_topic {
     TOPIC_APP = 16,         // a message that a program publishes (node/app_message)
     TOPIC_FORGET = 17,      // notices that take departed members off the lists (gossip/forget)
     TOPIC_HEALTH = 18,      // a member's problems (node/inspect/report)
+    TOPIC_JOB_BOARD = 19,   // in a cluster, the jobs of ranks that a member has started (node/task/ranks/board.h)
     TOPIC_COUNT
 };
 // Topics from TOPIC_LEVEL_1 on are sent only to members of level 1 and above (gossip/level.h).
