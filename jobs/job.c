@@ -21,7 +21,10 @@ static struct job *job_of(const void *own)
 static bool gone(void *own, const struct core_id *id)
 {
     const struct job *j = job_of(own);
-    return j->options->state_of(j->options->context, id) >= GOSSIP_DEAD;
+    const struct job_options *o = j->options;
+    if (o->state_of(o->context, id) < GOSSIP_DEAD) return false;
+    const bool is_awaited = j->outlasts_drops && o->pinned && o->pinned(o->context, id);
+    return !is_awaited;
 }
 
 static bool passes(void *own, const struct core_id *id)

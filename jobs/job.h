@@ -86,6 +86,8 @@ struct job_options {
     void (*place_of)(void *context, uint64_t *site, int32_t at[TREE_AXES]);
     // Does another member relay the traffic between this peer and that member?
     bool (*relayed)(void *context, const struct core_id *id);
+    // Is the link to that member pinned (mesh/links.h)? NULL: none is.
+    bool (*pinned)(void *context, const struct core_id *id);
     // The level of a member's program (gossip/level.h), and the lowest level among all present members. NULL: all have
     // this peer's level. So does a member that isn't known yet.
     uint32_t (*level_of)(void *context, const struct core_id *id);
@@ -216,6 +218,7 @@ struct job {
     void *own;                      // set by `open`
     enum ledger_fault_model model;  // set by `open`
     struct core_hash run;
+    bool outlasts_drops;       // A member isn't gone while its link is pinned. The kind's `open` sets it.
     struct slice description;  // malloc'd
     struct job_origin origin;
     struct chain *chain;

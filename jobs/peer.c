@@ -94,6 +94,7 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
         .share_host = peer_share_host,
         .place_of = peer_place_of,
         .relayed = peer_relayed,
+        .pinned = peer_pinned,
         .may_command = peer_may_command,
         .may_admit = peer_may_admit,
         .stored_decision = options->decision ? peer_stored_decision : NULL,

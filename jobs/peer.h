@@ -74,6 +74,7 @@ struct peer_options {
     bool (*may_admit)(void *context, const struct core_id *member);  // as job_options.may_admit says
     // As job_options.relayed says. NULL: no member is relayed.
     bool (*relayed)(void *context, const struct core_id *id);
+    bool (*pinned)(void *context, const struct core_id *id);  // as job_options.pinned
     // Reachability of a member whose program is too old to advertise it (below LEVEL_HIDDEN). NULL: it is reachable.
     enum peer_reach (*reach)(void *context, const struct gossip_member *member);
     void (*refused)(void *context, enum peer_limit limit, uint32_t most);  // a job found no room; may be NULL

@@ -130,6 +130,12 @@ void peer_place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
     for (uint32_t i = 0; i < TREE_AXES; i++) at[i] = point.at_us[i] / PEER_PLACE_US * PEER_PLACE_US;
 }
 
+bool peer_pinned(void *context, const struct core_id *id)
+{
+    const struct peer_options *o = &((const struct peer *)context)->options;
+    return o->pinned && o->pinned(o->context, id);
+}
+
 bool peer_relayed(void *context, const struct core_id *id)
 {
     const struct peer_options *o = &((const struct peer *)context)->options;

@@ -192,6 +192,8 @@ struct link {
     uint64_t dialled_ms, deadline_ms;
     uint32_t parked;  // conn of the peer's dial, while ours is in progress
     uint64_t up_since_ms;
+    bool is_pinned;
+    uint64_t stalled_ms;  // since when only its pin keeps it up; 0: it isn't stalled
 };
 
 struct links {

@@ -27,6 +27,7 @@ enum {
     MUTE_TRIES = 4,
     // libzmq's receiver counts a TTL in 16 bits of milliseconds (its issue 4226): 240 s would be 43 s.
     TTL_MOST_MS = 64000,
+    PING_MOST_MS = 16000,  // between a dialler's PINGs
 };
 
 static bool set_int(void *socket, int option, int value)
@@ -144,11 +145,13 @@ enum core_err socket_dial(void *context, const struct socket_options *options, c
                           const uint8_t server[IDENTITY_CURVE_SIZE], const char *monitor_name, void **socket,
                           void **monitor)
 {
-    const int silence_ms = 4 * options->heartbeat_ms, ttl_ms = silence_ms < TTL_MOST_MS ? silence_ms : TTL_MOST_MS;
+    // A shortened TTL would make the listener close a pinned link during a drop. Its own PINGs find a lost dialler.
+    const int silence_ms = 4 * options->heartbeat_ms, ttl_ms = silence_ms <= TTL_MOST_MS ? silence_ms : 0;
+    const int ping_ms = options->heartbeat_ms < PING_MOST_MS ? options->heartbeat_ms : PING_MOST_MS;
     *monitor = NULL;
     *socket = zmq_socket(context, ZMQ_DEALER);
     if (!*socket) return CORE_ERR_NO_MEMORY;
-    if (!set_common(*socket, options) || !set_heartbeat(*socket, ttl_ms / 4, silence_ms, ttl_ms) ||
+    if (!set_common(*socket, options) || !set_heartbeat(*socket, ping_ms, silence_ms, ttl_ms) ||
         !set_int(*socket, ZMQ_RECONNECT_IVL, -1) || !set_int(*socket, ZMQ_CONNECT_TIMEOUT, options->connect_ms) ||
         zmq_setsockopt(*socket, ZMQ_CURVE_PUBLICKEY, options->curve->public_key, IDENTITY_CURVE_SIZE) != 0 ||
         zmq_setsockopt(*socket, ZMQ_CURVE_SERVERKEY, server, IDENTITY_CURVE_SIZE) != 0)

@@ -107,7 +107,8 @@ struct driver {
     // In its place, for a driver that keeps the buffers of its messages' bulk.
     void (*bulk_message)(void *own, const struct core_id *from, const struct message *m, struct buffer *bulk);
     void (*linked)(void *own, const struct link_event *e);  // a link has come up
-    // The link to `peer` is down, or a message to it was dropped for want of one.
+    // The link to `peer` is down, or a message to it was dropped for want of one. It also comes each second while a
+    // pinned link is stalled (mesh/links.h). No message is lost then, and the work of jobs of ranks goes on.
     void (*gone)(void *own, const struct core_id *peer);
     // May a broadcast of one of its topics be passed on?
     bool (*cast_valid)(const struct core_id *origin, enum cast_topic topic, struct slice payload);

@@ -76,6 +76,12 @@ static bool carried(void *context, const struct core_id *id)
     return relays_missed(&n->network, id);  // the traffic will be relayed
 }
 
+static bool pinned(void *context, const struct core_id *id)
+{
+    const struct links *links = ((const struct node *)context)->network.links;
+    return links && links_is_pinned(links, id);
+}
+
 static bool on_lan(void *context, const struct core_id *id)
 {
     struct node *n = context;
@@ -133,6 +139,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
         .may_command = may_command,
         .may_admit = may_admit,
         .relayed = carried,
+        .pinned = pinned,
         .reach = reach,
         .availability = vote_handover_open(&n->vote_handover, &n->rt, &n->protocol),
         .line = n->self.settings.line,

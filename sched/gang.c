@@ -118,7 +118,7 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
     if (c && r->serial < c->request.serial) return GANG_UNANSWERED;
     if (c && c->is_held && (r->want == GANG_TAKE || r->want == GANG_KEEP)) {
         c->request.serial = r->serial;
-        c->until_ms = now_ms + GANG_LEASE_MS;
+        c->until_ms = now_ms + (r->can_wait && r->want == GANG_KEEP ? GANG_LONG_LEASE_MS : GANG_LEASE_MS);
         return GANG_HELD;
     }
     gang_host_remove(h, &r->job);
@@ -224,10 +224,15 @@ static void advance_taking(struct gang_leader *l, uint64_t now_ms)
         enter(l, GANG_QUEUED, GANG_WAIT, GANG_WAIT, now_ms);
 }
 
+static uint64_t allowed_silence_ms(const struct gang_leader *l, const struct gang_candidate *c)
+{
+    return l->is_patient && c->answer == GANG_HELD ? GANG_PATIENCE_MS : GANG_SILENT_MS;
+}
+
 bool gang_leader_next(struct gang_leader *l, uint64_t now_ms, uint32_t *candidate)
 {
     for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++)
-        if (now_ms >= c->heard_ms + GANG_SILENT_MS) c->answer = GANG_REFUSED;
+        if (now_ms >= c->heard_ms + allowed_silence_ms(l, c)) c->answer = GANG_REFUSED;
     if (l->phase == GANG_QUEUED)
         advance_queued(l, now_ms);
     else if (l->phase == GANG_TAKING)

@@ -33,6 +33,9 @@ enum {
     GANG_TAKE_MS = 3000,
     GANG_SILENT_MS = 15000,
     GANG_LEASE_MS = 20000,
+    // These replace the two above for a job that sits out network drops (gang_patience.h).
+    GANG_PATIENCE_MS = 180000,
+    GANG_LONG_LEASE_MS = 185000,
 };
 
 // These numbers are sent to other peers.
@@ -47,6 +50,7 @@ struct gang_request {
     uint64_t created_ms;  // by the leader's clock
     uint64_t serial;      // grows with each phase of the leader
     enum gang_want want;
+    bool can_wait;        // a KEEP gets the long lease
     uint32_t card_count;  // that it needs, ..
     uint64_t usable;      // .. of these
     uint64_t gpu_memory;  // as sched_gpu_need.memory_bytes
@@ -97,6 +101,7 @@ struct gang_leader {
     struct gang_shape shape;
     enum gang_phase phase;
     uint64_t serial, since_ms;  // of the phase
+    bool is_patient;            // it waits GANG_PATIENCE_MS for a host that holds its place
     struct gang_candidate candidates[GANG_CANDIDATES_MAX];
 };
 

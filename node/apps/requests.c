@@ -24,6 +24,12 @@ static bool is_self(const struct apps *all, const struct core_id *id)
     return id_equal(id, &all->parts->self->key.id);
 }
 
+// A rank's requests wait in a pinned link until the network is back.
+static bool outlasts_drop(const struct apps *all, const struct app *app, const struct core_id *to)
+{
+    return app && app->session->scope && links_is_pinned(all->parts->network->links, to);
+}
+
 // ---- the answer ----
 
 static void remove_asked(struct apps *all, struct asked_request *r)
@@ -202,7 +208,7 @@ static bool refuse(const struct apps *all, struct app *app, uint64_t call, const
         return true;
     }
     member_name(all->parts->protocol->peer, to, name);
-    if (!m.self && m.state >= GOSSIP_DEAD)
+    if (!m.self && m.state >= GOSSIP_DEAD && !outlasts_drop(all, app, to))
         app_fail(app, call, MYCEL_UNREACHABLE, "%s is offline; 'mycel peers' shows who is online", name);
     else if (!m.self && m.level < LEVEL_APPS)
         app_fail(app, call, MYCEL_UNSUPPORTED, "%s runs mycel 0.3 or older, and requests need 1.0; upgrade it", name);
@@ -352,7 +358,8 @@ static void fail_asked(struct apps *all, const struct core_id *member)
 {
     for (struct asked_request *r = all->asked, *next; r; r = next) {
         next = r->next;
-        if (!r->unsent && id_equal(&r->to, member))
+        if (r->unsent || !id_equal(&r->to, member)) continue;
+        if (!outlasts_drop(all, app_find(all->parts->control, r->app), member))
             take_answer(all, member, r->number, MYCEL_UNREACHABLE, (struct slice){0});
     }
 }

@@ -252,7 +252,7 @@ void pipelines_link_changed(struct groups *all, const struct core_id *peer, bool
     for (struct group_pipeline *q = all->pipelines; q; q = q->next) {
         const uint32_t member = index_of(q, peer);
         if (member == q->member_count) continue;
-        if (!is_up) chunk_pipeline_link_down(q->machine, member);
+        if (!is_up && !links_is_pinned(all->parts->network->links, peer)) chunk_pipeline_link_down(q->machine, member);
         q->has_news = true;
     }
 }
@@ -297,6 +297,7 @@ static void follow_group(struct group_pipeline *q, const struct job *job)
         chunk_pipeline_set_layout(q->machine, &roster.layout);
     q->epoch = look.epoch;
     q->is_exact = look.exact;
+    q->outlasts_drops = job->outlasts_drops;
     // During an operation of the group's own protocol, that one finds the late programs.
     const bool may_be_late = look.spec->timeout_ms && is_awaited(q) && !q->group->called;
     if (has_lasted(&q->awaited_ms, may_be_late, look.timeout_ms, now_ms)) stop_beginning(q, PIPELINE_LATE);  // 2
@@ -313,6 +314,8 @@ static void give_up_lost_members(struct group_pipeline *q)
     for (uint32_t m = 0; m < q->member_count; m++) {
         struct gossip_member known;
         if (m == q->self) continue;
+        const bool is_patient = q->outlasts_drops && p->rt->now_ms < q->stopped_ms + LINKS_PATIENCE_MS;
+        if (is_patient && links_is_pinned(p->network->links, &q->members[m])) continue;
         const bool is_known = gossip_member_find(peer_gossip(p->protocol->peer), &q->members[m], &known);
         const bool lives = is_known && (known.state == GOSSIP_ALIVE || known.state == GOSSIP_SUSPECT);
         const uint64_t patience_ms = links_is_up(p->network->links, &q->members[m]) ? LINGER_MS : SEND_QUEUE_REACH_MS;

@@ -30,7 +30,8 @@ struct group_pipeline {
     struct core_hash run;
     struct chunk_pipeline *machine;
     uint64_t epoch;
-    bool is_exact;  // no member or decider of 1.0 puts its sums on a grid
+    bool outlasts_drops;  // as its group's job
+    bool is_exact;        // no member or decider of 1.0 puts its sums on a grid
 
     struct core_id members[PIPELINE_MEMBERS_MAX];
     uint32_t slots[PIPELINE_MEMBERS_MAX];

@@ -71,6 +71,20 @@ void node_strike(struct network *net, const struct core_id *id, enum message_typ
     if (link && ++link->strikes >= NODE_STRIKES_MAX) links_ban(net->links, id, STRIKE_BAN_MS);
 }
 
+void node_link_give_up(struct network *net, const struct core_id *id)
+{
+    if (links_is_pinned(net->links, id))
+        send_queue_miss(&net->outbound, id);
+    else
+        links_hangup(net->links, id);
+}
+
+static void give_up_stalled(struct network *net)
+{
+    for (const struct node_link *link = net->link; link < net->link + NODE_LINKS_MAX; link++)
+        if (link->used && links_is_stalled(net->links, &link->id)) node_link_give_up(net, &link->id);
+}
+
 // Closes links that gossip doesn't need any more and no part has used for a while.
 static void drop_idle(struct network *net)
 {
@@ -79,6 +93,7 @@ static void drop_idle(struct network *net)
         uint64_t idle_ms = link->worked ? LINK_WORK_IDLE_MS : LINK_IDLE_MS;
         if (!link->used || !link->unwanted || net->rt->now_ms < link->used_ms + idle_ms) continue;
         if (link->kept_ms && net->rt->now_ms < link->kept_ms + LINK_IDLE_MS) continue;
+        if (links_is_pinned(net->links, &link->id)) continue;
         struct gossip_member member;  // it may be a neighbour again, over the same link
         if (gossip_member_find(peer_gossip(net->protocol->peer), &link->id, &member) && member.neighbor)
             link->unwanted = false;
@@ -104,6 +119,7 @@ static void find_mesh(struct network *net)
 void node_links_tick(struct network *net)
 {
     drop_idle(net);
+    give_up_stalled(net);
     find_mesh(net);
     send_queue_tick(net);
     links_admit_open(net->links, invitations_open(&net->self->invitations, node_wall_s()));

@@ -94,6 +94,8 @@ void node_link_note(struct network *net, const struct link_event *e);
 void node_link_forget(struct network *net, const struct core_id *id);
 struct node_link *node_link_find(struct network *net, const struct core_id *id);
 bool node_linked(const struct network *net);  // to any peer
+// Ends the work with a peer that doesn't answer. A pinned link stays up for its job, and any other is closed.
+void node_link_give_up(struct network *net, const struct core_id *id);
 // Notes that a part other than gossip uses the link.
 void node_link_mark_used(struct network *net, struct node_link *link);
 // Is one more answer allowed, with at most `most` a second? It is counted.

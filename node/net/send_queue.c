@@ -112,8 +112,7 @@ static void free_message(struct send_queue *o, uint32_t index)
     o->count--;
 }
 
-// A message to the peer is dropped.
-static void miss(struct send_queue *o, const struct core_id *peer)
+void send_queue_miss(struct send_queue *o, const struct core_id *peer)
 {
     for (uint32_t i = 0; i < o->missed_count; i++)
         if (id_equal(&o->missed[i], peer)) return;
@@ -130,7 +129,7 @@ bool send_queue_missed(struct send_queue *o, struct core_id *out)
 
 static void drop(struct send_queue *o, uint32_t index)
 {
-    miss(o, &o->items[index]->to);
+    send_queue_miss(o, &o->items[index]->to);
     free_message(o, index);
 }
 
@@ -179,7 +178,7 @@ void send_queue_send(struct network *net, const struct core_id *to, const struct
         return;
     }
     if (failed_lately(net, to) || !send_queue_dial(net, to, (struct slice){0}) || !keep(net, to, m))
-        miss(&net->outbound, to);
+        send_queue_miss(&net->outbound, to);
 }
 
 enum core_err send_queue_send_behind(struct network *net, const struct core_id *to, const struct message *m,

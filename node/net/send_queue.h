@@ -40,6 +40,8 @@ CORE_MUST_USE enum core_err send_queue_send_behind(struct network *net, const st
                                                    const struct message *m, struct buffer *bulk);
 // True if there is a link to `peer`. Otherwise dials, again a second after each failure: call it until it is true.
 bool send_queue_reach(struct network *net, const struct core_id *peer);
+// Notes that a message to the peer is dropped, or stuck in a stalled link.
+void send_queue_miss(struct send_queue *o, const struct core_id *peer);
 // False if a new link to `peer` would take from the last quarter of the links, which gossip and other work need.
 bool send_queue_may_link(const struct network *net, const struct core_id *peer);
 // Takes the first peer for which a message was dropped. False: there is none.

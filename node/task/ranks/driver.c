@@ -87,6 +87,7 @@ static void second(void *own)
 {
     struct ranks *all = own;
     ranks_places_expire(all, all->parts->rt->now_ms);
+    ranks_pins_renew(all);
     ranks_kept_expire(all);
     mount_trial_second(all);
     mount_cache_second(all);
@@ -115,6 +116,7 @@ static void list_work(void *own, struct work_list *l)
 static void gone(void *own, const struct core_id *peer)
 {
     struct ranks *all = own;
+    if (links_is_pinned(all->parts->network->links, peer)) return;
     for (struct ranks_place *p = all->places; p; p = p->next)
         if (p->is_used && id_equal(&p->leader, peer)) ranks_place_refuse(all, p, "has lost its link to the job");
 }
@@ -128,9 +130,13 @@ static void stop(void *own)
     all->ready = 0;
 }
 
-static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey}, {"ranks_place", verb_ranks_place},
-                                           {"ranks_bind", verb_ranks_bind},     {"ranks_figures", verb_ranks_figures},
-                                           {"ranks_cancel", verb_cancel},       {0}};
+static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey},
+                                           {"ranks_place", verb_ranks_place},
+                                           {"ranks_bind", verb_ranks_bind},
+                                           {"ranks_figures", verb_ranks_figures},
+                                           {"ranks_cancel", verb_cancel},
+                                           {"ranks_grow", verb_ranks_grow},
+                                           {0}};
 static const enum message_type messages[] = {MESSAGE_RANKS_SURVEY, MESSAGE_RANKS_OFFER, MESSAGE_RANKS_ASK,
                                              MESSAGE_RANKS_TELL, 0};
 

@@ -17,6 +17,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/ranks/ranks.h"
+#include "sched/gang_patience.h"
 
 enum { CAUSE_SIZE = 480, QUIET_MS = 1000 };  // a shorter wait isn't reported
 
@@ -25,6 +26,7 @@ struct job_host {
     uint32_t ranks;
     uint64_t usable;
     struct ranks_answer told;  // the latest
+    bool is_awaited;           // the command knows that the job waits for it
 };
 
 struct ranks_job {
@@ -36,6 +38,7 @@ struct ranks_job {
     struct core_hash id;
     char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
+    struct gang_policy policy;
     struct job_host hosts[GANG_CANDIDATES_MAX];
     enum gang_phase reported;
     char cause[CAUSE_SIZE];  // of its wait, as it was reported
@@ -49,6 +52,18 @@ static bool is_offline(const struct work_parts *parts, const struct core_id *mem
 {
     struct gossip_member m;
     return !gossip_member_find(peer_gossip(parts->protocol->peer), member, &m) || m.state >= GOSSIP_DEAD;
+}
+
+// A stalled link may be pinned by another job, or still be pinned by this one.
+static bool is_unreachable(const struct work_parts *parts, const struct core_id *member)
+{
+    return is_offline(parts, member) || links_is_stalled(parts->network->links, member);
+}
+
+static bool sits_out_drop(const struct ranks_job *j, uint32_t index)
+{
+    return j->gang.is_patient && j->gang.candidates[index].want == GANG_KEEP &&
+           links_is_pinned(j->all->parts->network->links, &j->hosts[index].id);
 }
 
 static void ask(struct ranks_job *j, uint32_t index)
@@ -77,7 +92,7 @@ static void ask(struct ranks_job *j, uint32_t index)
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
         ranks_place_answer(j->all, &host->id, &request, &host->told);
         gang_leader_hear(&j->gang, index, j->gang.serial, host->told.answer, parts->rt->now_ms);
-    } else if (m.ranks_ask.want != GANG_LEAVE && is_offline(parts, &host->id)) {
+    } else if (m.ranks_ask.want != GANG_LEAVE && is_unreachable(parts, &host->id) && !sits_out_drop(j, index)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
     } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {
@@ -95,6 +110,45 @@ static void end_job(struct ranks_job *j)
     if (j->gang.phase == GANG_ENDED) return;
     gang_leader_end(&j->gang, j->all->parts->rt->now_ms);
     ask_all_due(j);
+}
+
+// ---- network drops ----
+
+void ranks_jobs_pin(const struct ranks *all)
+{
+    for (const struct ranks_job *j = all->jobs; j; j = j->next)
+        for (uint32_t i = 0; j->gang.is_patient && i < j->gang.shape.candidates; i++)
+            if (j->gang.candidates[i].want == GANG_KEEP) links_pin(all->parts->network->links, &j->hosts[i].id);
+}
+
+// Tells the command of each host that only the job's patience keeps, and of its return.
+static void report_drops(struct ranks_job *j)
+{
+    const struct work_parts *parts = j->all->parts;
+    for (uint32_t i = 0; i < j->gang.shape.candidates; i++) {
+        struct job_host *host = &j->hosts[i];
+        if (!sits_out_drop(j, i)) continue;
+        const uint64_t silent_ms = parts->rt->now_ms - j->gang.candidates[i].heard_ms;
+        const bool seems_lost = host->is_awaited || silent_ms >= GANG_SILENT_MS || is_unreachable(parts, &host->id);
+        const bool is_awaited = seems_lost && silent_ms >= GANG_MISSED_MS;
+        if (is_awaited == host->is_awaited) continue;
+        host->is_awaited = is_awaited;
+        session_send(j->session,
+                     json_pack("{s:s, s:o}", "state", is_awaited ? "silent" : "back", "member", json_id(&host->id)));
+    }
+}
+
+static void review_patience(struct ranks_job *j)
+{
+    const struct work_parts *parts = j->all->parts;
+    const bool was_patient = j->gang.is_patient;
+    j->policy.can_wait = warm_has_level(parts->tasks, &parts->self->key.id, LEVEL_1_7);
+    for (uint32_t i = 0; i < j->gang.shape.candidates; i++)
+        if (j->gang.candidates[i].want == GANG_KEEP)
+            j->policy.can_wait &= warm_has_level(parts->tasks, &j->hosts[i].id, LEVEL_1_7);
+    gang_patience_review(&j->gang, j->policy, parts->rt->now_ms);
+    if (j->gang.is_patient != was_patient) ranks_pins_renew(j->all);
+    report_drops(j);
 }
 
 // ---- reports ----
@@ -138,6 +192,7 @@ static void advance(struct ranks_job *j)
 {
     char cause[CAUSE_SIZE];
     ask_all_due(j);
+    review_patience(j);
     const bool is_news = j->gang.phase != j->reported;
     j->reported = j->gang.phase;
     if (is_news && j->gang.phase == GANG_PLACED) report_placed(j);
@@ -242,19 +297,44 @@ static void close_session(struct session *s)
     free(j);
 }
 
+// False: it is invalid.
+static bool read_host(struct job_host *host, json_t *row)
+{
+    const char *member;
+    json_int_t ranks, cards;
+    if (json_unpack(row, "{s:s, s:I, s:I}", "member", &member, "ranks", &ranks, "cards", &cards)) return false;
+    *host = (struct job_host){.ranks = (uint32_t)ranks, .usable = (uint64_t)cards};
+    return ranks >= 1 && ranks <= RANKS_PER_HOST && hex_decode(host->id.bytes, CORE_ID_SIZE, member);
+}
+
+// Makes the request's `hosts` spares of a running job, and answers those of them that are free.
+void verb_ranks_grow(void *own, struct session *s)
+{
+    struct ranks_job *j = find_job(own, session_text(s, "job"));
+    if (!j || j->gang.phase != GANG_PLACED) {
+        session_fail(s, CORE_ERR_NOT_FOUND, "'mycel status' lists the work", "this peer leads no such running job");
+        return;
+    }
+    json_t *rows = json_object_get(s->request, "hosts"), *free_ids = json_array();
+    j->policy.grows = json_array_size(rows) > 0;
+    for (size_t row = 0; row < json_array_size(rows); row++) {
+        struct job_host host;
+        uint32_t i = 0;
+        if (!read_host(&host, json_array_get(rows, row))) continue;
+        while (i < j->gang.shape.candidates && !id_equal(&j->hosts[i].id, &host.id)) i++;
+        if (i == j->gang.shape.candidates && !gang_add_spare(&j->gang)) continue;
+        if (!gang_is_chosen(&j->gang.candidates[i])) j->hosts[i] = host;
+        if (gang_is_free_spare(&j->gang.candidates[i], j->all->parts->rt->now_ms))
+            json_array_append_new(free_ids, json_id(&host.id));
+    }
+    session_end(s, 0, json_pack("{s:o}", "free", free_ids));
+}
+
 // False: they are invalid.
 static bool read_hosts(struct ranks_job *j, json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *member;
-        json_int_t ranks, cards;
-        if (i == GANG_CANDIDATES_MAX) return false;
-        if (json_unpack(json_array_get(rows, i), "{s:s, s:I, s:I}", "member", &member, "ranks", &ranks, "cards",
-                        &cards))
-            return false;
-        j->hosts[i] = (struct job_host){.ranks = (uint32_t)ranks, .usable = (uint64_t)cards};
-        if (ranks < 1 || ranks > RANKS_PER_HOST || !hex_decode(j->hosts[i].id.bytes, CORE_ID_SIZE, member))
-            return false;
+        if (i == GANG_CANDIDATES_MAX || !read_host(&j->hosts[i], json_array_get(rows, i))) return false;
         for (size_t k = 0; k < i; k++)
             if (id_equal(&j->hosts[k].id, &j->hosts[i].id)) return false;
     }
@@ -281,6 +361,7 @@ void verb_ranks_place(void *own, struct session *s)
         free(j);
         return;
     }
+    j->policy.may_restart = json_is_true(json_object_get(s->request, "may_restart"));
     random_bytes(&j->number, sizeof j->number);
     j->id = ranks_job_id(&all->parts->self->key.id, j->number);
     j->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));

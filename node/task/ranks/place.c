@@ -182,6 +182,7 @@ static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_r
     const uint64_t lent = ranks_cards_for(all, &p->leader);
     const bool lacks_cpus = tasks_slots(all->parts->tasks) < (uint32_t)__builtin_popcountll(lent);
     struct gang_request request = r->gang;
+    request.can_wait = ranks_place_can_wait(all, p);
     request.usable &= lent;
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
     out->answer = answer_and_book(all, p, request);
@@ -220,7 +221,8 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
     if (p->is_used && all->parts->rt->now_ms >= p->until_ms)
         ranks_place_refuse(all, p, "has waited too long for the job");
     if (!p->refusal[0]) claim(all, p, r, out);
-    if (out->answer != GANG_UNANSWERED) p->until_ms = all->parts->rt->now_ms + GANG_LEASE_MS;  // as its claim
+    const struct gang_claim *c = gang_host_find(&all->claims, &r->scope.job);
+    if (out->answer != GANG_UNANSWERED) p->until_ms = c ? c->until_ms : all->parts->rt->now_ms + GANG_LEASE_MS;
     if (!p->refusal[0]) return;
     out->answer = GANG_REFUSED;
     memcpy(out->why, p->refusal, sizeof out->why);

@@ -111,11 +111,18 @@ CORE_MUST_USE enum core_err ranks_offer_told(struct ranks *all, const struct cor
 
 // ---- leader.c ----
 void verb_ranks_place(void *own, struct session *s);
+void verb_ranks_grow(void *own, struct session *s);
+void ranks_jobs_pin(const struct ranks *all);  // the links to the hosts of patient jobs
 void ranks_job_told(struct ranks *all, const struct core_id *from, const struct message_ranks_tell *m);
 bool ranks_job_cancel(struct ranks *all, const char *digits);  // false: this peer leads no such job
 void ranks_jobs_list(const struct ranks *all, struct work_list *l);
 void verb_ranks_figures(void *own, struct session *s);
 json_t *ranks_job_overview(const struct ranks *all, const char *digits);  // NULL: this peer leads no such job
+
+// ---- pins.c ----
+// Is the place in use, and do its leader and all its hosts sit out drops?
+bool ranks_place_can_wait(const struct ranks *all, const struct ranks_place *p);
+void ranks_pins_renew(const struct ranks *all);  // each second, and when a leader's patience changes
 
 // ---- figures.c ----
 // Adds the request's `curves` to the job's logbook, which begins with those of the attempt that it `continues`.

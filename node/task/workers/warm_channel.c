@@ -385,8 +385,10 @@ void warm_gone(struct tasks *all, const struct core_id *peer)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next) {
         if (c->is_local || c->phase == CHANNEL_DIALLING || !id_equal(&c->peer, peer)) continue;
+        const bool is_pinned = links_is_pinned(all->network->links, peer);
+        if (is_pinned && warm_serves_ranks(c)) continue;
         if (links_is_up(all->network->links, peer))
-            lose(c, "a message was lost");
+            lose(c, is_pinned ? "the link to it has stalled" : "a message was lost");
         else
             end_silently(c, WARM_LOST, 0, "the link to it ended");
     }

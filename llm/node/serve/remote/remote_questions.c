@@ -300,7 +300,7 @@ void remote_tick(struct remote_questions *all)
 static void look_after(struct remote_questions *all, struct open_question *q)
 {
     if (q->looks == LOOKS_MAX) {
-        links_hangup(all->network->links, &q->peer);  // nothing passes; remote_gone follows
+        node_link_give_up(all->network, &q->peer);  // nothing passes; remote_gone follows
         return;
     }
     q->looks++;
