@@ -147,7 +147,8 @@ static bool mount_devices(const struct fuse_devices *devices, struct fuse_mount_
     return true;
 }
 
-static void mount_all(const char *namespaces, struct fuse_mount_points *points, int socket, struct progress *progress)
+static void mount_all(const char *namespaces, struct fuse_mount_points *points, uint64_t shared_bytes, int socket,
+                      struct progress *progress)
 {
     // The program itself is in a further user namespace, which doesn't own its mounts.
     const int all = open(namespaces, O_PATH), mounts = openat(all, "mnt", O_RDONLY),
@@ -163,6 +164,11 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
     }
     progress->step = STEP_JOIN;
     if (setns(mounts, CLONE_NEWNS) || setns(processes, CLONE_NEWPID)) return;
+
+    char size[32];
+    snprintf(size, sizeof size, "size=%llu", (unsigned long long)shared_bytes + 1);  // 0 would mean no limit
+    progress->step = STEP_MOUNT;
+    if (mount("shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, size)) return;
 
     // FUSE names callers as the mounting process sees them. That has our memory, so it ends before the program runs.
     const pid_t inside = fork();
@@ -199,7 +205,8 @@ bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE])
 }
 
 // A process with threads can't enter a user namespace.
-static struct progress mount_in_child(pid_t process, struct fuse_mount_points *points, int socket)
+static struct progress mount_in_child(pid_t process, struct fuse_mount_points *points, uint64_t shared_bytes,
+                                      int socket)
 {
     char namespaces[64];
     snprintf(namespaces, sizeof namespaces, "/proc/%ld/ns", (long)process);
@@ -207,7 +214,7 @@ static struct progress mount_in_child(pid_t process, struct fuse_mount_points *p
     if (shared == MAP_FAILED) return (struct progress){.error = errno};
     const pid_t child = fork();
     if (child == 0) {
-        mount_all(namespaces, points, socket, shared);
+        mount_all(namespaces, points, shared_bytes, socket, shared);
         shared->error = errno;
         _exit(0);
     }
@@ -218,11 +225,11 @@ static struct progress mount_in_child(pid_t process, struct fuse_mount_points *p
     return last;
 }
 
-bool fuse_mounts_make(pid_t process, const char *list, int socket, char why[SANDBOX_WHY_SIZE])
+bool fuse_mounts_make(pid_t process, const char *list, uint64_t shared_bytes, int socket, char why[SANDBOX_WHY_SIZE])
 {
     struct fuse_mount_points points;
     if (!fuse_mounts_read(&points, list, why)) return false;
-    const struct progress last = mount_in_child(process, &points, socket);
+    const struct progress last = mount_in_child(process, &points, shared_bytes, socket);
     const char *cause = last.error ? strerror(last.error) : "Killed";
     if (last.step == STEP_DONE) return true;
     if (last.step == STEP_DEVICE) return refuse_device(last.error, why);

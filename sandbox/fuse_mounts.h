@@ -33,8 +33,9 @@ struct fuse_devices {
 bool fuse_mounts_read(struct fuse_mount_points *out, const char *list, char why[SANDBOX_WHY_SIZE]);
 // May the user of this process's sandboxes open /dev/fuse?
 bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE]);
-// Mounts in the sandbox of `process`, and lets the program run that waits at the other end of `socket`.
-bool fuse_mounts_make(pid_t process, const char *list, int socket, char why[SANDBOX_WHY_SIZE]);
+// Mounts in the sandbox of `process`, and lets the program run that waits at the other end of `socket`. It also
+// gets a /dev/shm of `shared_bytes` in memory, which NCCL and data loaders expect.
+bool fuse_mounts_make(pid_t process, const char *list, uint64_t shared_bytes, int socket, char why[SANDBOX_WHY_SIZE]);
 
 // For the program: takes its descriptors, which close at an exec. False: there are none.
 bool fuse_mounts_receive(struct fuse_devices *out);

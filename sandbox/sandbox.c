@@ -243,7 +243,7 @@ static void let_it_run(const struct sandbox_order *o, struct launch *t)
     }
     if (waits && !t->refusal[0] && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->refusal);
     if (waits && !t->refusal[0] && o->fuse_mounts)
-        (void)fuse_mounts_make((pid_t)first, o->fuse_mounts, t->asks, t->refusal);
+        (void)fuse_mounts_make((pid_t)first, o->fuse_mounts, o->limits.memory_bytes / 2, t->asks, t->refusal);
     else if (waits && !t->refusal[0])
         (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
     if (t->has_runner && !t->refusal[0])

@@ -31,7 +31,7 @@ static int become_python(struct call *call, const char *verb, const char *const 
     size_t count = 0;
     if (!words) return core_error_exit(CORE_ERR_NO_MEMORY);
     (void)folder_glob(prefix, "{lib/mycel/python,lib/python3*/*-packages,../python}/mycel/_ranks/_start.py", &package);
-    words[count++] = find_python(prefix, beside);
+    words[count++] = strcmp(verb, "job") == 0 ? "python3" : find_python(prefix, beside);  // as the command finds it
     words[count++] = package.gl_pathc ? package.gl_pathv[0] : "-mmycel._ranks._start";
     words[count++] = "command";
     words[count++] = verb;

@@ -138,7 +138,7 @@ static uint32_t judge_drafts(struct folder_client *c, enum folder_fence fence)
 {
     uint32_t complete = 0;
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link)) {
-        if (fence == FENCE_FAILURE && !c->is_alone) draft->is_suspect = true;
+        if (fence == FENCE_FAILURE && !c->is_alone && !draft->writers) draft->is_suspect = true;
         if (fence == FENCE_SUCCESS) draft->was_killed = false;
         complete += is_complete(draft);
     }

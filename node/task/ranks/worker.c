@@ -18,7 +18,9 @@
 #include "node/home/self.h"
 #include "node/rest_control.h"
 #include "node/task/ranks/ranks.h"
+#include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
+#include "sandbox/gpu_nodes.h"
 
 // ---- on the worker's thread ----
 
@@ -80,6 +82,7 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
     check(ranks_words_read(order->program, &asked));  // they have given it its role
     if (asked.mounts && !mount_worker_admit(tasks, &order->member, asked.mounts, why)) return;
     if (!python && closed_lab_entered()) python = asked.python;
+    if (asked.python && strcmp(asked.python, SCRIPT_ANY_PYTHON) == 0) python = asked.python;
     if (!folders.count || (python != NULL) != (folders.count == 1)) {
         snprintf(why, TASK_WHY_SIZE, "has changed its --lend-python");
         return;
@@ -163,6 +166,42 @@ static void bind_caller(const struct session *s, const struct sched_cpus *cpus)
         (void)sched_setaffinity(caller.pid, sizeof set, &set);
 }
 
+// The variables that leave a program these GPUs.
+static json_t *settings_json(const char *const *names, size_t count, bool are_apart)
+{
+    struct script_command command = {0};
+    json_t *list = json_array();
+    script_command_add_cards(&command, names, count, are_apart);
+    for (size_t i = 0; i < command.count; i++) json_array_append_new(list, json_string(command.words[i]));
+    script_command_free(&command);
+    return list;
+}
+
+// For the owner's own command, which hides the other GPUs itself (python/mycel/_ranks/_own_gpus.py).
+static json_t *gpus_json(const struct devices *devices, uint64_t gpus)
+{
+    char nodes[GPU_NODES_MAX][GPU_NODE_SIZE], own[GPU_NODES_MAX][GPU_NODE_SIZE];
+    char addresses[SCHED_MAX_DEVICES * SANDBOX_PCI_SIZE] = "";
+    const char *names[SCHED_MAX_DEVICES];
+    size_t count = 0;
+    for (; gpus; gpus &= gpus - 1) {
+        const struct device *d = &devices->device[__builtin_ffsll((long long)gpus)];
+        const size_t used = strlen(addresses);
+        snprintf(addresses + used, sizeof addresses - used, "%s%s", used ? "," : "", d->facts.pci);
+        names[count++] = d->name;
+    }
+    const size_t node_count = gpu_nodes_find("/dev", nodes);
+    const size_t own_count = count ? gpu_nodes_of_card("", addresses, memcpy(own, nodes, sizeof own), node_count) : 0;
+    json_t *others = json_array();
+    for (size_t i = 0; i < node_count; i++) {
+        bool is_own = false;
+        for (size_t k = 0; k < own_count; k++) is_own |= strcmp(own[k], nodes[i]) == 0;
+        if (!is_own) json_array_append_new(others, json_sprintf("/dev/%s", nodes[i]));
+    }
+    return json_pack("{s:o, s:o, s:o}", "other_nodes", others, "with_nodes_hidden", settings_json(names, count, count),
+                     "with_all_nodes", settings_json(names, count, false));
+}
+
 void verb_ranks_bind(void *own, struct session *s)
 {
     const struct ranks *all = own;
@@ -173,6 +212,11 @@ void verb_ranks_bind(void *own, struct session *s)
         return;
     }
     const struct warm_channel *worker = ranks_worker_of(all, p);
+    const struct gang_claim *claim = gang_host_find(&all->claims, &s->scope->job);
+    if (session_flag(s, "describe") && claim && id_equal(&p->leader, &all->parts->self->key.id)) {
+        session_end(s, 0, json_pack("{s:o}", "gpus", gpus_json(devices, claim->cards)));
+        return;
+    }
     const char *pci = session_text(s, "pci");
     struct sched_cpus allowed = {{0}};
     _Static_assert(sizeof allowed.bits == sizeof worker->affinity.cpus, "both are bitmaps of the kernel's numbers");

@@ -16,6 +16,11 @@
 __asm__(".pushsection .rodata\n.hidden script_prelude\n"
         "script_prelude: .incbin \"node/task/scripts/script_prelude.sh\"\n.byte 0\n.popsection");
 #endif
+#if __has_include("find_python.sh")
+__asm__(".pushsection .rodata\n.hidden script_find_python\n"
+        "script_find_python: .incbin \"node/task/scripts/find_python.sh\"\n.byte 0\n.popsection");
+#endif
+extern const char script_find_python[] __attribute__((visibility("hidden")));
 extern const char script_prelude[] __attribute__((visibility("hidden")));
 
 #define LIBRARY_PATH "LD_LIBRARY_PATH"
@@ -154,6 +159,12 @@ void script_command_add_python(struct script_command *c, const struct lent_pytho
     for (size_t i = 0; i < scripts.gl_pathc; i++) add_exports(c, scripts.gl_pathv[i]);
     globfree(&scripts);
     script_command_add(c, "--");
+}
+
+void script_command_add_any_python(struct script_command *c)
+{
+    const char *const start[] = {"/bin/sh", "-c", script_find_python, "mycel"};
+    for (size_t i = 0; i < sizeof start / sizeof *start; i++) script_command_add(c, start[i]);
 }
 
 // ---- cards ----

@@ -27,5 +27,8 @@ void script_command_add_library_path(struct script_command *c);
 // Adds the words that run the environment's Python. Its arguments follow.
 void script_command_add_python(struct script_command *c, const struct lent_python *python);
 void script_command_free(struct script_command *c);
+// In place of a lent environment's path: the first Python that runs in the sandbox, a mounted one or the system's.
+#define SCRIPT_ANY_PYTHON "-"
+void script_command_add_any_python(struct script_command *c);
 
 #endif

@@ -38,7 +38,7 @@ static void add_cards(struct script_command *command, const struct warm_channel 
         script_command_add_cards(command, cards, count, !unconfined_is_on() && gpu_nodes_are_apart(c->affinity.gpu));
 }
 
-// `python` is NULL if the folders have one.
+// `python` is NULL unless a lent one runs.
 static void fill_command(struct script_command *command, const struct warm_channel *c, const char *const *words,
                          const struct lent_python *python)
 {
@@ -46,12 +46,16 @@ static void fill_command(struct script_command *command, const struct warm_chann
     if (!unconfined_is_on()) script_command_add(command, "MYCEL_PRIVATE_ROOT=1");
     script_command_add(command, "MYCEL_SCRIPT_PROTOCOL=2");  // with notes, and an answer's third line
     add_cards(command, c);
+    const bool is_named = strcmp(words[WORD_PYTHON], NAMED_PYTHON) == 0;
+    if (is_named && c->gpus) script_command_add_library_path(command);
     if (python) {
-        if (c->gpus) script_command_add_library_path(command);
         script_command_add_python(command, python);
         script_command_add(command, "-s");
+    } else if (is_named) {
+        script_command_add_any_python(command);
+        script_command_add(command, "-S");
     }
-    for (size_t i = python ? WORD_START : WORD_PYTHON; words[i]; i++)
+    for (size_t i = is_named ? WORD_START : WORD_PYTHON; words[i]; i++)
         script_command_add(command, python && i == WORD_ENVIRONMENT ? python->top : words[i]);
 }
 
@@ -79,7 +83,8 @@ enum core_err script_worker_run(struct warm_channel *c, const struct program_ord
     glob_t private_paths = {0};
     struct sandbox_affinity affinity = *given->affinity;
     struct program_order order = *given;
-    const bool is_lent = strcmp(given->words[WORD_PYTHON], NAMED_PYTHON) == 0;
+    const bool is_lent = strcmp(given->words[WORD_PYTHON], NAMED_PYTHON) == 0 &&
+                         strcmp(given->words[WORD_ENVIRONMENT], SCRIPT_ANY_PYTHON) != 0;
     snprintf(root, sizeof root, "%s/root", given->folder);
     if (mkdir(root, 0755)) return core_error_from_errno(errno);
     if (is_lent) {

@@ -2,6 +2,7 @@
 
     the command   probe, look, offer, piece, settle    before the start, on a lender
                   verbose, start, stop
+                  start_command, launch_fence, launch_output    for `job run` (mycel/_ranks/_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
@@ -21,7 +22,7 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _fences, _log, _probe, _processes, _rank, _transfer
+from mycel._ranks import _exports, _fences, _log, _probe, _processes, _rank, _transfer
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -46,7 +47,12 @@ class Agent:
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
         self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
+        self._command: _processes.RankProcess | None = None  # of `job run`
+        self._command_variables: dict[str, str] = {}
+        self._launcher: asyncio.StreamWriter | None = None  # in that command, while it waits for its ranks
+        self._python = sys.executable  # of the job's environment
         self._has_mounts = False  # on a lender
+        self._has_failure = False  # of a rank, in any launch
         self._publishing = asyncio.Lock()
         self._own_round = self._settled_round = 0  # the latest that it asked for, and the latest before a barrier
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
@@ -86,9 +92,60 @@ class Agent:
         self._inbox.clear()
         os.chdir(mirror.root + around.working_folder)
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.get("PYTHONPATH", "")]
-        os.environ.update(mirror.variables(), PYTHONPATH=os.pathsep.join(filter(None, folders)))
+        os.environ.update(mirror.variables())
+        if not around.runs_once:
+            os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
         self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
+
+    def _on_try_environment(self, needs: dict[str, Any]) -> dict[str, str]:
+        self._python = needs["python"]
+        return {"why": _probe.try_environment(**needs), "libc": platform.libc_ver()[1]}
+
+    # ---- the command of `job run` ----
+
+    def _on_start_command(self, words: list[str], variables: dict[str, str], relayed: int) -> None:
+        own = {"PYTHONUNBUFFERED": "1"} | variables | dict(os.environ)  # Its output goes through a pipe.
+        if variables:
+            hooks = self._common_variables({})
+            own |= {name: value for name, value in hooks.items() if not name.startswith("MASTER_")}
+            own["MYCEL_RANKS_LOCAL"] = str(_processes.COMMAND)
+        self._command_variables = own
+        try:
+            self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
+                                                   "[job] " if self._mirror else "")
+        except OSError as error:
+            self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {error.strerror}")
+
+    async def _serve_launcher(self, request: dict[str, Any], reader: asyncio.StreamReader,
+                              writer: asyncio.StreamWriter) -> object:
+        """Each host's ranks take that host's Python, unless the command has activated another one."""
+        del request["local_rank"]
+        programs, own_programs = os.path.dirname(request.pop("python")), os.path.dirname(self._python)
+        is_jobs_python = os.path.samefile(programs, own_programs)
+        folder, name = os.path.split(request["words"][0])
+        if is_jobs_python and folder == programs and name.startswith("python"):
+            request["words"][0] = ""
+        request |= {"exports": _exports.find(self._command_variables, request.pop("variables")),
+                    "other_python": "" if is_jobs_python else programs}
+        self._launcher = writer
+        launch = asyncio.ensure_future(self._line.ask("launch", **request))
+        gone = asyncio.ensure_future(reader.read())
+        await asyncio.wait([launch, gone], return_when=asyncio.FIRST_COMPLETED)
+        if not gone.cancel():
+            gone.exception()
+            self._launcher = None
+            self._line.tell("launcher_gone")
+        return await launch
+
+    def _on_launch_output(self, stream: int, text: str) -> None:
+        if self._launcher and not self._launcher.is_closing():
+            self._launcher.write(json.dumps({"stream": stream, "text": text}).encode() + b"\n")
+
+    async def _on_launch_fence(self, ranks: int) -> None:
+        self._ranks.clear()
+        if os.path.exists(_fences.name_socket(self._home)):
+            await asyncio.to_thread(_fences.pass_fence, self._home, _fences.LAUNCH, ranks)
 
     # ---- ranks ----
 
@@ -101,11 +158,13 @@ class Agent:
                 "PYTHONPATH": os.pathsep.join(filter(None, [self._scratch, os.environ.get("PYTHONPATH")]))}
 
     def _on_start(self, words: list[str], variables: dict[str, str], ranks: list[tuple[int, int]],
-                  cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]]) -> None:
-        words = list(map(self._mirror.locate, words)) if self._mirror else words
-        words[0] = words[0] or sys.executable
+                  cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]],
+                  folder: str | None = None, exports: _exports.Exports | None = None) -> None:
+        """A launcher gives its working `folder`, and its `exports`."""
+        words = list(map(self._mirror.locate, words)) if self._mirror and not folder else words
+        words[0] = words[0] or self._python
         self._shares_an_output = not self._replicas.keys() >= set(folders["output"])
-        common = os.environ | variables | self._common_variables(folders)
+        common = _exports.apply(exports or {}, os.environ | self._common_variables(folders)) | variables
         for local_rank, (rank, relayed) in enumerate(ranks):
             own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(0 if is_virtual else local_rank),
                    "MYCEL_RANKS_LOCAL": str(local_rank),
@@ -119,16 +178,19 @@ class Agent:
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
-                                                              f"[rank {rank}] " if self._mirror else ""))
+                                                              f"[rank {rank}] " if self._mirror else "", folder))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
         if self._replicas:
             self._line.spawn(self._keep_publishing())
 
     def _poll_ranks(self) -> None:
+        if self._command:
+            self._command.poll()
         for rank in self._ranks:
             if not rank.poll() or not rank.status:
                 continue
+            self._has_failure = True
             # In /proc, the mount itself sees which files a signal has cut off.
             if rank.status > 0 or not os.path.exists("/proc/self"):
                 self._distrust_drafts()
@@ -148,11 +210,18 @@ class Agent:
             self._torn |= {(folder, name) for name in replica.find_rewritten()}
         self._signal_ranks(number)
 
-    async def _on_stop(self, number: int, seconds: float) -> None:
-        self._interrupt(number)
-        kill = asyncio.get_running_loop().call_later(seconds, self._interrupt, signal.SIGKILL)
-        for rank in self._ranks:
-            await rank.ended.wait()
+    async def _on_stop(self, number: int, seconds: float, spares_command: bool = False) -> None:
+        commands = [self._command] if self._command and not spares_command else []
+
+        def interrupt(number: int) -> None:
+            self._interrupt(number)
+            for command in commands:
+                command.send_signal(number)
+
+        interrupt(number)
+        kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
+        for process in self._ranks + commands:
+            await process.ended.wait()
         kill.cancel()
 
     async def _answer_rank(self, verb: str, fields: dict[str, Any]) -> object:
@@ -172,7 +241,11 @@ class Agent:
     async def _serve_rank(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         ends = OSError, LineEnded, asyncio.IncompleteReadError, asyncio.CancelledError
         with contextlib.closing(writer), contextlib.suppress(*ends):
-            answer = await self._answer_rank(*json.loads(await reader.readuntil()))
+            verb, fields = json.loads(await reader.readuntil())
+            if verb == "launch":
+                answer = await self._serve_launcher(fields, reader, writer)
+            else:
+                answer = await self._answer_rank(verb, fields)
             writer.write(json.dumps(answer).encode() + b"\n")
 
     # ---- files that ranks write ----
@@ -208,7 +281,7 @@ class Agent:
         self._inbox.clear()
 
     async def _on_last_fence(self) -> None:
-        kind = _fences.END if any(rank.status for rank in self._ranks) else _fences.SUCCESS
+        kind = _fences.END if self._has_failure or (self._command and self._command.status) else _fences.SUCCESS
         await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
     def _on_strays(self) -> dict[str, _transfer.Entries]:
@@ -230,6 +303,8 @@ class Agent:
             return await self._line.ended
         finally:
             self._signal_ranks(signal.SIGKILL)
+            if self._command:
+                self._command.send_signal(signal.SIGKILL)
             server.close()
 
 

@@ -9,6 +9,7 @@ from typing import NoReturn
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
 from mycel._scheduler._calls import UNITS
+from mycel._ranks import _environment, _names
 from mycel._ranks._mounts import Mounts
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
@@ -19,17 +20,20 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
+SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
 Options = argparse.Namespace
 
 
 class _Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
-        raise UsageError(f"{message}; 'mycel help torchrun' shows the usage")
+        raise UsageError(f"{message}; 'mycel help {self.prog}' shows the usage")
 
     def add_torchrun_flag(self, name: str, *short: str, default: str | bool | None = None) -> argparse.Action:
         """It has both spellings and a variable. A default of False makes it a switch."""
         snake = name.replace("-", "_")
         names, given = dict.fromkeys([*short, f"--{name}", f"--{snake}"]), os.environ.get(f"PET_{snake.upper()}")
+        if self.prog != "torchrun":  # The variables are then for the command's own launcher.
+            given = None
         if default is False:
             return self.add_argument(*names, action="store_true", default=given not in (None, "", "0"))
         return self.add_argument(*names, default=given or default)
@@ -85,8 +89,8 @@ def _signals(text: str) -> list[signal.Signals]:
     return [signal.Signals[name] for name in names]
 
 
-def _make_parser() -> _Parser:
-    parser = _Parser(add_help=False)
+def _make_parser(verb: str = "torchrun") -> _Parser:
+    parser = _Parser(verb, add_help=False)
     flag = parser.add_torchrun_flag
     flag("nnodes").type = _host_range
     flag("nproc-per-node").type = _host_ranks
@@ -112,7 +116,10 @@ def _make_parser() -> _Parser:
     for name in ("quiet", "verbose", "help"):  # flags of every command
         parser.add_argument(f"-{name[0]}", f"--{name}", action="store_true")
     parser.add_argument("--gpu-memory", "--gpu_memory", type=_size, default=0)
-    parser.add_argument("--network", action="store_true")
+    for name in ("--network", "--detach", "--grow", "--json"):
+        parser.add_argument(name, action="store_true")
+    parser.add_argument("--name")
+    parser.set_defaults(runs_once=False, gpus=0, host=[])
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -123,6 +130,7 @@ def _split(parser: _Parser, words: list[str]) -> tuple[list[str], list[str]]:
     while rest and rest[0].startswith("-") and (word := rest.pop(0)) != "--":
         name, sign, value = word.partition("=")
         fitting = {action for known, action in actions.items() if known.startswith(name)}
+        fitting = {action for action in fitting if action.dest not in SINCE_1_7} or fitting
         if name in actions or len(fitting) == 1:
             action = actions.get(name) or fitting.pop()
             if action.nargs != 0 and not sign and rest:
@@ -141,6 +149,8 @@ def _check(options: Options) -> None:
                          "and it starts the ranks of all hosts")
     if given(UNSUPPORTED):
         raise UsageError(f"{given(UNSUPPORTED)} isn't supported; --log-dir, --redirects and --tee are")
+    if options.json and not options.detach:
+        raise UsageError("--json needs --detach, since the job's own output has no such form")
     if options.module and options.no_python:
         raise UsageError("--no-python and -m exclude each other")
     if options.gpu_memory and options.nproc_per_node == "cpu":
@@ -148,7 +158,10 @@ def _check(options: Options) -> None:
     if options.standalone and options.nnodes and options.nnodes[0] > 1:
         raise UsageError("--standalone stays on this machine, so it excludes --nnodes above 1")
     is_found = shutil.which(options.script) if options.no_python else options.module or os.path.exists(options.script)
-    if not is_found:
+    may_be_on_lender = options.runs_once and "/" not in options.script
+    if options.runs_once and not is_found and os.path.isfile(options.script):
+        raise UsageError(f"{options.script} isn't an executable on PATH: name its interpreter, or its path after chmod +x")
+    if not is_found and not may_be_on_lender:
         raise UsageError(f"{'program' if options.no_python else 'script'} {options.script} not found")
     for path in options.outputs:
         if os.path.exists(path) and not os.path.isdir(path):
@@ -163,6 +176,9 @@ def _check(options: Options) -> None:
 def _apply_mounts(options: Options) -> None:
     """Below a mount, --send only prefetches, and --output only makes its folder."""
     mounts = options.mounts = Mounts(options.mount)
+    if options.runs_once:
+        _environment.add_mounts(mounts, options.script)
+    mounts.check_count()
     for path in options.outputs:
         if mounts.holds(path) and not mounts.is_writable(path):
             raise UsageError(f"--output names {path}, which is mounted read-only")
@@ -195,7 +211,32 @@ def parse(words: list[str]) -> Options:
     options.script, options.arguments = _find_script(command[0]), command[1:]
     if options.run_path:
         options.no_python = options.module = False
-    options.trust = [name for names in options.trust for name in names.split(",")]
+    return _complete(options)
+
+
+def parse_job(words: list[str]) -> Options:
+    """The same for `mycel job run`, whose flags tools/cli/commands_job.h has checked. `script` is its program."""
+    parser = _make_parser("job run")
+    parser.add_argument("--gpus", type=_count, default=0)
+    parser.add_argument("--host", action="append")
+    flags, command = _split(parser, words)
+    options = parser.parse_args(flags)
+    if not command:
+        parser.error("name a command after --")
+    options.script, options.arguments = command[0], command[1:]
+    options.runs_once = options.no_python = True
+    options.gpus = options.gpus or int(bool(options.gpu_memory))
+    least, most = options.nnodes or (1, 1)
+    if 0 < options.gpus < least:
+        raise UsageError(f"--gpus counts the GPUs of all hosts, so {least} hosts need {least} or more")
+    options.nnodes = least, min(most, options.gpus or most)
+    if project := _environment.find_project():
+        options.mount.insert(0, project)
+    return _complete(options)
+
+
+def _complete(options: Options) -> Options:
+    options.trust, options.host = _names.expand(options.trust), _names.expand(options.host)
     options.reach = _reach.asked(options.folder, options.env, options.network)
     _check(options)
     _apply_mounts(options)

@@ -36,6 +36,7 @@ from mycel._ranks._paths import name_kept_folder, shorten
 from mycel._ranks._payload import Payload, store_program
 from mycel._ranks._placement import Placement
 from mycel._ranks._progress import GroupState, Progress, Report
+from mycel._ranks._survey import Host
 from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
@@ -60,6 +61,7 @@ class Job:
     figures: Figures = dataclasses.field(default_factory=Figures)
     shown_id: str = ""  # of the attempt whose curves the peer has
     unfit: dict[str, str] = dataclasses.field(default_factory=dict)  # reasons, by members' ids
+    unsuited: dict[str, str] = dataclasses.field(default_factory=dict)  # likewise, for the user's environment
     unusable_cards: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # a member's id, a PCI address
 
     def make_logs(self) -> None:
@@ -90,6 +92,7 @@ class Attempt:
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
         self._missed: set[str] = set()
+        self._warnings: set[str] = set()
         self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
         self._started = 0.0
         self._has_joined = False
@@ -121,6 +124,8 @@ class Attempt:
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
                    "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces,
                    "gpu_memory": self._options.gpu_memory}
+        if plan.runs_once:
+            request |= {"runs_once": True, "gpus": self._options.gpus, "title": plain(os.path.basename(self._options.script))}
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         self._placement = Placement(self._job.mesh, request, self._hear_placement)
 
@@ -141,14 +146,18 @@ class Attempt:
             case "ended":
                 self._end(Outcome(text=f"this machine's peer has ended the job: {answer['error']}", is_final=True))
 
-    def _take_places(self, answer: dict[str, Any]) -> None:
-        self.id = answer["job"]
-        cards, first = {row["member"]: row["cards"] for row in answer["hosts"]}, 0
+    def _choose_hosts(self, cards: dict[str, int]) -> list[Host]:
         hosts = [host for host in self._plan.candidates if host.id in cards]
         if hosts != self._plan.hosts:
             say("some hosts are busy, so the plan changes")
             for line in _plan.describe_ranks(hosts, self._plan.has_cards):
                 say(line)
+        return hosts
+
+    def _take_places(self, answer: dict[str, Any]) -> None:
+        self.id = answer["job"]
+        cards, first = {row["member"]: row["cards"] for row in answer["hosts"]}, 0
+        hosts = self._choose_hosts(cards)
         warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
         for host in hosts:
             if warning := warnings[host.id]:
@@ -162,14 +171,13 @@ class Attempt:
             self._streams |= {(rank, stream): Stream(self._options, stream, rank, rank - first, host.name, logs)
                               for rank in node.ranks for stream in (STDOUT, STDERR)}
             first += host.ranks
-        self._progress = Progress([f"rank {rank} on {node.host.name}" for node in self._nodes for rank in node.ranks])
 
     # ---- the agents' messages ----
 
     def _handlers(self, node: Node) -> Handlers:
         methods = (self._on_output, self._on_exited, self._on_raised, self._on_joined, self._on_missed,
                    self._on_report, self._on_stepped, self._on_store, self._on_publish, self._on_log,
-                   self._on_collective_failed, self._on_error_file)
+                   self._on_collective_failed, self._on_error_file, self._on_warn)
         return {method.__name__.removeprefix("_on_"): functools.partial(method, node) for method in methods}
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
@@ -179,6 +187,11 @@ class Attempt:
         writer = "the agent" if local_rank is None else f"rank {node.ranks[local_rank]}"
         for line in plain(text).splitlines():
             log.debug("%s on %s: %s", writer, node.host.name, line)
+
+    def _on_warn(self, _node: Node, local_rank: int, text: str) -> None:
+        if text not in self._warnings:
+            self._warnings.add(text)
+            say(f"warning: {plain(text)}")
 
     def _on_collective_failed(self, node: Node, local_rank: int, code: int) -> None:
         self._on_log(node, f"a collective has failed with error {code} of mycel.h", local_rank)
@@ -336,13 +349,21 @@ class Attempt:
             slow.cancel()
         if self._outcome.done():
             return
-        self._started, self._running = time.time(), set(range(self._nodes[-1].ranks.stop))
-        spare = [host for host in self._plan.candidates if all(node.host is not host for node in self._nodes)]
+        self._started = time.time()
+        self._begin_ranks()
+        self._start_processes()
+        await asyncio.gather(self._watch(), self._spread_output())
+
+    def _begin_ranks(self) -> None:
+        self._running = set(range(self._nodes[-1].ranks.stop))
+        self._progress = Progress([f"rank {rank} on {node.host.name}" for node in self._nodes for rank in node.ranks])
+        spare = [host for host in self._plan.candidates if all(node.host.id != host.id for node in self._nodes)]
         ranks = [rank for node in self._nodes for rank in node.describe_ranks()]
         self._job.figures.begin(ranks, self._plan.left_out, spare)
+
+    def _start_processes(self) -> None:
         for node in self._nodes:
             node.start(self.id, self._nodes)
-        await asyncio.gather(self._watch(), self._spread_output())
 
     def _tell_slow_start(self, lenders: list[Node]) -> None:
         for activity in filter(None, {node.activity for node in lenders}):

@@ -14,6 +14,7 @@ from mycel._ranks import _arguments, _log, _payload, _plan, _remedies, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
+from mycel._ranks._run_once import CommandAttempt
 from mycel._scripts import _launch_modules
 from mycel._scripts._launch import amount, say
 
@@ -38,6 +39,8 @@ class Command:
             host.cards = [card for card in host.cards if (host.id, card.pci) not in self._job.unusable_cards]
             if self._lost.count(host.id) >= MAX_FALSE_STARTS and not host.why:
                 host.why = "was lost at each start"
+            if host.id in self._job.unsuited and not host.why:
+                _survey.give_up_environment(host, self._job.unsuited[host.id])
             host.why = self._job.unfit.get(host.id, host.why)
         plan = _plan.make(hosts, self._options, self._has_cards)
         if not self._options.nnodes and not self._job.restarts:  # only a restart does without a planned host
@@ -74,9 +77,10 @@ class Command:
                         "--send. Name it by another --output, or use --mount")
         for line in payload.mounts.describe() if payload.mounts else ():
             say(line)
-        if sizes or not payload.mounts:
+        if sizes or not (payload.mounts or self._options.runs_once):
             say("sent to these hosts alone: " + ", ".join(f"{name} ({amount(size)})" for name, size in sizes.items()))
-        if not self._options.quiet and (self._options.outputs or not payload.mounts.holds(".")):
+        has_copies = self._options.outputs or not payload.mounts.holds(".")
+        if has_copies and not self._options.quiet and not self._options.runs_once:
             say(_remedies.COPIES)
         for warning in payload.warnings:
             say(warning)
@@ -86,17 +90,22 @@ class Command:
 
     def _tell_plan(self, plan: _plan.Plan) -> None:
         job = self._job
-        _survey.measure_bandwidth(job.mesh, plan.hosts, self._options.dry_run)
-        for line in [*_plan.describe_ranks(plan.hosts, plan.has_cards), *_plan.describe_others(plan)]:
+        if plan.runs_once:
+            head = _plan.describe_command(plan, self._options)
+        else:
+            _survey.measure_bandwidth(job.mesh, plan.hosts, self._options.dry_run)
+            head = _plan.describe_ranks(plan.hosts, plan.has_cards)
+        for line in [*head, *_plan.describe_others(plan)]:
             if not self._options.quiet or isinstance(line, _plan.Alert):
                 say(line)
         if plan.is_local:
             return
-        if not plan.hosts[0].is_local and not self._options.outputs and not self._options.mounts.takes_results:
+        has_results_place = plan.runs_once or self._options.outputs or self._options.mounts.takes_results
+        if not plan.hosts[0].is_local and not has_results_place:
             raise _errors.UsageError(f"rank 0 will run on {plan.hosts[0].name}, so its files would stay there: "
                                      "name the folder that the script writes to, with --output DIR or --mount DIR")
         if not job.payload:
-            job.payload = _payload.Payload(self._options)
+            job.payload = (_payload.CommandPayload if plan.runs_once else _payload.Payload)(self._options)
             self._tell_payload(job.payload)
         if bare := [host for host in plan.hosts if host.needs_packages]:
             size = sum(_launch_modules.sizes_of(job.payload.packages).values())
@@ -118,7 +127,7 @@ class Command:
     def _try(self, plan: _plan.Plan) -> Outcome:
         """The attempt before keeps its places until this one asks, so that no younger job slips in."""
         self._make_folders()
-        before, self._attempt = self._attempt, Attempt(self._job, plan)
+        before, self._attempt = self._attempt, (CommandAttempt if plan.runs_once else Attempt)(self._job, plan)
         try:
             return asyncio.run(self._attempt.run(before.id if before else ""))
         finally:
@@ -148,7 +157,7 @@ def main(words: list[str]) -> int:
     with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
-        options = _arguments.parse(words[1:])
+        options = (_arguments.parse_job if words[0] == "job" else _arguments.parse)(words[1:])
         if options.verbose:
             _log.print_steps()
             log.debug("mycel %s, Python %s, %s", _version.read(), platform.python_version(), platform.platform())

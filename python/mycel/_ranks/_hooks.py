@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from types import ModuleType, TracebackType
 from typing import Any
 
-from mycel._ranks import _rank
+from mycel._ranks import _launchers, _rank
 from mycel._ranks._intercept import Call, Given, intercept, replace
 from mycel._ranks._steps import Steps
 from mycel._scripts import _launch_libraries, _launch_variables, _reports
@@ -72,6 +72,25 @@ def _change_checkpoints(filesystem: ModuleType) -> None:
 
     for name in ("write_data", "finish"):
         intercept(filesystem.FileSystemWriter, name, then_publish)
+
+
+def _check_sampler(module: ModuleType) -> None:
+    """On one host, LOCAL_RANK serves as well as RANK. On several, all hosts would take the same part of the data."""
+    def make(call: Call, given: Given) -> None:
+        call()
+        sampler = given["self"]
+        if sampler.rank != int(_rank.LOCAL_RANK) or sampler.rank == _rank.RANK:
+            return
+        text = ("a DistributedSampler has got the local rank, so the hosts read the same samples. "
+                "Give it RANK and WORLD_SIZE, or leave both out")
+        skips_samples = sampler.num_replicas == _rank.SIZE
+        if skips_samples and "MYCEL_RANKS_LAUNCHED" in os.environ:
+            _rank.refuse(text)
+        # Hosts may rightly read the same samples, as the stages of a pipeline do.
+        if skips_samples or str(sampler.num_replicas) == os.environ.get("LOCAL_WORLD_SIZE"):
+            _rank.warn(text)
+
+    intercept(module.DistributedSampler, "__init__", make)
 
 
 def _change_sharding(fsdp: ModuleType) -> None:
@@ -183,6 +202,9 @@ def _refuse_variable(name: str) -> None:
 
 
 def install() -> None:
+    if _launchers.SIZE:
+        _launchers.install()
+        return
     sys.excepthook = _report_exception
     steps = Steps()
     _reports.sinks[:] = [steps.report]
@@ -196,6 +218,9 @@ def install() -> None:
         changes["torch.distributed.checkpoint.filesystem"] = _change_checkpoints
     if _rank.JOB:
         changes["transformers.trainer"] = _change_trainer
+    if _rank.HOSTS > 1:
+        changes["torch.utils.data.distributed"] = _check_sampler
+        changes |= dict.fromkeys(_launchers.LAUNCHERS, _launchers.warn_of_inner_launcher)
     if _rank.HOSTS > 1 and has_copies:
         _sort_listings()
     if _rank.MIRROR and not _is_mounted("."):

@@ -37,6 +37,7 @@ class Surroundings:
     variables: dict[str, str]
     stand_ins: dict[str, str]  # for tokens
     unsent_variables: list[str]
+    runs_once: bool = False
 
 
 def _is_unchanged(path: str, entry: Entry | None) -> bool:

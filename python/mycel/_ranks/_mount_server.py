@@ -99,7 +99,7 @@ class MountServer:
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
             listener.bind(_fences.name_socket(home))
             listener.listen(socket.SOMAXCONN)
-            settings = {"folders": sorted(options.mounts.folders.items()), "hosts": hosts, "ranks": own_ranks,
+            settings = {"folders": options.mounts.list_rules(), "hosts": hosts, "ranks": own_ranks,
                         "listener": listener.fileno(), "base": os.getcwd(), "kept": _paths.name_kept_folder(job_id),
                         "prefetch": options.prefetched}
             self._process = await asyncio.create_subprocess_exec(

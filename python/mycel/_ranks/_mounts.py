@@ -48,8 +48,11 @@ class Mounts:
             self.add(named, is_writable=not flag.endswith(":ro"))
         self._named = dict(self.folders)
         self._has_hub = False
+        self._environment: set[str] = set()
         if flags:
             self._add_hub_caches()
+
+    def check_count(self) -> None:
         if len(self.points) > MAX_MOUNTS:
             raise LimitReached(f"a job has at most {MAX_MOUNTS} mounts, with those of Hugging Face's caches")
 
@@ -59,10 +62,30 @@ class Mounts:
     def add(self, path: str, is_writable: bool) -> None:
         real = os.path.realpath(path)
         self.folders[real] = is_writable and self.folders.get(real, True)
+        self._add_aliases(path)
+
+    def _add_aliases(self, path: str) -> None:
+        real = os.path.realpath(path)
         as_in_shell = os.path.normpath(os.path.join(os.environ.get("PWD", ""), path))
         for alias in {os.path.abspath(path), os.path.abspath(as_in_shell)} - {real}:
             if os.path.realpath(alias) == real:
                 self.aliases[alias] = real
+
+    def add_needed(self, path: str) -> None:
+        """Makes a folder readable, and leaves it writable if it is so already."""
+        is_new = not self.holds(path)
+        self._add_aliases(path)
+        if is_new:
+            self.folders[os.path.realpath(path)] = self._named[os.path.realpath(path)] = False
+
+    def add_environment(self, path: str) -> None:
+        """It is read-only also within the project, unless it is the project."""
+        real = os.path.realpath(path)
+        self._add_aliases(path)
+        if real not in self.folders:
+            if not any(is_within(folder, real) for folder in self.folders.keys() - self._environment):
+                self._environment.add(real)
+            self.folders[real] = self._named[real] = False
 
     def _add_hub_caches(self) -> None:
         """The folder above them has the tokens, and stays here."""
@@ -88,7 +111,15 @@ class Mounts:
         for folder in sorted(self.folders):
             if not any(is_within(folder, point) for point in points):
                 points.append(folder)
-        return points
+        return sorted(points, key=self._environment.__contains__)
+
+    def select_points(self, with_environment: bool) -> list[str]:
+        """A host with an environment of its own mounts only the first points."""
+        return [point for point in self.points if with_environment or point not in self._environment]
+
+    def list_rules(self) -> list[tuple[str, bool]]:
+        """Each folder comes after those that hold it."""
+        return [(folder, self.folders[folder]) for folder in dict.fromkeys([*self.points, *sorted(self.folders)])]
 
     def _find_innermost(self, path: str) -> str:
         real = os.path.realpath(path)

@@ -9,7 +9,7 @@ import tempfile
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error
-from mycel._ranks import _console, _figures, _output, _start, _survey, _transfer
+from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._line import Handlers, Line
 from mycel._ranks._log import log
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
 MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
+ANY_PYTHON = "-"
 
 
 class Unfit(Exception):
@@ -45,20 +46,28 @@ class Node:
         with theirs:
             if self.host.is_local:
                 words = [sys.executable, _start.__file__, "agent", str(theirs.fileno()), home]
-                self._cleanup.enter_context(subprocess.Popen(words, pass_fds=[theirs.fileno()], start_new_session=True))
+                before, variables = _own_gpus.confine(home) if self._options.runs_once else ([], None)
+                self._cleanup.enter_context(subprocess.Popen(before + words, env=variables, pass_fds=[theirs.fileno()],
+                                                             start_new_session=True))
             else:
-                words = [WORKER_WORD, _survey.reach_of(self._options)]
-                if self._options.mounts:
-                    words = [MOUNTED_WORKER_WORD, words[1], "\n".join(self._options.mounts.points)]
-                words += [sys.prefix] * self._job.mesh._roster.is_own_machine()
                 self._job.mesh.command("worker_open", file=theirs.fileno(), member=self.host.id, connection=job_id,
-                                       program=words, stored=stored)
+                                       program=self._worker_words(), stored=stored)
         self._cleanup.callback(self._inbox.clear)
         self._cleanup.callback(self._hang_up, ours.dup())
         self.line = Line(*await asyncio.open_unix_connection(sock=ours), {**handlers, "piece": self._inbox.add_piece})
         self._cleanup.callback(self.line.close, "it was given up")
         if self._options.verbose:
             self.line.tell("verbose")
+
+    def _worker_words(self) -> list[str]:
+        words = [WORKER_WORD, _survey.reach_of(self._options)]
+        if self._options.mounts:
+            words = [MOUNTED_WORKER_WORD, words[1], "\n".join(self._options.mounts.select_points(not self.host.lent_cause))]
+        if self._options.runs_once and not self.host.lent_cause:
+            words.append(ANY_PYTHON)
+        elif self._job.mesh._roster.is_own_machine():
+            words.append(sys.prefix)
+        return words
 
     def open_folder_channel(self, job_id: str) -> socket.socket:
         """For the server of the mounted folders. `close` cuts it here, even if the lender can't be reached."""
@@ -108,14 +117,16 @@ class Node:
     async def prepare(self, output: _output.Output | None) -> None:
         """Checks its PyTorch, and sends the files that it hasn't kept from the last job."""
         assert self._job.payload
-        self._judge(await self.line.ask("probe", has_cards=bool(self._cards)))
+        if not self._options.runs_once:
+            self._judge(await self.line.ask("probe", has_cards=bool(self._cards)))
         entries, copied = self._job.payload.entries(), []
         for folder in output.folders if output else []:
             if not await self._shares_disk(folder.path):
                 copied.append(folder.path)
                 entries |= {f"{folder.path[1:]}/{name}": entry for name, entry in folder.replica.known.items()}
                 folder.copies[self.number] = _output.Copy(self.host.name, self.line, self._inbox)
-        surroundings = self._job.payload.surroundings() | {"outputs": copied, "umask": _transfer.read_umask()}
+        surroundings = self._job.payload.surroundings(with_environment=not self.host.lent_cause)
+        surroundings |= {"outputs": copied, "umask": _transfer.read_umask()}
         names = (await self.line.ask("offer", rows=entries, surroundings=surroundings))["names"]
         wanted = {name: entries[name] for name in names}
         self.activity = f"gets {amount(sum(entry.size for entry in wanted.values()))} of files"
@@ -125,13 +136,21 @@ class Node:
                 raise Error(f"/{name} has changed while it was being sent")
             del wanted[name]
         await self.line.ask("settle", names=list(wanted))
+        if self._options.runs_once and not self.host.lent_cause and _environment.is_activated():
+            await self._try_environment()
         self.activity = ""
+
+    async def _try_environment(self) -> None:
+        found = await self.line.ask("try_environment", needs=_environment.describe_needs())
+        if cause := plain(found["why"] or _environment.judge_libc(found["libc"])):
+            self._job.unsuited[self.host.id] = cause
+            raise Unfit(f"can't run your environment, since {cause}")
 
     # ---- its ranks ----
 
     def describe_ranks(self) -> list[_figures.Rank]:
         cards = [plain(card.name) for card in self._cards] or [counted(self.host.cpus, "processor")] * len(self.ranks)
-        return [_figures.Rank(self.host.id, card) for card in cards]
+        return [_figures.Rank(self.host.id, card) for card in cards[:len(self.ranks)]]
 
     def _command(self) -> list[str]:
         """The agent puts its Python in the place of an empty first word."""
@@ -162,14 +181,33 @@ class Node:
         for local_rank, rank in enumerate(self.ranks):
             has_terminal = self.host.is_local and not _console.is_filtered(options, local_rank)
             rows.append((rank, _console.logged_streams(options, local_rank) if has_terminal else STDOUT | STDERR))
-        written = [folder for folder, is_writable in options.reach.folders if is_writable]
-        sent = [os.path.abspath(os.path.expanduser(path)) for path in options.send]
-        mounted = [] if nodes[-1].host.is_local else options.mounts.points
         self.line.tell("start", words=self._command(), variables=self._variables(job_id, nodes), ranks=rows,
                        cards=[(card.index, card.pci) for card in self._cards], is_virtual=options.virtual_local_rank,
-                       folders={"output": _output.find_outermost(options.outputs), "written": written,
-                                "mounted": mounted,
-                                "read": sent + [folder for folder, _ in options.reach.folders]})
+                       folders=self._common_folders(nodes))
+
+    def _common_folders(self, nodes: list["Node"]) -> dict[str, list[str]]:
+        options = self._options
+        sent = [os.path.abspath(os.path.expanduser(path)) for path in options.send]
+        return {"output": _output.find_outermost(options.outputs),
+                "mounted": [] if nodes[-1].host.is_local else options.mounts.points,
+                "written": [folder for folder, is_writable in options.reach.folders if is_writable],
+                "read": sent + [folder for folder, _ in options.reach.folders]}
+
+    def start_command(self, variables: dict[str, str]) -> None:
+        """For `job run`. Its launchers get their hooks if there are any `variables`."""
+        relayed = _console.logged_streams(self._options, 0) if self.host.is_local else STDOUT | STDERR
+        self.line.tell("start_command", words=self._command(), variables=variables, relayed=relayed)
+
+    def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int, **launch: object) -> None:
+        """The ranks of a command's launcher. The agent sees only the job's GPUs."""
+        variables = self._variables(job_id, nodes)
+        variables["MYCEL_RANKS_LAUNCHED"] = "1"
+        variables.pop("OMP_NUM_THREADS", None)  # The launcher has set it.
+        variables |= {"TORCHELASTIC_RESTART_COUNT": str(self._job.restarts + restart), "LOCAL_SIZE": str(len(self.ranks)),
+                      "CROSS_RANK": str(self.number), "CROSS_SIZE": str(len(nodes))}  # the last three for DeepSpeed
+        self.line.tell("start", words=words, variables=variables, ranks=[(rank, STDOUT | STDERR) for rank in self.ranks],
+                       cards=[(index, card.pci) for index, card in enumerate(self._cards)],
+                       folders=self._common_folders(nodes), **launch)
 
     async def fetch_strays(self, folder: str, since: float) -> None:
         """Keeps the files that its ranks wrote outside of --output, unless this machine's ranks wrote them, too."""
@@ -189,5 +227,6 @@ class Node:
         for name, entry in wanted.items():
             self._inbox.place(name, entry, os.path.join(top, names[name].lstrip("/")))
         shown = ", ".join(sorted(names.values())[:MAX_NAMED]) + ", ..." * (len(names) > MAX_NAMED)
-        say(f"only ranks on {self.host.name} wrote {plain(shown)}, outside of --output. "
+        shared = "the mounted folders" if self._options.mounts else "--output"
+        say(f"only ranks on {self.host.name} wrote {plain(shown)}, outside of {shared}. "
             f"{top} has {counted(len(names), 'file')}")

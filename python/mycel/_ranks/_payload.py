@@ -15,7 +15,7 @@ from py_compile import PycInvalidationMode
 from mycel._base import _version
 from mycel._base._library import library
 from mycel._mesh import Mesh
-from mycel._ranks import _transfer
+from mycel._ranks import _environment, _transfer
 from mycel._ranks._arguments import Options
 from mycel._ranks._output import is_secret, warn_of_unreadable
 from mycel._ranks._paths import KEPT_PREFIX
@@ -139,15 +139,15 @@ class Payload:
         return {str(path)[1:]: _transfer.Entry(_transfer.FOLDER) if path.is_dir() else _transfer.file_entry(path.stat())
                 for paths in self.groups.values() for path in paths if path.exists()}
 
-    def surroundings(self) -> dict[str, object]:
+    def surroundings(self, with_environment: bool) -> dict[str, object]:
         """The fields of mycel/_ranks/_mirror.py."""
         shared = {name: value for name, value in os.environ.items() if _is_shared(name)}
-        reach = self._options.reach
+        reach, points = self._options.reach, self.mounts.select_points(with_environment)
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
                 "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
                 "unsent_variables": _launch_variables.list_unsent(),
-                "mounts": self.mounts.aliases | {point: point for point in self.mounts.points}}
+                "mounts": self.mounts.aliases | {point: point for point in points}}
 
     @functools.cached_property
     def packages(self) -> _launch_modules.Packages:
@@ -159,6 +159,28 @@ class Payload:
         """The hashes of Python's folder and of theirs."""
         folders = _launch_modules.store_folders(mesh, self.packages, self._search.modules)
         return [found for name, found in folders.items() if has_cards or not name.startswith("gpu-")]
+
+
+class CommandPayload(Payload):
+    """For `job run`, whose code is mounted. It sends only what --send names outside of the mounts."""
+
+    def __init__(self, options: Options) -> None:
+        self._options, self.mounts, self.arguments = options, options.mounts, options.arguments
+        self.groups = _launch._named_paths(options.send, _check_readable)
+        self._import_folders = []
+        self.warnings = []
+        if options.nnodes[1] > 1:
+            os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))
+        if not self.mounts.holds("."):
+            self.warnings.append(f"warning: other hosts don't see {os.getcwd()}, since your home and the system's folders "
+                                 "aren't mounted unasked. Start the job in a project's folder, or add --mount")
+        if withheld := [name for name in _environment.list_secret_variables() if name not in dict(options.reach.env)]:
+            self.warnings.append(f"note: other hosts get your variables, but for {', '.join(withheld)}; --env passes one")
+
+    def surroundings(self, with_environment: bool) -> dict[str, object]:
+        variables = {"PYTHONPATH": ""} | _environment.collect_variables(with_environment) | dict(self._options.reach.env)
+        return super().surroundings(with_environment) | {"variables": variables, "unsent_variables": [],
+                                                         "runs_once": True}
 
 
 def _library_path() -> pathlib.Path:

@@ -1,10 +1,11 @@
-"""The plan of a job: the hosts that may take part, their ranks, and the text that says so. Pure."""
+"""The plan of a job: the hosts that may take part, their ranks, and the text that says so."""
 import collections
 import dataclasses
+import sys
 from collections.abc import Iterator
 
 from mycel._base._errors import LimitReached
-from mycel._ranks import _torch_version
+from mycel._ranks import _environment, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
 from mycel._ranks._survey import Host, judge_torch
 from mycel._scripts._launch import amount
@@ -33,11 +34,12 @@ class Plan:
     least: int
     most: int
     has_cards: bool
+    runs_once: bool = False
 
     @property
     def hosts(self) -> list[Host]:
-        """Those that it gets if none is busy."""
-        return self.candidates[:self.most]
+        """Those that it gets if none is busy. A command that runs once may get any."""
+        return self.candidates if self.runs_once else self.candidates[:self.most]
 
     @property
     def is_local(self) -> bool:
@@ -84,10 +86,34 @@ def _give_ranks(host: Host, wanted: int | str | None, has_cards: bool) -> None:
                            "give --nproc-per-node a number")
 
 
+def _plan_command(hosts: list[Host], options: Options) -> Plan:
+    """For `job run`. A host's `ranks` are the most GPUs that it could give."""
+    least, most = options.nnodes
+    # A lending peer on this machine keeps the turns for its GPUs.
+    lent = {card.pci for host in hosts if host.shares_machine and not host.why for card in host.cards}
+    hosts[0].cards = [card for card in hosts[0].cards if card.pci not in lent]
+    present = [host for host in hosts if not host.why]
+    has_absent = any(host.may_return for host in hosts)
+    for host in present:
+        host.ranks = min(len(host.cards), options.gpus, MAX_HOST_RANKS) if options.gpus else 1
+    for host in present:
+        partners = sorted((other.ranks for other in present if other is not host), reverse=True)[:most - 1]
+        if not host.ranks or host.ranks + sum(partners) < options.gpus:
+            verb = "has" if host.is_local else "lends"
+            host.why = host.no_card or f"{verb} {counted(host.ranks, 'usable GPU')}"
+            if host.ranks:
+                host.why += f", too few for {options.gpus} on {counted(most, 'host')} (--nnodes)"
+            host.may_return = bool(host.ranks) and most > 1 and has_absent
+    candidates = [host for host in hosts if not host.why][:MAX_CANDIDATES]
+    return Plan(candidates, [host for host in hosts if host.why], least, most, bool(options.gpus), runs_once=True)
+
+
 def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> Plan:
     """`hosts` begins with this machine. A restart passes the first plan's `has_cards`."""
     for host in hosts:
         _drop_small_gpus(host, options.gpu_memory)
+    if options.runs_once:
+        return _plan_command(hosts, options)
     here, taken = hosts[0], {card.pci for card in hosts[0].cards}
     for host in hosts[1:]:
         if host.site != here.site and not options.trust and not options.nnodes:
@@ -152,8 +178,33 @@ def describe_ranks(hosts: list[Host], has_cards: bool) -> Iterator[str]:
                "--max-restarts starts the job again")
 
 
+def _describe_environment(host: Host) -> str:
+    if host.lent_cause:
+        return f"in its lent environment, since {host.lent_cause}"
+    return f"in your environment {sys.prefix}" if _environment.is_activated() else "with its system's programs"
+
+
+def describe_place(host: Host) -> str:
+    """The place that a command has got."""
+    gpus = ", ".join(f"{count} x {name}" for name, count in collections.Counter(card.name for card in host.cards).items())
+    return f"{host.name}, with {gpus or counted(host.cpus, 'processor')}, {_describe_environment(host)}"
+
+
+def describe_command(plan: Plan, options: Options) -> Iterator[str]:
+    hosts = counted(plan.most, "host") if plan.least == plan.most else f"{plan.least} to {plan.most} hosts"
+    if options.gpus:
+        yield f"the command gets {counted(options.gpus, 'free GPU')} on {hosts} of these:"
+    else:
+        yield f"without --gpus, the command gets processors and no GPU, on {hosts} of these:"
+    by_environment = collections.defaultdict(list)
+    for host in plan.candidates:
+        by_environment[_describe_environment(host)].append(host)
+    for environment, alike in by_environment.items():
+        yield f"  {names_of(alike)}: {environment}"
+
+
 def describe_others(plan: Plan) -> Iterator[str]:
-    if spare := plan.candidates[plan.most:]:
+    if spare := plan.candidates[len(plan.hosts):]:
         limit = f"{names_of(spare)}, since --nnodes allows {counted(plan.most, 'host')}"
         yield Alert(f"left out: {limit}") if plan.is_local else f"spare: {limit}"
     by_reason = collections.defaultdict(list)

@@ -7,6 +7,8 @@ import importlib.util
 import json
 import os
 import pathlib
+import platform
+import subprocess
 from types import ModuleType
 
 
@@ -27,6 +29,33 @@ def find_vendor() -> str:
     """Of the cards that it is built for, as in a device's name. Empty: it is built for none."""
     build = _read_build()
     return "amd" if build.get("hip") else "nvidia" * bool(build.get("cuda"))
+
+
+def find_cuda_version() -> int:
+    """The major version that it is built for, or 0."""
+    return int(str(_read_build().get("cuda") or 0).partition(".")[0])
+
+
+def _find_driver_version() -> int:
+    """The newest major version of CUDA that this host's driver runs; 0: unknown."""
+    version = ctypes.c_int()
+    try:
+        ctypes.CDLL("libcuda.so.1").cuDriverGetVersion(ctypes.byref(version))
+    except (OSError, AttributeError):
+        return 0
+    return version.value // 1000
+
+
+def try_environment(python: str, version: list[int], machine: str, cuda: int) -> str:
+    """The reason why the starter's mounted environment doesn't suit this host; else an empty text."""
+    if machine != platform.machine():
+        return f"its processor is {platform.machine()}"
+    if "MYCEL_CARDS" in os.environ and 0 < _find_driver_version() < cuda:
+        return f"its driver is too old for your PyTorch's CUDA {cuda}"
+    trial = f"import sys, ctypes, zlib; sys.exit(list(sys.version_info[:2]) != {version})"
+    if not os.access(python, os.X_OK) or subprocess.run([python, "-S", "-c", trial], check=False).returncode:
+        return "your Python {}.{} doesn't run on its system".format(*version)
+    return ""
 
 
 def _find_address(torch: ModuleType, index: int) -> str:

@@ -13,6 +13,7 @@ from mycel._ranks._console import STDERR, STDOUT
 from mycel._ranks._line import Line
 from mycel._ranks._log import log
 
+COMMAND = -1  # in place of a local rank: the command of `job run`
 PR_SET_PDEATHSIG = 1
 READ_BYTES = 1 << 16
 MAX_ECHOED_BYTES = 16 << 20
@@ -58,12 +59,13 @@ class RankProcess:
     torchrun's workers, it leads a session."""
 
     def __init__(self, line: Line, local_rank: int, words: list[str], variables: dict[str, str], relayed: int,
-                 prefix: str) -> None:
+                 prefix: str, folder: str | None = None) -> None:
         self._line, self._local_rank, self._prefix = line, local_rank, prefix
-        self._rank, self._error_path = variables["RANK"], variables[ERROR_FILE]
+        self._rank, self._error_path = variables.get("RANK", "-"), variables.get(ERROR_FILE, "")
         self.ended = asyncio.Event()
         output, errors = (subprocess.PIPE if relayed & stream else None for stream in (STDOUT, STDERR))
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
+                                         stdin=subprocess.DEVNULL if local_rank == COMMAND else None, cwd=folder,
                                          preexec_fn=_die_with_parent)
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self._exited = asyncio.Event()

@@ -35,7 +35,7 @@ def short_address(path: str) -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def _call(verb: str, timeout: float | None, fields: dict[str, object]) -> Iterator[socket.socket]:
+def call(verb: str, timeout: float | None, fields: dict[str, object]) -> Iterator[socket.socket]:
     with socket.socket(socket.AF_UNIX) as line, short_address(AGENT) as address:
         line.connect(address)
         line.settimeout(timeout)
@@ -45,16 +45,21 @@ def _call(verb: str, timeout: float | None, fields: dict[str, object]) -> Iterat
 
 def tell(verb: str, **fields: object) -> None:
     """As `ask`, but it waits for no answer."""
-    with _call(verb, None, fields):
+    with call(verb, None, fields):
         pass
 
 
 def ask(verb: str, timeout: float | None = None, **fields: object) -> object:
     """OSError: the job has ended, or the time is over."""
-    with _call(verb, timeout, fields) as line, line.makefile("rb") as answers:
+    with call(verb, timeout, fields) as line, line.makefile("rb") as answers:
         if answer := answers.readline():
             return json.loads(answer)
     raise ConnectionError("the job of mycel torchrun has ended")
+
+
+def warn(text: str) -> None:
+    """The command shows it once for all ranks."""
+    ask("warn", text=text)
 
 
 def log(text: str) -> None:

@@ -15,7 +15,7 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error
 from mycel._mesh import Mesh
-from mycel._ranks import _probe, _torch_version
+from mycel._ranks import _environment, _probe, _torch_version
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
@@ -55,6 +55,8 @@ class Host:
     memory_bytes: int = 0
     versions: dict[str, str] = dataclasses.field(default_factory=dict)
     needs_packages: bool = False
+    lends_python: bool = False
+    lent_cause: str = ""  # the reason why `job run` takes that in place of the user's environment
     may_rest: bool = False
     bits_per_second: float = 0
     ranks: int = 0
@@ -103,7 +105,12 @@ def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
     capacities = {card["bit"]: card.get("capacity_bytes", 0) for card in offer["cards"]}
     for card in host.cards:
         card.capacity_bytes = capacities.get(card.bit, 0)
-    host.cpus, host.versions = len(os.sched_getaffinity(0)), _own_versions()
+    host.versions = _own_versions()
+
+
+def _read_cards(rows: list[dict[str, Any]]) -> list[Card]:
+    return [Card(plain(row["name"]), plain(row["pci"]).lower(), int(row["memory_bytes"]), int(row["bit"]),
+                 capacity_bytes=int(row.get("capacity_bytes", 0))) for row in rows]
 
 
 def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own_machine: bool) -> None:
@@ -115,6 +122,9 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
         return
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
+    if options.runs_once:
+        _describe_for_command(host, offer, options)
+        return
     cards = offer["cards"]
     if offer["python"] is None:
         host.versions, host.needs_packages = _own_versions(), not is_own_machine
@@ -125,12 +135,31 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
                             "mycel lend tasks --lend-python DIR")
     else:
         host.versions = {plain(name): plain(version) for name, version in offer["python"].items()}
-    host.cards = [Card(plain(card["name"]), plain(card["pci"]).lower(), int(card["memory_bytes"]), int(card["bit"]),
-                       capacity_bytes=int(card.get("capacity_bytes", 0))) for card in cards]
+    host.cards = _read_cards(cards)
     if "torch" in host.versions:  # else the agent finds out
         host.why = judge_torch(host.versions["torch"], options)
     if "torch" in host.versions and "Python" not in host.versions:  # An offer names only versions from 3.10 on.
         host.why = "lends a Python before 3.10, and ranks need 3.10 or newer"
+
+
+def give_up_environment(host: Host, cause: str) -> None:
+    if host.lends_python:
+        host.lent_cause = cause
+    else:
+        host.why = f"can't run your environment, since {cause}, and lends none (mycel lend tasks --lend-python DIR)"
+
+
+def _describe_for_command(host: Host, offer: dict[str, Any], options: Options) -> None:
+    """`job run` takes the peers' word for their GPUs, since its command may not use PyTorch."""
+    cards = offer["cards"] if options.gpus else []
+    vendor = _probe.find_vendor()
+    suited = [card for card in cards if card["device"].startswith(vendor)]
+    host.lends_python = offer["python"] is not None
+    if host.lends_python and not _environment.is_activated():
+        host.lent_cause = "you have activated none"
+    elif cards and not suited and not host.is_local:
+        give_up_environment(host, "your PyTorch isn't built for its GPUs")
+    host.cards = _read_cards(cards if host.lent_cause else suited)
 
 
 def reach_of(options: Options) -> str:
@@ -158,7 +187,12 @@ def _name_reach_flags(mesh: Mesh, options: Options, host: Host) -> None:
 
 def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None:
     if host.is_local:
-        _describe_this_machine(host, mesh.command("ranks_survey", member=host.id)["offer"])
+        offer = mesh.command("ranks_survey", member=host.id)["offer"]
+        host.cpus = len(os.sched_getaffinity(0))
+        if options.runs_once:
+            _describe_for_command(host, offer, options)
+        else:
+            _describe_this_machine(host, offer)
         return
     try:
         offer = _fetch_offer(mesh, host, reach_of(options))
@@ -175,6 +209,8 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
 
 def _name_novelty(options: Options) -> str:
     """A wish of the job that members of 1.6 don't know; else an empty text."""
+    if options.runs_once:
+        return "job run"
     if options.gpu_memory:
         return "--gpu-memory"
     return "--mount" if options.mounts else ""
@@ -188,13 +224,18 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     novelty = _name_novelty(options)
     if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
         raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
+    named = {mesh.member(name).key.hex() for name in options.host}
     for row in answer["peers"]:
         is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
         if row["state"] == "left" or (options.standalone and not is_wanted):
             continue
         host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"])
         host.shares_machine = row["same_host"] and not row["self"]
-        if not is_wanted:
+        if named and host.id not in named:
+            if not host.is_local:
+                continue
+            host.why = "isn't named in --host"
+        elif not is_wanted:
             host.lacks_trust = True
             host.why = "isn't named in --trust" if row["trusted"] else "isn't trusted"
         elif options.standalone and not host.is_local:

@@ -1,0 +1,142 @@
+"""The user's side of `mycel job run`: the project, the activated environment, and the variables that a command gets.
+
+The job's command runs in that environment's Python (tools/torchrun.c), so `sys` describes it.
+"""
+import importlib.metadata
+import json
+import os
+import pathlib
+import platform
+import re
+import shutil
+import site
+import subprocess
+import sys
+import urllib.parse
+from collections.abc import Iterator
+
+from mycel._ranks import _probe
+from mycel._ranks._mounts import Mounts, is_system
+from mycel._scripts import _launch_secrets
+from mycel._workers._world import is_within
+
+# These describe the starter's machine or login. A host has its own.
+MACHINE_VARIABLE = re.compile(
+    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
+    r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME|PROXY|proxy)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL"
+    r"|DISPLAY|XAUTHORITY|HOSTNAME|TMPDIR|TMP|TEMP|PWD|OLDPWD|SHLVL|MAIL|LS_COLORS|_")
+# These belong to the activated environment, so a host with its own doesn't get them.
+ENVIRONMENT_VARIABLE = re.compile(r"PATH|LD_.*|VIRTUAL_ENV.*|_?CONDA_.*|PYTHONHOME|CUDA_(HOME|PATH)|ROCM_(HOME|PATH)")
+SECRET_VARIABLE = re.compile(r"(.*_)?(KEY|APIKEY|PASS|PASSWD|PASSPHRASE|CREDENTIALS?|AUTH|PAT)|.*(PASSWORD|SECRET).*")
+SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
+
+
+def is_activated() -> bool:
+    return not is_system(os.path.realpath(sys.prefix)) or bool(site.ENABLE_USER_SITE and site.USER_SITE in sys.path)
+
+
+def _may_mount_unasked(folder: str) -> bool:
+    real = os.path.realpath(folder)
+    holds_home = is_within(os.path.realpath(os.path.expanduser("~")), real)
+    return os.path.isdir(real) and not is_system(real) and not holds_home
+
+
+def find_project() -> str:
+    """The Git repository's root, or else the working folder, as a relative path. Empty: neither may be mounted."""
+    here = pathlib.Path.cwd()
+    for folder in (here, *here.parents):
+        if (folder / ".git").exists() and _may_mount_unasked(str(folder)):
+            return os.path.relpath(folder)
+    return "." if _may_mount_unasked(".") else ""
+
+
+# ---- folders ----
+
+def _find_editable_packages() -> Iterator[str]:
+    for package in importlib.metadata.distributions():
+        origin = json.loads(package.read_text("direct_url.json") or "{}")
+        if origin.get("dir_info", {}).get("editable"):
+            yield urllib.parse.unquote(urllib.parse.urlparse(origin["url"]).path)
+
+
+def _find_installations(program: str) -> Iterator[str]:
+    """The folders of a program and of each link on the way to it. For a Python, they are whole installations."""
+    while True:
+        folder = os.path.dirname(program)
+        top = pathlib.Path(folder).parent
+        is_python = (top / "pyvenv.cfg").exists() or any(top.glob("lib/python3*/os.py"))
+        yield str(top) if is_python else folder
+        if not os.path.islink(program):
+            return
+        program = os.path.normpath(os.path.join(folder, os.readlink(program)))
+
+
+def _find_libraries(program: str) -> list[str]:
+    if is_system(os.path.realpath(program)) or not shutil.which("ldd"):
+        return []
+    listed = subprocess.run(["ldd", program], capture_output=True, text=True, errors="replace", check=False).stdout
+    return re.findall(r"=> (/.*)/[^/]* \(0x", listed)
+
+
+def add_mounts(mounts: Mounts, command: str) -> None:
+    """Adds, read-only, the environment and what else the command's program needs."""
+    program = os.path.abspath(shutil.which(command) or command)
+    environment = [sys.prefix, sys.base_prefix, *_find_installations(sys.executable)]
+    if site.USER_SITE in sys.path:
+        environment += [site.getusersitepackages(), f"{site.getuserbase()}/bin"]
+    for folder in filter(_may_mount_unasked, environment):
+        mounts.add_environment(folder)
+    further = [*sys.path, *_find_editable_packages()]
+    if os.path.exists(program):
+        further += [*_find_installations(program), *_find_libraries(program)]
+    if os.path.exists(own_python := os.path.join(find_project() or ".", ".venv/bin/python")):  # for `uv run`
+        further += _find_installations(os.path.abspath(own_python))
+    for folder in filter(_may_mount_unasked, further):
+        mounts.add_needed(folder)
+
+
+# ---- the host's system ----
+
+def describe_needs() -> dict[str, object]:
+    """For a lender's agent, which tries the environment (`try_environment` in _probe.py)."""
+    return {"python": sys.executable, "version": list(sys.version_info[:2]), "machine": platform.machine(),
+            "cuda": _probe.find_cuda_version()}
+
+
+def judge_libc(version: str) -> str:
+    """The reason why the environment's packages don't suit that glibc; else an empty text."""
+    def number(text: str) -> tuple[int, ...]:
+        return tuple(map(int, re.findall(r"\d+", text)))
+
+    own = platform.libc_ver()[1]
+    if number(version) >= number(own):
+        return ""
+    for package in importlib.metadata.distributions():
+        tags = package.read_text("WHEEL") or ""
+        needs = re.findall(r"manylinux_(\d+_\d+)", tags)
+        is_built_here = "-linux_" in tags and (package.read_text("INSTALLER") or "").strip() != "conda"
+        if is_built_here or (needs and min(map(number, needs)) > number(version)):
+            return f"its glibc {version} is older than that of your package {package.metadata['Name']}"
+    return ""
+
+
+# ---- variables ----
+
+def _is_secret(name: str) -> bool:
+    has_secret_name = _launch_secrets.VARIABLE.fullmatch(name) or SECRET_VARIABLE.fullmatch(name)
+    return bool(has_secret_name or SECRET_VALUE.search(os.environ[name]))
+
+
+def list_secret_variables() -> list[str]:
+    return sorted(name for name in os.environ if _is_secret(name) and not MACHINE_VARIABLE.fullmatch(name))
+
+
+def collect_variables(with_environment: bool) -> dict[str, str]:
+    """Nothing watches which variables a command reads, so it gets all but the secret ones and this machine's."""
+    variables = {}
+    for name, value in os.environ.items():
+        if MACHINE_VARIABLE.fullmatch(name) or _is_secret(name):
+            continue
+        if with_environment or not ENVIRONMENT_VARIABLE.fullmatch(name):
+            variables[name] = value
+    return variables

@@ -1,0 +1,100 @@
+"""The hooks in a command of `mycel job run` that spans hosts: its launchers hand their ranks to the job."""
+import json
+import os
+import sys
+from collections.abc import Callable
+from types import ModuleType
+
+from mycel._ranks import _rank
+from mycel._ranks._intercept import Call, Given, intercept, replace
+from mycel._scripts import _launch_libraries
+
+LAUNCHERS = ("torch.distributed.launcher.api", "deepspeed.launcher.runner")
+SIZING_MODULES = ("torch.distributed.run", "accelerate.commands.launch")
+# The number of the job's GPUs, or without any of its hosts. Only its command has the variable, and no rank.
+SIZE = int(os.environ.get("MYCEL_RANKS_LAUNCH_SIZE", 0))
+
+
+def _launch(count: int, words: list[str], **options: object) -> int:
+    """Returns the launch's exit status. The ranks' output becomes this process's, which a script may have redirected."""
+    request = {"count": count, "words": words, "folder": os.getcwd(), "variables": dict(os.environ),
+               "python": sys.executable, **options}
+    sys.stdout.flush()
+    with _rank.call("launch", None, request) as line, line.makefile("rb") as answers:
+        for answer in map(json.loads, answers):
+            if "status" in answer:
+                return int(answer["status"])
+            stream = sys.stdout if answer["stream"] == 1 else sys.stderr
+            stream.write(answer["text"])
+            stream.flush()
+    return 1  # The job has ended.
+
+
+def _launch_for_pytorch(_call: Call, given: Given) -> dict[int, None]:
+    """torchrun, torch.distributed.launch and Accelerate all end in this function."""
+    config, program, arguments = given["config"], given["entrypoint"], list(map(str, given["args"]))
+    if getattr(program, "__name__", "") == "run_script_path":  # --run-path
+        program = sys.executable
+    if not isinstance(program, str):
+        _rank.refuse("the launcher starts a function, and only programs span hosts: run the job without --nnodes")
+    nodes = min(config.max_nodes, max(SIZE // config.nproc_per_node, config.min_nodes))
+    count = nodes * config.nproc_per_node
+    if getattr(config.logs_specs, "_redirects", 0) or getattr(config.logs_specs, "_tee", 0):
+        _rank.warn("on several hosts, the launcher's --redirects and --tee write no files, and all ranks' output is shown")
+    for restart in range(config.max_restarts + 1):
+        if not _launch(count, [program, *arguments], is_virtual=getattr(config, "virtual_local_rank", False),
+                       restart=restart):
+            return dict.fromkeys(range(count))
+    sys.exit(1)
+
+
+def _change_deepspeed(runner: ModuleType) -> None:
+    def main(_call: Call, given: Given) -> None:
+        flags = runner.parse_args(given["args"])
+        if flags.exclude or flags.autotuning:
+            _rank.refuse("DeepSpeed's --exclude and --autotuning don't span hosts")
+        count = SIZE
+        if flags.num_gpus > 0:
+            count = flags.num_gpus * max(flags.num_nodes, 1)
+        elif ":" in flags.include:  # as in a:0,1@b:0
+            count = flags.include.count(",") + flags.include.count("@") + 1
+        words = [] if flags.no_python else [sys.executable, "-u"]
+        if flags.module:
+            words.append("-m")
+        words.append(flags.user_script)
+        if not flags.no_local_rank:
+            words.append("--local_rank=${local_rank}")
+        if status := _launch(count, words + flags.user_args):
+            sys.exit(status)
+
+    intercept(runner, "main", main)
+
+
+def _count_all_gpus(module: ModuleType) -> None:
+    """Only the code that sizes a launch hears the job's number. Any other would try to use these GPUs here."""
+    count_here: Callable[[], int] = module.device_count
+
+    def device_count() -> int:
+        caller = getattr(sys._getframe(1).f_globals.get("__spec__"), "name", "")
+        count = count_here()
+        return SIZE if count and caller in SIZING_MODULES else count
+
+    replace(module, "device_count", device_count)
+
+
+def warn_of_inner_launcher(launcher: ModuleType) -> None:
+    """For a rank of a job on several hosts."""
+    def launch(call: Call, _given: Given) -> object:
+        _rank.warn("a rank starts a launcher of its own, so each host trains apart from the others. "
+                   f"One launch spans the hosts with: mycel job run --gpus N --nnodes {_rank.HOSTS} -- COMMAND")
+        return call()
+
+    intercept(launcher, "launch_agent" if launcher.__name__ == LAUNCHERS[0] else "main", launch)
+
+
+def install() -> None:
+    _launch_libraries.change_on_import({
+        LAUNCHERS[0]: lambda api: intercept(api, "launch_agent", _launch_for_pytorch),
+        LAUNCHERS[1]: _change_deepspeed,
+        "torch.cuda": _count_all_gpus,
+        "torch.accelerator": _count_all_gpus})

@@ -1,0 +1,192 @@
+"""An attempt of `mycel job run`. Its command runs once, on the first host. On several hosts, each of its *launches*
+starts ranks on all of them, and the places outlast the launch.
+
+    command --launch--> its agent --> here: a fence on all hosts -> start the ranks -> their end -> a fence -> the status
+
+Invariants
+  1. One launch runs at a time, and its launcher decides the number of its ranks.
+  2. A rank's failure ends its launch. Only the command's end, a refusal or a loss ends the attempt.
+  3. An attempt on several hosts ends well only if it has had a launch.
+"""
+import asyncio
+import codecs
+import collections
+import dataclasses
+import functools
+import itertools
+import signal
+from typing import Any
+
+from mycel._ranks import _plan
+from mycel._ranks._arguments import MAX_HOST_RANKS
+from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Job, Outcome
+from mycel._ranks._console import STDERR, STDOUT, plain
+from mycel._ranks._exports import Exports
+from mycel._ranks._keys import Keys
+from mycel._ranks._line import Handlers
+from mycel._ranks._node import Node
+from mycel._ranks._plan import counted
+from mycel._ranks._processes import COMMAND
+from mycel._ranks._survey import Host
+from mycel._scheduler._tasks import ending
+from mycel._scripts._launch import say
+
+UNLAUNCHED_SECONDS = 60
+NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, torch.distributed.launch, "
+             "accelerate launch and deepspeed span hosts, unless a script overwrites PYTHONPATH before them")
+
+
+def divide_ranks(count: int, limits: list[int]) -> list[int]:
+    """Deals the ranks to the hosts in turn, so that their numbers are as equal as their limits allow."""
+    shares = [0] * len(limits)
+    for host in itertools.cycle(range(len(limits))):
+        if sum(shares) == count:
+            break
+        shares[host] += shares[host] < limits[host]
+    return shares
+
+
+class CommandAttempt(Attempt):
+    def __init__(self, job: Job, plan: _plan.Plan) -> None:
+        super().__init__(job, plan)
+        self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
+        self._has_launched = False
+        self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
+            functools.partial(codecs.getincrementaldecoder("utf-8"), "replace"))
+
+    # ---- the command ----
+
+    def _choose_hosts(self, cards: dict[str, int]) -> list[Host]:
+        hosts = []
+        for host in self._plan.candidates:
+            if host.id in cards:
+                given = [card for card in host.cards if card.bit & cards[host.id]]
+                hosts.append(dataclasses.replace(host, cards=given, ranks=len(given) or 1))
+                say(f"starting on {_plan.describe_place(hosts[-1])}")
+        return hosts
+
+    def _start_processes(self) -> None:
+        variables = {}
+        if len(self._nodes) > 1:
+            size = str(self._nodes[-1].ranks.stop)
+            # LLaMA-Factory and ms-swift skip their launcher on a host with one GPU.
+            variables = {"MYCEL_RANKS_LAUNCH_SIZE": size, "NPROC_PER_NODE": size, "FORCE_TORCHRUN": "1"}
+            asyncio.get_running_loop().call_later(UNLAUNCHED_SECONDS, self._warn_of_no_launch)
+        self._running.clear()
+        self._nodes[0].start_command(variables)
+
+    def _warn_of_no_launch(self) -> None:
+        if not self._has_launched and not self._outcome.done():
+            say("warning: " + NO_LAUNCH.format("hasn't yet called", len(self._nodes)))
+
+    def _end_command(self, node: Node, status: int) -> None:
+        if status:
+            explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
+            self._end(Outcome(status, f"the command on {node.host.name} {ending(status)}{explanation}"))
+        elif len(self._nodes) > 1 and not self._has_launched:
+            self._end(Outcome(1, NO_LAUNCH.format("never called", len(self._nodes)), is_final=True))
+        elif self._launch_status:
+            self._end(Outcome(1, "the command has ended before its ranks: let it wait for its launcher", is_final=True))
+        else:
+            self._end(Outcome(0, is_final=True))
+
+    def _describe_unjoined(self, verb: str) -> str:
+        return super()._describe_unjoined(verb) if self._launch_status else ""
+
+    # ---- the agents' messages ----
+
+    def _handlers(self, node: Node) -> Handlers:
+        own = {"launch": self._on_launch, "launcher_gone": self._end_launch} if node is self._nodes[0] else {}
+        return {**super()._handlers(node), **own}
+
+    def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
+        if local_rank == COMMAND:
+            self._streams[0, stream].write(data)
+        elif self._launch_status and (stream == STDOUT or not self._launch_status.done()):
+            text = self._decoders[node.ranks[local_rank], stream].decode(data)
+            self._tell_launcher(stream, text if node.host.is_local else plain(text))
+
+    def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
+        text = plain(text).rstrip()
+        if is_refusal:
+            self._end(Outcome(2, text, is_final=True))
+        elif local_rank == COMMAND:
+            self._end(Outcome(127, f"the command on {node.host.name} has failed: {text}", is_final=True))
+        else:
+            rank = node.ranks[local_rank]
+            self._end_launch(1, f"rank {rank} on {node.host.name} has failed:\n{text}{self._explain(node, rank, text)}")
+
+    def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
+        if local_rank == COMMAND:
+            self._end_command(node, int(status))
+            return
+        rank = node.ranks[local_rank]
+        self._running.discard(rank)
+        if status:
+            self._end_launch(1, f"rank {rank} on {node.host.name} {ending(int(status))}")
+        elif not self._running:
+            self._end_launch(0, self._describe_unjoined("never called"))
+
+    # ---- a launch ----
+
+    def _tell_launcher(self, stream: int, text: str) -> None:
+        self._nodes[0].line.tell("launch_output", stream=stream, text=text)
+
+    def _end_launch(self, status: int = 1, text: str = "") -> None:
+        if self._launch_status and not self._launch_status.done():
+            self._launch_status.set_result(status)
+            if text and not self._outcome.done():
+                say(text)
+
+    def _find_obstacle(self, count: int, limits: list[int], other_python: str) -> str:
+        if self._launch_status:
+            return "the command starts two launchers at once, and a job on several hosts runs one at a time"
+        if not 0 < count <= sum(limits):
+            room = counted(sum(limits), "GPU") if self._plan.has_cards else f"room for {sum(limits)}"
+            return f"the launcher asks for {counted(count, 'rank')}, and the job has {room}"
+        is_shared = self._options.mounts.holds(other_python) and not any(node.host.lent_cause for node in self._nodes)
+        if other_python and not is_shared:
+            return (f"the command launches from {plain(other_python)}, which not all hosts have: activate that "
+                    "environment before you start the job")
+        return ""
+
+    async def _ask_all(self, verb: str, **fields: object) -> None:
+        """A host that doesn't answer is lost, which ends the attempt."""
+        await asyncio.gather(*(node.line.ask(verb, **fields) for node in self._nodes), return_exceptions=True)
+
+    async def _begin_epoch(self) -> None:
+        """All hosts then see what was closed before, and count their collectives anew."""
+        asks = [node.line.ask("launch_fence", ranks=len(node.ranks)) for node in self._nodes]
+        await asyncio.gather(*asks, return_exceptions=True)
+
+    async def _on_launch(self, count: int, words: list[str], folder: str, exports: Exports, other_python: str,
+                         is_virtual: bool = False, restart: int = 0) -> dict[str, Any]:
+        limits = [len(node.host.cards) or MAX_HOST_RANKS for node in self._nodes]
+        if obstacle := self._find_obstacle(count, limits, other_python):
+            self._end(Outcome(2, obstacle, is_final=True))
+            return {"status": 1}
+        size = sum(node.host.ranks for node in self._nodes)
+        if count < size:
+            say(f"warning: the launcher asks for {counted(count, 'rank')}, and the job has places for {size}")
+        first = 0
+        for node, share in zip(self._nodes, divide_ranks(count, limits), strict=True):
+            node.ranks = range(first, first + share)
+            first += share
+        working = [node for node in self._nodes if node.ranks]
+        say(f"launching {counted(count, 'rank')}: " + ", ".join(f"{len(one.ranks)} on {one.host.name}" for one in working))
+
+        self._launch_status = asyncio.get_running_loop().create_future()
+        self._has_launched, self._has_joined, self._keys = True, False, Keys()
+        self._failed_collectives.clear()
+        self._begin_ranks()
+        await self._begin_epoch()
+        if self._outcome.done():
+            return {"status": 1}
+        for node in working:
+            node.start_launched(self.id, working, words, restart, folder=folder, exports=exports, is_virtual=is_virtual)
+        status = await self._launch_status
+        if not self._outcome.done():
+            await self._ask_all("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+            await self._begin_epoch()
+        self._launch_status = None
+        return {"status": status}
