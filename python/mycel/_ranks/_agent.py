@@ -1,7 +1,7 @@
 """A host's agent, which starts its ranks and stands between them and the command. It ends them when its line ends.
 
     the command   probe, look, offer, piece, settle    before the start, on a lender
-                  verbose, start, stop
+                  verbose, start, halt, stop
                   start_command, launch_fence, launch_output    for `job run` (mycel/_ranks/_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   last_fence, strays, fetch            at the end
@@ -22,7 +22,7 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _exports, _fences, _log, _probe, _processes, _rank, _transfer
+from mycel._ranks import _exports, _fences, _halt, _log, _probe, _processes, _rank, _transfer
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -210,6 +210,19 @@ class Agent:
             self._torn |= {(folder, name) for name in replica.find_rewritten()}
         self._signal_ranks(number)
 
+    def _on_halt(self) -> dict[str, bool]:
+        address = f"{self._scratch}/agent"
+        os.makedirs(_halt.name_folder(address), exist_ok=True)
+        running = [local_rank for local_rank, rank in enumerate(self._ranks) if not rank.ended.is_set()]
+        return {"has_halted": all(_halt.has_halted(address, local_rank) for local_rank in running)}
+
+    def _end_halt(self) -> None:
+        """A signal's handler may call collectives."""
+        folder = _halt.name_folder(f"{self._scratch}/agent")
+        with contextlib.suppress(OSError):
+            os.rename(folder, f"{folder}-ended")  # Ranks keep making files in it.
+            shutil.rmtree(f"{folder}-ended")
+
     async def _on_stop(self, number: int, seconds: float, spares_command: bool = False) -> None:
         commands = [self._command] if self._command and not spares_command else []
 
@@ -219,6 +232,7 @@ class Agent:
                 command.send_signal(number)
 
         interrupt(number)
+        self._end_halt()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
         for process in self._ranks + commands:
             await process.ended.wait()

@@ -1,6 +1,6 @@
 """One attempt of a job, from the wait for its places to the end of its ranks.
 
-    place -> open the agents -> prepare: files, PyTorch, cards -> start the ranks -> stop them -> fetch their files
+    place -> open the agents -> prepare: files, PyTorch, cards -> start the ranks -> halt, stop them -> fetch their files
 
 Invariants
   1. No rank starts before all hosts are prepared. A loss until then uses up no restart.
@@ -20,12 +20,13 @@ import time
 from typing import Any
 
 from mycel._base import _refusals
-from mycel._base._errors import Error, MemberLost, Mismatch
+from mycel._base._errors import Error, MemberLost, Mismatch, NoPeer
 from mycel._mesh import Mesh
-from mycel._ranks import _plan, _remedies
+from mycel._ranks import _edits, _endings, _plan, _remedies
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._figures import Figures
+from mycel._ranks._growth import Growth
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
@@ -54,8 +55,10 @@ class Job:
     mesh: Mesh
     options: Options
     run_id: str
+    growth: Growth
     created: float = dataclasses.field(default_factory=time.time)
     restarts: int = 0
+    has_lost_peer: bool = False  # this machine's, and hasn't yet waited for it
     logs: str = ""
     payload: Payload | None = None
     figures: Figures = dataclasses.field(default_factory=Figures)
@@ -76,6 +79,8 @@ class Outcome:
     text: str = ""
     is_final: bool = False  # no further attempt would help
     has_run: bool = False
+    grows: bool = False  # the next attempt uses up no restart
+    failed: Node | None = None  # the host of the rank that has failed
     lost: list[str] = dataclasses.field(default_factory=list)  # members' ids
     stop: tuple[int, float] = (signal.SIGTERM, GRACE_SECONDS)  # for the ranks that still run
 
@@ -97,6 +102,8 @@ class Attempt:
         self._started = 0.0
         self._has_joined = False
         self._signal = 0
+        self._is_cancelled = False
+        self._drops = _endings.Drops()
 
     def release(self) -> None:
         if self._placement:
@@ -104,6 +111,7 @@ class Attempt:
 
     def _end(self, outcome: Outcome) -> None:
         if self._outcome.done():
+            self._abandon_silent_hosts()
             return
         log.debug("the attempt ends with status %d, and has lost %d hosts", outcome.status, len(outcome.lost))
         if _refusals.has(outcome.text, _refusals.CANCELLED_JOB):
@@ -112,6 +120,16 @@ class Attempt:
         self._outcome.set_result(outcome)
         for (_, number), stream in self._streams.items():
             stream.is_shown &= outcome.is_final or number == STDOUT
+        self._abandon_silent_hosts()
+
+    def _abandon_silent_hosts(self) -> None:
+        """Only an attempt that runs, or has ended well, waits for the network."""
+        if self._outcome.done() and (self._outcome.result().status or self._is_interrupted()):
+            for node in self._drops.since:
+                node.close()
+
+    def _is_interrupted(self) -> bool:
+        return bool(self._signal) or self._is_cancelled
 
     # ---- places ----
 
@@ -119,13 +137,15 @@ class Attempt:
         plan = self._plan
         rows = []
         for host in plan.hosts if plan.is_local else plan.candidates:
-            bits = [card.bit for card in host.cards if plan.has_cards]
-            rows.append({"member": host.id, "ranks": host.ranks, "cards": sum(set(bits)) if all(bits) else 0})
+            rows.append(_plan.describe_row(host, plan.has_cards))
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
                    "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces,
                    "gpu_memory": self._options.gpu_memory}
         if plan.runs_once:
             request |= {"runs_once": True, "gpus": self._options.gpus, "title": plain(os.path.basename(self._options.script))}
+        # Nothing could keep an abandoned rank from writing to a lent folder, so such a job waits for its host.
+        writes_lent_folder = any(is_writable for _, is_writable in self._options.reach.folders)
+        request["may_restart"] = self._job.restarts < self._options.max_restarts and not writes_lent_folder
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         self._placement = Placement(self._job.mesh, request, self._hear_placement)
 
@@ -141,8 +161,17 @@ class Attempt:
                 for node in self._nodes:
                     if node.host.id in answer["lost"] and not node.host.is_local:
                         node.close()
+            case "silent" | "back":
+                for node in self._nodes:
+                    if node.host.id == answer["member"]:
+                        self._drops.note(node, is_silent=answer["state"] == "silent")
+                self._abandon_silent_hosts()
             case "cancelled":
+                self._is_cancelled = True
                 self._end(Outcome(CANCELLED, "the job was cancelled", is_final=True))
+            case "ended" if self._options.max_restarts and isinstance(answer["error"], NoPeer):
+                self._job.has_lost_peer = True
+                self._end(Outcome(text="this machine's peer has stopped"))
             case "ended":
                 self._end(Outcome(text=f"this machine's peer has ended the job: {answer['error']}", is_final=True))
 
@@ -228,7 +257,7 @@ class Attempt:
             self._end(Outcome(2, text, is_final=True))
         else:
             explanation = self._explain(node, rank, text)
-            self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}{explanation}"))
+            self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}{explanation}", failed=node))
 
     def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
         rank = node.ranks[local_rank]
@@ -238,7 +267,7 @@ class Attempt:
         self._running.remove(rank)
         if status:
             details = ("" if errors.is_shown else f"\n{errors.tail}".rstrip()) + self._explain(node, rank, errors.tail)
-            self._end(Outcome(text=f"rank {rank} on {node.host.name} {ending(int(status))}{details}"))
+            self._end(Outcome(text=f"rank {rank} on {node.host.name} {ending(int(status))}{details}", failed=node))
         elif not self._running:
             self._end(Outcome(0, self._describe_unjoined("never called"), is_final=True))
 
@@ -349,10 +378,23 @@ class Attempt:
             slow.cancel()
         if self._outcome.done():
             return
+        self._job.growth.note_start([node.host for node in self._nodes])
+        for warning in filter(None, [self._job.growth.describe_loss(), _edits.describe()]):
+            say(warning)
         self._started = time.time()
         self._begin_ranks()
         self._start_processes()
-        await asyncio.gather(self._watch(), self._spread_output())
+        await asyncio.gather(self._watch(), self._spread_output(), self._grow())
+
+    async def _grow(self) -> None:
+        """The ranks halt first, since they may end well meanwhile."""
+        if not self._job.growth.has_room:
+            return
+        hosts = await self._job.growth.await_free_hosts(self._job.mesh, self.id)
+        seconds = self._options.shutdown_timeout
+        await _endings.halt(self._nodes, seconds, "the job can grow", self._is_interrupted)
+        text = f"the job starts again to grow by {_plan.names_of(hosts)}, which uses up no restart"
+        self._end(Outcome(text=text, grows=True, stop=(signal.SIGTERM, seconds)))
 
     def _begin_ranks(self) -> None:
         self._running = set(range(self._nodes[-1].ranks.stop))
@@ -403,7 +445,20 @@ class Attempt:
         stop = number, self._options.shutdown_timeout
         self._end(Outcome(128 + number, f"the job was ended by {number.name}", is_final=True, stop=stop))
 
+    async def _let_others_run_on(self, failed: Node | None) -> None:
+        """After a failure, a rank on another host may be in the middle of the only checkpoint."""
+        others = [node for node in self._nodes if node is not failed]
+        cause = f"a failure on {failed.host.name} ends the ranks" if failed else "the job has lost a place"
+        seconds = self._options.shutdown_timeout
+        halting = asyncio.create_task(_endings.halt(others, seconds, cause, self._is_interrupted))
+        if failed:
+            with contextlib.suppress(LineEnded):
+                await failed.line.ask("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+        await halting
+
     async def _wind_up(self, outcome: Outcome) -> None:
+        if not outcome.is_final and not outcome.grows:
+            await self._let_others_run_on(outcome.failed)
         log.debug("stopping the ranks, and fetching their last files")
         stops = (node.line.ask("stop", number=outcome.stop[0], seconds=outcome.stop[1]) for node in self._nodes)
         await asyncio.gather(*stops, return_exceptions=True)
@@ -443,7 +498,9 @@ class Attempt:
                 await self._wind_up(outcome)
             else:
                 say(outcome.text)
-            outcome.is_final |= bool(self._signal)
+            if outcome.grows and self._is_interrupted():
+                outcome.status = 128 + (self._signal or signal.SIGINT)
+            outcome.is_final |= self._is_interrupted()
             return outcome
         finally:
             for node in self._nodes:

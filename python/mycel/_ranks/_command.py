@@ -10,8 +10,9 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _log, _payload, _plan, _remedies, _survey
+from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _remedies, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
+from mycel._ranks._growth import Growth
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
 from mycel._ranks._run_once import CommandAttempt
@@ -20,6 +21,7 @@ from mycel._scripts._launch import amount, say
 
 RETURN_SECONDS = 600  # for missing hosts; torchrun's rendezvous waits as long
 SURVEY_SECONDS = 2
+REJOIN_SECONDS, PEER_SECONDS = 30, 0.5  # for a restarted peer to find the job's hosts; between two looks at it
 MAX_FALSE_STARTS = 3  # of one member, which is then left out
 STATUSES = {_errors.UsageError: 2, _errors.NoPeer: 3, _errors.Refused: 4, _errors.LimitReached: 4}
 
@@ -27,7 +29,9 @@ STATUSES = {_errors.UsageError: 2, _errors.NoPeer: 3, _errors.Refused: 4, _error
 class Command:
     def __init__(self, options: _arguments.Options) -> None:
         self._options = options
-        self._job = Job(connect(options.home), options, options.rdzv_id or secrets.token_hex(8))
+        _edits.note_submission(options)
+        run_id = options.rdzv_id or secrets.token_hex(8)
+        self._job = Job(connect(options.home), options, run_id, Growth(options, self._make_plan))
         self._trusted = {self._job.mesh.member(name).key.hex() for name in options.trust}  # names may change hands
         self._has_cards: bool | None = None
         self._lost: list[str] = []  # members, once for each loss since ranks last ran
@@ -134,14 +138,48 @@ class Command:
             if before:
                 before.release()
 
+    def _await_peer(self) -> None:
+        """A peer that has just started doesn't reach all members yet, and the job mustn't shrink for that."""
+        self._release()
+        self._lost.clear()
+        self._job.has_lost_peer = False
+        say(f"waiting: this machine's peer has {RETURN_SECONDS} s to return; 'mycel up --detach' starts it")
+        former = {host.id for host in self._job.growth.hosts}
+        began = absent = time.monotonic()
+        while time.monotonic() < absent + REJOIN_SECONDS:
+            time.sleep(PEER_SECONDS)
+            try:
+                if former <= {host.id for host in self._make_plan().candidates}:
+                    return
+            except (_errors.NoPeer, _errors.TimedOut):
+                absent = time.monotonic()
+                if absent > began + RETURN_SECONDS:
+                    raise
+
+    def _plan_and_try(self) -> Outcome:
+        if self._job.has_lost_peer:
+            self._await_peer()
+        try:
+            self._tell_plan(plan := self._await_plan())
+            return Outcome(0, is_final=True) if self._options.dry_run else self._try(plan)
+        except _errors.NoPeer:
+            if not self._options.max_restarts:
+                raise
+            self._job.has_lost_peer = True
+            return Outcome()
+
+    def _tell_shrinkage(self) -> None:
+        if warning := self._job.growth.describe_loss():
+            say(warning)
+
     def run(self) -> int:
         with contextlib.ExitStack() as stack:
             stack.callback(self._release)
+            stack.callback(self._tell_shrinkage)
             while True:
-                self._tell_plan(plan := self._await_plan())
-                if self._options.dry_run:
-                    return 0
-                outcome = self._try(plan)
+                outcome = self._plan_and_try()
+                if outcome.grows and not outcome.is_final:
+                    continue
                 if outcome.is_final or (outcome.has_run and self._job.restarts == self._options.max_restarts):
                     if outcome.lost and not outcome.is_final:
                         say(_remedies.explain_loss(outcome.text))

@@ -46,6 +46,12 @@ class Plan:
         return all(host.is_local for host in self.hosts)
 
 
+def describe_row(host: Host, has_cards: bool) -> dict[str, object]:
+    """A candidate, as this machine's peer takes it."""
+    bits = [card.bit for card in host.cards if has_cards]
+    return {"member": host.id, "ranks": host.ranks, "cards": sum(set(bits)) if all(bits) else 0}
+
+
 def _leave_out(host: Host, why: str) -> None:
     if why and (not host.why or host.may_return):
         host.why, host.may_return = why, False

@@ -50,6 +50,7 @@ class CommandAttempt(Attempt):
     def __init__(self, job: Job, plan: _plan.Plan) -> None:
         super().__init__(job, plan)
         self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
+        self._failed_node: Node | None = None  # where a rank has ended that launch
         self._has_launched = False
         self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
             functools.partial(codecs.getincrementaldecoder("utf-8"), "replace"))
@@ -114,7 +115,8 @@ class CommandAttempt(Attempt):
             self._end(Outcome(127, f"the command on {node.host.name} has failed: {text}", is_final=True))
         else:
             rank = node.ranks[local_rank]
-            self._end_launch(1, f"rank {rank} on {node.host.name} has failed:\n{text}{self._explain(node, rank, text)}")
+            text += self._explain(node, rank, text)
+            self._end_launch(1, f"rank {rank} on {node.host.name} has failed:\n{text}", node)
 
     def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
         if local_rank == COMMAND:
@@ -123,7 +125,7 @@ class CommandAttempt(Attempt):
         rank = node.ranks[local_rank]
         self._running.discard(rank)
         if status:
-            self._end_launch(1, f"rank {rank} on {node.host.name} {ending(int(status))}")
+            self._end_launch(1, f"rank {rank} on {node.host.name} {ending(int(status))}", node)
         elif not self._running:
             self._end_launch(0, self._describe_unjoined("never called"))
 
@@ -132,9 +134,10 @@ class CommandAttempt(Attempt):
     def _tell_launcher(self, stream: int, text: str) -> None:
         self._nodes[0].line.tell("launch_output", stream=stream, text=text)
 
-    def _end_launch(self, status: int = 1, text: str = "") -> None:
+    def _end_launch(self, status: int = 1, text: str = "", failed: Node | None = None) -> None:
         if self._launch_status and not self._launch_status.done():
             self._launch_status.set_result(status)
+            self._failed_node = failed
             if text and not self._outcome.done():
                 say(text)
 
@@ -185,6 +188,8 @@ class CommandAttempt(Attempt):
         for node in working:
             node.start_launched(self.id, working, words, restart, folder=folder, exports=exports, is_virtual=is_virtual)
         status = await self._launch_status
+        if self._failed_node and not self._outcome.done():
+            await self._let_others_run_on(self._failed_node)
         if not self._outcome.done():
             await self._ask_all("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
             await self._begin_epoch()

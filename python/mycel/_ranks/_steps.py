@@ -4,7 +4,7 @@ import os
 import time
 from types import ModuleType
 
-from mycel._ranks import _rank
+from mycel._ranks import _halt, _rank
 
 MIN_TORCH = (2, 3)  # has is_compiling; a job on this machine alone may have an older one
 SEND_SECONDS = 1
@@ -30,6 +30,8 @@ class Steps:
     def _count(self, optimizer: object, *_: object) -> None:
         if self._torch.compiler.is_compiling():  # a counter would have it compiled again in each step
             return
+        if not _rank.JOB:  # On this machine alone, the collectives are PyTorch's own.
+            _halt.stand_if_asked()
         if id(optimizer) in self._stepped or not self._stepped:
             self._stepped.clear()
             self._taken += 1

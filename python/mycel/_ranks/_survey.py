@@ -63,7 +63,7 @@ class Host:
 
     @property
     def remedy(self) -> str:
-        """For `why`. A running job doesn't grow."""
+        """For `why`."""
         if self.lacks_trust:
             return f"if you trust it, start the job with --trust {self.name}"
         return "start the job again once that has changed"

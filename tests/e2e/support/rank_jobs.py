@@ -30,13 +30,14 @@ cuda.get_device_properties = lambda index: types.SimpleNamespace(
 PRELUDE = """
 import functools, os, pathlib, signal, sys, time
 import mycel
-from mycel._ranks import _rank
+from mycel._ranks import _halt, _rank
 Path, rank, family = pathlib.Path, int(os.environ["RANK"]), f"ranks-{_rank.JOB[:32]}"
 team = functools.cache(lambda: mycel.connect(_rank.HOME).group(f"{family}-team", ranks=_rank.SIZE, rank=rank))
 def print(*words, file=sys.stdout, flush=True):  # in one piece, since ranks share their output
     file.write(" ".join(map(str, words)) + "\\n")
     file.flush()
 def barrier():
+    _halt.stand_if_asked()
     _rank.pass_fence(is_for_all_ranks=True)
     _rank.pass_barrier(max(map(int, team().all_gather(b"%d" % _rank.publish()))))
 def wait_for(path):
@@ -165,6 +166,8 @@ class Job:
             command = [world.binary, "--home", peer.home, "torchrun"]
         environment = world.env | {"PATH": f"{python}/bin:{os.environ['PATH']}", "OMP_NUM_THREADS": "1",
                                    "GLOO_SOCKET_IFNAME": "lo", "HF_HUB_OFFLINE": "1"}
+        # After a failure, the other ranks run on for so long, and most test scripts reach no collective.
+        environment["TORCH_ELASTIC_SHUTDOWN_TIMEOUT"] = "5"
         # For torch.compile, since the user that runs mycel may have no account.
         environment |= {"USER": NAMES[0], "TORCHINDUCTOR_CACHE_DIR": world.path("compiled")}
         os.makedirs(world.path("project"), exist_ok=True)

@@ -21,7 +21,7 @@ import torch
 import torch.distributed as dist
 
 import mycel
-from mycel._ranks import _rank
+from mycel._ranks import _halt, _rank
 from mycel._ranks._intercept import Call, Given
 
 from . import as_nccl, versions
@@ -61,7 +61,8 @@ def _report_error(code: int) -> None:
 @functools.cache
 def _hold_echo() -> None:
     """If another rank has failed, the command ends this one meanwhile."""
-    time.sleep(ECHO_SECONDS)
+    with _halt.waiting():
+        time.sleep(ECHO_SECONDS)
 
 
 class _QuietLink:
@@ -73,7 +74,10 @@ class _QuietLink:
 
         def call(*arguments: object, **named: object) -> object:
             try:
-                return found(*arguments, **named)
+                if name == "receive_until":  # The script doesn't wait for that message yet.
+                    return found(*arguments, **named)
+                with _halt.waiting():
+                    return found(*arguments, **named)
             except mycel.Error as error:
                 _report_error(error.code)
                 if isinstance(error, ECHOES) and getattr(error, "is_echo", True):
@@ -99,8 +103,9 @@ class RankGroup(ProcessGroup):
         joined = threading.Event()
         calls.add(maker, joined, SideStreams([]))
         try:
-            link = open_link(store, rank, len(calls.ranks), timeout.total_seconds(), home=_rank.HOME, family=FAMILY,
-                             excuse=_rank.count_publishing_seconds)
+            with _halt.waiting():
+                link = open_link(store, rank, len(calls.ranks), timeout.total_seconds(), home=_rank.HOME, family=FAMILY,
+                                 excuse=_rank.count_publishing_seconds)
         finally:
             joined.set()
         super().__init__(cast(Link, _QuietLink(link)), timeout)
@@ -142,6 +147,7 @@ class RankGroup(ProcessGroup):
         return super().broadcast(tensors, opts)
 
     def send(self, tensors: list[torch.Tensor], rank: int, tag: int) -> Work:
+        _halt.stand_if_asked()
         _rank.pass_fence()
         return super().send(tensors, rank, tag)
 
@@ -153,6 +159,7 @@ class RankGroup(ProcessGroup):
 def _watched(name: str, method: Callable[..., Work]) -> Callable[..., Work]:
     @functools.wraps(method)
     def collective(group: RankGroup, tensors: object, *arguments: object, **named: object) -> Work:
+        _halt.stand_if_asked()
         _rank.pass_fence(is_for_all_ranks=group.size() == _rank.SIZE)
         work = method(group, tensors, *arguments, **named)
         group.calls.add(name, work.done, work.streams)

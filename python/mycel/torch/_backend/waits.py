@@ -13,7 +13,7 @@ import dataclasses
 import threading
 import time
 
-from mycel._ranks import _rank
+from mycel._ranks import _halt, _rank
 
 from .streams import SideStreams
 
@@ -80,6 +80,7 @@ def _report(ends: threading.Event) -> None:
     waited = 0.0
     with contextlib.suppress(OSError, RuntimeError):  # The job has ended, or the GPU has failed, which the script sees.
         while not ends.wait(SAMPLE_SECONDS):
+            _halt.sample()
             now, groups = time.monotonic(), list(_groups.values())
             awaited = _find_awaited(groups)
             if awaited:
