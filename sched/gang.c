@@ -4,6 +4,8 @@
 #include <sys/param.h>
 
 #include "core/check.h"
+#include "sched/gang_shares.h"
+#include "sched/gang_turns.h"
 
 // ---- a host ----
 
@@ -78,13 +80,19 @@ static uint64_t find_promised(const struct sched_gpus *gpus, const struct gang_r
 
 static bool needs_room(const struct gang_claim *c)
 {
-    return c->request.card_count || c->request.is_exclusive;
+    return c->request.card_count || c->request.is_exclusive || c->request.takes_turns;
+}
+
+static bool compete(const struct gang_request *a, const struct gang_request *b)
+{
+    return a->is_exclusive || b->is_exclusive || !a->card_count == !b->card_count;
 }
 
 static bool goes_before(const struct gang_claim *other, const struct gang_claim *waiting)
 {
     const bool is_next = other < waiting && !other->waits_for_outsiders;
-    return (other->is_held || is_next) && needs_room(other) && needs_room(waiting);
+    const bool is_rival = needs_room(other) && needs_room(waiting) && compete(&other->request, &waiting->request);
+    return (other->is_held || is_next) && is_rival;
 }
 
 const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct gang_claim *waiting)
@@ -95,24 +103,45 @@ const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct
     return rival;
 }
 
+// The seats that held and earlier claims leave to a waiting one (sched/gang_turns.h).
+static uint64_t find_left(const struct gang_host *h, const struct gang_claim *waiting, const struct sched_gpus *gpus,
+                          uint64_t occupied)
+{
+    uint64_t left = ~(occupied | gang_host_cards(h));
+    for (const struct gang_claim *c = h->claims; c < h->claims + h->count && left; c++) {
+        if (!goes_before(c, waiting)) continue;
+        const bool excludes = c->request.is_exclusive || waiting->request.is_exclusive;
+        const bool only_looks = c->request.takes_turns && !c->is_held && !c->request.reserves;
+        const bool can_start = c->request.suffices && c->room.free >= MAX(c->request.card_count, 1);
+        if (excludes && (!only_looks || can_start)) return 0;
+        if (excludes) continue;
+        if (c->is_held && !c->cards) left &= ~GANG_PROCESSORS;
+        if (c->is_held) continue;
+        left &=
+            ~(c->request.takes_turns ? gang_turns_promised(h, c, gpus, left) : find_promised(gpus, &c->request, left));
+    }
+    return left;
+}
+
 // False: the claim has to wait.
-static bool find_cards(const struct gang_host *h, const struct gang_claim *waiting, const struct sched_gpus *gpus,
+static bool find_cards(const struct gang_host *h, struct gang_claim *waiting, const struct sched_gpus *gpus,
                        uint64_t occupied, uint64_t *cards)
 {
-    uint64_t free = ~(occupied | gang_host_cards(h));
-    for (const struct gang_claim *c = h->claims; c < h->claims + h->count; c++) {
-        if (!goes_before(c, waiting)) continue;
-        if (c->request.is_exclusive || waiting->request.is_exclusive) return false;
-        if (!c->is_held) free &= ~find_promised(gpus, &c->request, free);
+    const uint64_t left = find_left(h, waiting, gpus, occupied);
+    if (waiting->request.takes_turns) {
+        const uint64_t seats = gang_turns_assess(h, waiting, gpus, left);
+        *cards = seats & ~GANG_PROCESSORS;
+        return seats;
     }
-    *cards = sched_gpus_choose(gpus, need_of(&waiting->request, free));
-    return (uint32_t)__builtin_popcountll(*cards) == waiting->request.card_count;
+    *cards = sched_gpus_choose(gpus, need_of(&waiting->request, left));
+    return left && sched_gpus_count(*cards) == waiting->request.card_count;
 }
 
 enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request *r, const struct sched_gpus *gpus,
                                   uint64_t occupied, uint64_t now_ms)
 {
     gang_host_expire(h, now_ms);
+    gang_turns_note_bookings(h, gpus, now_ms);
     const uint32_t i = index_of(h, &r->job);
     struct gang_claim *c = i < h->count ? &h->claims[i] : NULL;
     if (c && r->serial < c->request.serial) return GANG_UNANSWERED;
@@ -123,13 +152,14 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
     }
     gang_host_remove(h, &r->job);
     if (r->want == GANG_LEAVE) return GANG_UNANSWERED;
-    const bool can_fit = sched_gpus_count(sched_gpus_large_enough(gpus, r->usable, r->gpu_memory)) >= r->card_count;
+    const uint32_t large = sched_gpus_count(sched_gpus_large_enough(gpus, r->usable, r->gpu_memory));
+    const bool can_fit = r->takes_turns || large >= r->card_count;
     if (r->want == GANG_KEEP || !can_fit || h->count == GANG_CLAIMS_MAX) return GANG_REFUSED;
     uint64_t cards;
     c = insert_claim(h, r, now_ms);
     c->waits_for_outsiders = sched_gpus_wait_for_outsiders(gpus, need_of(r, UINT64_MAX));
     if (!find_cards(h, c, gpus, occupied, &cards)) return GANG_BUSY;
-    if (r->want == GANG_WAIT) return sched_gpus_contended(gpus, cards) ? GANG_CONTENDED : GANG_FREE;
+    if (r->want == GANG_WAIT) return !r->takes_turns && sched_gpus_contended(gpus, cards) ? GANG_CONTENDED : GANG_FREE;
     c->is_held = true;
     c->cards = cards;
     return GANG_HELD;
@@ -158,6 +188,28 @@ void gang_leader_begin(struct gang_leader *l, struct gang_shape shape, uint64_t 
     *l = (struct gang_leader){.shape = shape};
     for (uint32_t i = 0; i < shape.candidates; i++) l->candidates[i].heard_ms = now_ms;
     enter(l, GANG_QUEUED, GANG_WAIT, GANG_WAIT, now_ms);
+    l->is_parked = shape.takes_turns;
+    for (uint32_t i = 0; l->is_parked && i < shape.candidates; i++)
+        l->candidates[i] = (struct gang_candidate){.want = GANG_LEAVE, .ask_ms = UINT64_MAX};
+}
+
+void gang_leader_park(struct gang_leader *l, bool is_parked, uint64_t now_ms)
+{
+    const enum gang_want want = is_parked ? GANG_LEAVE : GANG_WAIT;
+    check(l->shape.takes_turns && l->phase == GANG_QUEUED);
+    if (is_parked == l->is_parked) return;
+    l->is_parked = is_parked;
+    for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++) {
+        c->heard_ms = now_ms;
+        c->share = 0;
+    }
+    enter(l, GANG_QUEUED, want, want, now_ms);
+}
+
+void gang_leader_add_candidate(struct gang_leader *l, uint64_t now_ms)
+{
+    check(l->phase == GANG_QUEUED && !l->is_parked && l->shape.candidates < GANG_CANDIDATES_MAX);
+    l->candidates[l->shape.candidates++] = (struct gang_candidate){.want = GANG_WAIT, .heard_ms = now_ms};
 }
 
 void gang_leader_end(struct gang_leader *l, uint64_t now_ms)
@@ -194,8 +246,25 @@ static uint32_t choose_hosts(struct gang_leader *l, enum gang_answer answer, uin
     return chosen;
 }
 
+static void await_turn(struct gang_leader *l, uint64_t now_ms)
+{
+    const bool awaits_answers = count_answers(l, GANG_WAIT, GANG_UNANSWERED) && now_ms < l->since_ms + GANG_ASK_MS;
+    if (l->is_parked || awaits_answers || now_ms < l->retry_ms || !gang_shares_plan(l, now_ms)) return;
+    for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++) {
+        if (!c->share) continue;
+        c->want = GANG_TAKE;
+        c->setbacks++;  // It matters only if the job has to choose again.
+    }
+    l->retry_ms = now_ms + GANG_ASK_MS;
+    enter(l, GANG_TAKING, GANG_TAKE, GANG_WAIT, now_ms);
+}
+
 static void advance_queued(struct gang_leader *l, uint64_t now_ms)
 {
+    if (l->shape.takes_turns) {
+        await_turn(l, now_ms);
+        return;
+    }
     const enum gang_answer first = l->shape.needs_first ? l->candidates[0].answer : GANG_FREE;
     if (first == GANG_REFUSED || l->shape.candidates - count_answers(l, GANG_WAIT, GANG_REFUSED) < l->shape.least) {
         l->phase = GANG_FAILED;
@@ -238,6 +307,8 @@ bool gang_leader_next(struct gang_leader *l, uint64_t now_ms, uint32_t *candidat
         struct gang_candidate *c = &l->candidates[i];
         if (now_ms < c->ask_ms) continue;
         c->ask_ms = c->want == GANG_LEAVE ? UINT64_MAX : now_ms + GANG_ASK_MS;
+        const bool is_absent = l->shape.takes_turns && c->want == GANG_WAIT && c->answer == GANG_REFUSED;
+        if (is_absent) c->ask_ms = now_ms + GANG_REFUSED_ASK_MS;
         *candidate = i;
         return true;
     }

@@ -9,6 +9,7 @@
 //   ENDED      all, once: LEAVE
 //
 // CONTENDED is FREE on GPUs that other programs or peers use. The leader takes such a host only for want of FREE ones.
+// A job that takes turns (sched/gang_shares.h) waits for free GPUs instead, and never fails while it is QUEUED.
 //
 // Invariants
 //   1. No card of a host belongs to two claims, and an exclusive claim holds its host alone.
@@ -28,7 +29,9 @@
 enum {
     GANG_HOSTS_MAX = 64,
     GANG_CANDIDATES_MAX = 96,
-    GANG_CLAIMS_MAX = 64,  // on one host
+    GANG_CLAIMS_MAX = 512,  // on one host
+    GANG_SHARE_MAX = 16,    // GPUs of one job on one host
+    GANG_REFUSED_ASK_MS = 2000,
     GANG_ASK_MS = 500,
     GANG_TAKE_MS = 3000,
     GANG_SILENT_MS = 15000,
@@ -44,13 +47,21 @@ enum gang_answer { GANG_UNANSWERED, GANG_FREE, GANG_BUSY, GANG_HELD, GANG_REFUSE
 // Sets of cards are bitmaps.
 struct gang_request {
     struct core_hash job;
-    uint64_t created_ms;  // by the leader's clock
+    uint64_t created_ms;  // by the leader's clock; if it takes turns, its turn (sched/job_queue.h)
     uint64_t serial;      // grows with each phase of the leader
     enum gang_want want;
     uint32_t card_count;  // that it needs, ..
     uint64_t usable;      // .. of these
     uint64_t gpu_memory;  // as sched_gpu_need.memory_bytes
     bool is_exclusive;
+    bool takes_turns;  // as sched/gang_turns.h says
+    bool reserves;     // Later jobs must leave it seats of this host.
+    bool suffices;     // It needs no other host.
+};
+
+// The numbers of a host's seats for a job that takes turns.
+struct gang_room {
+    uint32_t free, reachable, suitable;
 };
 
 struct gang_claim {
@@ -59,12 +70,16 @@ struct gang_claim {
     bool is_held;
     bool waits_for_outsiders;  // at its latest request
     uint64_t cards;
+    struct gang_room room;  // at its latest request
+    uint64_t awaited;       // the seats that the host's other peers must leave to it
 };
 
 // It starts zeroed.
 struct gang_host {
     struct gang_claim claims[GANG_CLAIMS_MAX];  // the oldest job first
     uint32_t count;
+    uint64_t unsettled;                      // GPUs whose readings may show the memory of a job, ..
+    uint64_t settled_ms[SCHED_MAX_DEVICES];  // .. until then
 };
 
 // `occupied`: the cards that other kinds of work have. UNANSWERED: the request is outdated, or a LEAVE.
@@ -85,12 +100,18 @@ struct gang_candidate {
     enum gang_want want;
     enum gang_answer answer;  // in this phase; REFUSED also stands for silence
     uint64_t heard_ms, ask_ms;
+    // For a job that takes turns:
+    struct gang_room room;  // The caller sets it before gang_leader_hear. `suitable` also counts for an absent host.
+    uint32_t share;         // the seats that the job takes or reserves there
+    uint32_t setbacks;      // the times that it has done so in vain
 };
 
 struct gang_shape {
     uint32_t candidates;   // their number; the first are preferred
     uint32_t least, most;  // hosts of the job
     bool needs_first;      // it can't do without candidate 0
+    bool takes_turns;
+    uint32_t gpus;  // in all, if it takes turns
 };
 
 struct gang_leader {
@@ -98,6 +119,12 @@ struct gang_leader {
     enum gang_phase phase;
     uint64_t serial, since_ms;  // of the phase
     struct gang_candidate candidates[GANG_CANDIDATES_MAX];
+    bool is_parked;     // It is QUEUED, but asks nobody.
+    uint64_t retry_ms;  // It takes nothing before.
+    struct gang_reservation {
+        uint64_t since_ms;  // of its latest gain
+        uint32_t gained, moves;
+    } reservation;
 };
 
 void gang_leader_begin(struct gang_leader *l, struct gang_shape shape, uint64_t now_ms);
@@ -107,6 +134,9 @@ void gang_leader_hear(struct gang_leader *l, uint32_t candidate, uint64_t serial
 // after each event, and at least every GANG_ASK_MS.
 bool gang_leader_next(struct gang_leader *l, uint64_t now_ms, uint32_t *candidate);
 void gang_leader_end(struct gang_leader *l, uint64_t now_ms);
+// For a QUEUED job that takes turns. It begins parked.
+void gang_leader_park(struct gang_leader *l, bool is_parked, uint64_t now_ms);
+void gang_leader_add_candidate(struct gang_leader *l, uint64_t now_ms);
 
 static inline bool gang_is_chosen(const struct gang_candidate *c)
 {

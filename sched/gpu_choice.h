@@ -22,6 +22,8 @@ struct sched_gpu {
     const struct sched_pci *place;  // NULL: unknown
     enum sched_booking own_booking;
     enum sched_booking other_booking;  // the strongest of the host's other peers
+    uint64_t other_turn_ms;            // of the first job that waits for it at another peer; 0: there is none
+    bool keeps_model;                  // This peer serves or trains one there.
     uint32_t workers;                  // of this peer, that use it or wait for it
     uint64_t total_bytes;
     uint64_t used_bytes;         // at most total_bytes

@@ -12,6 +12,8 @@
 #include "core/check.h"
 #include "core/hash.h"
 
+#define TURN_MAX_MS (UINT64_C(1) << 42)  // in the year 2109
+
 // All releases must compute the same offset. A network namespace counts as a host, as it does for the mesh.
 static int64_t offset_of(const char *address)
 {
@@ -89,4 +91,38 @@ bool sched_gpu_locks_try(struct sched_gpu_locks *l, uint64_t gpus, enum sched_bo
     }
     for (uint32_t i = 0; is_overtaken && i < l->count; i++) sched_gpu_locks_set(l, i, before.gpu[i].own);
     return !is_overtaken;
+}
+
+// The bytes of turns follow those of bookings.
+static struct flock bytes_of_turns(const struct sched_gpu_lock *gpu, uint64_t first_ms, uint64_t count, short type)
+{
+    struct flock lock = byte_of(gpu, SCHED_BOOKED_ALONE, type);
+    lock.l_start += (int64_t)first_ms;
+    lock.l_len = (int64_t)count;
+    return lock;
+}
+
+void sched_gpu_locks_set_turn(struct sched_gpu_locks *l, uint32_t gpu, uint64_t turn_ms)
+{
+    check(gpu < l->count);
+    struct sched_gpu_lock *g = &l->gpu[gpu];
+    turn_ms = MIN(turn_ms, TURN_MAX_MS);
+    if (turn_ms == g->own_turn_ms || l->folder < 0) return;
+    struct flock shown = bytes_of_turns(g, turn_ms, 1, F_RDLCK), past = bytes_of_turns(g, g->own_turn_ms, 1, F_UNLCK);
+    if (turn_ms) (void)fcntl(l->folder, F_OFD_SETLK, &shown);
+    if (g->own_turn_ms) (void)fcntl(l->folder, F_OFD_SETLK, &past);
+    g->own_turn_ms = turn_ms;
+}
+
+// Linux names any lock of a range, so the range shrinks until it has none.
+uint64_t sched_gpu_locks_other_turn(const struct sched_gpu_locks *l, uint32_t gpu)
+{
+    uint64_t earliest_ms = 0;
+    for (uint64_t count = TURN_MAX_MS; count && l->folder >= 0; count = earliest_ms - 1) {
+        struct flock lock = bytes_of_turns(&l->gpu[gpu], 1, count, F_WRLCK);
+        const int64_t start = lock.l_start;
+        if (fcntl(l->folder, F_OFD_GETLK, &lock) || lock.l_type == F_UNLCK) break;
+        earliest_ms = 1 + (uint64_t)MAX(lock.l_start - start, 0);
+    }
+    return earliest_ms;
 }

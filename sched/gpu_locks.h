@@ -4,7 +4,7 @@
 // kind of booking. Every user may take it, no file is made, and Linux releases it when the process ends. Several peers
 // can hold it at once, so a GPU that two of them had to share stays booked until both are done. A sandbox shows the
 // host's /sys, but has its own /dev, so its programs can't book. Neither can peers in different containers see each
-// other's bookings. One thread.
+// other's bookings. A further lock shows the turn of the first job that waits for the GPU, by its offset. One thread.
 #ifndef SCHED_GPU_LOCKS_H
 #define SCHED_GPU_LOCKS_H
 
@@ -20,6 +20,7 @@ struct sched_gpu_locks {
         int64_t offset;
         enum sched_booking own;
         enum sched_booking other;  // the strongest of the other peers, at the last look
+        uint64_t own_turn_ms;      // 0: no job waits
     } gpu[SCHED_MAX_DEVICES];
 };
 
@@ -31,5 +32,8 @@ void sched_gpu_locks_set(struct sched_gpu_locks *l, uint32_t gpu, enum sched_boo
 // Books a set of GPUs that was chosen by the last look. False, and nothing is booked: another peer has booked one of
 // them since, so look and choose again. Of two peers that try at the same time, at least one gets false.
 bool sched_gpu_locks_try(struct sched_gpu_locks *l, uint64_t gpus, enum sched_booking booking);
+// Turns are times, as in sched/job_queue.h; 0: no job waits.
+void sched_gpu_locks_set_turn(struct sched_gpu_locks *l, uint32_t gpu, uint64_t turn_ms);
+uint64_t sched_gpu_locks_other_turn(const struct sched_gpu_locks *l, uint32_t gpu);  // the other peers' earliest
 
 #endif

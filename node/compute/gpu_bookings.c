@@ -102,6 +102,8 @@ void gpu_bookings_view(const struct devices *all, struct sched_gpus *out)
                                          .own_booking = gpu_bookings_holder(d).booking,
                                          .other_booking = gpu_bookings_of_others(d),
                                          .total_bytes = d->facts.memory_bytes};
+        const bool trains = out->gpu[i].own_booking && !all->bookings.programs[i].booking;
+        out->gpu[i].keeps_model = trains || d->answering_bytes;
         add_reading(d, &out->gpu[i]);
     }
 }

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "core/bytes.h"
+#include "node/closed_lab.h"
+#include "node/home/self.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/control/names.h"
@@ -116,4 +118,10 @@ bool member_resolve(const struct peer *peer, struct session *s, const char *text
 bool member_resolve_living(const struct peer *peer, struct session *s, const char *text, struct core_id *out)
 {
     return resolve(peer, s, text, true, out);
+}
+
+bool member_is_trusted(const struct self *self, const struct gossip_member *m)
+{
+    if (closed_lab_entered()) return !closed_lab_excludes(&m->id);
+    return m->self || (self->options->trusts_lasting && !m->ephemeral);
 }

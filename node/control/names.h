@@ -39,4 +39,9 @@ struct fitting {
 // Does the candidate belong to the best matches?
 bool name_fits(struct fitting *f, enum fit fit, const char *text, const void *id, size_t size, const char *name);
 
+struct gossip_member;
+struct self;
+// May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
+bool member_is_trusted(const struct self *self, const struct gossip_member *m);
+
 #endif

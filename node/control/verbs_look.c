@@ -256,13 +256,6 @@ void verb_status(const struct work_parts *p, struct session *s)
     session_end(s, healthy ? 0 : 1, o);
 }
 
-// May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
-static bool is_trusted(const struct work_parts *p, const struct gossip_member *m)
-{
-    if (closed_lab_entered()) return !closed_lab_excludes(&m->id);
-    return m->self || (p->self->options->trusts_lasting && !m->ephemeral);
-}
-
 static json_t *peer_json(const struct work_parts *p, const struct gossip_member *m)
 {
     json_t *o = json_object();
@@ -275,7 +268,7 @@ static json_t *peer_json(const struct work_parts *p, const struct gossip_member 
     json_object_set_new(o, "id", json_id(&m->id));
     json_object_set_new(o, "role", json_string(known ? role_text(p, &c) : "member"));
     json_object_set_new(o, "ephemeral", json_boolean(m->ephemeral));
-    json_object_set_new(o, "trusted", json_boolean(is_trusted(p, m)));
+    json_object_set_new(o, "trusted", json_boolean(member_is_trusted(p->self, m)));
     json_object_set_new(o, "helper", json_boolean(m->helper));
     json_object_set_new(o, "level", json_integer(m->level));
     json_object_set_new(o, "self", json_boolean(m->self));

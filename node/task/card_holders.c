@@ -72,3 +72,12 @@ void card_holder_explain_shortage(const struct tasks *all, uint64_t gpus, uint64
     if (found.gpu && self_shows_load(all->self))
         snprintf(why + used, TASK_WHY_SIZE - used, ": %s is used by %s", found.gpu, found.rival);
 }
+
+void card_holder_explain_wait(const struct tasks *all, uint64_t gpus, char why[TASK_WHY_SIZE])
+{
+    const struct contention found = find_contention(all, gpus);
+    if (found.gpu)
+        snprintf(why, TASK_WHY_SIZE, "has its GPU %s in use by %s", found.gpu, found.rival);
+    else if (!card_holder_name(all, gpus, NULL, why))
+        snprintf(why, TASK_WHY_SIZE, "keeps its GPUs for other work");
+}

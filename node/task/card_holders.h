@@ -19,5 +19,7 @@ bool card_holder_warn(const struct tasks *all, uint64_t gpus, char why[TASK_WHY_
 // The reason why work with --gpu-memory waits for some of `gpus`.
 void card_holder_explain_shortage(const struct tasks *all, uint64_t gpus, uint64_t memory_bytes,
                                   char why[TASK_WHY_SIZE]);
+// The reason why a job that takes only free GPUs gets too few of these.
+void card_holder_explain_wait(const struct tasks *all, uint64_t gpus, char why[TASK_WHY_SIZE]);
 
 #endif

@@ -135,11 +135,17 @@ static bool is_same(const struct task *t, const struct task *other)
     return other && hash_equal(&t->run, &other->run);
 }
 
+static bool runs_ranks(const struct task_part *p)
+{
+    return p && p->worker && p->worker->role == WARM_RANKS && p->worker->phase != CHANNEL_ENDING;
+}
+
 // Do the slots of a running part count against the work of `t`? A script's do so only for its own member's scripts, and
 // for this peer's owner, to whom it gives way. A holder doesn't report memory, so there they do for all scripts.
 static bool takes_slots_from(const struct task_part *running, const struct task *t, bool is_script)
 {
     if (!running->has_slots) return false;
+    if (runs_ranks(running) && runs_ranks(t->parts)) return false;  // Their claims decide (sched/gang.h).
     if (is_script) return running->is_script && (holder_socket() || id_equal(&running->task->owner, &t->owner));
     return !running->is_script || task_evicts_scripts(t);
 }

@@ -9,6 +9,7 @@
 #include "core/json_values.h"
 #include "core/text.h"
 #include "gossip/level.h"
+#include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/control/names.h"
@@ -16,7 +17,9 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/ranks/queue.h"
 #include "node/task/ranks/ranks.h"
+#include "sched/gang_shares.h"
 
 enum { CAUSE_SIZE = 480, QUIET_MS = 1000 };  // a shorter wait isn't reported
 
@@ -36,6 +39,10 @@ struct ranks_job {
     struct core_hash id;
     char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
+    struct job_queue_entry entry;  // if it takes turns
+    bool stands_in;                // Its session is a waiter's (queue.h).
+    bool is_cancelled;
+    uint64_t look_ms;  // when it looks for further hosts
     struct job_host hosts[GANG_CANDIDATES_MAX];
     enum gang_phase reported;
     char cause[CAUSE_SIZE];  // of its wait, as it was reported
@@ -51,6 +58,24 @@ static bool is_offline(const struct work_parts *parts, const struct core_id *mem
     return !gossip_member_find(peer_gossip(parts->protocol->peer), member, &m) || m.state >= GOSSIP_DEAD;
 }
 
+static void hear(struct ranks_job *j, uint32_t index)
+{
+    const struct ranks_answer *told = &j->hosts[index].told;
+    if (told->answer == GANG_FREE || told->answer == GANG_BUSY)
+        j->gang.candidates[index].room = ranks_room_unpack(told->cards);
+    gang_leader_hear(&j->gang, index, j->gang.serial, told->answer, j->all->parts->rt->now_ms);
+}
+
+static void add_turn(struct ranks_job *j, uint32_t index, struct message_ranks_ask *ask)
+{
+    struct gang_request request = {.want = j->gang.candidates[index].want};
+    gang_shares_request(&j->gang, index, &request);
+    if (request.card_count) j->hosts[index].ranks = request.card_count;
+    ask->created_ms = j->entry.turn_ms;
+    ask->want = ranks_want_pack(&request);
+    ask->ranks = j->hosts[index].ranks;
+}
+
 static void ask(struct ranks_job *j, uint32_t index)
 {
     const struct work_parts *parts = j->all->parts;
@@ -62,7 +87,7 @@ static void ask(struct ranks_job *j, uint32_t index)
     uint8_t bytes[RANKS_TITLE_SIZE + sizeof j->gpu_memory];
     struct writer title = writer_over(bytes, sizeof bytes);
     ranks_title_write(&title, j->title, j->gpu_memory);
-    const uint32_t level = j->gpu_memory ? LEVEL_1_7 : LEVEL_1_6;
+    const uint32_t level = j->gpu_memory || j->gang.shape.takes_turns ? LEVEL_1_7 : LEVEL_1_6;
     struct message m = {.type = MESSAGE_RANKS_ASK};
     m.ranks_ask = (struct message_ranks_ask){.number = j->number,
                                              .created_ms = j->created_ms,
@@ -72,12 +97,13 @@ static void ask(struct ranks_job *j, uint32_t index)
                                              .usable = host->usable,
                                              .hosts = {(const uint8_t *)chosen, count * sizeof *chosen},
                                              .title = {bytes, title.size}};
+    if (j->gang.shape.takes_turns) add_turn(j, index, &m.ranks_ask);
     if (id_equal(&host->id, &parts->self->key.id)) {
         struct ranks_request request;
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
         ranks_place_answer(j->all, &host->id, &request, &host->told);
-        gang_leader_hear(&j->gang, index, j->gang.serial, host->told.answer, parts->rt->now_ms);
-    } else if (m.ranks_ask.want != GANG_LEAVE && is_offline(parts, &host->id)) {
+        hear(j, index);
+    } else if (j->gang.candidates[index].want != GANG_LEAVE && is_offline(parts, &host->id)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
     } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {
@@ -94,7 +120,63 @@ static void end_job(struct ranks_job *j)
 {
     if (j->gang.phase == GANG_ENDED) return;
     gang_leader_end(&j->gang, j->all->parts->rt->now_ms);
-    ask_all_due(j);
+    if (!j->gang.is_parked) ask_all_due(j);
+}
+
+// ---- taking turns ----
+
+// NULL: it is no candidate.
+static const struct job_host *find_host(const struct ranks_job *j, const struct core_id *member)
+{
+    for (uint32_t i = 0; i < j->gang.shape.candidates; i++)
+        if (id_equal(&j->hosts[i].id, member)) return &j->hosts[i];
+    return NULL;
+}
+
+static void join_queue(struct ranks_job *j)
+{
+    for (uint32_t i = 0; i < j->gang.shape.candidates; i++)
+        j->gang.candidates[i].room.suitable = j->gang.shape.gpus ? sched_gpus_count(j->hosts[i].usable) : 1;
+    job_queue_add(&j->all->queue, &j->entry);
+}
+
+static void follow_queue(struct ranks_job *j)
+{
+    const uint64_t now_ms = j->all->parts->rt->now_ms;
+    struct job_host host = {.ranks = 1, .usable = j->gang.shape.gpus ? INT64_MAX : 0};
+    ranks_queue_follow(j->all, j->session, &j->entry, &j->gang);
+    if (!j->stands_in || j->gang.is_parked || now_ms < j->look_ms) return;
+    j->look_ms = now_ms + GANG_ASK_MS;
+    for (uint32_t index = 0; ranks_queue_next_member(j->all, j->session, &index, &host.id);) {
+        if (find_host(j, &host.id) || j->gang.shape.candidates == GANG_CANDIDATES_MAX) continue;
+        j->hosts[j->gang.shape.candidates] = host;
+        gang_leader_add_candidate(&j->gang, now_ms);
+    }
+}
+
+static bool can_adopt(const struct ranks_job *j, const struct ranks_job *waiter)
+{
+    for (uint32_t i = 0; i < waiter->gang.shape.candidates; i++) {
+        const struct job_host *planned = find_host(j, &waiter->hosts[i].id);
+        if (!gang_is_chosen(&waiter->gang.candidates[i])) continue;
+        if (!planned || waiter->hosts[i].told.cards & ~planned->usable) return false;
+    }
+    return waiter->gang.phase == GANG_PLACED;
+}
+
+static void adopt_places(struct ranks_job *j, struct ranks_job *waiter)
+{
+    if (waiter->is_cancelled) {
+        session_send(j->session, json_pack("{s:s}", "state", "cancelled"));
+    } else if (can_adopt(j, waiter)) {
+        job_queue_remove(&j->all->queue, &j->entry);
+        j->number = waiter->number;
+        j->id = waiter->id;
+        j->gang = waiter->gang;
+        memcpy(j->hosts, waiter->hosts, sizeof j->hosts);
+        waiter->gang = (struct gang_leader){.phase = GANG_ENDED};
+    }
+    session_end(waiter->session, 0, NULL);
 }
 
 // ---- reports ----
@@ -120,7 +202,7 @@ static json_t *explain(const struct ranks_job *j, enum gang_answer answer, char 
 
 static void report_placed(struct ranks_job *j)
 {
-    struct ranks_place *here = ranks_place_find(j->all, &j->id);
+    struct ranks_place *here = j->stands_in ? NULL : ranks_place_find(j->all, &j->id);
     json_t *hosts = json_array();
     for (uint32_t i = 0; i < j->gang.shape.candidates; i++) {
         if (!gang_is_chosen(&j->gang.candidates[i])) continue;
@@ -134,10 +216,26 @@ static void report_placed(struct ranks_job *j)
     session_send(j->session, json_pack("{s:s, s:o, s:o}", "state", "placed", "job", json_hash(&j->id), "hosts", hosts));
 }
 
+static void explain_wait(const struct ranks_job *j, char out[CAUSE_SIZE])
+{
+    char busy[CAUSE_SIZE], absent[CAUSE_SIZE];
+    if (!j->gang.shape.takes_turns) {
+        json_decref(explain(j, GANG_BUSY, out));
+        return;
+    }
+    json_decref(explain(j, GANG_BUSY, busy));
+    json_decref(explain(j, GANG_REFUSED, absent));
+    ranks_queue_explain(&j->entry, &j->gang, busy, absent, out, CAUSE_SIZE);
+    if (!out[0] && !j->cause[0] && !j->entry.asks) snprintf(out, CAUSE_SIZE, "earlier jobs go first");
+}
+
 static void advance(struct ranks_job *j)
 {
     char cause[CAUSE_SIZE];
+    if (j->gang.shape.takes_turns && j->gang.phase == GANG_QUEUED) follow_queue(j);
     ask_all_due(j);
+    if (j->gang.phase == GANG_PLACED && j->reported != GANG_PLACED)
+        job_queue_start(&j->all->queue, &j->entry, node_wall_ms());
     const bool is_news = j->gang.phase != j->reported;
     j->reported = j->gang.phase;
     if (is_news && j->gang.phase == GANG_PLACED) report_placed(j);
@@ -146,7 +244,7 @@ static void advance(struct ranks_job *j)
         session_send(j->session, json_pack("{s:s, s:s, s:o}", "state", "failed", "why", j->cause, "lost", lost));
     }
     if (j->gang.phase != GANG_QUEUED || j->all->parts->rt->now_ms < j->gang.since_ms + QUIET_MS) return;
-    json_decref(explain(j, GANG_BUSY, cause));
+    explain_wait(j, cause);
     if (!cause[0] || strcmp(cause, j->cause) == 0) return;
     memcpy(j->cause, cause, sizeof cause);
     session_send(j->session, json_pack("{s:s, s:s}", "state", "waiting", "why", cause));
@@ -159,7 +257,7 @@ void ranks_job_told(struct ranks *all, const struct core_id *from, const struct 
     for (uint32_t i = 0; j && i < j->gang.shape.candidates; i++) {
         if (!id_equal(&j->hosts[i].id, from)) continue;
         ranks_answer_read(&j->hosts[i].told, m);
-        gang_leader_hear(&j->gang, i, m->serial, j->hosts[i].told.answer, all->parts->rt->now_ms);
+        hear(j, i);
         advance(j);
         return;
     }
@@ -202,6 +300,7 @@ static struct ranks_job *find_job(const struct ranks *all, const char *digits)
 bool ranks_job_cancel(struct ranks *all, const char *digits)
 {
     struct ranks_job *j = find_job(all, digits);
+    if (j) j->is_cancelled = true;
     if (j) session_send(j->session, json_pack("{s:s}", "state", "cancelled"));
     return j;
 }
@@ -236,6 +335,7 @@ static void close_session(struct session *s)
 {
     struct ranks_job *j = s->state, **link = &j->all->jobs;
     if (!j->all->parts->tasks->stopping) end_job(j);
+    job_queue_remove(&j->all->queue, &j->entry);
     while (*link != j) link = &(*link)->next;
     *link = j->next;
     json_decref(j->figures);
@@ -243,7 +343,7 @@ static void close_session(struct session *s)
 }
 
 // False: they are invalid.
-static bool read_hosts(struct ranks_job *j, json_t *rows)
+static bool read_hosts(struct ranks_job *j, json_t *rows, bool needs_gpus)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *member;
@@ -255,10 +355,11 @@ static bool read_hosts(struct ranks_job *j, json_t *rows)
         j->hosts[i] = (struct job_host){.ranks = (uint32_t)ranks, .usable = (uint64_t)cards};
         if (ranks < 1 || ranks > RANKS_PER_HOST || !hex_decode(j->hosts[i].id.bytes, CORE_ID_SIZE, member))
             return false;
+        if (needs_gpus && !cards) return false;
         for (size_t k = 0; k < i; k++)
             if (id_equal(&j->hosts[k].id, &j->hosts[i].id)) return false;
     }
-    return json_array_size(rows) > 0;
+    return json_array_size(rows) > 0 || j->stands_in;
 }
 
 void verb_ranks_place(void *own, struct session *s)
@@ -275,9 +376,15 @@ void verb_ranks_place(void *own, struct session *s)
         return;
     }
     const bool has_shape = shape.least && shape.least <= shape.most && shape.most <= GANG_HOSTS_MAX;
-    if (!has_shape || !read_hosts(j, rows) || !s->has_file || fcntl(s->file, F_SETFL, O_NONBLOCK)) {
+    j->stands_in = session_flag(s, "runs_once") && session_flag(s, "stands_in");
+    const bool has_socket = j->stands_in || (s->has_file && fcntl(s->file, F_SETFL, O_NONBLOCK) == 0);
+    if (!has_shape || !read_hosts(j, rows, session_count(s, "gpus", 0)) || !has_socket) {
         session_fail(s, CORE_ERR_USAGE, "see docs/reference/json.md",
                      "invalid job: expected its hosts, their least and most number, and a listening socket");
+        free(j);
+        return;
+    }
+    if (session_flag(s, "runs_once") && !ranks_queue_admit(s, &shape, &j->entry)) {
         free(j);
         return;
     }
@@ -286,7 +393,7 @@ void verb_ranks_place(void *own, struct session *s)
     j->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));
     j->gpu_memory = (uint64_t)json_integer_value(json_object_get(s->request, "gpu_memory"));
     snprintf(j->title, sizeof j->title, "%s", title ? title : "");
-    shape.needs_first = id_equal(&j->hosts[0].id, &all->parts->self->key.id);
+    shape.needs_first = !shape.takes_turns && id_equal(&j->hosts[0].id, &all->parts->self->key.id);
     gang_leader_begin(&j->gang, shape, all->parts->rt->now_ms);
     j->all = all;
     j->session = s;
@@ -294,6 +401,8 @@ void verb_ranks_place(void *own, struct session *s)
     all->jobs = j;
     s->state = j;
     s->hooks = (struct session_hooks){.tick = tick_session, .closed = close_session};
+    if (shape.takes_turns) join_queue(j);
+    if (replaced && replaced->stands_in) adopt_places(j, replaced);
     if (replaced) end_job(replaced);
     advance(j);
 }

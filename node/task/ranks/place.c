@@ -19,8 +19,11 @@
 #include "node/task/card_holders.h"
 #include "node/task/part_gpus.h"
 #include "node/task/ranks/ranks.h"
+#include "sandbox/holder.h"
+#include "sched/gang_turns.h"
 
-enum { MEMBER_PLACES_MAX = 16 };
+// Jobs that take turns may have one place for each GPU, beside those that wait or have just left.
+enum { MEMBER_PLACES_MAX = 16, MEMBER_TURN_PLACES_MAX = 48 };
 
 struct ranks_place *ranks_place_find(const struct ranks *all, const struct core_hash *job)
 {
@@ -42,6 +45,8 @@ static void note_claimed_cards(struct ranks *all)
     const uint64_t before = tasks->claimed_gpus;
     tasks->claimed_gpus = gang_host_cards(&all->claims);
     part_gpus_note_holders(tasks);
+    struct sched_gpu_locks *locks = &all->parts->devices->bookings.locks;
+    for (uint32_t i = 0; i < locks->count; i++) sched_gpu_locks_set_turn(locks, i, gang_turns_first(&all->claims, i));
     if (before & ~tasks->claimed_gpus) parts_start(tasks);
 }
 
@@ -97,10 +102,12 @@ void ranks_places_expire(struct ranks *all, uint64_t now_ms)
 // NULL: no memory, or too many.
 static struct ranks_place *add_place(struct ranks *all, const struct core_id *leader, const struct ranks_request *r)
 {
+    const uint32_t most = r->gang.takes_turns ? MEMBER_TURN_PLACES_MAX : MEMBER_PLACES_MAX;
     uint32_t count = 0;
-    for (const struct ranks_place *p = all->places; p; p = p->next) count += id_equal(&p->leader, leader);
-    if (count >= MEMBER_PLACES_MAX) {
-        runtime_refused(all->parts->rt, MEMBER_PLACES_MAX, "jobs of ranks of one member", "let it start fewer");
+    for (const struct ranks_place *p = all->places; p; p = p->next)
+        count += id_equal(&p->leader, leader) && p->request.gang.takes_turns == r->gang.takes_turns;
+    if (count >= most) {
+        runtime_refused(all->parts->rt, most, "jobs of ranks of one member", "let it start fewer");
         return NULL;
     }
     struct ranks_place *p = malloc(sizeof *p);
@@ -130,6 +137,15 @@ static void explain_wait(const struct ranks *all, const struct gang_claim *claim
 {
     const struct gang_claim *rival = gang_host_rival(&all->claims, claim);
     char name[64], id[TASKS_DIGITS + 1];
+    if (claim->request.takes_turns && claim->room.suitable < claim->request.card_count) {
+        snprintf(why, TASK_WHY_SIZE, "has %s that the job can use", claim->room.suitable ? "too few GPUs" : "no GPU");
+        return;
+    }
+    const bool is_held_up_by_others = claim->request.takes_turns && (claim->waits_for_outsiders || !rival);
+    if (is_held_up_by_others && !claim->request.gpu_memory) {
+        card_holder_explain_wait(all->parts->tasks, claim->request.usable, why);
+        return;
+    }
     if (claim->waits_for_outsiders || (claim->request.gpu_memory && !rival)) {
         card_holder_explain_shortage(all->parts->tasks, claim->request.usable, claim->request.gpu_memory, why);
         return;
@@ -152,6 +168,8 @@ static void view_gpus(const struct ranks *all, const struct ranks_place *p, stru
     struct devices *devices = all->parts->devices;
     gpu_bookings_refresh(devices);
     gpu_bookings_view(devices, view);
+    for (uint32_t i = 0; i < devices->bookings.locks.count; i++)
+        view->gpu[i].other_turn_ms = sched_gpu_locks_other_turn(&devices->bookings.locks, i);
     for (uint64_t held = is_own(all, p) ? 0 : part_gpus_held(all->parts->tasks, NULL); held; held &= held - 1) {
         const int index = __builtin_ctzll(held);
         if (gpu_readings_latest(&devices->device[index + 1]).other_bytes == GPU_UNKNOWN) continue;
@@ -177,6 +195,7 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
 }
 
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
+// Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
 {
     const uint64_t lent = ranks_cards_for(all, &p->leader);
@@ -184,16 +203,17 @@ static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_r
     struct gang_request request = r->gang;
     request.usable &= lent;
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
+    if (request.takes_turns) request.is_exclusive &= !request.card_count && holder_socket();
     out->answer = answer_and_book(all, p, request);
     const struct gang_claim *c = gang_host_find(&all->claims, &request.job);
     if (out->answer == GANG_UNANSWERED) return;
     if (out->answer == GANG_BUSY) explain_wait(all, c, out->why);
-    if (out->answer == GANG_HELD) out->cards = c->cards;
+    if (c) out->cards = c->is_held ? c->cards : ranks_room_pack(c->room);
     if (out->answer == GANG_HELD && !p->is_used && !request.gpu_memory)
         (void)card_holder_warn(all->parts->tasks, c->cards, out->why);
     if (out->answer == GANG_HELD && request.want == GANG_TAKE && !p->is_used) p->request = *r;
     const bool has_lost_claim = p->is_used && out->answer != GANG_HELD;
-    if (out->answer == GANG_REFUSED || has_lost_claim || out->cards & ~lent)
+    if (out->answer == GANG_REFUSED || has_lost_claim || (c && c->cards & ~lent))
         ranks_place_refuse(all, p, "no longer has a place for the job");
     note_claimed_cards(all);
 }
@@ -213,6 +233,8 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
     const bool is_allowed = is_trying || ranks_are_allowed(all, leader, "", p && p->is_used, out->why);
     if (!p && is_allowed && !(p = add_place(all, leader, r))) snprintf(out->why, sizeof out->why, "has too many jobs");
     if (!p) return;
+    const bool still_waits = r->gang.takes_turns && r->gang.want == GANG_WAIT && !p->is_used;
+    if (still_waits && !is_trying && refusal_of(p->refusal) != REFUSAL_CANCELLED_JOB) p->refusal[0] = 0;
     const struct warm_channel *worker = ranks_worker_of(all, p);
     if (!is_allowed && refusal_of(out->why) == REFUSAL_OWNERS_TASKS) report_eviction(all, p);
     if (!is_allowed) ranks_place_refuse(all, p, out->why);

@@ -26,6 +26,7 @@
 #include "node/task/ranks/mounts.h"
 #include "node/task/workers/warm_worker.h"
 #include "sched/gang.h"
+#include "sched/job_queue.h"
 
 // A worker's words: this one, its reach as in warm_reach.h or an empty word, and in a closed lab the starter's Python.
 #define RANKS_WORD "mycel-ranks"
@@ -48,7 +49,7 @@ struct ranks_request {
 
 struct ranks_answer {
     enum gang_answer answer;
-    uint64_t cards;           // as task_part.gpus
+    uint64_t cards;           // as task_part.gpus; with FREE or BUSY, from ranks_room_pack
     char why[TASK_WHY_SIZE];  // continues a sentence that begins with the host's name. With HELD, it is a warning
 };
 
@@ -66,6 +67,7 @@ struct ranks_place {
 struct ranks {
     const struct work_parts *parts;
     struct gang_host claims;
+    struct job_queue queue;
     struct ranks_place *places;
     struct ranks_job *jobs;        // that this peer leads
     struct ranks_survey *surveys;  // that wait for an answer
@@ -93,6 +95,10 @@ void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory)
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
                                                const struct core_id *self, const struct message_ranks_ask *ask);
 void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell *tell);
+// The field `want` of a RANKS_ASK, which from LEVEL_1_7 on has the flags of a job that takes turns.
+uint64_t ranks_want_pack(const struct gang_request *r);
+uint64_t ranks_room_pack(struct gang_room room);
+struct gang_room ranks_room_unpack(uint64_t field);
 // False: these aren't the words of a job's worker.
 bool ranks_words_read(struct slice program, struct ranks_words *out);
 

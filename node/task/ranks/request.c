@@ -5,6 +5,24 @@
 #include "node/task/scripts/scripts.h"
 
 _Static_assert((int)JOB_SCOPE_HOSTS_MAX == (int)GANG_HOSTS_MAX, "a scope has all hosts of its job");
+_Static_assert((int)RANKS_PER_HOST == (int)GANG_SHARE_MAX, "a share is sent as a number of ranks");
+
+enum { TAKES_TURNS = 1 << 8, RESERVES = 1 << 9, SUFFICES = 1 << 10 };
+
+uint64_t ranks_want_pack(const struct gang_request *r)
+{
+    return r->want | (r->takes_turns ? TAKES_TURNS : 0) | (r->reserves ? RESERVES : 0) | (r->suffices ? SUFFICES : 0);
+}
+
+uint64_t ranks_room_pack(struct gang_room room)
+{
+    return room.free | room.reachable << 8 | room.suitable << 16;
+}
+
+struct gang_room ranks_room_unpack(uint64_t field)
+{
+    return (struct gang_room){(uint8_t)field, (uint8_t)(field >> 8), (uint8_t)(field >> 16)};
+}
 
 struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number)
 {
@@ -39,7 +57,8 @@ static bool read_title(struct ranks_request *out, struct slice field)
 enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader, const struct core_id *self,
                                  const struct message_ranks_ask *ask)
 {
-    if (ask->want > GANG_KEEP || !ask->ranks || ask->ranks > RANKS_PER_HOST) return CORE_ERR_MALFORMED;
+    const uint64_t want = ask->want & ~(uint64_t)(TAKES_TURNS | RESERVES | SUFFICES);
+    if (want > GANG_KEEP || !ask->ranks || ask->ranks > RANKS_PER_HOST) return CORE_ERR_MALFORMED;
     if (ask->hosts.size > sizeof out->scope.hosts || ask->hosts.size % CORE_ID_SIZE) return CORE_ERR_MALFORMED;
     *out = (struct ranks_request){.ranks = (uint32_t)ask->ranks};
     out->scope.job = ranks_job_id(leader, ask->number);
@@ -48,12 +67,15 @@ enum core_err ranks_request_read(struct ranks_request *out, const struct core_id
     out->gang = (struct gang_request){.job = out->scope.job,
                                       .created_ms = ask->created_ms,
                                       .serial = ask->serial,
-                                      .want = (enum gang_want)ask->want,
+                                      .want = (enum gang_want)want,
+                                      .takes_turns = ask->want & TAKES_TURNS,
+                                      .reserves = ask->want & RESERVES,
+                                      .suffices = ask->want & SUFFICES,
                                       .card_count = ask->usable ? out->ranks : 0,
                                       .usable = ask->usable};
     if (!read_title(out, ask->title)) return CORE_ERR_MALFORMED;
     // Without hosts, the job's groups would be open ones.
-    return ask->want == GANG_TAKE && !job_scope_has_host(&out->scope, self) ? CORE_ERR_MALFORMED : CORE_ERR_OK;
+    return want == GANG_TAKE && !job_scope_has_host(&out->scope, self) ? CORE_ERR_MALFORMED : CORE_ERR_OK;
 }
 
 void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell *tell)

@@ -116,6 +116,10 @@ bool ranks_worker_prepare(struct warm_channel *c)
     if (!gang_host_find(&all->claims, &c->content)) return false;
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
     if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
+    // With fewer slots than GPUs, jobs that take turns share a slot, and divide its memory.
+    const uint32_t lent = sched_gpus_count(ranks_cards_for(all, &p->leader));
+    if (p->request.gang.takes_turns && c->gpus && tasks_slots(c->all) < lent)
+        c->limits.memory_bytes = part_room_memory(c->all) / lent * sched_gpus_count(c->gpus);
     c->limits.seconds = UINT32_MAX;
     c->limits.processes *= p->request.ranks;
     ranks_kept_note(all, &c->peer);
