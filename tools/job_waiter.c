@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "client/control.h"
-#include "client/json_field.h"
 #include "core/sign.h"
+#include "tools/cli/client.h"
 
 enum { GOES_ON = -1, SIGNAL_STATUS = 128, RETRY_S = 1, FULL_RETRY_S = 5 };
 
