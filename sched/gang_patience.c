@@ -1,6 +1,7 @@
 #include "sched/gang_patience.h"
 
 #include "core/check.h"
+#include "sched/gang_shares.h"
 
 enum { REST_MS = 2000 };  // A host keeps refusing a job until a second after its LEAVE.
 
@@ -33,6 +34,22 @@ static void review_spare(struct gang_candidate *c, bool is_wanted, uint64_t now_
     c->heard_ms = c->ask_ms = now_ms;
 }
 
+// Would a restart of this job, which takes turns, find its seats at once?
+static bool finds_seats(const struct gang_leader *l, uint64_t now_ms)
+{
+    struct gang_leader next = *l;
+    next.phase = GANG_QUEUED;
+    for (struct gang_candidate *c = next.candidates; c < next.candidates + next.shape.candidates; c++) {
+        if (c->want == GANG_KEEP) {
+            c->answer = GANG_FREE;
+            c->room.free = c->share;
+        }
+        if (c->want == GANG_LEAVE || is_missed(c, now_ms)) c->answer = GANG_REFUSED;
+        c->share = 0;
+    }
+    return gang_shares_plan(&next, now_ms);
+}
+
 void gang_patience_review(struct gang_leader *l, struct gang_policy policy, uint64_t now_ms)
 {
     uint32_t kept = 0, missed = 0, free_spares = 0;
@@ -43,7 +60,8 @@ void gang_patience_review(struct gang_leader *l, struct gang_policy policy, uint
     }
     const bool runs = l->phase == GANG_PLACED;
     const bool weighs_restart = policy.can_wait && policy.may_restart && missed;
-    const bool can_recover = weighs_restart && kept - missed + free_spares >= l->shape.least;
+    const bool has_hosts = kept - missed + free_spares >= l->shape.least;
+    const bool can_recover = weighs_restart && (l->shape.takes_turns ? finds_seats(l, now_ms) : has_hosts);
     l->is_patient = runs && policy.can_wait && !can_recover;
     if (!kept) return;  // A job without places has no spares.
     for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++)

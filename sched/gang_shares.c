@@ -121,7 +121,8 @@ static bool keep_reservation(struct gang_leader *l, uint64_t now_ms)
         reserved += c->share;
         gained += MIN(present_room(c).free, c->share);
     }
-    if (!reserved) return false;
+    const bool has_further_hosts = !l->shape.gpus && reserved > count_seats(l);  // It has failed to take them.
+    if (!reserved || has_further_hosts) return false;
     check(reserved == count_seats(l));
     if (gained > l->reservation.gained) {
         l->reservation.gained = gained;
@@ -136,10 +137,24 @@ static bool keep_reservation(struct gang_leader *l, uint64_t now_ms)
     return false;
 }
 
+// Nothing but its hosts limits a job without GPUs, so it takes as many free ones as it may.
+static void add_further_hosts(struct gang_leader *l)
+{
+    uint32_t hosts = l->shape.least;
+    for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++) {
+        if (hosts == l->shape.most || c->share || !present_room(c).free) continue;
+        c->share = 1;
+        hosts++;
+    }
+}
+
 bool gang_shares_plan(struct gang_leader *l, uint64_t now_ms)
 {
     check(l->shape.takes_turns && l->phase == GANG_QUEUED);
-    if (divide(l, TO_TAKE)) return true;
+    if (divide(l, TO_TAKE)) {
+        if (!l->shape.gpus) add_further_hosts(l);
+        return true;
+    }
     if (keep_reservation(l, now_ms)) return false;
     if (!divide(l, TO_RESERVE)) clear_shares(l);
     l->reservation.gained = 0;

@@ -6,7 +6,7 @@
 // The work on a reserved host may last for weeks. So a reservation that has gained nothing for a while moves on to other
 // hosts. That time doubles with each move, and at last exceeds the duration of the jobs in its way.
 //
-// Invariant: the shares add up to the job's seats, or are all 0.
+// Invariant: the shares add up to the job's seats, or are all 0. A job without GPUs takes further hosts that are free.
 #ifndef SCHED_GANG_SHARES_H
 #define SCHED_GANG_SHARES_H
 

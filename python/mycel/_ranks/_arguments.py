@@ -153,6 +153,8 @@ def _check(options: Options) -> None:
         raise UsageError("--json needs --detach, since the job's own output has no such form")
     if options.grow and not (options.nnodes and options.nnodes[0] < options.nnodes[1]):
         raise UsageError("--grow needs a range of hosts, such as --nnodes 2:4")
+    if options.grow and options.gpus:
+        say("ignoring --grow, since a job with --gpus never shrinks: a restart waits for all its GPUs")
     if options.module and options.no_python:
         raise UsageError("--no-python and -m exclude each other")
     if options.gpu_memory and options.nproc_per_node == "cpu":

@@ -83,6 +83,36 @@ static void bytes_count_too(void **state)
     assert_true(peers[1].messages >= 25 && peers[1].messages <= 26 + (mono_ms() - begun_ms) / 4000);
 }
 
+// Sends to a peer that isn't pumped until the link has stalled. Returns the number of queued messages.
+static uint32_t stall_link(void)
+{
+    static const uint8_t large[15 * 1024];
+    const struct message m = {.type = MESSAGE_CAST, .cast.payload = {large, sizeof large}};
+    uint32_t sent = 0;
+    for (const uint64_t end_ms = mono_ms() + GUARD_MS; !links_is_stalled(peers[0].links, &peers[1].key.id); pump()) {
+        assert_true(mono_ms() < end_ms && !peers[0].down);
+        sent += links_send(peers[0].links, &peers[1].key.id, &m) == CORE_ERR_OK;
+    }
+    return sent;
+}
+
+static void a_pinned_link_stalls_and_loses_nothing(void **state)
+{
+    open_peer(0);
+    open_peer(1);
+    dial(0, 1);
+    until(joined(0, 1));
+    links_pin(peers[0].links, &peers[1].key.id);
+    until(links_find(peers[0].links, &peers[1].key.id)->bulk.step == BULK_OPEN);
+    peers[0].links->options.slow_ms = 200;
+    struct links *stopped = peers[1].links;
+    peers[1].links = NULL;
+    const uint32_t sent = stall_link();
+    peers[1].links = stopped;
+    until(peers[1].messages == sent && !links_is_stalled(peers[0].links, &peers[1].key.id));
+    assert_true(links_is_pinned(peers[0].links, &peers[1].key.id));
+}
+
 // A peer that reads nothing: the queue is bounded, drops are counted, and after a while it is let go.
 static void a_slow_reader_is_let_go(void **state)
 {
@@ -291,7 +321,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(honest_traffic_passes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_flood_is_dropped_and_let_go, setup, teardown),
         cmocka_unit_test_setup_teardown(bytes_count_too, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_slow_reader_is_let_go, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_slow_reader_is_let_go, setup, teardown),cmocka_unit_test_setup_teardown(a_pinned_link_stalls_and_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(bulk_that_is_never_granted, setup, teardown),
         cmocka_unit_test_setup_teardown(tries_are_limited_by_address, setup, teardown),
         cmocka_unit_test_setup_teardown(a_stranger_is_bounded_by_its_bytes, setup, teardown),
