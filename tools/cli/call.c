@@ -14,6 +14,7 @@
 #include "tools/cli/help.h"
 #include "tools/cli/tour_build.h"
 #include "tools/cli/verbs.h"
+#include "tools/job_waiter.h"
 
 static void find_program(struct call *call, const char *fallback)
 {
@@ -150,6 +151,7 @@ int tools_main(int argc, char **argv, int (*lab)(struct call *call))
         if (sign_start()) return core_error_exit(CORE_ERR_FAILED);
         return is_server ? folder_serve_run() : mount_supervisor_main(argv + 2);
     }
+    if (argc > 4 && strcmp(argv[1], "job-waiter") == 0) return job_waiter_main(argv[2], argv[3], argv + 4);
     if (argc > 2 && strcmp(argv[1], "cc") == 0 && strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0) {
         call.out = output_choose(false, false, false, "auto");  // its flags are those of a compiler
         find_program(&call, argv[0]);
