@@ -20,9 +20,9 @@ static struct gang_room present_room(const struct gang_candidate *c)
 }
 
 // A job without GPUs has one seat on each host.
-static uint32_t count_seats(const struct gang_leader *l)
+static uint32_t count_seats(const struct gang_leader *l, uint32_t hosts)
 {
-    return l->shape.gpus ? l->shape.gpus : l->shape.least;
+    return l->shape.gpus ? l->shape.gpus : hosts;
 }
 
 // Can exactly so many hosts give these seats, and each at least one?
@@ -40,10 +40,10 @@ static bool can_supply(const struct supply *s, uint32_t hosts, uint32_t seats)
 // The largest share in the most even division among so many idle hosts; 0: there is none.
 static uint32_t find_share_limit(const struct gang_leader *l, uint32_t hosts)
 {
-    for (uint32_t limit = howmany(count_seats(l), hosts); limit <= GANG_SHARE_MAX; limit++) {
+    for (uint32_t limit = howmany(count_seats(l, hosts), hosts); limit <= GANG_SHARE_MAX; limit++) {
         struct supply s = {0};
         for (uint32_t i = 0; i < l->shape.candidates; i++) s.hosts[MIN(l->candidates[i].room.suitable, limit)]++;
-        if (can_supply(&s, hosts, count_seats(l))) return limit;
+        if (can_supply(&s, hosts, count_seats(l, hosts))) return limit;
     }
     return 0;
 }
@@ -82,10 +82,10 @@ static bool divide_among(struct gang_leader *l, uint32_t hosts, enum purpose pur
         offered[i] = MIN(purpose == TO_TAKE ? room.free : room.reachable, limit);
         rest.hosts[offered[i]]++;
     }
-    if (!can_supply(&rest, hosts, count_seats(l))) return false;
+    if (!can_supply(&rest, hosts, count_seats(l, hosts))) return false;
 
     // A candidate is chosen if those behind it can give the rest.
-    uint32_t chosen = 0, lacking = count_seats(l);
+    uint32_t chosen = 0, lacking = count_seats(l, hosts);
     sort_candidates(l, limit, order);
     for (uint32_t i = 0; i < l->shape.candidates && chosen < hosts; i++) {
         const uint32_t seats = offered[order[i]], then_lacking = lacking - MIN(seats, lacking);
@@ -97,7 +97,7 @@ static bool divide_among(struct gang_leader *l, uint32_t hosts, enum purpose pur
     check(chosen == hosts && !lacking);
 
     clear_shares(l);
-    for (uint32_t i = 0, dealt = 0; dealt < count_seats(l); i = (i + 1) % hosts) {
+    for (uint32_t i = 0, dealt = 0; dealt < count_seats(l, hosts); i = (i + 1) % hosts) {
         if (l->candidates[order[i]].share == offered[order[i]]) continue;
         l->candidates[order[i]].share++;
         dealt++;
@@ -107,7 +107,10 @@ static bool divide_among(struct gang_leader *l, uint32_t hosts, enum purpose pur
 
 static bool divide(struct gang_leader *l, enum purpose purpose)
 {
-    for (uint32_t hosts = l->shape.least; hosts <= MIN(l->shape.most, count_seats(l)); hosts++)
+    const bool wants_most = !l->shape.gpus && purpose == TO_TAKE;
+    for (uint32_t hosts = l->shape.most; wants_most && hosts > l->shape.least; hosts--)
+        if (divide_among(l, hosts, purpose)) return true;
+    for (uint32_t hosts = l->shape.least; hosts <= MIN(l->shape.most, count_seats(l, l->shape.least)); hosts++)
         if (divide_among(l, hosts, purpose)) return true;
     return false;
 }
@@ -121,8 +124,8 @@ static bool keep_reservation(struct gang_leader *l, uint64_t now_ms)
         reserved += c->share;
         gained += MIN(present_room(c).free, c->share);
     }
-    if (!reserved) return false;
-    check(reserved == count_seats(l));
+    check(!reserved || !l->shape.gpus || reserved == l->shape.gpus);
+    if (reserved != count_seats(l, l->shape.least)) return false;
     if (gained > l->reservation.gained) {
         l->reservation.gained = gained;
         l->reservation.since_ms = now_ms;
@@ -150,9 +153,9 @@ bool gang_shares_plan(struct gang_leader *l, uint64_t now_ms)
 void gang_shares_request(const struct gang_leader *l, uint32_t candidate, struct gang_request *r)
 {
     const uint32_t share = l->candidates[candidate].share;
-    const uint32_t seats = share ? share : MIN(howmany(count_seats(l), l->shape.least), GANG_SHARE_MAX);
+    const uint32_t seats = share ? share : MIN(howmany(count_seats(l, l->shape.least), l->shape.least), GANG_SHARE_MAX);
     r->takes_turns = true;
     r->card_count = l->shape.gpus ? seats : 0;
     r->reserves = share > 0;
-    r->suffices = l->phase == GANG_QUEUED && seats == count_seats(l);
+    r->suffices = l->phase == GANG_QUEUED && seats == count_seats(l, l->shape.least);
 }

@@ -1,12 +1,12 @@
 // A leader's side of a job that takes turns, for sched/gang.c: its hosts, and their shares of its seats
 // (sched/gang_turns.h). Pure; one thread.
 //
-// The job takes as few hosts as have enough free seats. Their shares are as equal as the candidates' sizes allow,
+// The job takes as few hosts as have enough free GPUs, or without GPUs as many as it may. Their shares are as equal as the candidates' sizes allow,
 // whatever their load. While it waits, it reserves one such set of shares, so smaller jobs go on using all other hosts.
 // The work on a reserved host may last for weeks. So a reservation that has gained nothing for a while moves on to other
 // hosts. That time doubles with each move, and at last exceeds the duration of the jobs in its way.
 //
-// Invariant: the shares add up to the job's seats, or are all 0.
+// Invariant: the shares add up to the job's GPUs, or are all 0.
 #ifndef SCHED_GANG_SHARES_H
 #define SCHED_GANG_SHARES_H
 

@@ -108,6 +108,7 @@ int job_waiter_main(const char *home, const char *request_text, char **command)
     if (sign_start()) return EXIT_FAILURE;
     json_t *request = json_loads(request_text, 0, NULL);
     if (!request) return core_error_exit(CORE_ERR_USAGE);
+    snprintf(w.cause, sizeof w.cause, "%s", field_text(request, "cause", ""));
     handle_signals();
     const int status = await_places(&w, home, request);
     json_decref(request);

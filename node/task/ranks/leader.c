@@ -439,7 +439,7 @@ static bool read_hosts(struct ranks_job *j, json_t *rows, bool needs_gpus)
         for (size_t k = 0; k < i; k++)
             if (id_equal(&j->hosts[k].id, &j->hosts[i].id)) return false;
     }
-    return json_array_size(rows) > 0 || j->stands_in;
+    return true;
 }
 
 void verb_ranks_place(void *own, struct session *s)
@@ -455,7 +455,8 @@ void verb_ranks_place(void *own, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "close other programs", "the peer is out of memory");
         return;
     }
-    const bool has_shape = shape.least && shape.least <= shape.most && shape.most <= GANG_HOSTS_MAX;
+    const bool has_hosts = shape.candidates || session_flag(s, "runs_once");
+    const bool has_shape = has_hosts && shape.least && shape.least <= shape.most && shape.most <= GANG_HOSTS_MAX;
     j->stands_in = session_flag(s, "runs_once") && session_flag(s, "stands_in");
     const bool has_socket = j->stands_in || (s->has_file && fcntl(s->file, F_SETFL, O_NONBLOCK) == 0);
     if (!has_shape || !read_hosts(j, rows, session_count(s, "gpus", 0)) || !has_socket) {

@@ -79,6 +79,7 @@ class Outcome:
     text: str = ""
     is_final: bool = False  # no further attempt would help
     has_run: bool = False
+    waiting_request: dict[str, Any] | None = None  # The job goes on as a waiter (_waiting.py).
     grows: bool = False  # the next attempt uses up no restart
     failed: Node | None = None  # the host of the rank that has failed
     lost: list[str] = dataclasses.field(default_factory=list)  # members' ids
@@ -147,11 +148,19 @@ class Attempt:
         writes_lent_folder = any(is_writable for _, is_writable in self._options.reach.folders)
         request["may_restart"] = self._job.restarts < self._options.max_restarts and not writes_lent_folder
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
-        self._placement = Placement(self._job.mesh, request, self._hear_placement)
+        self._placement = Placement(self._job.mesh, request | plan.later_hosts, self._hear_placement)
+
+    def _leave_to_waiter(self, cause: str) -> None:
+        assert self._placement
+        self._end(Outcome(text=f"waiting: {cause}", waiting_request=self._placement.request | {"cause": cause}))
 
     def _hear_placement(self, answer: dict[str, Any]) -> None:
         log.debug("the job's places: %s", answer["state"])
         match answer["state"]:
+            case "waiting" if self._plan.runs_once:
+                self._leave_to_waiter(answer["why"])
+            case "ended" if self._plan.runs_once and not self._placed.done() and isinstance(answer["error"], NoPeer):
+                self._leave_to_waiter("this machine's peer has stopped")
             case "waiting":
                 say(f"waiting: {answer['why']}")
             case "placed" if not self._placed.done():
@@ -498,7 +507,7 @@ class Attempt:
                 await self._wind_up(outcome)
             else:
                 say(outcome.text)
-            if outcome.grows and self._is_interrupted():
+            if (outcome.grows or outcome.waiting_request) and self._is_interrupted():
                 outcome.status = 128 + (self._signal or signal.SIGINT)
             outcome.is_final |= self._is_interrupted()
             return outcome

@@ -16,6 +16,7 @@ from mycel._ranks._growth import Growth
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
 from mycel._ranks._run_once import CommandAttempt
+from mycel._ranks._waiting import Waiting
 from mycel._scripts import _launch_modules
 from mycel._scripts._launch import amount, say
 
@@ -32,9 +33,11 @@ class Command:
         _edits.note_submission(options)
         run_id = options.rdzv_id or secrets.token_hex(8)
         self._job = Job(connect(options.home), options, run_id, Growth(options, self._make_plan))
-        self._trusted = {self._job.mesh.member(name).key.hex() for name in options.trust}  # names may change hands
+        self._waiting = Waiting(self._job)
+        named = (self._job.mesh.member(name).key.hex() for name in options.trust)
+        self._trusted = set(self._waiting.history.trusted or named)  # names may change hands
         self._has_cards: bool | None = None
-        self._lost: list[str] = []  # members, once for each loss since ranks last ran
+        self._lost = self._waiting.history.lost  # members, once for each loss since ranks last ran
         self._attempt: Attempt | None = None
 
     def _make_plan(self) -> _plan.Plan:
@@ -49,6 +52,8 @@ class Command:
         plan = _plan.make(hosts, self._options, self._has_cards)
         if not self._options.nnodes and not self._job.restarts:  # only a restart does without a planned host
             plan.least = plan.most = max(len(plan.candidates) + sum(one.id in self._lost for one in plan.left_out), 1)
+        if plan.runs_once:
+            plan.later_hosts = self._waiting.describe_later_hosts(plan, self._trusted)
         log.debug("planned %d to %d hosts, on %s; candidates: %s", plan.least, plan.most,
                   "GPUs" if plan.has_cards else "processors", _plan.names_of(plan.candidates))
         return plan
@@ -59,7 +64,10 @@ class Command:
             self._release()
             absent = [host for host in plan.left_out if host.may_return]
             lack = f"the job needs {_plan.counted(plan.least, 'host')}, and {len(plan.candidates)} can take part"
-            if len(plan.candidates) + len(absent) < plan.least or self._options.dry_run or time.monotonic() > end:
+            has_hope = len(plan.candidates) + len(absent) >= plan.least or self._waiting.places
+            if plan.runs_once and has_hope and not self._options.dry_run:
+                break  # It waits in the queue, without a limit.
+            if not has_hope or self._options.dry_run or time.monotonic() > end:
                 for line in _plan.describe_others(plan):
                     say(line)
                 raise _errors.Refused(lack)
@@ -100,7 +108,8 @@ class Command:
             _survey.measure_bandwidth(job.mesh, plan.hosts, self._options.dry_run)
             head = _plan.describe_ranks(plan.hosts, plan.has_cards)
         for line in [*head, *_plan.describe_others(plan)]:
-            if not self._options.quiet or isinstance(line, _plan.Alert):
+            is_shown = not self._options.quiet or isinstance(line, _plan.Alert)
+            if is_shown and not self._waiting.places:
                 say(line)
         if plan.is_local:
             return
@@ -110,7 +119,8 @@ class Command:
                                      "name the folder that the script writes to, with --output DIR or --mount DIR")
         if not job.payload:
             job.payload = (_payload.CommandPayload if plan.runs_once else _payload.Payload)(self._options)
-            self._tell_payload(job.payload)
+            if not self._waiting.history.has_told_payload:
+                self._tell_payload(job.payload)
         if bare := [host for host in plan.hosts if host.needs_packages]:
             size = sum(_launch_modules.sizes_of(job.payload.packages).values())
             say(f"your Python and {len(job.payload.packages)} packages ({amount(size)}) go to {_plan.names_of(bare)} "
@@ -133,8 +143,9 @@ class Command:
         self._make_folders()
         before, self._attempt = self._attempt, (CommandAttempt if plan.runs_once else Attempt)(self._job, plan)
         try:
-            return asyncio.run(self._attempt.run(before.id if before else ""))
+            return asyncio.run(self._attempt.run(before.id if before else self._waiting.places))
         finally:
+            self._waiting.places = ""
             if before:
                 before.release()
 
@@ -178,6 +189,9 @@ class Command:
             stack.callback(self._tell_shrinkage)
             while True:
                 outcome = self._plan_and_try()
+                if outcome.waiting_request and not outcome.is_final:
+                    self._release()
+                    self._waiting.become_waiter(outcome.waiting_request, self._trusted, self._lost)
                 if outcome.grows and not outcome.is_final:
                     continue
                 if outcome.is_final or (outcome.has_run and self._job.restarts == self._options.max_restarts):

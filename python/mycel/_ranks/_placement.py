@@ -17,6 +17,7 @@ class Placement:
     """`hear` gets each answer of the verb in the loop's thread, and at last one with the state "ended"."""
 
     def __init__(self, mesh: Mesh, request: dict[str, Any], hear: Callable[[dict[str, Any]], None]) -> None:
+        self.request = request
         self.home = tempfile.mkdtemp(prefix="mycel-ranks-", dir="/tmp")  # TMPDIR may be too long for a socket
         self._mesh, self._hear, self._loop = mesh._second(), hear, asyncio.get_running_loop()
         self._thread = threading.Thread(target=self._follow, args=(request,), name="mycel places", daemon=True)

@@ -35,6 +35,7 @@ class Plan:
     most: int
     has_cards: bool
     runs_once: bool = False
+    later_hosts: dict[str, object] = dataclasses.field(default_factory=dict)  # as in _waiting.py
 
     @property
     def hosts(self) -> list[Host]:
