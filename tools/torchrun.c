@@ -7,6 +7,7 @@
 
 #include "node/folder_glob.h"
 #include "tools/cli/verbs.h"
+#include "tools/job/supervisor.h"
 
 // The Python that has the user's packages: torchrun's variable, the environment that has this program, or PATH's.
 static const char *find_python(const char *prefix, char beside[PATH_MAX])
@@ -21,13 +22,25 @@ static const char *find_python(const char *prefix, char beside[PATH_MAX])
     return has_torch ? beside : "python3";
 }
 
+// Only Python knows where torchrun's flags end. A wrong yes costs the job its terminal, but doesn't detach it.
+static bool may_detach(const char *const *given, size_t count)
+{
+    for (size_t i = 0; i < count && strcmp(given[i], "--") != 0; i++)
+        if (strlen(given[i]) >= strlen("--de") && strncmp(given[i], "--detach", strlen(given[i])) == 0) return true;
+    return false;
+}
+
 // The package that came with this program goes before an installed one, so the environment needn't have any.
 static int become_python(struct call *call, const char *verb, const char *const *given, size_t given_count)
 {
     char prefix[PATH_MAX], beside[PATH_MAX];
     glob_t package;
+    if (!supervisor_start(may_detach(given, given_count))) {
+        output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
+        return core_error_exit(CORE_ERR_FAILED);
+    }
     folder_of_installation(prefix);
-    const char **words = calloc(given_count + 8, sizeof *words);
+    const char **words = calloc(given_count + 10, sizeof *words);
     size_t count = 0;
     if (!words) return core_error_exit(CORE_ERR_NO_MEMORY);
     (void)folder_glob(prefix, "{lib/mycel/python,lib/python3*/*-packages,../python}/mycel/_ranks/_start.py", &package);
@@ -38,6 +51,7 @@ static int become_python(struct call *call, const char *verb, const char *const 
     words[count++] = "--home";
     words[count++] = call->home;
     if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
+    if (call->out.json && may_detach(given, given_count)) words[count++] = "--json";
     for (size_t i = 0; i < given_count; i++) words[count++] = given[i];
     if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) execvp(words[0], (char **)(uintptr_t)words);
     output_error(&call->out, core_error_name(CORE_ERR_NOT_FOUND),

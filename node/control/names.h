@@ -17,6 +17,8 @@ const char *member_name(const struct peer *peer, const struct core_id *id, char 
 bool member_has_namesake(const struct peer *peer, const struct core_id *id);
 // Its name, with the first digits of its id if it has a namesake: "lab3#4f1c".
 const char *member_label(const struct peer *peer, const struct core_id *id, char out[MEMBER_LABEL_SIZE]);
+// Is this mesh a cluster, and does the member's certificate make it an administrator?
+bool member_is_administrator(const struct peer *peer, const struct self *self, const struct core_id *id);
 // The digits that the peers of one host have in common, until it restarts.
 const char *host_id_text(const struct core_hash *host, char out[HOST_ID_SIZE]);
 // Finds a member by name, id or unique prefix of one; fails the session otherwise. Absent members count, so that

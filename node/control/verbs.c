@@ -69,7 +69,7 @@ void verb_refuse(struct runtime *rt, struct session *s, uint64_t most, const cha
 static bool admit(const struct work_parts *p, struct session *s, const char *verb)
 {
     if (!strcmp(verb, "status") || !strcmp(verb, "doctor") || !strcmp(verb, "down")) return true;
-    const bool program = !strcmp(verb, "connect");
+    const bool program = !strcmp(verb, "connect") || !strcmp(verb, "ranks_register");
     const enum session_pool pool = program ? SESSION_PROGRAMS : SESSION_COMMANDS;
     if (session_admit(s, pool)) return true;
     const uint32_t most = s->server->pools[pool].most;

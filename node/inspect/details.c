@@ -126,12 +126,8 @@ static json_t *own_json(struct inspect *all, enum details kind, const struct mes
 static bool may_read(const struct inspect *all, const struct core_id *who)
 {
     const struct self *self = all->parts->self;
-    struct gossip_member m;
-    struct certificate c;
     if (self->options->shows_logs && own_machines_has(all->parts->own_machines, who)) return true;
-    return charter_is_cluster(&self->charter) && gossip_member_find(inspect_gossip(all), who, &m) &&
-           !certificate_decode(m.certificate, &c) &&
-           certificate_roles(&c, &self->revoked) & (ROLE_FOUNDER | ROLE_SPONSOR);
+    return member_is_administrator(all->parts->protocol->peer, self, who);
 }
 
 void details_asked(struct inspect *all, const struct core_id *from, const struct message_inspect_ask *ask)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -98,15 +99,28 @@ static json_t *item_json(const struct work_parts *p, const struct work_item *ite
     return o;
 }
 
+json_t *work_list_find(const struct work_list *l, const uint8_t *id)
+{
+    char key[2 * WORK_ID_SIZE + 1];
+    hex_encode(key, id, WORK_ID_SIZE);
+    json_t *row = json_object_get(l->by_id, key);
+    return json_is_object(row) ? row : NULL;
+}
+
 void work_list_add(struct work_list *l, const struct work_item *item)
 {
     char id[2 * CORE_HASH_SIZE + 1], key[2 * WORK_ID_SIZE + 1];
     check(work_kind_name(item->kind) && item->id.size >= WORK_ID_SIZE && item->id.size <= CORE_HASH_SIZE);
     hex_encode(id, item->id.data, item->id.size);
     hex_encode(key, item->id.data, WORK_ID_SIZE);
-    l->row = json_object_get(l->by_id, key);
+    l->row = work_list_find(l, item->id.data);
     if (l->row && !item->partial) json_object_update_new(l->row, item_json(l->parts, item, id));
-    if (l->row || (item->state != WORK_RUNNING && l->resting++ >= l->resting_max)) return;
+    if (l->row) return;
+    const bool was_counted = json_object_get(l->by_id, key);
+    if (item->state != WORK_RUNNING && (was_counted || l->resting++ >= l->resting_max)) {
+        json_object_set_new(l->by_id, key, json_true());
+        return;
+    }
     json_t *row = item_json(l->parts, item, id);
     json_object_update_new(row, json_pack("{s:[], s:i, s:i, s:n}", "hosts", "host_count", 0, "busy", 0, "busy_here"));
     if (json_array_append_new(l->rows, row) == 0 && json_object_set(l->by_id, key, row) == 0) l->row = row;
@@ -149,7 +163,7 @@ void work_list_omit(struct work_list *l, uint32_t count)
 
 // ---- the list ----
 
-static struct work_list open_list(const struct work_parts *p, uint32_t resting_max)
+struct work_list work_list_open(const struct work_parts *p, uint32_t resting_max)
 {
     return (struct work_list){.parts = p, .rows = json_array(), .by_id = json_object(), .resting_max = resting_max};
 }
@@ -161,15 +175,15 @@ static void close_list(struct work_list *l)
     l->rows = l->by_id = l->row = NULL;
 }
 
-static uint32_t count_omitted(const struct work_list *l)
+uint32_t work_list_omitted(const struct work_list *l)
 {
-    return l->resting > l->resting_max ? l->resting - l->resting_max : 0;
+    return l->unlisted + (l->resting > l->resting_max ? l->resting - l->resting_max : 0);
 }
 
 struct work_list work_list_for_jobs(const struct work_list *l)
 {
     check(l->is_folded && l->queued <= WORK_QUEUED_MAX);
-    return open_list(l->parts, MIN(WORK_RESTING_MAX, WORK_QUEUED_MAX - l->queued));
+    return work_list_open(l->parts, MIN(WORK_RESTING_MAX, WORK_QUEUED_MAX - l->queued));
 }
 
 void work_list_add_queue(struct work_list *l, const struct work_item *item, uint32_t waiting, struct work_list *jobs)
@@ -192,6 +206,12 @@ static const char *text_of(const json_t *row, const char *key)
     return text ? text : "";
 }
 
+int64_t work_row_time(const json_t *row, const char *key)
+{
+    struct tm parts = {0};
+    return strptime(text_of(row, key), "%Y-%m-%dT%H:%M:%SZ", &parts) ? MAX(timegm(&parts), 0) : 0;
+}
+
 // Work that takes turns with other work keeps its place.
 static bool has_begun(const json_t *row)
 {
@@ -208,10 +228,8 @@ static int by_state_and_age(const void *a, const void *b)
     return rests ? rests : younger ? younger : strcmp(text_of(x, "id"), text_of(y, "id"));
 }
 
-// Fills the list, and returns its sorted rows. Only its counts stay valid.
-static json_t *ask_drivers(struct work_list *l)
+json_t *work_list_finish(struct work_list *l)
 {
-    DRIVERS_EACH(l->parts->drivers, list_work, row->list_work(own, l));
     const size_t count = json_array_size(l->rows);
     json_t **rows = calloc(count + 1, sizeof(json_t *)), *sorted = json_array();
     for (size_t i = 0; rows && i < count; i++) rows[i] = json_array_get(l->rows, i);
@@ -222,19 +240,25 @@ static json_t *ask_drivers(struct work_list *l)
     return sorted;
 }
 
+static json_t *ask_drivers(struct work_list *l)
+{
+    DRIVERS_EACH(l->parts->drivers, list_work, row->list_work(own, l));
+    return work_list_finish(l);
+}
+
 json_t *work_list_json(const struct work_parts *p)
 {
-    struct work_list l = open_list(p, WORK_RESTING_MAX);
+    struct work_list l = work_list_open(p, WORK_RESTING_MAX);
     return ask_drivers(&l);
 }
 
 // Sets `work` and `work_omitted`. True: there is a long queue.
 static bool report_form(const struct work_parts *p, bool is_folded, json_t *out)
 {
-    struct work_list l = open_list(p, WORK_RESTING_MAX);
+    struct work_list l = work_list_open(p, WORK_RESTING_MAX);
     l.is_folded = is_folded;
     json_object_set_new(out, "work", ask_drivers(&l));
-    json_object_set_new(out, "work_omitted", json_integer(count_omitted(&l)));
+    json_object_set_new(out, "work_omitted", json_integer(work_list_omitted(&l)));
     return l.has_long_queue;
 }
 

@@ -26,9 +26,14 @@ bool work_is_queue(const json_t *row)
     return strcmp(field_text(row, "kind", ""), "queue") == 0;
 }
 
+bool work_is_job(const json_t *row)
+{
+    return strcmp(field_text(row, "kind", ""), "ranks") == 0;
+}
+
 bool work_is_training(const json_t *row)
 {
-    return !strcmp(field_text(row, "kind", ""), "run") || !strcmp(field_text(row, "kind", ""), "ranks");
+    return !strcmp(field_text(row, "kind", ""), "run") || work_is_job(row);
 }
 
 char *work_text_absence(char out[WORK_TEXT_SIZE], const json_t *entry)

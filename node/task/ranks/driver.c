@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/refusal.h"
+#include "core/json_values.h"
 #include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
@@ -20,6 +21,7 @@ static enum core_err answer_leader(struct ranks *all, const struct core_id *from
     struct ranks_answer answer;
     const enum core_err err = ranks_request_read(&request, from, &all->parts->self->key.id, ask);
     if (err) return err;
+    if (!warm_has_level(all->parts->tasks, from, LEVEL_1_7)) request.scope.lasting = request.scope.job;
     ranks_place_answer(all, from, &request, &answer);
     if (answer.answer == GANG_CONTENDED && !warm_has_level(all->parts->tasks, from, LEVEL_1_7))
         answer.answer = GANG_FREE;
@@ -51,30 +53,43 @@ static enum core_err message(void *own, const struct core_id *from, const struct
 static struct ranks_place *find_place(const struct ranks *all, const char *digits)
 {
     struct ranks_place *p = digits && strlen(digits) >= DIGITS_LEAST ? all->places : NULL;
-    while (p && !digits_begin(digits, p->request.scope.job.bytes, CORE_HASH_SIZE)) p = p->next;
+    while (p && (p->refusal[0] || !digits_begin(digits, p->request.scope.lasting.bytes, CORE_HASH_SIZE))) p = p->next;
     return p;
 }
 
+// A host knows the job's other hosts, also outside of a cluster.
 static json_t *training(void *own, struct session *s)
 {
-    const struct ranks_place *p = find_place(own, session_text(s, "id"));
-    json_t *led_here = ranks_job_overview(own, session_text(s, "id"));
-    if (led_here || !p || p->refusal[0]) return led_here;
-    return ranks_overview_json(own, &p->request.scope.job, p->is_used, NULL);
+    const char *digits = session_text(s, "id");
+    const struct ranks_place *p = find_place(own, digits);
+    json_t *led_here = ranks_job_overview(own, digits);
+    if (led_here) return led_here;
+    json_t *hosts = json_array();
+    for (uint32_t i = 0; p && i < p->request.scope.host_count; i++)
+        json_array_append_new(hosts, json_pack("{s:o}", "id", json_id(&p->request.scope.hosts[i])));
+    json_t *view = registry_overview(own, digits, json_array_size(hosts) ? hosts : NULL);
+    json_decref(hosts);
+    return view;
 }
 
-// A lender's owner ends the job's place on this machine.
+// The starter and a cluster's administrators cancel the job. A lender's owner ends its place on this machine.
 static void verb_cancel(void *own, struct session *s)
 {
     struct ranks *all = own;
+    const struct core_id *self = &all->parts->self->key.id;
     const char *digits = session_text(s, "job");
     struct ranks_place *p = find_place(all, digits);
-    const bool is_led_here = ranks_job_cancel(all, digits);
-    if (p && !is_led_here) ranks_place_refuse(all, p, refusal_words(REFUSAL_CANCELLED_JOB));
-    if (p || is_led_here)
+    if (registry_cancel(all, digits, self)) {
         session_end(s, 0, json_pack("{s:s}", "id", digits));
-    else
+        return;
+    }
+    if ((!p || boards_may_cancel(all, self)) && boards_cancel(all, s, digits)) return;
+    if (!p) {
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel status' lists the work", "this peer has no such job of ranks");
+        return;
+    }
+    ranks_place_refuse(all, p, refusal_words(REFUSAL_CANCELLED_JOB));
+    session_end(s, 0, json_pack("{s:s, s:b}", "id", digits, "only_here", true));
 }
 
 static void open_ranks(void *own, struct work_parts *p)
@@ -89,10 +104,11 @@ static void second(void *own)
     ranks_places_expire(all, all->parts->rt->now_ms);
     ranks_pins_renew(all);
     ranks_kept_expire(all);
+    registry_second(all);
     mount_trial_second(all);
     mount_cache_second(all);
     for (const struct ranks_place *p = all->places; p; p = p->next)
-        script_output_collect(all->parts, &p->request.scope.job, ranks_worker_of(all, p));
+        script_output_collect(all->parts, &p->request.scope.lasting, ranks_worker_of(all, p));
 }
 
 static int descriptor(const void *own)
@@ -108,8 +124,7 @@ static void ready(void *own)
 
 static void list_work(void *own, struct work_list *l)
 {
-    ranks_jobs_list(own, l);
-    ranks_places_list(own, l);
+    registry_list(own, l);
 }
 
 // A worker ends with its link, so its place needn't wait for the end of the lease.
@@ -135,6 +150,9 @@ static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey},
                                            {"ranks_bind", verb_ranks_bind},
                                            {"ranks_figures", verb_ranks_figures},
                                            {"ranks_cancel", verb_cancel},
+{"ranks_register", verb_ranks_register},
+{"ranks_ls", verb_ranks_ls},
+{"ranks_ended", verb_ranks_ended},
                                            {"ranks_grow", verb_ranks_grow},
                                            {0}};
 static const enum message_type messages[] = {MESSAGE_RANKS_SURVEY, MESSAGE_RANKS_OFFER, MESSAGE_RANKS_ASK,
@@ -145,6 +163,9 @@ const struct driver ranks_driver = {.verbs = verbs,
                                     .size = sizeof(struct ranks),
                                     .open = open_ranks,
                                     .stop = stop,
+.close = registry_close,
+.cast_valid = boards_cast_valid,
+.cast = boards_hear,
                                     .message = message,
                                     .second = second,
                                     .examines = mount_trial_examines,

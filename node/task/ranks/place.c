@@ -73,7 +73,7 @@ static void report_eviction(struct ranks *all, const struct ranks_place *p)
     char name[64], id[TASKS_DIGITS + 1];
     check(part);
     if (!p->is_used || p->refusal[0]) return;
-    hex_encode(id, p->request.scope.job.bytes, TASKS_DIGITS / 2);
+    hex_encode(id, p->request.scope.lasting.bytes, TASKS_DIGITS / 2);
     snprintf(all->eviction.text, sizeof all->eviction.text, "%s's job %s (%s)",
              member_name(all->parts->protocol->peer, &p->leader, name), id, p->request.title);
     all->eviction.task = part->id;
@@ -157,7 +157,7 @@ static void explain_wait(const struct ranks *all, const struct gang_claim *claim
     }
     const struct ranks_place *other = ranks_place_find(all, &rival->request.job);
     check(other);
-    hex_encode(id, rival->request.job.bytes, TASKS_DIGITS / 2);
+    hex_encode(id, other->request.scope.lasting.bytes, TASKS_DIGITS / 2);
     snprintf(why, TASK_WHY_SIZE, "%s %s's job %s", rival->is_held ? "runs" : "is promised to",
              member_name(all->parts->protocol->peer, &other->leader, name), id);
 }
@@ -284,7 +284,7 @@ void ranks_places_list(const struct ranks *all, struct work_list *l)
     for (const struct ranks_place *p = all->places; p; p = p->next) {
         if (p->refusal[0] || is_own(all, p)) continue;
         work_list_add(l, &(struct work_item){.kind = WORK_OF_RANKS,
-                                             .id = {p->request.scope.job.bytes, WORK_ID_SIZE},
+                                             .id = {p->request.scope.lasting.bytes, WORK_ID_SIZE},
                                              .uncounted = true,
                                              .owner = &p->leader,
                                              .title = p->request.title,

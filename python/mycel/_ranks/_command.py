@@ -10,12 +10,13 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _remedies, _survey
+from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
 from mycel._ranks._growth import Growth
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
 from mycel._ranks._run_once import CommandAttempt
+from mycel._ranks._waiting import Waiting
 from mycel._scripts import _launch_modules
 from mycel._scripts._launch import amount, say
 
@@ -32,9 +33,11 @@ class Command:
         _edits.note_submission(options)
         run_id = options.rdzv_id or secrets.token_hex(8)
         self._job = Job(connect(options.home), options, run_id, Growth(options, self._make_plan))
-        self._trusted = {self._job.mesh.member(name).key.hex() for name in options.trust}  # names may change hands
+        self._waiting = Waiting(self._job)
+        named = (self._job.mesh.member(name).key.hex() for name in options.trust)
+        self._trusted = set(self._waiting.history.trusted or named)  # names may change hands
         self._has_cards: bool | None = None
-        self._lost: list[str] = []  # members, once for each loss since ranks last ran
+        self._lost = self._waiting.history.lost  # members, once for each loss since ranks last ran
         self._attempt: Attempt | None = None
 
     def _make_plan(self) -> _plan.Plan:
@@ -49,9 +52,17 @@ class Command:
         plan = _plan.make(hosts, self._options, self._has_cards)
         if not self._options.nnodes and not self._job.restarts:  # only a restart does without a planned host
             plan.least = plan.most = max(len(plan.candidates) + sum(one.id in self._lost for one in plan.left_out), 1)
+        if plan.runs_once:
+            plan.later_hosts = self._waiting.describe_later_hosts(plan, self._trusted)
         log.debug("planned %d to %d hosts, on %s; candidates: %s", plan.least, plan.most,
                   "GPUs" if plan.has_cards else "processors", _plan.names_of(plan.candidates))
         return plan
+
+    def _submit(self, plan: _plan.Plan) -> None:
+        gpus = self._options.gpus
+        if plan.has_cards and not plan.runs_once:
+            gpus = sum(host.ranks for host in plan.hosts)
+        _recorder.submit(self._options, self._job.created, gpus)
 
     def _await_plan(self) -> _plan.Plan:
         end, told = time.monotonic() + RETURN_SECONDS, ""
@@ -59,12 +70,17 @@ class Command:
             self._release()
             absent = [host for host in plan.left_out if host.may_return]
             lack = f"the job needs {_plan.counted(plan.least, 'host')}, and {len(plan.candidates)} can take part"
-            if len(plan.candidates) + len(absent) < plan.least or self._options.dry_run or time.monotonic() > end:
+            has_hope = len(plan.candidates) + len(absent) >= plan.least or self._waiting.places
+            if plan.runs_once and has_hope and not self._options.dry_run:
+                break  # It waits in the queue, without a limit.
+            if not has_hope or self._options.dry_run or time.monotonic() > end:
                 for line in _plan.describe_others(plan):
                     say(line)
                 raise _errors.Refused(lack)
             if told != (told := f"waiting: {lack}; " + "; ".join(f"{host.name} {host.why}" for host in absent)):
                 say(told)
+                self._submit(plan)
+                _recorder.note_wait(told.removeprefix("waiting: "))
             time.sleep(SURVEY_SECONDS)
         self._has_cards = plan.has_cards
         return plan
@@ -100,7 +116,8 @@ class Command:
             _survey.measure_bandwidth(job.mesh, plan.hosts, self._options.dry_run)
             head = _plan.describe_ranks(plan.hosts, plan.has_cards)
         for line in [*head, *_plan.describe_others(plan)]:
-            if not self._options.quiet or isinstance(line, _plan.Alert):
+            is_shown = not self._options.quiet or isinstance(line, _plan.Alert)
+            if is_shown and not self._waiting.places:
                 say(line)
         if plan.is_local:
             return
@@ -110,7 +127,8 @@ class Command:
                                      "name the folder that the script writes to, with --output DIR or --mount DIR")
         if not job.payload:
             job.payload = (_payload.CommandPayload if plan.runs_once else _payload.Payload)(self._options)
-            self._tell_payload(job.payload)
+            if not self._waiting.history.has_told_payload:
+                self._tell_payload(job.payload)
         if bare := [host for host in plan.hosts if host.needs_packages]:
             size = sum(_launch_modules.sizes_of(job.payload.packages).values())
             say(f"your Python and {len(job.payload.packages)} packages ({amount(size)}) go to {_plan.names_of(bare)} "
@@ -131,10 +149,12 @@ class Command:
     def _try(self, plan: _plan.Plan) -> Outcome:
         """The attempt before keeps its places until this one asks, so that no younger job slips in."""
         self._make_folders()
+        self._submit(plan)
         before, self._attempt = self._attempt, (CommandAttempt if plan.runs_once else Attempt)(self._job, plan)
         try:
-            return asyncio.run(self._attempt.run(before.id if before else ""))
+            return asyncio.run(self._attempt.run(before.id if before else self._waiting.places))
         finally:
+            self._waiting.places = ""
             if before:
                 before.release()
 
@@ -178,11 +198,15 @@ class Command:
             stack.callback(self._tell_shrinkage)
             while True:
                 outcome = self._plan_and_try()
+                if outcome.waiting_request and not outcome.is_final:
+                    self._release()
+                    self._waiting.become_waiter(outcome.waiting_request, self._trusted, self._lost)
                 if outcome.grows and not outcome.is_final:
                     continue
                 if outcome.is_final or (outcome.has_run and self._job.restarts == self._options.max_restarts):
                     if outcome.lost and not outcome.is_final:
                         say(_remedies.explain_loss(outcome.text))
+                    _recorder.note_cause(outcome.text)
                     return outcome.status
                 if outcome.has_run:
                     self._lost.clear()
@@ -204,6 +228,7 @@ def main(words: list[str]) -> int:
     except (_errors.Error, OSError) as error:
         log.debug("the command ends with %s", type(error).__name__)
         say(str(error))
+        _recorder.note_cause(str(error))
         return next((status for kind, status in STATUSES.items() if isinstance(error, kind)), 1)
     except KeyboardInterrupt:
         return 128 + signal.SIGINT

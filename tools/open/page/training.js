@@ -69,6 +69,17 @@ function absentRow(row) {
   return node;
 }
 
+// Most members have no part in a job, so those with the same reason share a line. Spare hosts need none.
+function leftOutRows(absent) {
+  const rows = absent.filter(({ why }) => why !== "spare");
+  return [...new Set(rows.map(({ cause }) => cause))].map((cause) => {
+    const [first, ...others] = rows.filter((row) => row.cause === cause), node = el("li"), text = el("p", null, "dim");
+    text.append(el("bdi", first.peer), others.length ? ` (and ${others.length} more)` : "", ` is left out: ${[cause, first.remedy].filter(Boolean).join("; ")}`);
+    node.append(text);
+    return node;
+  });
+}
+
 function treeList(nodes) {
   const list = el("ul");
   for (const { level, name, bytes_per_s: rate, below } of nodes) {
@@ -95,7 +106,8 @@ function drawTraining(view) {
   renew($("training-curves"), curves, () => curves.map(curvePicture));
   say($("members-title"), membersTitle(rows));
   renew($("training-rows"), rows, () => rows.map((row) => memberRow(row, view.unit)));
-  renew($("training-absent"), [absent, more], () => [...absent.map(absentRow), ...(more ? [el("li", `And ${more} more.`)] : [])]);
+  if (view.kind === "ranks") renew($("training-absent"), absent, () => leftOutRows(absent));
+  else renew($("training-absent"), [absent, more], () => [...absent.map(absentRow), ...(more ? [el("li", `And ${more} more.`)] : [])]);
   $("work-tree").parentNode.hidden = !tree.length;
   renew($("work-tree"), tree, () => [item("total", treeList(tree))]);
 }

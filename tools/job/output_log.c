@@ -1,0 +1,86 @@
+#include "tools/job/output_log.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "core/file.h"
+
+enum { NAME_SIZE = 32, NOTE_SIZE = 128 };
+
+static const char *name_segment(char out[NAME_SIZE], uint32_t segment)
+{
+    snprintf(out, NAME_SIZE, OUTPUT_LOG_PREFIX "%u", segment);
+    return out;
+}
+
+// False: the disk has refused the bytes, and the segment is as before.
+static bool append(struct output_log *log, struct slice data)
+{
+    char name[NAME_SIZE];
+    if (log->file >= 0 && log->size + data.size > OUTPUT_SEGMENT_BYTES) {
+        close(log->file);
+        log->file = -1;
+        log->size = 0;
+        if (++log->segment > OUTPUT_LAST_SEGMENTS)
+            (void)unlinkat(log->folder, name_segment(name, log->segment - OUTPUT_LAST_SEGMENTS), 0);
+    }
+    if (log->file < 0)
+        log->file = openat(log->folder, name_segment(name, log->segment), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (log->file < 0) return false;
+    if (file_write_at(log->file, data, log->size)) {
+        (void)!ftruncate(log->file, (off_t)log->size);
+        return false;
+    }
+    log->size += data.size;
+    return true;
+}
+
+static void report_loss(struct output_log *log)
+{
+    char note[NOTE_SIZE];
+    const int size = snprintf(note, sizeof note, "\nmycel: the disk has refused %llu bytes of output here\n",
+                              (unsigned long long)log->unreported_bytes);
+    if (append(log, (struct slice){(const uint8_t *)note, (size_t)size})) log->unreported_bytes = 0;
+}
+
+void output_log_add(struct output_log *log, struct slice data)
+{
+    if (log->unreported_bytes) report_loss(log);
+    if (!log->unreported_bytes && append(log, data)) return;
+    log->unreported_bytes += data.size;
+    log->lost_bytes += data.size;
+}
+
+// UINT32_MAX: there is none.
+static uint32_t find_segment(DIR *entries, uint32_t least)
+{
+    const size_t prefix = strlen(OUTPUT_LOG_PREFIX);
+    uint32_t first = UINT32_MAX;
+    rewinddir(entries);
+    for (const struct dirent *entry; (entry = readdir(entries));) {
+        if (strncmp(entry->d_name, OUTPUT_LOG_PREFIX, prefix) != 0) continue;
+        const uint32_t number = (uint32_t)strtoul(entry->d_name + prefix, NULL, 10);
+        if (number >= least) first = MIN(first, number);
+    }
+    return first;
+}
+
+// The writer may delete a segment just after it was listed.
+int output_log_open_segment(const char *folder, uint32_t *segment)
+{
+    char name[NAME_SIZE];
+    int file = -1;
+    DIR *entries = opendir(folder);
+    if (!entries) return -1;
+    for (uint32_t number = *segment; file < 0 && (number = find_segment(entries, number)) != UINT32_MAX; number++) {
+        file = openat(dirfd(entries), name_segment(name, number), O_RDONLY | O_CLOEXEC);
+        if (file >= 0) *segment = number;
+    }
+    closedir(entries);
+    return file;
+}
