@@ -1,0 +1,126 @@
+"""The queue of `mycel job run`."""
+import os
+import signal
+
+from harness import GUARD, Peer, World, case, equal, expect, until
+from support.gpu_hosts import GIB
+from support.job_queues import STATUS, QueuedJob, QueueMesh
+from support.rank_jobs import rows
+
+COVERS = ("sched", "node/task/ranks", "python/mycel/_ranks", "tools/job_waiter.c")
+MAIN_CASES = ()
+GATE_CASES = ("jobs_wait_for_really_free_gpus",)
+JOBS = 60 if os.environ.get("MYCEL_FULL") else 12
+
+
+def expect_order(jobs: list[QueuedJob]) -> None:
+    for job in jobs:
+        job.ends(STATUS)
+    times = [job.time_of(event) for job in jobs for event in ("began", "ended")]
+    equal(times, sorted(times), "the jobs' times")
+
+
+@case
+def jobs_wait_for_really_free_gpus(world: World) -> None:
+    """The lender has one slot for its two GPUs, and other programs fill one of them."""
+    mesh = QueueMesh(world)
+    anna, (_, host) = mesh.peers[0], mesh.add_lender("n1", 2)
+    host.gpus[0].fill(5 * GIB)
+    until(lambda: str(5 * GIB) in str(mesh.peers[1].json("status", status=None)), "the peer has read it")
+    large = mesh.submit(anna, "--gpus=2").says("needs 2 free GPUs; n1 has its GPU nvidia:0 in use by other programs")
+    first = mesh.submit(anna, "--gpus=1").says("began")
+    hungry = mesh.submit(anna, "--gpus=1", "--gpu-memory=4G").says("waiting: the job needs 1 free GPU")
+    mesh.await_waiters(anna, 2)
+    mesh.submit(anna, "--gpus=1", "--gpu-memory=2G", seconds=0).ends(STATUS)
+    hungry.process.terminate()
+    expect("began" not in hungry.ends(128 + signal.SIGTERM), hungry.text)
+    first.finish()
+    expect("began" not in large.text, large.text)
+    host.gpus[0].fill(0)
+    large.finish()
+    equal((large.shares, large.text.count("the command gets")), ({"n1": 2}, 1), "its GPUs, and its plans")
+
+
+def expect_alternation(mesh: QueueMesh, eager: Peer, other: Peer, *flags: str) -> None:
+    first = mesh.submit(eager, "--gpus=1", *flags).says("began")
+    many = [mesh.submit(eager, "--gpus=1", *flags, seconds=0).says("waiting: ") for _ in range(3)]
+    few = [mesh.submit(other, "--gpus=1", seconds=0).says("waiting: ") for _ in range(2)]
+    mesh.await_waiters(eager, 3)
+    mesh.await_waiters(other, 2)
+    first.finish()
+    expect_order([first, many[0], few[0], many[1], few[1], many[2]])
+
+
+@case
+def peoples_jobs_alternate(world: World) -> None:
+    """On a lender, and also if one person's own peer has the lender's GPU."""
+    mesh = QueueMesh(world)
+    _, host = mesh.add_lender("n1", 1)
+    anna, ben = mesh.peers[0], mesh.add_peer("ben", host)
+    expect_alternation(mesh, ben, anna, "--host=n1")
+    expect_alternation(mesh, ben, anna, "--host=ben")
+
+
+@case
+def jobs_on_processors_take_turns(world: World) -> None:
+    mesh = QueueMesh(world)
+    anna = mesh.peers[0]
+    first = mesh.submit(anna).says("began")
+    cancelled = mesh.submit(anna).says("waiting: the job needs free processors; anna runs anna's job")
+    mesh.await_waiters(anna, 1)
+    waiting = until(lambda: [row for row in rows(anna) if row["state"] == "waiting"], "the job is listed")
+    later = [mesh.submit(anna, seconds=0).says("earlier jobs with the same needs go first") for _ in range(2)]
+    anna.run("cancel", waiting[0]["id"])
+    cancelled.ends(128 + signal.SIGINT, "the job was cancelled")
+    mesh.await_waiters(anna, 2)
+    first.finish()
+    expect_order([first, *later])
+
+
+@case
+def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
+    mesh = QueueMesh(world)
+    anna, (lender, host) = mesh.peers[0], mesh.add_lender("n1", 1)
+    mesh.trusted.clear()
+    anna.run("down")
+    anna.up("--trust", "lasting")
+    until(lambda: anna.states().get("n1") == "alive", "anna is back")
+    lender.run("lend", "pause")
+    jobs = [mesh.submit(anna, "--gpus=1").says("waiting: ") for _ in range(2)]
+    jobs[0].says("needs 1 free GPU; n1 ")
+    lender.kill()
+    jobs[0].says("n1 is offline")
+    mesh.await_waiters(anna, 2)
+    anna.kill()
+    jobs[1].says("this machine's peer doesn't run")
+    anna.up()
+    lender.up(env=host.variables)
+    lender.run("lend", "resume")
+    jobs[0].says("began")
+    mesh.add_lender("n2", 1)
+    for job in reversed(jobs):
+        job.finish()
+    equal([job.shares for job in jobs], [{"n1": 1}, {"n2": 1}], "the jobs' hosts")
+
+
+@case
+def three_people_share_eight_gpus(world: World) -> None:
+    mesh = QueueMesh(world)
+    people = [mesh.peers[0], mesh.add_peer("ben"), mesh.add_peer("cleo")]
+    for number in range(4):
+        mesh.add_lender(f"n{number}", 2)
+    everything = mesh.submit(people[0], "--gpus=8", "--nnodes=1:4").says("began")
+    sizes, jobs = ([1], [2], [1, 2], [2, 2]), []
+    for number in range(JOBS):
+        shares = sizes[number % 4]
+        jobs.append(mesh.submit(people[number % 3], f"--gpus={sum(shares)}", f"--nnodes={len(shares)}", seconds=1))
+        if number % 6 == 5:
+            jobs[-1].says("waiting: ")  # Too many Pythons at once would stall a small machine.
+    everything.finish()
+    for number, job in enumerate(jobs):
+        job.ends(STATUS, guard=4 * GUARD)
+        equal(sorted(job.shares.values()), sizes[number % 4], f"the shares of\n{job.text}")
+    for job in jobs:
+        running = [one for one in jobs if one.time_of("began") <= job.time_of("began") < one.time_of("ended")]
+        for name in job.shares:
+            expect(sum(one.shares.get(name, 0) for one in running) <= 2, f"{name} has given a GPU twice")
