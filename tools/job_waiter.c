@@ -33,7 +33,8 @@ static int become_command(const struct waiter *w, const char *job)
 {
     char places[96];
     snprintf(places, sizeof places, "%s %d", job, w->peer.fd);
-    if (fcntl(w->peer.fd, F_SETFD, 0) == 0 && setenv("MYCEL_JOB_PLACES", places, 1) == 0) execv(w->command[0], w->command);
+    if (fcntl(w->peer.fd, F_SETFD, 0) == 0 && setenv("MYCEL_JOB_PLACES", places, 1) == 0)
+        execv(w->command[0], w->command);
     fprintf(stderr, "mycel: cannot start %s again: %s\n", w->command[0], strerror(errno));
     return EXIT_FAILURE;
 }

@@ -13,7 +13,7 @@
 enum { JOB_SCOPE_HOSTS_MAX = 64, JOB_SCOPE_ID_SIZE = 16 };
 
 struct job_scope {
-    struct core_hash job;  // its first JOB_SCOPE_ID_SIZE bytes are the id
+    struct core_hash job;      // its first JOB_SCOPE_ID_SIZE bytes are the id
     struct core_hash lasting;  // Users see this ID, which is the same for all of the job's attempts.
     struct core_id hosts[JOB_SCOPE_HOSTS_MAX];
     uint32_t host_count;

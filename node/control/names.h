@@ -8,6 +8,7 @@
 #include "node/control/digits.h"
 
 struct peer;
+struct self;
 
 enum { MEMBER_LABEL_SIZE = 72, HOST_ID_SIZE = 13 };
 
@@ -42,7 +43,6 @@ struct fitting {
 bool name_fits(struct fitting *f, enum fit fit, const char *text, const void *id, size_t size, const char *name);
 
 struct gossip_member;
-struct self;
 // May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
 bool member_is_trusted(const struct self *self, const struct gossip_member *m);
 

@@ -72,7 +72,7 @@ struct work_list {
     uint32_t resting;  // rows that aren't running, listed or not
     uint32_t resting_max;
     uint32_t unlisted;  // rows of which other members have told only the number
-    uint32_t queued;  // towards WORK_QUEUED_MAX
+    uint32_t queued;    // towards WORK_QUEUED_MAX
     bool is_folded;
     bool has_long_queue;  // set by the queues' driver; without one, both forms are equal
 };
@@ -104,7 +104,7 @@ void work_title_of_process(int32_t pid, char out[WORK_TITLE_SIZE]);
 
 // ---- pure ----
 int64_t work_row_time(const json_t *row, const char *key);  // in Unix seconds; 0: the row has none
-const char *work_kind_name(enum work_item_kind kind);  // NULL: there is no such kind
-enum work_item_kind work_kind_of(const char *name);    // 0: there is none
+const char *work_kind_name(enum work_item_kind kind);       // NULL: there is no such kind
+enum work_item_kind work_kind_of(const char *name);         // 0: there is none
 
 #endif

@@ -160,10 +160,10 @@ json_t *recorder_submit(struct recorder *r, const json_t *submission)
         return refusal;
     }
     copy_field(r->facts, answer, "job_number");
-    r->row = json_pack("{s:s, s:s, s:s, s:b, s:o, s:n, s:n, s:n, s:n, s:i, s:[], s:i}", "kind", "ranks", "id", id,
-                       "state", "waiting", "own", true, "created",
-                       json_time((uint64_t)field_number(submission, "created_s", 0)), "started", "ended", "status",
-                       "cause", "restarts", 0, "hosts", "host_count", 0);
+    r->row =
+        json_pack("{s:s, s:s, s:s, s:b, s:o, s:n, s:n, s:n, s:n, s:i, s:[], s:i}", "kind", "ranks", "id", id, "state",
+                  "waiting", "own", true, "created", json_time((uint64_t)field_number(submission, "created_s", 0)),
+                  "started", "ended", "status", "cause", "restarts", 0, "hosts", "host_count", 0);
     copy_field(r->row, answer, "by");
     copy_field(r->row, answer, "by_id");
     static const char *const kept[] = {"title", "gpus", "command", "folder"};

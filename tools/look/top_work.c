@@ -141,7 +141,8 @@ static void add_work(const json_t *list, const struct top_display *display, stru
         top_lines_say(out, display->width, 2, DIM "%s",
                       work ? "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some"
                            : "the running peer is an older mycel, and lists no work; restart it");
-    if (omitted > 0) top_lines_say(out, display->width, 2, DIM "and %.0f more: 'mycel task ls', 'mycel job ls'" PLAIN, omitted);
+    if (omitted > 0)
+        top_lines_say(out, display->width, 2, DIM "and %.0f more: 'mycel task ls', 'mycel job ls'" PLAIN, omitted);
 }
 
 static void add_open_queue(const json_t *queue, const struct top_display *display, struct top_lines *out)

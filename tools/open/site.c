@@ -201,8 +201,8 @@ static bool may_ask(const json_t *request)
     const char *verb = json_string_value(json_object_get(request, "verb")),
                *action = json_string_value(json_object_get(request, "action"));
     static const char *const verbs[] = {
-        "status", "peers",   "map",           "hw",         "credits",     "runs",         "runs_show",  "attach",
-        "models", "data",    "serve_ls",      "serve_room", "store_ls",    "chat",         "council_ls", "generate",
+        "status", "peers",   "map",           "hw",         "credits",     "runs",         "runs_show",   "attach",
+        "models", "data",    "serve_ls",      "serve_room", "store_ls",    "chat",         "council_ls",  "generate",
         "load",   "task_ls", "task_timeline", "loops",      "loop_cancel", "ranks_cancel", "ranks_ended", "training"};
     const char *what = json_string_value(json_object_get(request, "what"));
     if (verb && strcmp(verb, "member") == 0) return what && strcmp(what, "output") == 0;

@@ -145,16 +145,11 @@ static void stop(void *own)
     all->ready = 0;
 }
 
-static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey},
-                                           {"ranks_place", verb_ranks_place},
-                                           {"ranks_bind", verb_ranks_bind},
-                                           {"ranks_figures", verb_ranks_figures},
-                                           {"ranks_cancel", verb_cancel},
-{"ranks_register", verb_ranks_register},
-{"ranks_ls", verb_ranks_ls},
-{"ranks_ended", verb_ranks_ended},
-                                           {"ranks_grow", verb_ranks_grow},
-                                           {0}};
+static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey}, {"ranks_place", verb_ranks_place},
+                                           {"ranks_bind", verb_ranks_bind},     {"ranks_figures", verb_ranks_figures},
+                                           {"ranks_cancel", verb_cancel},       {"ranks_register", verb_ranks_register},
+                                           {"ranks_ls", verb_ranks_ls},         {"ranks_ended", verb_ranks_ended},
+                                           {"ranks_grow", verb_ranks_grow},     {0}};
 static const enum message_type messages[] = {MESSAGE_RANKS_SURVEY, MESSAGE_RANKS_OFFER, MESSAGE_RANKS_ASK,
                                              MESSAGE_RANKS_TELL, 0};
 
@@ -163,9 +158,9 @@ const struct driver ranks_driver = {.verbs = verbs,
                                     .size = sizeof(struct ranks),
                                     .open = open_ranks,
                                     .stop = stop,
-.close = registry_close,
-.cast_valid = boards_cast_valid,
-.cast = boards_hear,
+                                    .close = registry_close,
+                                    .cast_valid = boards_cast_valid,
+                                    .cast = boards_hear,
                                     .message = message,
                                     .second = second,
                                     .examines = mount_trial_examines,

@@ -37,7 +37,7 @@ struct ranks_job {
     struct ranks *all;
     struct session *session;
     uint64_t number, created_ms;
-    uint64_t gpu_memory;  // as in gang_request
+    uint64_t gpu_memory;           // as in gang_request
     struct core_hash id, lasting;  // of this attempt, and of its job (registry.h)
     char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
@@ -118,7 +118,8 @@ static void ask(struct ranks_job *j, uint32_t index)
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
         ranks_place_answer(j->all, &host->id, &request, &host->told);
         hear(j, index);
-    } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) && !sits_out_drop(j, index)) {
+    } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) &&
+               !sits_out_drop(j, index)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
     } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #define JOB_RECORD_LOCK    "lock"
-#define JOB_RECORD_CANCEL "cancel"
+#define JOB_RECORD_CANCEL  "cancel"
 #define JOB_RECORD_ROW     "job.json"
 #define JOB_RECORD_FIGURES "figures.json"
 

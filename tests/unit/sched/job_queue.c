@@ -183,7 +183,8 @@ static struct sim_job *submit(uint32_t person, uint32_t gpus, uint32_t least, ui
 {
     assert_true(world.job_count < JOBS_MAX);
     struct sim_job *j = &world.jobs[world.job_count++];
-    j->shape = (struct gang_shape){.candidates = HOSTS, .least = least, .most = most, .takes_turns = true, .gpus = gpus};
+    j->shape =
+        (struct gang_shape){.candidates = HOSTS, .least = least, .most = most, .takes_turns = true, .gpus = gpus};
     j->entry = (struct job_queue_entry){.created_ms = world.now_ms, .needs = gpus << 16 | least << 8 | most};
     j->id.bytes[0] = (uint8_t)world.job_count;
     j->person = person;
@@ -273,12 +274,9 @@ static void shares_are_few_and_even(void **state)
     static const struct {
         uint32_t sizes[HOSTS], filled[HOSTS], gpus, least, most, shares[HOSTS];
     } rows[] = {
-        {{2, 2, 4, 2}, {0}, 4, 1, 4, {0, 0, 4, 0}},
-        {{2, 2, 4, 2}, {0, 0, 1}, 4, 1, 4, {2, 2, 0, 0}},
-        {{4, 1, 4, 4}, {0}, 4, 2, 2, {2, 0, 2, 0}},
-        {{4, 4, 0, 0}, {0, 3}, 4, 2, 2, {0}},
-        {{1, 2, 4, 1}, {0}, 6, 2, 2, {0, 2, 4, 0}},
-        {{8, 8, 8, 8}, {0}, 7, 3, 4, {3, 2, 2, 0}},
+        {{2, 2, 4, 2}, {0}, 4, 1, 4, {0, 0, 4, 0}}, {{2, 2, 4, 2}, {0, 0, 1}, 4, 1, 4, {2, 2, 0, 0}},
+        {{4, 1, 4, 4}, {0}, 4, 2, 2, {2, 0, 2, 0}}, {{4, 4, 0, 0}, {0, 3}, 4, 2, 2, {0}},
+        {{1, 2, 4, 1}, {0}, 6, 2, 2, {0, 2, 4, 0}}, {{8, 8, 8, 8}, {0}, 7, 3, 4, {3, 2, 2, 0}},
     };
     for (size_t row = 0; row < sizeof rows / sizeof *rows; row++) {
         begin_world(row, 0);
@@ -304,11 +302,9 @@ static void a_job_outlasts_hours_without_hosts(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(no_job_starves),
-                                       cmocka_unit_test(a_large_job_reserves_one_host_and_moves_on),
-                                       cmocka_unit_test(people_alternate),
-                                       cmocka_unit_test(jobs_that_cant_start_hide_no_other),
-                                       cmocka_unit_test(shares_are_few_and_even),
-                                       cmocka_unit_test(a_job_outlasts_hours_without_hosts)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_job_starves),          cmocka_unit_test(a_large_job_reserves_one_host_and_moves_on),
+        cmocka_unit_test(people_alternate),        cmocka_unit_test(jobs_that_cant_start_hide_no_other),
+        cmocka_unit_test(shares_are_few_and_even), cmocka_unit_test(a_job_outlasts_hours_without_hosts)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
