@@ -100,6 +100,7 @@ static bool cancel_without_peer(const struct call *call, const json_t *row)
 {
     char path[PATH_MAX];
     if (json_object_get(row, "cancel")) return false;
+    job_records_act_as_owner(call->home);
     job_record_path(path, call->home, field_text(row, "id", ""), JOB_RECORD_CANCEL);
     const int mark = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     return mark >= 0 && close(mark) == 0;

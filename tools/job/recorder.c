@@ -54,6 +54,7 @@ static void save_figures(struct recorder *r)
 static bool create_record(struct recorder *r, const char *id)
 {
     char path[PATH_MAX];
+    job_records_act_as_owner(r->home);
     if (mkdir(job_record_path(path, r->home, "", ""), 0700) && errno != EEXIST) return false;
     if (mkdir(job_record_path(path, r->home, id, ""), 0700)) return false;
     r->log.folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

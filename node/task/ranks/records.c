@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -20,6 +21,14 @@ struct record_entry {
     char id[JOB_ID_DIGITS + 1];
     struct timespec changed;
 };
+
+void job_records_act_as_owner(const char *home)
+{
+    struct stat st;
+    if (geteuid() != 0 || stat(home, &st) || st.st_uid == 0) return;
+    (void)setfsgid(st.st_gid);
+    (void)setfsuid(st.st_uid);
+}
 
 const char *job_record_path(char out[PATH_MAX], const char *home, const char *id, const char *file)
 {

@@ -26,6 +26,8 @@ enum {
     JOB_RECORDS_BYTES = 1000000000,  // of ended jobs
 };
 
+// Root may use another user's home. The calling thread then reaches all files as that user.
+void job_records_act_as_owner(const char *home);
 // An empty `file` gives the record's folder, and with an empty `id` the folder of all records.
 const char *job_record_path(char out[PATH_MAX], const char *home, const char *id, const char *file);
 // Returns the number of records whose ID begins with these digits. `id` gets one of them.

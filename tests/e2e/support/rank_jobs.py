@@ -208,3 +208,8 @@ def count_processes(word: str) -> int:
         with contextlib.suppress(OSError):
             count += word.encode() in path.read_bytes().split(b"\0")
     return count
+
+
+def command_of(job: Job) -> int:
+    """The process of the job's Python, or of its waiter. The job's own process is their supervisor."""
+    return int(subprocess.check_output(["pgrep", "-P", str(job.process.pid)]))

@@ -10,6 +10,7 @@ from harness import GUARD, Peer, World, case, equal, expect, next_line, until
 from support.apps import start
 from support.mounts import allow_mounts
 from support.rank_jobs import (
+    command_of,
     Job,
     await_mesh,
     copy,
@@ -251,7 +252,7 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
             time.sleep(seconds)
             network(world, "heal")
             job.says("progress", job.text.count("progress") + 2)
-            sizes.append([resident_bytes(process) for process in (job.process.pid, anna.pid(), ben.pid())])
+            sizes.append([resident_bytes(process) for process in (command_of(job), anna.pid(), ben.pid())])
     ben.run("lend", "drain", "--timeout", "2s", status=5)
     job.says("progress", job.text.count("progress") + 2)
     write(world, "stop", "")

@@ -7,6 +7,7 @@ import subprocess
 from harness import World, case, equal, expect
 from support.mounts import allow_mounts
 from support.rank_jobs import (
+    command_of,
     Job,
     await_mesh,
     copy,
@@ -186,7 +187,7 @@ def mounted_files_never_seem_missing_without_the_server(world: World) -> None:
             os.statvfs(".")
         print("missing") if rank else signal.pause()
         """)).says("waits", 2)
-    subprocess.run(["pkill", "-KILL", "-P", str(job.process.pid), "-f", "folder-server"], check=True)
+    subprocess.run(["pkill", "-KILL", "-P", str(command_of(job)), "-f", "folder-server"], check=True)
     text = job.ends(1, "the server of the mounted folders has ended")
     expect("missing" not in text and "Error" not in text, text)
 

@@ -168,11 +168,36 @@ def a_scripts_output_is_followed(world: World) -> None:
     equal(len(anna.run("logs", "--script", job, "--lines", "9999").out.splitlines()), 500, "the kept lines")
     write(world, "out/fail", "")
     command.says("restart 1 of 1")
-    follower.communicate(timeout=GUARD)
-    again = until(lambda: [row["id"] for row in rows(anna) if row["id"] != job], "the next attempt")[0]
-    view = await_view(anna, again, lambda view: curves(view) == {"loss": [[5, 1], [9, 2]]})
+    view = await_view(anna, job, lambda view: curves(view) == {"loss": [[5, 1], [9, 2]]})
     equal(view["progress"]["steps"], 9, "the steps after a restart from an earlier one")
-    command.says("leaves out 'note'").says(f"mycel top {job[:8]}").says(f"mycel top {again[:8]}")
+    command.says("leaves out 'note'").says(f"mycel top {job[:8]}", 2)
+    anna.run("job", "cancel", job)
+    follower.communicate(timeout=GUARD)
+
+
+@case
+def the_page_shows_an_ended_job(world: World) -> None:
+    """While it runs, the members that it leaves out share one line of `top`, and `status` has none."""
+    python = stand_in(world)
+    anna, *_ = mesh(world, 4, python)
+    name = script(world, f"""
+        from mycel._scripts._reports import report
+        for step in range(1, 20):
+            report(step=step, steps=50, loss=1 / step)
+        wait_for("fail")
+        raise ValueError({MARKUP!r})""")
+    command = Job(world, anna, python, "--trust=ben", "--name", MARKUP, name, "--lr", "3e-4")
+    job = until(lambda: rows(anna), "the job")[0]["id"]
+    await_view(anna, job, lambda view: view["curves"])
+    text = anna.run("top", job, "--once").out + anna.run("status", status=None).out
+    expect("(and 1 more) is left out" in text and "doesn't train" not in text, text)
+    write(world, "fail", "")
+    command.ends(1)
+    with page_of(world, anna, 2) as shown:
+        record = shown.value("document.getElementById('work-record').textContent")
+        expect("script.py --lr 3e-4" in record and f"ValueError: {MARKUP}" in record, record)
+        equal(shown.value("[document.images.length, document.querySelectorAll('#training-curves svg').length]"), [0, 1],
+              "the numbers of images and curves")
 
 
 TRAINER = """

@@ -1,0 +1,48 @@
+// Job boards of a cluster. Any rows give plain texts, and a board is valid only as its member has signed it.
+#include <string.h>
+
+#include "core/check.h"
+#include "core/text.h"
+#include "node/task/ranks/board.h"
+
+static bool is_plain(const char *text)
+{
+    return !text[0] || text_is_plain(text, strlen(text));
+}
+
+static void check_row(const struct board_row *row)
+{
+    uint8_t bytes[2 * sizeof *row];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    struct board_row again;
+    check(is_plain(row->title) && is_plain(row->cause) && row->named <= WORK_HOSTS_MAX);
+    for (int i = 0; i < BOARD_NUMBERS; i++) check(row->numbers[i] >= 0);
+    board_row_write(&w, row);
+    struct reader in = reader_over(bytes, w.size);
+    check(!w.overflowed && board_row_read(&in, &again) && reader_finished(&in));
+    check(memcmp(row->numbers, again.numbers, sizeof again.numbers) == 0 && row->named == again.named);
+}
+
+static void check_signature(struct slice rows, uint32_t flipped_bit)
+{
+    static uint8_t bytes[BOARD_BYTES];
+    const struct core_key key = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){1});
+    struct writer w = writer_over(bytes, sizeof bytes);
+    struct board board = {.member = key.id, .rows = rows};
+    board_write(&w, &board, &key);
+    check(!board_read((struct slice){bytes, w.size}, &board) && board.rows.size == rows.size);
+    bytes[flipped_bit / 8 % w.size] ^= (uint8_t)(1 << flipped_bit % 8);
+    check(board_read((struct slice){bytes, w.size}, &board));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct slice bytes = {data, size};
+    struct reader in = reader_over(data, size), head = in;
+    struct board board;
+    check(!sign_start());
+    check(board_read(bytes, &board) || board.cancels.size + board.rows.size < size);
+    for (struct board_row row; board_row_read(&in, &row);) check_row(&row);
+    if (size <= BOARD_ROWS_BYTES) check_signature(bytes, read_u32(&head));
+    return 0;
+}
