@@ -79,7 +79,7 @@ static void add_turn(struct ranks_job *j, uint32_t index, struct message_ranks_a
     ask->ranks = j->hosts[index].ranks;
 }
 
-// A stalled link may be pinned by another job, or still be pinned by this one.
+// A stalled link would have closed, but for the pin of this job or of another one.
 static bool is_unreachable(const struct work_parts *parts, const struct core_id *member)
 {
     return is_offline(parts, member) || links_is_stalled(parts->network->links, member);
