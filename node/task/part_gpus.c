@@ -45,6 +45,13 @@ static uint64_t held_for_days(const struct tasks *all)
     return held;
 }
 
+// Parts and the jobs that take turns alternate on a GPU, so that neither starve. The owner's parts go first.
+static uint64_t kept_for_jobs(const struct task *t)
+{
+    const struct ranks *jobs = t->all->ranks;
+    return jobs && !task_is_own(t) ? jobs->awaited_gpus & jobs->parts_gpus : 0;
+}
+
 // No other member can take a warm worker over, and a kernel's batch has its slot's GPU.
 static bool gives_head_start(const struct task *t)
 {
@@ -57,7 +64,7 @@ static bool gives_head_start(const struct task *t)
 
 static uint64_t usable_for(const struct task *t, const struct sched_gpus *view)
 {
-    const uint64_t gpus = all_gpus(t->all->devices);
+    const uint64_t gpus = all_gpus(t->all->devices) & ~kept_for_jobs(t);
     return gives_head_start(t) ? gpus & ~sched_gpus_contended(view, gpus) : gpus;
 }
 
@@ -200,6 +207,10 @@ void part_gpus_note_holders(struct tasks *all)
         const struct gpu_holder job = {SCHED_BOOKED_ALONE, WORK_OF_RANKS, p->request.scope.job, p->leader};
         const struct gang_claim *claim = gang_host_find(&all->ranks->claims, &job.id);
         if (claim) add_holder(holders, claim->cards, job);
+    }
+    for (uint32_t i = 0; all->ranks && i < SCHED_MAX_DEVICES; i++) {
+        if (holders[i].booking) all->ranks->parts_gpus |= UINT64_C(1) << i;
+        if (holders[i].kind == WORK_OF_RANKS) all->ranks->parts_gpus &= ~(UINT64_C(1) << i);
     }
     gpu_bookings_set_programs(all->devices, holders);
 }

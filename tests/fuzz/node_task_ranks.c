@@ -35,6 +35,7 @@ static void ask_host(struct gang_host *host, struct reader *in, struct slice tex
     uint64_t *const numbers[] = {&ask.number, &ask.created_ms, &ask.serial, &ask.want, &ask.ranks, &ask.usable};
     struct ranks_request r;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) *numbers[i] = read_u8(in);
+    ask.want = (ask.want & 0x0f) | (ask.want & 0xf0) << 4;  // with the flags of turns
     ask.hosts = (struct slice){(const uint8_t *)hosts, read_u16(in) % (sizeof hosts + 1)};
     if (ranks_request_read(&r, &hosts[0], self, &ask)) return;
     check(is_plain(r.title) && r.ranks && r.ranks <= RANKS_PER_HOST);
@@ -48,6 +49,7 @@ static void ask_host(struct gang_host *host, struct reader *in, struct slice tex
     const enum gang_answer answer = gang_host_answer(host, &r.gang, &gpus, read_u8(in), now_ms);
     const struct gang_claim *claim = gang_host_find(host, &r.scope.job);
     if (answer == GANG_HELD) check(claim && claim->is_held && !(claim->cards & ~gang_host_cards(host)));
+    if (claim) check(claim->room.free <= claim->room.reachable && claim->room.reachable <= claim->room.suitable);
     if (answer == GANG_BUSY) check(claim && !claim->cards && gang_host_rival(host, claim) != claim);
 }
 
@@ -85,6 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ranks_answer_read(&answer, &(struct message_ranks_tell){.answer = read_u8(&in), .why = text});
     check(answer.answer <= GANG_CONTENDED && is_plain(answer.why));
     host.count = 0;
+    memset(host.settled_ms, 0, sizeof host.settled_ms);
     for (uint64_t now_ms = 0; !in.failed; now_ms += 100 * (uint64_t)read_u8(&in)) ask_host(&host, &in, text, now_ms);
     return 0;
 }

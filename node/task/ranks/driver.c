@@ -117,8 +117,11 @@ static void gone(void *own, const struct core_id *peer)
 {
     struct ranks *all = own;
     if (links_is_pinned(all->parts->network->links, peer)) return;
-    for (struct ranks_place *p = all->places; p; p = p->next)
-        if (p->is_used && id_equal(&p->leader, peer)) ranks_place_refuse(all, p, "has lost its link to the job");
+    for (struct ranks_place *p = all->places; p; p = p->next) {
+        const struct gang_claim *claim = gang_host_find(&all->claims, &p->request.scope.job);
+        const bool waits_in_turn = claim && claim->request.takes_turns && !claim->is_held;
+        if ((p->is_used || waits_in_turn) && id_equal(&p->leader, peer)) ranks_place_refuse(all, p, "has lost its link to the job");
+    }
 }
 
 static void stop(void *own)

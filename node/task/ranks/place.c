@@ -46,7 +46,12 @@ static void note_claimed_cards(struct ranks *all)
     tasks->claimed_gpus = gang_host_cards(&all->claims);
     part_gpus_note_holders(tasks);
     struct sched_gpu_locks *locks = &all->parts->devices->bookings.locks;
-    for (uint32_t i = 0; i < locks->count; i++) sched_gpu_locks_set_turn(locks, i, gang_turns_first(&all->claims, i));
+    all->awaited_gpus = 0;
+    for (uint32_t i = 0; i < locks->count; i++) {
+        const uint64_t turn_ms = gang_turns_first(&all->claims, i);
+        sched_gpu_locks_set_turn(locks, i, turn_ms);
+        if (turn_ms) all->awaited_gpus |= UINT64_C(1) << i;
+    }
     if (before & ~tasks->claimed_gpus) parts_start(tasks);
 }
 
@@ -120,13 +125,15 @@ static struct ranks_place *add_place(struct ranks *all, const struct core_id *le
 
 // The cards of other work that the job waits for. A part that began after the job came doesn't count, or a stream of
 // parts would starve it: the job's worker then waits for that one part. Idle workers give way by themselves.
+// A job that takes turns waits for each part, since no further one follows it (part_gpus.c).
 static uint64_t occupied_cards(const struct ranks *all, const struct ranks_place *place)
 {
+    const bool waits_for_all = is_own(all, place) || place->request.gang.takes_turns;
     uint64_t cards = 0;
     for (const struct task *t = all->parts->tasks->first; t; t = t->next) {
         for (const struct task_part *p = t->parts; p; p = p->next) {
             const bool gives_way = p->worker && (p->worker->frozen || p->worker->phase == CHANNEL_ENDING);
-            const bool goes_first = p->is_script || p->began_ms <= place->came_ms || is_own(all, place);
+            const bool goes_first = p->is_script || p->began_ms <= place->came_ms || waits_for_all;
             if (p->has_slots && goes_first && !gives_way) cards |= p->gpus;
         }
     }

@@ -68,6 +68,8 @@ struct ranks {
     const struct work_parts *parts;
     struct gang_host claims;
     struct job_queue queue;
+    uint64_t awaited_gpus;  // by jobs that take turns
+    uint64_t parts_gpus;  // whose latest work was a part, and not a job
     struct ranks_place *places;
     struct ranks_job *jobs;        // that this peer leads
     struct ranks_survey *surveys;  // that wait for an answer

@@ -5,6 +5,7 @@ import signal
 from harness import GUARD, Peer, World, case, equal, expect, until
 from support.gpu_hosts import GIB
 from support.job_queues import STATUS, QueuedJob, QueueMesh
+from support.kernels.fake_gpus import lanes
 from support.rank_jobs import rows
 
 COVERS = ("sched", "node/task/ranks", "python/mycel/_ranks", "tools/job_waiter.c")
@@ -59,6 +60,24 @@ def peoples_jobs_alternate(world: World) -> None:
     anna, ben = mesh.peers[0], mesh.add_peer("ben", host)
     expect_alternation(mesh, ben, anna, "--host=n1")
     expect_alternation(mesh, ben, anna, "--host=ben")
+
+
+@case
+def a_stream_of_tasks_starves_no_job(world: World) -> None:
+    mesh = QueueMesh(world)
+    anna, (lender, _) = mesh.peers[0], mesh.add_lender("n1", 1)
+
+    def submit_task(seconds: int) -> str:
+        return anna.run("task", "run", "--detach", "--gpu", "--", "sleep", str(seconds)).out.strip()
+
+    first = submit_task(1000)
+    until(lambda: lanes(lender)["nvidia:0"]["run"] == first, "the first task runs")
+    job = mesh.submit(anna, "--gpus=1", seconds=0).says("waiting: ")
+    second = submit_task(1001)
+    mesh.await_waiters(anna, 1)
+    anna.run("cancel", first)
+    job.ends(STATUS)
+    until(lambda: lanes(lender)["nvidia:0"]["run"] == second, "the second task runs")
 
 
 @case
