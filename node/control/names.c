@@ -125,3 +125,12 @@ bool member_is_trusted(const struct self *self, const struct gossip_member *m)
     if (closed_lab_entered()) return !closed_lab_excludes(&m->id);
     return m->self || (self->options->trusts_lasting && !m->ephemeral);
 }
+
+bool member_is_administrator(const struct peer *peer, const struct self *self, const struct core_id *id)
+{
+    struct gossip_member m;
+    struct certificate c;
+    if (!charter_is_cluster(&self->charter) || !gossip_member_find(peer_gossip(peer), id, &m)) return false;
+    if (certificate_decode(m.certificate, &c)) return false;
+    return certificate_roles(&c, &self->revoked) & (ROLE_FOUNDER | ROLE_SPONSOR);
+}

@@ -8,6 +8,7 @@
 #include "node/control/digits.h"
 
 struct peer;
+struct self;
 
 enum { MEMBER_LABEL_SIZE = 72, HOST_ID_SIZE = 13 };
 
@@ -17,6 +18,8 @@ const char *member_name(const struct peer *peer, const struct core_id *id, char 
 bool member_has_namesake(const struct peer *peer, const struct core_id *id);
 // Its name, with the first digits of its id if it has a namesake: "lab3#4f1c".
 const char *member_label(const struct peer *peer, const struct core_id *id, char out[MEMBER_LABEL_SIZE]);
+// Is this mesh a cluster, and does the member's certificate make it an administrator?
+bool member_is_administrator(const struct peer *peer, const struct self *self, const struct core_id *id);
 // The digits that the peers of one host have in common, until it restarts.
 const char *host_id_text(const struct core_hash *host, char out[HOST_ID_SIZE]);
 // Finds a member by name, id or unique prefix of one; fails the session otherwise. Absent members count, so that
@@ -40,7 +43,6 @@ struct fitting {
 bool name_fits(struct fitting *f, enum fit fit, const char *text, const void *id, size_t size, const char *name);
 
 struct gossip_member;
-struct self;
 // May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
 bool member_is_trusted(const struct self *self, const struct gossip_member *m);
 

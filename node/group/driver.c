@@ -187,7 +187,7 @@ static void training_part(void *own, const uint8_t *key, json_t *part)
     for (const struct group *g = all->groups; g < all->groups + all->end; g++) {
         const struct session *s =
             g->used && g->count ? control_session_find(all->parts->control, g->programs[0].app) : NULL;
-        if (s && s->scope && !memcmp(s->scope->job.bytes, key, TRAINING_KEY_SIZE))
+        if (s && s->scope && !memcmp(s->scope->lasting.bytes, key, TRAINING_KEY_SIZE))
             overview_add_traffic(all->parts, &g->run, part);
     }
 }

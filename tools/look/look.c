@@ -323,11 +323,11 @@ static void print_work(const json_t *s)
                      left_s > 0 ? text_seconds(left, left_s) : "", left_s > 0 ? " left" : "");
             output_wrapped(stdout, 11, "           ", text);
         }
-        print_absent(row);
+        if (!work_is_job(row)) print_absent(row);  // Most members have no part in a job, and its plan has said why.
         // The lines on runs have their reasons.
         if (strcmp(kind, "run") != 0 && work_text_reason(part, row)[0]) output_wrapped(stdout, 11, "           ", part);
     }
-    if (more > 0) printf("%-8s and %.0f more: 'mycel top' and 'mycel task ls' list them\n", "", more);
+    if (more > 0) printf("%-8s and %.0f more: 'mycel top', 'mycel task ls' and 'mycel job ls' list them\n", "", more);
 }
 
 static void print_council(const json_t *open)

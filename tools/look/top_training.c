@@ -119,15 +119,41 @@ static void add_nodes(const json_t *nodes, int depth, struct top_lines *out)  //
     }
 }
 
+// Most members have no part in a job, so those with the same reason share a line. Spare hosts need none.
+static void add_left_out(const json_t *absent, const struct top_display *display, struct top_lines *out)
+{
+    json_t *by_cause = json_object(), *group, *entry;
+    const char *cause;
+    size_t i;
+    json_array_foreach(absent, i, entry)
+    {
+        if (strcmp(field_text(entry, "why", ""), "spare") == 0) continue;
+        cause = field_text(entry, "cause", "");
+        if (!json_object_get(by_cause, cause)) json_object_set_new(by_cause, cause, json_array());
+        json_array_append(json_object_get(by_cause, cause), entry);
+    }
+    json_object_foreach(by_cause, cause, group)
+    {
+        const json_t *first = json_array_get(group, 0);
+        const char *remedy = field_text(first, "remedy", "");
+        char more[2 * TEXT_SIZE] = "";
+        if (json_array_size(group) > 1) snprintf(more, sizeof more, " (and %zu more)", json_array_size(group) - 1);
+        top_lines_say(out, display->width, 2, DIM "%s%s is left out: %s%s%s", field_text(first, "peer", "?"), more,
+                      cause, remedy[0] ? "; " : "", remedy);
+    }
+    json_decref(by_cause);
+}
+
 void top_training(const json_t *view, const struct top_display *display, struct top_lines *out)
 {
     const json_t *absent = json_object_get(view, "absent"), *curves = json_object_get(view, "curves");
     const double more = field_number(view, "absent_count", 0) - (double)json_array_size(absent);
     char text[WORK_TEXT_SIZE];
     add_rows(view, display, out);
-    for (size_t i = 0; i < json_array_size(absent); i++)
+    if (work_is_job(view)) add_left_out(absent, display, out);
+    for (size_t i = 0; !work_is_job(view) && i < json_array_size(absent); i++)
         top_lines_say(out, display->width, 2, WARN "%s", work_text_absence(text, json_array_get(absent, i)));
-    if (more > 0) top_lines_add(out, WARN "and %.0f more", more);
+    if (more > 0 && !work_is_job(view)) top_lines_add(out, WARN "and %.0f more", more);
     for (size_t i = 0; i < json_array_size(curves); i++) add_curve(json_array_get(curves, i), display, out);
     if (!json_array_size(json_object_get(view, "tree"))) return;
     top_lines_add(out, "%s", "");

@@ -141,7 +141,8 @@ static void add_work(const json_t *list, const struct top_display *display, stru
         top_lines_say(out, display->width, 2, DIM "%s",
                       work ? "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some"
                            : "the running peer is an older mycel, and lists no work; restart it");
-    if (omitted > 0) top_lines_say(out, display->width, 2, DIM "and %.0f more: 'mycel task ls'" PLAIN, omitted);
+    if (omitted > 0)
+        top_lines_say(out, display->width, 2, DIM "and %.0f more: 'mycel task ls', 'mycel job ls'" PLAIN, omitted);
 }
 
 static void add_open_queue(const json_t *queue, const struct top_display *display, struct top_lines *out)
@@ -261,17 +262,26 @@ static void row_details(const json_t *row, const struct top_display *display, st
     if (field_number(row, "left_s", 0) > 0)
         top_append(line, "; about %s left", text_seconds(text, field_number(row, "left_s", 0)));
     add_fact("done", line, display, out);
-    add_fact("runs", work_text_hosts(text, row), display, out);
+    add_fact("ended", field_text(row, "ended", ""), display, out);
+    add_fact(json_object_get(row, "status") ? "ran" : "runs", work_text_hosts(text, row), display, out);
     add_fact("reason", work_text_reason(text, row), display, out);
+    add_fact("command", field_text(row, "command", ""), display, out);
+    for (const char *cause = field_text(row, "cause", ""), *label = "cause"; *cause; label = "") {
+        const size_t size = strcspn(cause, "\n");
+        snprintf(text, sizeof text, "%.*s", (int)size, cause);
+        add_fact(label, text, display, out);
+        cause += size + (cause[size] != 0);
+    }
 }
 
 void top_work_details(const struct top_data *d, const struct top_display *display, struct top_lines *out)
 {
     const json_t *run = top_find(json_object_get(d->last.runs, "runs"), "id", display->details);
     const json_t *row = top_work_row(d, display->details);
-    if (row) row_details(row, display, out);
-    if (!row && !run) top_lines_add(out, DIM "%.8s has ended" PLAIN, display->details);
     const bool has_view = strcmp(field_text(d->last.training, "id", ""), display->details) == 0;
+    if (!row && has_view) row = json_object_get(d->last.training, "record");
+    if (row) row_details(row, display, out);
+    if (!row && !run && !has_view) top_lines_add(out, DIM "%.8s has ended" PLAIN, display->details);
     // A script's number of rounds changes with its members, and its losses are in the curves.
     const bool is_listed_script = row && has_view && field_true(d->last.training, "starts_scripts");
     if (run && !is_listed_script) {

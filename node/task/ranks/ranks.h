@@ -24,6 +24,7 @@
 #include "node/control/job_scope.h"
 #include "node/look/work_list.h"
 #include "node/task/ranks/mounts.h"
+#include "node/task/ranks/registry.h"
 #include "node/task/workers/warm_worker.h"
 #include "sched/gang.h"
 #include "sched/job_queue.h"
@@ -85,12 +86,14 @@ struct ranks {
         struct core_id member;
         uint64_t used_ms;  // 0: unused
     } kept[RANKS_KEPT_MAX];
+    struct job_registry registry;
     struct mount_trial mount_trial;
     struct mount_cache_sweep mount_sweep;
 };
 
 // ---- request.c ---- pure
 struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
+struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number);  // from any attempt's number
 // The field `title` of a RANKS_ASK: the text | with --gpu-memory, which needs LEVEL_1_7: u8 0 | u64 its bytes.
 void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory);
 // For untrusted messages. MALFORMED.
@@ -123,6 +126,8 @@ void verb_ranks_grow(void *own, struct session *s);
 void ranks_jobs_pin(const struct ranks *all);  // the links to the hosts of patient jobs
 void ranks_job_told(struct ranks *all, const struct core_id *from, const struct message_ranks_tell *m);
 bool ranks_job_cancel(struct ranks *all, const char *digits);  // false: this peer leads no such job
+bool ranks_job_is_placed(const struct ranks *all, const char *digits);
+void ranks_job_evict(struct ranks *all, const char *digits);  // It loses its places at once.
 void ranks_jobs_list(const struct ranks *all, struct work_list *l);
 void verb_ranks_figures(void *own, struct session *s);
 json_t *ranks_job_overview(const struct ranks *all, const char *digits);  // NULL: this peer leads no such job
@@ -133,7 +138,7 @@ bool ranks_place_can_wait(const struct ranks *all, const struct ranks_place *p);
 void ranks_pins_renew(const struct ranks *all);  // each second, and when a leader's patience changes
 
 // ---- figures.c ----
-// Adds the request's `curves` to the job's logbook, which begins with those of the attempt that it `continues`.
+// Adds the request's `curves` to the job's logbook, which begins with those of its record.
 void ranks_curves_keep(const struct ranks *all, const struct core_hash *job, const struct session *s);
 json_t *ranks_overview_json(const struct ranks *all, const struct core_hash *job, bool runs, const json_t *figures);
 

@@ -35,6 +35,11 @@ struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number)
     return hash_bytes(bytes, w.size);
 }
 
+struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number)
+{
+    return ranks_job_id(leader, number & ~RANKS_ATTEMPT_MASK);
+}
+
 void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory)
 {
     write_bytes(w, title, strlen(title));
@@ -62,6 +67,7 @@ enum core_err ranks_request_read(struct ranks_request *out, const struct core_id
     if (ask->hosts.size > sizeof out->scope.hosts || ask->hosts.size % CORE_ID_SIZE) return CORE_ERR_MALFORMED;
     *out = (struct ranks_request){.ranks = (uint32_t)ask->ranks};
     out->scope.job = ranks_job_id(leader, ask->number);
+    out->scope.lasting = ranks_lasting_id(leader, ask->number);
     out->scope.host_count = (uint32_t)(ask->hosts.size / CORE_ID_SIZE);
     if (ask->hosts.size) memcpy(out->scope.hosts, ask->hosts.data, ask->hosts.size);
     out->gang = (struct gang_request){.job = out->scope.job,

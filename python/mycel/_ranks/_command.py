@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _remedies, _survey
+from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt, Job, Outcome
 from mycel._ranks._growth import Growth
 from mycel._ranks._log import log
@@ -58,6 +58,12 @@ class Command:
                   "GPUs" if plan.has_cards else "processors", _plan.names_of(plan.candidates))
         return plan
 
+    def _submit(self, plan: _plan.Plan) -> None:
+        gpus = self._options.gpus
+        if plan.has_cards and not plan.runs_once:
+            gpus = sum(host.ranks for host in plan.hosts)
+        _recorder.submit(self._options, self._job.created, gpus)
+
     def _await_plan(self) -> _plan.Plan:
         end, told = time.monotonic() + RETURN_SECONDS, ""
         while len((plan := self._make_plan()).candidates) < plan.least:
@@ -73,6 +79,8 @@ class Command:
                 raise _errors.Refused(lack)
             if told != (told := f"waiting: {lack}; " + "; ".join(f"{host.name} {host.why}" for host in absent)):
                 say(told)
+                self._submit(plan)
+                _recorder.note_wait(told.removeprefix("waiting: "))
             time.sleep(SURVEY_SECONDS)
         self._has_cards = plan.has_cards
         return plan
@@ -141,6 +149,7 @@ class Command:
     def _try(self, plan: _plan.Plan) -> Outcome:
         """The attempt before keeps its places until this one asks, so that no younger job slips in."""
         self._make_folders()
+        self._submit(plan)
         before, self._attempt = self._attempt, (CommandAttempt if plan.runs_once else Attempt)(self._job, plan)
         try:
             return asyncio.run(self._attempt.run(before.id if before else self._waiting.places))
@@ -197,6 +206,7 @@ class Command:
                 if outcome.is_final or (outcome.has_run and self._job.restarts == self._options.max_restarts):
                     if outcome.lost and not outcome.is_final:
                         say(_remedies.explain_loss(outcome.text))
+                    _recorder.note_cause(outcome.text)
                     return outcome.status
                 if outcome.has_run:
                     self._lost.clear()
@@ -218,6 +228,7 @@ def main(words: list[str]) -> int:
     except (_errors.Error, OSError) as error:
         log.debug("the command ends with %s", type(error).__name__)
         say(str(error))
+        _recorder.note_cause(str(error))
         return next((status for kind, status in STATUSES.items() if isinstance(error, kind)), 1)
     except KeyboardInterrupt:
         return 128 + signal.SIGINT

@@ -6,6 +6,7 @@ import re
 import string
 import sys
 
+from mycel._ranks import _recorder
 from mycel._ranks._arguments import Options
 
 STDOUT, STDERR = 1, 2
@@ -74,3 +75,5 @@ class Stream:
             with contextlib.suppress(OSError):  # nobody reads it any more
                 self._terminal.buffer.write(text.encode())
                 self._terminal.flush()
+        else:
+            _recorder.note_hidden_output(text)

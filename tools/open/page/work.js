@@ -2,9 +2,10 @@
 // failures, total and tree. Commands, names and logs are strangers' texts, and stay texts.
 const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
 const KINDS = { task: "Task", queue: "Queue", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run",
-  ranks: "torchrun" };
+  ranks: "Job" };
 const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
-const isActive = (w) => !["done", "cancelled"].includes(w.state);
+const isRecord = (w) => w.kind === "ranks" && Number.isInteger(w.status);  // of an ended job
+const isActive = (w) => !["done", "cancelled"].includes(w.state) && !isRecord(w);
 const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
 const shownWork = (status) => ({ work: [], work_omitted: 0, ...(status.folded || status) });  // a long queue is one row, with its jobs in `work`
 const jobCounts = (q) => ({ running: q.total - q.done - q.jobs_waiting, ready: q.done - q.failed, failed: q.failed, waiting: q.jobs_waiting });
@@ -33,12 +34,12 @@ function workText(w) {
   const whose = w.own ? "yours" : `for ${w.by}`;
   if (w.kind === "queue") return `${whose}, ${queueText(w)}`;
   const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${roughly(w.left_s)} left`;
-  return [whose, state, progressText(w), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
+  return [whose, state, progressText(w), w.restarts && many(w.restarts, "restart", "restarts"), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
 }
 
 function hostsText(w) {
   const names = (w.hosts || []).map((h) => (h.busy ? `${h.peer} (${h.busy})` : h.peer)), more = w.host_count - names.length;
-  return names.length ? `Runs on ${inWords(more ? [...names, `${more} more`] : names)}.` : "";
+  return names.length ? `${isRecord(w) ? "Ran" : "Runs"} on ${inWords(more ? [...names, `${more} more`] : names)}.` : "";
 }
 
 const reasonText = (w) => (w.waiting ? `${w.state === "waiting" ? "It waits: " : ""}${[w.waiting.cause, w.waiting.remedy].filter(Boolean).join("; ")}.` : "");
@@ -50,7 +51,7 @@ function workRow(w) {
     event.preventDefault();
     chooseWork(w.id);
   });
-  choose.append(el("code", titleOf(w)), el("span", workText(w), w.failed ? "failed" : w.state === "waiting" ? "waits" : "dim"));
+  choose.append(el("code", titleOf(w)), el("span", workText(w), w.failed || ["failed", "lost"].includes(w.state) ? "failed" : w.state === "waiting" ? "waits" : "dim"));
   if (w.state === "running" && shareDone(w) !== null) {
     const bar = choose.appendChild(el("progress"));
     bar.value = shareDone(w);
@@ -115,6 +116,15 @@ function showJobs({ work: jobs, work_omitted: omitted }) {
   say($("jobs-omitted"), omitted ? `And ${omitted} more: mycel task ls` : "");
 }
 
+function showRecord(w) {
+  $("work-record").parentNode.hidden = !isRecord(w);
+  if (!isRecord(w)) return;
+  const when = (time) => time && new Date(time).toLocaleString();
+  const facts = { command: w.command, folder: w.folder, started: when(w.started), ended: when(w.ended), status: `${w.status}`,
+    output: `mycel job logs ${w.id.slice(0, 8)}`, cause: w.cause };
+  say($("work-record"), Object.entries(facts).filter(([, text]) => text).map(([name, text]) => name.padEnd(9) + text).join("\n"));
+}
+
 function showTotal(w, told) {
   $("work-total").parentNode.hidden = !told.preview;
   say($("total-title"), w.kind === "loop" ? "Total of the last step" : `Total of ${told.summed} of ${many(w.total, "part", "parts")}`);
@@ -161,6 +171,7 @@ async function showChosen(w) {
   $("legend").hidden = !hosts.length;
   renew($("timeline"), [hosts, span], () => timeline({ hosts, span_ms: span }, w.kind === "loop" ? ["step", "shards"] : ["part", "parts"]));
   showJobs(w);
+  showRecord(w);
   showFailures(w, failures);
   showTotal(w, { preview, summed });
   showTraining(w);
@@ -170,7 +181,8 @@ async function showChosen(w) {
 // What has ended, in the form of the list of work.
 async function endedWork() {
   const { tasks } = await peer("task_ls"), { loops } = await peer("loops");
-  return [...loops.map((l) => ({ ...l, kind: "loop", own: true, title: l.order, unit: "step", done: l.steps })),
+  const { jobs } = await peer("ranks_ended").catch(() => ({ jobs: [] }));  // A peer of 1.6 lacks the verb.
+  return [...jobs.map((j) => ({ ...j, done: null })), ...loops.map((l) => ({ ...l, kind: "loop", own: true, title: l.order, unit: "step", done: l.steps })),
     ...(now.status.runs || []).map((r) => ({ id: r.id, kind: "run", state: r.state, created: r.created, progress: r.progress, own: r.creator === now.status.id, by: "another member",
       title: [r.name, r.model].filter(Boolean).join(": "), unit: "round", done: r.round })),
     ...tasks.map((t) => ({ ...t, kind: t.targets ? "kernel" : "task", title: t.order, unit: "part", done: t.counted, total: t.parts }))]
@@ -195,7 +207,7 @@ async function lookAtWork() {
   $("no-work").hidden = !!chosen;
   $("work-parts").hidden = !chosen;
   renew($("work-list"), rowsKey(listed), () => listed.map(workRow));
-  say($("work-older"), more ? `And ${more} more: mycel task ls` : "");
+  say($("work-older"), more ? `And ${more} more: mycel task ls, mycel job ls` : "");
   if (chosen) await showChosen(chosen);
 }
 
