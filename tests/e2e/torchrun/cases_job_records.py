@@ -8,10 +8,34 @@ import signal
 import subprocess
 import time
 
-from harness import GUARD, Peer, Result, World, before_libc, case, equal, expect, files_with, free_port, next_line, until
-from support.fake_torch import mesh_with_gpus
-from support.rank_jobs import (Job, await_mesh, command_of, count_processes, hand_over, lends, mesh, rows, script,
-                               stand_in, write)
+from harness import (
+    GUARD,
+    Peer,
+    Result,
+    World,
+    before_libc,
+    case,
+    equal,
+    expect,
+    files_with,
+    free_port,
+    next_line,
+    until,
+)
+from support.job_queues import QueueMesh
+from support.rank_jobs import (
+    Job,
+    await_mesh,
+    command_of,
+    count_processes,
+    hand_over,
+    lends,
+    mesh,
+    rows,
+    script,
+    stand_in,
+    write,
+)
 from support.views.terminal import Terminal
 
 COVERS = ("tools/job", "node/task/ranks", "python/mycel/_ranks")
@@ -224,3 +248,28 @@ def a_cluster_sees_all_jobs(world: World) -> None:
         expect("desk has cancelled" in anna.run("job", "wait", job, status=130).err, "who has cancelled it")
     equal(listed(anna)[second]["started"], None, "the start of the job that waited")
     until(lambda: not any(map(rows, peers)), "no member lists a job")
+
+
+@case
+def queued_jobs_keep_their_id(world: World) -> None:
+    """Through the wait for a GPU, and a restart of the peer. A job can be cancelled while no peer runs."""
+    queue = QueueMesh(world)
+    anna, (lender, _) = queue.peers[0], queue.add_lender("n1", 1)
+    words = "--trust=n1", "--gpus=1", "--", "sh", "-c", "echo began; sleep 300", SECRET
+    first = detach(anna, queue.python, *words, verb="job run")
+    await_output(anna, first, "began")
+    second, third, fourth = (detach(anna, queue.python, *words, verb="job run") for _ in range(3))
+    queue.await_waiters(anna, 3)
+    equal([(row["title"], row["gpus"]) for row in listed(anna).values()], [("sh", 1)] * 4, "the jobs")
+    anna.run("down")
+    anna.run("job", "wait", first, status=1)
+    equal(anna.json("job", "cancel", fourth)["state"], "cancelled", "the state without a peer")
+    anna.up()
+    await_output(anna, second, "began")
+    for peer in (anna, lender):
+        expect(second[:8] in peer.run("top", "--gpus").out, "the GPU's user")
+    anna.run("job", "cancel", "--all")
+    jobs = listed(anna)
+    equal([(jobs[job]["status"], jobs[job]["host_count"]) for job in (second, third)], [(130, 1), (130, 0)], "the ends")
+    for status, *typed in ((2, "cancel"), (2, "logs", "ab"), (2, "wait", ""), (1, "ls", "../../key")):
+        anna.run("job", *typed, status=status)

@@ -10,9 +10,9 @@ from harness import GUARD, Peer, World, case, equal, expect, next_line, until
 from support.apps import start
 from support.mounts import allow_mounts
 from support.rank_jobs import (
-    command_of,
     Job,
     await_mesh,
+    command_of,
     copy,
     count_processes,
     lends,

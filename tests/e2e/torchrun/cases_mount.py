@@ -7,9 +7,9 @@ import subprocess
 from harness import World, case, equal, expect
 from support.mounts import allow_mounts
 from support.rank_jobs import (
-    command_of,
     Job,
     await_mesh,
+    command_of,
     copy,
     hand_over,
     lends,
