@@ -91,7 +91,7 @@ class Agent:
         mirror.settle(names, self._inbox)
         self._inbox.clear()
         os.chdir(mirror.root + around.working_folder)
-        folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.get("PYTHONPATH", "")]
+        folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.pop("PYTHONPATH", "")]
         os.environ.update(mirror.variables())
         if not around.runs_once:
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))

@@ -230,6 +230,8 @@ def parse_job(words: list[str]) -> Options:
     if 0 < options.gpus < least:
         raise UsageError(f"--gpus counts the GPUs of all hosts, so {least} hosts need {least} or more")
     options.nnodes = least, min(most, options.gpus or most)
+    if _environment.has_input():
+        say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     if project := _environment.find_project():
         options.mount.insert(0, project)
     return _complete(options)

@@ -35,6 +35,7 @@ class Stream:
         self.is_shown = bool(is_teed or not is_logged) and not is_filtered(options, local_rank)
         self.tail = ""
         self._terminal = sys.stdout if number == STDOUT else sys.stderr
+        self._keeps_bytes = options.runs_once and not self._terminal.isatty()  # as in `job run -- tar c . > all.tar`
         self._log = f"{logs}/{rank}/{'stdout' if number == STDOUT else 'stderr'}.log" if is_logged else ""
         self._prefix = f"[rank {rank} on {member}] " if rank else ""
         if is_teed:
@@ -56,7 +57,7 @@ class Stream:
         text = plain(self._decoder.decode(data))
         self.tail = (self.tail + text)[-MAX_TAIL:]
         if not self._prefix:
-            self._show(text)
+            self._show(data if self._keeps_bytes else text)
             return
         # Of a progress bar, only the last state is shown.
         *lines, self._unfinished = re.sub(r"(?m)^.*\r(?=[^\r\n])", "", self._unfinished + text).split("\n")
@@ -69,8 +70,8 @@ class Stream:
             self._show(f"{self._prefix}{self._unfinished}\n")
         self._unfinished = ""
 
-    def _show(self, text: str) -> None:
+    def _show(self, text: str | bytes) -> None:
         if self.is_shown:
             with contextlib.suppress(OSError):  # nobody reads it any more
-                self._terminal.buffer.write(text.encode())
+                self._terminal.buffer.write(text.encode() if isinstance(text, str) else text)
                 self._terminal.flush()

@@ -2,6 +2,7 @@
 
 The job's command runs in that environment's Python (tools/torchrun.c), so `sys` describes it.
 """
+import fcntl
 import importlib.metadata
 import json
 import os
@@ -12,6 +13,7 @@ import shutil
 import site
 import subprocess
 import sys
+import termios
 import urllib.parse
 from collections.abc import Iterator
 
@@ -33,6 +35,14 @@ SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
 
 def is_activated() -> bool:
     return not is_system(os.path.realpath(sys.prefix)) or bool(site.ENABLE_USER_SITE and site.USER_SITE in sys.path)
+
+
+def has_input() -> bool:
+    """Does a file or a pipe feed this process? An empty pipe may just be ssh's."""
+    try:
+        return not os.isatty(0) and any(fcntl.ioctl(0, termios.FIONREAD, bytes(4)))
+    except OSError:
+        return False
 
 
 def _may_mount_unasked(folder: str) -> bool:

@@ -178,7 +178,7 @@ class CommandPayload(Payload):
             self.warnings.append(f"note: other hosts get your variables, but for {', '.join(withheld)}; --env passes one")
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
-        variables = {"PYTHONPATH": ""} | _environment.collect_variables(with_environment) | dict(self._options.reach.env)
+        variables = _environment.collect_variables(with_environment) | dict(self._options.reach.env)
         return super().surroundings(with_environment) | {"variables": variables, "unsent_variables": [],
                                                          "runs_once": True}
 

@@ -15,6 +15,15 @@ GIB = 1 << 30
 RESERVED_BYTES = 300 << 20  # NVIDIA's driver keeps them, beside the memory that programs can have.
 OUTSIDER = 1  # the id of a process that isn't mycel's
 FIRST_BUS = 0x0a  # as in tests/fake/driver.c
+# Copies of /dev/null stand for two cards, in a mount namespace.
+TWO_CARDS = """set -e
+mount -t tmpfs none /sys/class; new=/sys/class/dev; mkdir $new; mount -t tmpfs -o mode=755 none $new
+cd /dev; cp -a null zero full random urandom tty fd $new; cd "$OLDPWD"; mkdir -m 1777 $new/dri $new/shm
+for n in 1 2; do
+    mknod -m 666 $new/dri/renderD$n c 1 3; mkdir -p /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n
+    ln -s /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n/device
+done; mount --move $new /dev; exec "$@"
+"""
 
 
 def _replace(path: pathlib.Path, value: object) -> None:

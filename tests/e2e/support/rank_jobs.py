@@ -158,11 +158,12 @@ def script(world: World, text: str, name: str = "script.py") -> str:
 class Job:
     """`mycel torchrun` through a peer, or without one the real torchrun."""
 
-    def __init__(self, world: World, peer: Peer | None, python: str, *words: str, **variables: str) -> None:
+    def __init__(self, world: World, peer: Peer | None, python: str, *words: str, verb: str = "torchrun",
+                 **variables: str) -> None:
         self._log = pathlib.Path(world.path(f"job-{len(world.processes)}.txt"))
         command = [f"{python}/bin/python", "-m", "torch.distributed.run", "--standalone", "--local-addr=127.0.0.1"]
         if peer:
-            command = [world.binary, "--home", peer.home, "torchrun"]
+            command = [world.binary, "--home", peer.home, *verb.split()]
         environment = world.env | {"PATH": f"{python}/bin:{os.environ['PATH']}", "OMP_NUM_THREADS": "1",
                                    "GLOO_SOCKET_IFNAME": "lo", "HF_HUB_OFFLINE": "1"}
         # For torch.compile, since the user that runs mycel may have no account.

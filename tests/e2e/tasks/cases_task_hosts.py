@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 from harness import ROOT, Skipped, await_lending, case, equal, expect, single_job_case, until
+from support.gpu_hosts import TWO_CARDS
 from support.kernels.fake_gpus import fake
 from support.reach_world import on_disk
 from support.tasks import alone, lenders, runs, shared_folder, submit
@@ -20,14 +21,6 @@ table = b"x" * (60 << 20)
 with multiprocessing.get_context("fork").Pool(12) as pool:
     pool.map(time.sleep, [1, 1])
 print(os.environ["OMP_NUM_THREADS"], os.path.exists("/sys/devices/system/cpu/online"))
-"""
-# Copies of /dev/null stand for two cards, in a mount namespace.
-TWO_CARDS = """set -e; mount -t tmpfs none /sys/class; new=/sys/class/dev; mkdir $new; mount -t tmpfs -o mode=755 none $new
-cd /dev; cp -a null zero full random urandom tty fd $new; cd "$OLDPWD"; mkdir -m 1777 $new/dri $new/shm
-for n in 1 2; do
-    mknod -m 666 $new/dri/renderD$n c 1 3; mkdir -p /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n
-    ln -s /sys/class/0000:0$n:00.0 /sys/class/drm/renderD$n/device
-done; mount --move $new /dev; exec "$@"
 """
 
 

@@ -1,0 +1,151 @@
+"""`mycel job run`: its command, that command's environment, and its launchers."""
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+
+from harness import GUARD, Skipped, World, case, equal, expect
+from support.fake_torch import await_gpus, gpu_variables, mesh_with_gpus, with_fake_gpus
+from support.gpu_hosts import TWO_CARDS
+from support.mounts import allow_mounts
+from support.rank_jobs import EXAMPLE, Job, copy, hand_over, losses, mesh, mesh_on_hosts, real_torch, stand_in, write
+
+COVERS = ("folder", "python")
+MAIN_CASES = ("commands_run_once_in_their_project",)
+GATE_CASES = ("launchers_span_hosts", "commands_that_stay_apart_fail")
+PLACE = 'echo "place $RANK/$WORLD_SIZE $LOCAL_RANK $(basename "$PWD") $EXPORTED $(cat before)"; touch "after-$RANK"'
+
+
+def begin(world: World, python: str, make=mesh):
+    allow_mounts(world)
+    peers = make(world, 2, python)
+
+    def start(*words: str, environment: str = python, **variables: str) -> Job:
+        return Job(world, peers[0], environment, "--trust", "ben", *words, verb="job run", **variables)
+    return start
+
+
+def read(world: World, name: str) -> str:
+    return pathlib.Path(world.path("project", name)).read_text()
+
+
+@case
+def commands_run_once_in_their_project(world: World) -> None:
+    start, own = begin(world, stand_in(world)), stand_in(world, "own")
+    shutil.rmtree(next(pathlib.Path(own).glob("lib/*/site-packages/torch")))
+    write(world, "data", "text")
+    write(world, "look.py", """
+        import json, os, subprocess, sys
+        seen = {"prefix": sys.prefix, "folder": os.getcwd(), "data": open("data").read(), "words": sys.argv[1:],
+                "patches": [name for name in sys.modules if "mycel" in name],
+                "variables": sorted({"RANK", "PYTHONPATH", "RATE", "MY_API_KEY", "ASKED_TOKEN"} & set(os.environ)),
+                "shm": subprocess.getoutput("stat -fc %T /dev/shm"),
+                "installs": not subprocess.getstatusoutput(f"touch {sys.prefix}/new")[0]}
+        print(json.dumps(seen), file=open("seen", "a"))
+        sys.exit(7)""")
+    hand_over(world, own)
+    job = start("--host", "ben", "--env", "ASKED_TOKEN", "--", "python", "look.py", "--gpus", "a b", "", "--",
+                environment=own, RATE="1", MY_API_KEY="secret", ASKED_TOKEN="asked")
+    job.ends(7, "processors and no GPU", f"in your environment {own}", "MY_API_KEY")
+    equal(json.loads(read(world, "seen")),
+          {"prefix": own, "folder": world.path("project"), "data": "text", "words": ["--gpus", "a b", "", "--"],
+           "patches": [], "variables": ["ASKED_TOKEN", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")
+    for host in ("anna", "ben"):
+        start("--host", host, "--", "no-such-program").ends(127, "no-such-program: No such file")
+        start("--host", host, "--", "sh", "-c", "kill -9 $$").ends(137)
+
+
+@case
+def commands_keep_their_bytes_without_a_project(world: World) -> None:
+    """From the home folder, which is never mounted unasked, and with no activated environment."""
+    begin(world, stand_in(world))
+    words = [world.binary, "--home", world.path("anna"), "job", "run", "--trust", "ben", "--host", "ben", "--"]
+    done = subprocess.run([*words, "printf", r"\377\0\033[1m"], env=world.env | {"PATH": "/usr/bin:/bin"},
+                          cwd=world.env["HOME"], input=b"lost", capture_output=True, timeout=GUARD, check=False)
+    equal((done.returncode, done.stdout), (0, b"\377\0\033[1m"), f"the result after {done.stderr}")
+    expect(b"gets no standard input" in done.stderr and b"--mount" in done.stderr, f"the warnings: {done.stderr}")
+
+
+@case
+def unsuited_environments_give_way_to_lent_ones(world: World) -> None:
+    lent = stand_in(world)
+    start, own = begin(world, lent), stand_in(world, "own")
+    # As if it needed a library that only the starter has.
+    next(pathlib.Path(own).glob("lib/*/site-packages")).joinpath("needs.pth").write_text(
+        f"import os; os.path.exists({world.file('library', '')!r}) or os._exit(1)")
+    job = start("--host", "ben", "--", "python", "-c", "import sys; print('in', sys.prefix, end='.')", environment=own)
+    job.ends(0, "in its lent environment", f"in {lent}.")
+
+
+@case
+def launchers_span_hosts(world: World) -> None:
+    """Each launch sees the files of the steps before it, and its launcher decides the number of its ranks."""
+    python = real_torch(world)
+    start = begin(world, python, mesh_on_hosts)
+    write(world, "sub/place.sh", PLACE)
+    example = copy(world, EXAMPLE)
+    write(world, "all.sh", f"""
+        echo once >> count
+        torchrun --nproc-per-node 2 {example} --steps 20 > log
+        cd sub; echo made > before; export EXPORTED=yes
+        torchrun --nproc-per-node 3 --no-python sh place.sh
+        echo after-*
+        torchrun --nproc-per-node 2 --no-python sh -c '[ $RANK = 0 ] && exec sleep 1000' || echo survived""")
+    start("--nnodes", "2", "--", "sh", "-e", "all.sh").ends(
+        0, "place 1/3 1 sub yes made", "place 2/3 0 sub yes made", "after-0 after-1 after-2", "rank 1 on ben",
+        "survived", guard=4 * GUARD)
+    equal(read(world, "count"), "once\n", "the command's runs")
+    shutil.rmtree(world.path("project/out"))  # The example would go on from its checkpoint.
+    expected = losses(Job(world, None, python, "--nproc-per-node", "2", example, "--steps", "20").ends())
+    expect(bool(expected), "torchrun prints losses")
+    equal(losses(read(world, "log")), expected, "the losses")
+
+
+@case
+def commands_that_stay_apart_fail(world: World) -> None:
+    python = real_torch(world)
+    start = begin(world, python)
+    start("--nnodes", "2", "--", "true").ends(1, "never called a launcher")
+    write(world, "sample.py", """
+        import os, torch
+        torch.distributed.init_process_group("gloo")
+        torch.utils.data.DistributedSampler(range(8), num_replicas=2, rank=int(os.environ["LOCAL_RANK"]))""")
+    start("--nnodes", "2", "--", "sh", "-c", "torchrun --nproc-per-node 2 sample.py; true").ends(2, "DistributedSampler")
+    inner = "torchrun --standalone --local-addr 127.0.0.1 --no-python true".split()
+    Job(world, world.peer("anna"), python, "--trust", "ben", "--no-python", *inner).says("mycel job run --gpus N")
+
+
+@case
+def launchers_count_the_jobs_gpus(world: World) -> None:
+    start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)
+    write(world, "add.py", r"""
+        import accelerate, os, torch
+        team = accelerate.Accelerator()
+        total = team.reduce(torch.ones(1, device=team.device), "sum").item()
+        os.write(1, f"sum {total} on {team.device}\n".encode())""")
+    text = start("--gpus", "3", "--nnodes", "2", "--", "accelerate", "launch", "add.py").ends(guard=4 * GUARD)
+    equal(sorted(re.findall(r"sum 3.0 on (\S+)", text)), ["cuda:0", "cuda:0", "cuda:1"], f"the ranks' GPUs in {text}")
+    words = "--gpus", "2", "--nnodes", "2", "--", "torchrun", "--no-python", "--nproc-per-node"
+    start(*words, "3", "true").ends(2, "asks for 3 ranks, and the job has 2 GPUs")
+    start(*words, "1", "true").ends(0, "warning: the launcher asks for 1 rank")
+    for host in ("anna", "ben"):
+        count = "import torch; print('sees', torch.cuda.device_count())"
+        start("--gpus", "1", "--host", host, "--", "python", "-c", count).ends(0, "sees 1")
+
+
+@case
+def commands_open_only_their_gpus_at_the_starter(world: World) -> None:
+    if os.geteuid():
+        raise Skipped("only root can make device files")
+    python = stand_in(world)
+    wrapper = pathlib.Path(world.binary)
+    wrapper.write_text(wrapper.read_text().replace("\nexec ", f"\nexec unshare -m sh -c {shlex.quote(TWO_CARDS)} sh "))
+    anna = world.founder("anna", env=gpu_variables(world, BUSES="01,02"))
+    await_gpus(anna)
+    probe = "for gpu in /dev/dri/*; do cat $gpu && echo opens $gpu; done; true"
+    for count in (0, 1, 2):
+        text = Job(world, anna, python, "--gpus", str(count), "--", "sh", "-c", probe, verb="job run").ends()
+        equal(text.count("opens /dev"), count, f"the GPUs that it opens in {text}")
