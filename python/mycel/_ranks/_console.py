@@ -77,4 +77,4 @@ class Stream:
                 self._terminal.buffer.write(text.encode() if isinstance(text, str) else text)
                 self._terminal.flush()
         else:
-            _recorder.note_hidden_output(text)
+            _recorder.note_hidden_output(text if isinstance(text, str) else plain(text.decode(errors="replace")))
