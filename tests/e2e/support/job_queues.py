@@ -44,7 +44,7 @@ class QueueMesh:
         peer = self.world.member(name, self.peers[0], "--gpus", ",".join(gpus) or "none", *flags,
                                  env=host.variables if host else None)
         self.peers.append(peer)
-        until(lambda: peer.log().count("device.found") >= len(gpus), "the peer has its GPUs")
+        until(lambda: len(re.findall(r"device\.(found|for_scripts)", peer.log())) >= len(gpus), "the peer has its GPUs")
         until(lambda: all(one.states().get(name) == "alive" for one in self.peers), f"all know {name}")
         return peer
 
