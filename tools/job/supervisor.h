@@ -4,7 +4,7 @@
 //   shell --> [front] --> supervisor --> command --> agent --> this machine's ranks
 //
 // The command's stdout and stderr are pseudo-terminals where the user's are terminals, and pipes otherwise. It reads
-// the user's stdin itself. Its notes come as lines of JSON, on the socket that MYCEL_JOB_NOTES names. There is a *front*
+// the user's stdin itself. Its notes come as JSON lines, on the socket that MYCEL_JOB_NOTES names. There is a *front*
 // only with --detach: it waits in the shell's place until the job is submitted, and then ends with status 0.
 //
 //   planning --"submit"--> submitted --"detach"--> detached        the command's end ends each state

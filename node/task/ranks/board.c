@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/task/scripts/scripts.h"
+#include "node/overview/plain_text.h"
 
 enum { VERSION = 1 };
 
@@ -52,13 +52,21 @@ void board_row_write(struct writer *w, const struct board_row *row)
     }
 }
 
+static void read_text(struct reader *in, char *out, size_t size)
+{
+    const struct slice text = read_slice(in, size - 1);
+    if (text.size) memcpy(out, text.data, text.size);
+    out[text.size] = 0;
+    text_make_plain(out, text.size, false);
+}
+
 bool board_row_read(struct reader *in, struct board_row *out)
 {
     read_bytes(in, out->id, sizeof out->id);
     out->runs = read_u8(in);
     for (int i = 0; i < BOARD_NUMBERS; i++) out->numbers[i] = (int64_t)(read_u64(in) & INT64_MAX);
-    script_text_copy(out->title, sizeof out->title, read_slice(in, sizeof out->title), false);
-    script_text_copy(out->cause, sizeof out->cause, read_slice(in, sizeof out->cause), false);
+    read_text(in, out->title, sizeof out->title);
+    read_text(in, out->cause, sizeof out->cause);
     out->named = read_u8(in);
     if (out->named > WORK_HOSTS_MAX) return false;
     for (uint32_t i = 0; i < out->named; i++) {

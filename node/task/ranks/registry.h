@@ -39,7 +39,7 @@ struct job_registry {
     } own_board;
 };
 
-// ---- registry.c ----
+// ---- own_jobs.c ----
 void verb_ranks_register(void *own, struct session *s);
 void verb_ranks_ls(void *own, struct session *s);
 void verb_ranks_ended(void *own, struct session *s);

@@ -139,7 +139,8 @@ class Attempt:
         for host in plan.hosts if plan.is_local else plan.candidates:
             rows.append(_plan.describe_row(host, plan.has_cards))
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
-                   "replaces": replaces, "gpu_memory": self._options.gpu_memory, **_recorder.describe_job(self._options)}
+                   "replaces": replaces, "gpu_memory": self._options.gpu_memory}
+        request |= _recorder.describe_job(self._options)
         if plan.runs_once:
             request |= {"runs_once": True, "gpus": self._options.gpus}
         # Nothing could keep an abandoned rank from writing to a lent folder, so such a job waits for its host.

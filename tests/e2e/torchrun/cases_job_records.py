@@ -19,7 +19,6 @@ from harness import (
     expect,
     files_with,
     free_port,
-    next_line,
     until,
 )
 from support.job_queues import QueueMesh

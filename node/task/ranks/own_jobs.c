@@ -1,5 +1,4 @@
-#include "node/task/ranks/registry.h"
-
+// The entries of the jobs that this peer has started, and the lists and overviews of all jobs (registry.h).
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
