@@ -32,7 +32,7 @@ static const struct flag torchrun_flags[] = {
      "mycel torchrun --trust ben,cleo --mount . train.py --lr 3e-4\n" \
      "Flags stand before SCRIPT, and torchrun's others work, too. Rank 0 runs on this machine, and the other hosts' " \
      "ranks in their lenders' sandboxes. It uses the python3 on your PATH, and ranks on several hosts need PyTorch " \
-     "2.4 or newer (docs/torchrun.md).", \
+     "2.4 or newer (docs/jobs.md).", \
      command_torchrun}
 // clang-format on
 

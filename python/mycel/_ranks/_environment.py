@@ -24,7 +24,7 @@ from mycel._workers._world import is_within
 
 # These describe the starter's machine or login. A host has its own.
 MACHINE_VARIABLE = re.compile(
-    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
+    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL(?!_PACK$)|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
     r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME|PROXY|proxy)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL"
     r"|DISPLAY|XAUTHORITY|HOSTNAME|TMPDIR|TMP|TEMP|PWD|OLDPWD|SHLVL|MAIL|LS_COLORS|_")
 # These belong to the activated environment, so a host with its own doesn't get them.

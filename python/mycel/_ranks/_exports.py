@@ -3,7 +3,7 @@ import re
 from collections.abc import Mapping
 
 Exports = dict[str, str | None]  # None: it has been unset
-HOSTS_OWN = re.compile(r"MYCEL_.*|.*_VISIBLE_DEVICES|.*_SOCKET_IFNAME|MASTER_(ADDR|PORT)|SHLVL|_")
+HOSTS_OWN = re.compile(r"MYCEL_(?!PACK$).*|.*_VISIBLE_DEVICES|.*_SOCKET_IFNAME|MASTER_(ADDR|PORT)|SHLVL|_")
 OLD_VALUE = "\0"  # within a list of folders that was extended, since each host has its own
 
 

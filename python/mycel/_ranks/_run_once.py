@@ -17,7 +17,7 @@ import itertools
 import signal
 from typing import Any
 
-from mycel._ranks import _plan
+from mycel._ranks import _plan, _recorder
 from mycel._ranks._arguments import MAX_HOST_RANKS
 from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Job, Outcome
 from mycel._ranks._console import STDERR, STDOUT, plain
@@ -103,9 +103,13 @@ class CommandAttempt(Attempt):
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         if local_rank == COMMAND:
             self._streams[0, stream].write(data)
-        elif self._launch_status and (stream == STDOUT or not self._launch_status.done()):
-            text = self._decoders[node.ranks[local_rank], stream].decode(data)
+            return
+        text = self._decoders[node.ranks[local_rank], stream].decode(data)
+        # After a rank's failure, the others' errors are mostly its echoes.
+        if self._launch_status and (stream == STDOUT or not self._launch_status.done()):
             self._tell_launcher(stream, text if node.host.is_local else plain(text))
+        else:
+            _recorder.note_hidden_output(plain(text))
 
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
         text = plain(text).rstrip()

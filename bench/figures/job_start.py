@@ -1,0 +1,45 @@
+"""The start of `mycel job run` on a lender at 1 Gbit/s, with the starter's environment mounted. Needs root.
+
+The command only imports libraries. "At home" is the same command without mycel. Times are medians of three runs, but
+for the first start, which fills the lender's cache."""
+import argparse
+import statistics
+import subprocess
+import time
+from collections.abc import Callable
+from functools import partial
+
+from support.mounts import allow_mounts
+from support.rank_jobs import Job, mesh_on_hosts, real_torch
+
+from figures.common import load, open_world, print_head, print_machine, print_row
+
+PROGRAMS = ("pass", "import torch", "from transformers import Trainer")
+
+
+def time_calls(call: Callable[[], object], count: int) -> str:
+    times = []
+    for _ in range(count):
+        began = time.monotonic()
+        call()
+        times.append(time.monotonic() - began)
+    return f"{statistics.median(times):.1f} s"
+
+
+def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
+    args = parser.parse_args(words)
+    print_machine(f", {load()}")
+    print_head("program", "at home", "first start", "later start")
+    with open_world("job-start", args.binary) as world:
+        python = real_torch(world)
+        allow_mounts(world)
+        starter = mesh_on_hosts(world, 2, python, limits=("--rate", "1gbit"), cpus=2)[0]
+
+        def run_job(program: str) -> None:
+            flags = "--trust", "ben", "--host", "ben"
+            Job(world, starter, python, *flags, "--", "python", "-c", program, verb="job run").ends()
+
+        for program in PROGRAMS:
+            at_home = partial(subprocess.run, [f"{python}/bin/python", "-c", program], check=True)
+            lent = partial(run_job, program)
+            print_row(f"`{program}`", time_calls(at_home, 3), time_calls(lent, 1), time_calls(lent, 3))
