@@ -1,4 +1,5 @@
 """All changes that a rank makes to others' modules, each with its reason. None touches a training loop."""
+import atexit
 import contextlib
 import ctypes
 import functools
@@ -23,9 +24,11 @@ C10D_FUNCTIONS = ("rendezvous", "_new_process_group_helper", "_create_process_gr
                   "split_group", "_set_pg_timeout")
 
 
-def _report_exception(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+def _report_exception(steps: Steps, kind: type[BaseException], error: BaseException,
+                      trace: TracebackType | None) -> None:
     """The command shows only the job's first one. A rank's child prints its own, which may be harmless."""
     if str(os.getppid()) == os.environ.get("MYCEL_RANKS_PARENT"):
+        steps.flush()
         with contextlib.suppress(OSError):
             _rank.ask("raised", text=_rank.as_at_starter("".join(traceback.format_exception(kind, error, trace))))
             return
@@ -205,8 +208,9 @@ def install() -> None:
     if _launchers.SIZE:
         _launchers.install()
         return
-    sys.excepthook = _report_exception
     steps = Steps()
+    sys.excepthook = functools.partial(_report_exception, steps)
+    atexit.register(steps.flush)
     _reports.sinks[:] = [steps.report]
     changes: dict[str, _launch_libraries.Change] = {
         "torch.distributed.distributed_c10d": _change_groups,

@@ -1,13 +1,15 @@
 """A rank's count of its optimizer's steps, and its reported numbers, on their way to the command (_figures.py)."""
 import contextlib
+import functools
 import os
 import time
+from collections.abc import Callable
 from types import ModuleType
 
 from mycel._ranks import _halt, _rank
 
 MIN_TORCH = (2, 3)  # has is_compiling; a job on this machine alone may have an older one
-SEND_SECONDS = 1
+SEND_SECONDS, FLUSH_SECONDS = 1, 2
 MAX_NAMES, MAX_POINTS = 12, 64  # in all, and in one message
 
 
@@ -19,6 +21,7 @@ class Steps:
         self._taken = self._total = 0
         self._before = int(os.environ.get("MYCEL_RANKS_STEP", 0))  # steps of the job that this process didn't take
         self._points: list[tuple[str, int, float]] = []
+        self._holder = 0  # the process that has unsent numbers; its forked children leave them alone
         self._due: dict[str, float] = {}  # times, by a curve's name; a rare number is sent at once
 
     def watch(self, optimizers: ModuleType) -> None:
@@ -47,13 +50,18 @@ class Steps:
         self._send_if_due(["", *names])
 
     def _send_if_due(self, names: list[str]) -> None:
-        now = time.monotonic()
+        now, self._holder = time.monotonic(), os.getpid()
         if len(self._points) >= MAX_POINTS or any(now >= self._due.get(name, 0) for name in names):
             self._due |= dict.fromkeys(names, now + SEND_SECONDS)
-            self._send()
+            self._send(_rank.tell)
 
-    def _send(self) -> None:
-        points, self._points = self._points, []
+    def flush(self) -> None:
+        """Sends the last second's numbers at the rank's end, since the job's record keeps them."""
+        if self._holder == os.getpid():
+            self._send(functools.partial(_rank.ask, timeout=FLUSH_SECONDS))
+
+    def _send(self, deliver: Callable[..., object]) -> None:
+        points, self._points, self._holder = self._points, [], 0
         with contextlib.suppress(OSError):  # the job has ended
-            _rank.tell("stepped", step=self._before + self._taken, total=self._total, taken=self._taken,
-                       seconds=time.monotonic(), points=points)
+            deliver("stepped", step=self._before + self._taken, total=self._total, taken=self._taken,
+                    seconds=time.monotonic(), points=points)

@@ -198,6 +198,9 @@ def the_page_shows_an_ended_job(world: World) -> None:
         expect("script.py --lr 3e-4" in record and f"ValueError: {MARKUP}" in record, record)
         equal(shown.value("[document.images.length, document.querySelectorAll('#training-curves svg').length]"), [0, 1],
               "the numbers of images and curves")
+    name = script(world, "from mycel._scripts._reports import report\nfor step in 1, 2, 3: report(step=step, steps=3)")
+    Job(world, anna, python, "--standalone", name).ends()
+    equal(anna.json("job", "ls")["jobs"][-1]["progress"]["share"], 1, "the progress of a job that is done")
 
 
 TRAINER = """
