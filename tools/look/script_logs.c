@@ -6,6 +6,7 @@
 #include "node/overview/logbook.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+#include "tools/look/work_text.h"
 
 enum { FOLLOW_SECONDS = 1, PAGES_MAX = LOGBOOK_LINES / LOGBOOK_PAGE_LINES };
 
@@ -81,6 +82,9 @@ int command_script_logs(struct call *call)
         output_note(&call->out, "No started script has printed anything that this peer may read. Its output is for "
                                 "the training's starter, and for the owner of its machine, while that is online.");
     }
+    if (!status && work_is_job(view) && !json_object_size(f.next))
+        output_note(&call->out, "On its starter, 'mycel job logs %.8s' prints all of a job's output.",
+                    field_text(view, "id", ""));
     while (goes_on && !status) {
         sleep(FOLLOW_SECONDS);
         ask = json_pack("{s:s}", "id", field_text(view, "id", ""));
