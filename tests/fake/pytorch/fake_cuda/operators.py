@@ -55,8 +55,16 @@ def _dropout(_: OpOverload, tensor: Tensor, share: float, train: bool | None) ->
     return tensor * mask / (kept or 1), mask
 
 
+def _remainder(operator: OpOverload, tensor: Tensor, other: Tensor | float, **out: Tensor) -> object:
+    """Python gets a wrapped number as a plain one, which this operator doesn't take back."""
+    if operator._overloadname.startswith("Tensor") and not isinstance(other, Tensor):
+        other = torch.tensor(other, dtype=torch.result_type(tensor, other), device="cpu")
+    return _launch(operator, tensor, other, **out)
+
+
 SPECIAL = {"copy_": _copy, "native_dropout": _dropout, "_softmax": _softmax, "_log_softmax": _softmax,
-           "_softmax_backward_data": _softmax_backward, "_log_softmax_backward_data": _softmax_backward}
+           "_softmax_backward_data": _softmax_backward, "_log_softmax_backward_data": _softmax_backward,
+           "remainder": _remainder}
 
 
 def _make_kernel(name: str, overload: str) -> Callable[..., object]:
