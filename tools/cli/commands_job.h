@@ -8,7 +8,7 @@
 static const struct flag job_run_flags[] = {
     {"gpus", 0, FLAG_NUMBER, "N", "wait for so many free GPUs, in all (none)", false},
     {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
-    {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (1)", false},
+    {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (one)", false},
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
     {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its program's)", false},
