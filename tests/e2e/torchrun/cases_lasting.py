@@ -260,3 +260,35 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     expect(all(last < first + (32 << 20) for first, last in zip(sizes[0], sizes[-1], strict=True)), "memory has grown")
     calm = Job(world, anna, python, "--trust=cleo", PROGRAM.name, "train", results[0][0]).ends(0, guard=10 * GUARD)
     equal(results, re.findall(r"result (\d+) (\w+)", calm), "both ranks' weights")
+
+
+@case
+def a_command_lasts_as_ranks_do(world: World) -> None:
+    """`job run` on a lender sits out a drop. A launcher's job shrinks, grows, and outlasts its starter's peer."""
+    python = real_torch(world)
+    allow_mounts(world)
+    anna, ben = peers = mesh_on_hosts(world, 2, python)
+    write(world, "count.sh", "echo began; until [ -e go ]; do date >> log; sleep 0.2; done")
+    job = Job(world, anna, python, "--trust=ben", "--host=ben", "--", "sh", "count.sh", verb="job run").says("began")
+    network(world, "split", "2")
+    job.says(AWAITED)
+    await_offline(anna, "ben")
+    network(world, "heal")
+    write(world, "go", "")
+    job.ends(0, "ben is back")
+
+    await_mesh(peers)
+    write(world, "train.sh", f"""
+        [ -n "$NPROC_PER_NODE" ] || {{ echo by itself; exec sleep 9999; }}
+        python -m torch.distributed.run --nproc-per-node 2 {copy(world, PROGRAM)} train""")
+    job = Job(world, anna, python, "--trust=ben", "--nnodes=1:2", "--grow", "--max-restarts=2", "--", "sh", "train.sh",
+              verb="job run").says("progress")
+    ben.run("lend", "pause")
+    job.says("by itself").says("has shrunk from 2 to 1 host")
+    anna.kill()
+    write(world, PROGRAM.name, PROGRAM.read_text() + "# edited")
+    on_host(world, "anna", "up", "--detach")
+    job.says("by itself", 2).says(f"{PROGRAM.name} has changed")
+    write(world, "stop", "")
+    ben.run("lend", "resume")
+    job.ends(0, "to grow by ben", "result 1 ")
