@@ -409,43 +409,6 @@ static void take_refusals(struct links *l)
     l->totals.refused_total += lost + more;
 }
 
-static bool is_slow(struct links *l, struct link *link)
-{
-    uint64_t channel = channel_slow_at(l, link), bulk = bulk_slow_at(l, link);
-    return (channel && l->now_ms >= channel) || (bulk && l->now_ms >= bulk);
-}
-
-// A connection that TCP has all but given up is a link that both sides believe in and nothing passes.
-static bool is_mute(const struct links *l, const struct link *link)
-{
-    bool mute = false;
-    for (uint32_t i = 0; i < CHANNEL_COUNT && !mute; i++) {
-        const struct channel *channel = &link->channels[i];
-        const struct conn *c = channel->conn == NO_CONN ? NULL : &l->conns[channel->conn];
-        if (c)
-            mute = !c->closed && socket_is_mute(c->fd, c->host, c->port);
-        else if (channel->dealer && channel->connected && !channel->ended)
-            mute = socket_is_mute(channel->fd, link->peer_host, link->at.port);
-    }
-    return mute;
-}
-
-// Closes a link over which nothing passes, unless its pin keeps it. Only a turn that `looks` asks the system.
-static void let_stalled_go(struct links *l, struct link *link, bool looks)
-{
-    const bool slow = is_slow(l, link);
-    if (link->closing || (!slow && !looks)) return;
-    if (!slow && !is_mute(l, link)) {
-        link->stalled_ms = 0;
-        return;
-    }
-    if (!link->stalled_ms) link->stalled_ms = l->now_ms;
-    if (link->is_pinned && l->now_ms < link->stalled_ms + LINKS_PATIENCE_MS) return;
-    l->totals.slow += slow;
-    link->closing = true;
-    link->closing_reason = slow ? LINK_SLOW : LINK_SILENT;
-}
-
 void links_process(struct links *links, links_handle *handle, void *context)
 {
     check(!links->handle);  // not from its own callback
@@ -471,7 +434,7 @@ void links_process(struct links *links, links_handle *handle, void *context)
             grant_due(links, link);
             for (uint32_t j = 0; j < LINK_CLASS_COUNT; j++) channel_flush(links, link, (enum link_class)j);
             if (link->queues[LINK_CLASS_BULK].count || link->behind.count) bulk_begin(links, link);
-            let_stalled_go(links, link, look);
+            stall_review(links, link, look);
         }
         if (link->state != LINK_STATE_FREE && link->closing) links_down(links, link, link->closing_reason, "");
     }
@@ -515,29 +478,6 @@ void links_hangup(struct links *links, const struct core_id *id)
     if (!link || link->closing) return;
     link->closing = true;
     link->closing_reason = LINK_HANGUP;
-}
-
-void links_pin(struct links *links, const struct core_id *id)
-{
-    if (!links_is_up(links, id)) return;
-    struct link *link = links_find(links, id);
-    link->is_pinned = true;
-    bulk_begin(links, link);  // During a drop, opening that channel would fail, and end the link.
-}
-
-void links_unpin_all(struct links *links)
-{
-    for (uint32_t i = 0; i < links->options.max_links; i++) links->links[i].is_pinned = false;
-}
-
-bool links_is_pinned(const struct links *links, const struct core_id *id)
-{
-    return links_is_up(links, id) && links_find(links, id)->is_pinned;
-}
-
-bool links_is_stalled(const struct links *links, const struct core_id *id)
-{
-    return links_is_pinned(links, id) && links_find(links, id)->stalled_ms;
 }
 
 static enum core_err send_message(struct links *links, const struct core_id *id, const struct message *m,

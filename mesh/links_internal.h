@@ -344,4 +344,8 @@ void dial_carried(struct links *l, struct link *link, uint16_t port);
 void dial_failed(struct links *l, struct link *link, enum link_reason reason);
 void channel_close_dealer(struct channel *channel);
 
+// ---- links_stall.c ----
+// Closes a link over which nothing passes, unless its pin keeps it. Only a turn that `looks` asks the system.
+void stall_review(struct links *l, struct link *link, bool looks);
+
 #endif

@@ -151,8 +151,10 @@ enum core_err socket_dial(void *context, const struct socket_options *options, c
     *monitor = NULL;
     *socket = zmq_socket(context, ZMQ_DEALER);
     if (!*socket) return CORE_ERR_NO_MEMORY;
-    if (!set_common(*socket, options) || !set_heartbeat(*socket, ping_ms, silence_ms, ttl_ms) ||
-        !set_int(*socket, ZMQ_RECONNECT_IVL, -1) || !set_int(*socket, ZMQ_CONNECT_TIMEOUT, options->connect_ms) ||
+    const bool has_times = set_heartbeat(*socket, ping_ms, silence_ms, ttl_ms) &&
+                           set_int(*socket, ZMQ_RECONNECT_IVL, -1) &&
+                           set_int(*socket, ZMQ_CONNECT_TIMEOUT, options->connect_ms);
+    if (!set_common(*socket, options) || !has_times ||
         zmq_setsockopt(*socket, ZMQ_CURVE_PUBLICKEY, options->curve->public_key, IDENTITY_CURVE_SIZE) != 0 ||
         zmq_setsockopt(*socket, ZMQ_CURVE_SERVERKEY, server, IDENTITY_CURVE_SIZE) != 0)
         return fail(socket, monitor, CORE_ERR_IO);

@@ -1,6 +1,6 @@
 """One attempt of a job, from the wait for its places to the end of its ranks.
 
-    place -> open the agents -> prepare: files, PyTorch, cards -> start the ranks -> halt, stop them -> fetch their files
+    place -> open agents -> prepare: files, PyTorch, cards -> start the ranks -> halt, stop them -> fetch their files
 
 Invariants
   1. No rank starts before all hosts are prepared. A loss until then uses up no restart.

@@ -44,7 +44,7 @@ LOOPS = """
 
 
 def network(world: World, *words: str) -> None:
-    """`split N` drops all packets of a host, and `cut N` pulls its cable."""
+    """`cut N` drops all packets of a host."""
     world.peer("hosts").run("lab", "hosts", *words)
 
 
@@ -80,7 +80,7 @@ def a_mounted_job_sits_out_a_drop(world: World) -> None:
     asker = start(world, anna, "-c", "try: mesh.request('ben', 'water', timeout=None)\n"
                                      "except ConnectionError: print('failed', flush=True)")
     next_line(server.stdout)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(f"ben {AWAITED}")
     equal(next_line(asker.stdout).strip(), "failed", "another program's request")
     await_offline(anna, "ben")
@@ -92,7 +92,7 @@ def a_mounted_job_sits_out_a_drop(world: World) -> None:
     os.unlink(world.path("project/stop"))
     await_mesh([anna, ben])
     job = Job(world, anna, python, "--trust=ben", "--mount=.", name).says("running", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(AWAITED).process.send_signal(signal.SIGINT)
     job.ends(130, guard=GUARD / 2)  # The job's patience lasts a whole GUARD.
     network(world, "heal")
@@ -125,7 +125,7 @@ def a_spare_replaces_a_dropped_host_whose_writes_stay_out(world: World) -> None:
     job = Job(world, anna, python, "--trust=ben,cleo", "--nnodes=2", "--max-restarts=1", "--mount=.", name, word)
     job.says("on ben] saved in attempt 0")
     rival = Job(world, anna, python, "--trust=cleo", script(world, LOOPS, "rival.py")).says("is up", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(f"ben {AWAITED}")
     await_offline(anna, "ben")
     expect("restart 1" not in job.text, job.text)
@@ -149,7 +149,7 @@ def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
     flags = "--trust=ben", "--nnodes=1:2", "--max-restarts=1", script(world, LOOPS)
     Job(world, anna, python, "--grow", "script.py").ends(2, "--grow needs a range")
     job = Job(world, anna, python, "--grow", *flags).says("of 2 is up after 0", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says("rank 0 of 1 is up after 1")
     network(world, "heal")
     job.says("to grow by ben").says("of 2 is up after 1", 2)
@@ -167,7 +167,7 @@ def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
 
     stop.unlink()
     job = Job(world, anna, python, "--trust=ben", "script.py").says("of 2 is up", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     expect(AWAITED not in job.ends(1), job.text)
 
 
@@ -228,7 +228,7 @@ def all_operations_outlast_a_drop(world: World) -> None:
         await_mesh(peers)
         job = Job(world, peers[0], python, "--trust", trusted, copy(world, PROGRAM), "operations")
         job.says("progress", size)
-        network(world, "split", "2")
+        network(world, "cut", "2")
         time.sleep(22)  # The drop outlasts the short lease, and the limit for a slow link.
         network(world, "heal")
         stop = write(world, "stop", "")
@@ -244,10 +244,10 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     job = Job(world, anna, python, "--trust=ben", copy(world, PROGRAM), "train").says("progress", 3)
     end, sizes = time.monotonic() + 3600 * FULL, []
     while not sizes or time.monotonic() < end:
-        for seconds, fault in ((3, "split"), (12, "cut"), (60, "split")):
+        for seconds in (3, 12, 60):
             await_mesh(peers)
             cleo.run("task", "run", "--", "true")
-            network(world, fault, "2")
+            network(world, "cut", "2")
             time.sleep(seconds)
             network(world, "heal")
             job.says("progress", job.text.count("progress") + 2)
@@ -270,7 +270,7 @@ def a_command_lasts_as_ranks_do(world: World) -> None:
     anna, ben = peers = mesh_on_hosts(world, 2, python)
     write(world, "count.sh", "echo began; until [ -e go ]; do date >> log; sleep 0.2; done")
     job = Job(world, anna, python, "--trust=ben", "--host=ben", "--", "sh", "count.sh", verb="job run").says("began")
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(AWAITED)
     await_offline(anna, "ben")
     network(world, "heal")
