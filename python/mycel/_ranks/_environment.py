@@ -2,6 +2,7 @@
 
 The job's command runs in that environment's Python (tools/torchrun.c), so `sys` describes it.
 """
+import fcntl
 import importlib.metadata
 import json
 import os
@@ -12,6 +13,7 @@ import shutil
 import site
 import subprocess
 import sys
+import termios
 import urllib.parse
 from collections.abc import Iterator
 
@@ -22,7 +24,7 @@ from mycel._workers._world import is_within
 
 # These describe the starter's machine or login. A host has its own.
 MACHINE_VARIABLE = re.compile(
-    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
+    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL(?!_PACK$)|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
     r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME|PROXY|proxy)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL"
     r"|DISPLAY|XAUTHORITY|HOSTNAME|TMPDIR|TMP|TEMP|PWD|OLDPWD|SHLVL|MAIL|LS_COLORS|_")
 # These belong to the activated environment, so a host with its own doesn't get them.
@@ -33,6 +35,14 @@ SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
 
 def is_activated() -> bool:
     return not is_system(os.path.realpath(sys.prefix)) or bool(site.ENABLE_USER_SITE and site.USER_SITE in sys.path)
+
+
+def has_input() -> bool:
+    """Does a file or a pipe feed this process? An empty pipe may just be ssh's."""
+    try:
+        return not os.isatty(0) and any(fcntl.ioctl(0, termios.FIONREAD, bytes(4)))
+    except OSError:
+        return False
 
 
 def _may_mount_unasked(folder: str) -> bool:
