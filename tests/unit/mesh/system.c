@@ -158,8 +158,9 @@ static void heartbeats_fit_what_libzmq_counts_in(void **state)
         assert_int_equal(socket_dial(context, &o, &at, curve.public_key, name, &socket, &monitor), CORE_ERR_OK);
         assert_int_equal(zmq_getsockopt(socket, ZMQ_HEARTBEAT_TTL, &ttl_ms, &size), 0);
         assert_int_equal(zmq_getsockopt(socket, ZMQ_HEARTBEAT_IVL, &interval_ms, &size), 0);
-        assert_true(ttl_ms >= 4000 && ttl_ms <= UINT16_MAX);
-        assert_true(interval_ms > 0 && interval_ms <= intervals_ms[i] && 3 * interval_ms < ttl_ms);
+        // A TTL that doesn't fit is left out, since a shorter one would end a pinned link.
+        assert_int_equal(ttl_ms, 4 * intervals_ms[i] <= UINT16_MAX ? 4 * intervals_ms[i] : 0);
+        assert_true(interval_ms > 0 && interval_ms <= intervals_ms[i]);
         socket_close(socket, monitor);
     }
     zmq_ctx_term(context);
