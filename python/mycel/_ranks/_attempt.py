@@ -169,6 +169,7 @@ class Attempt:
                     if node.host.id in answer["lost"] and not node.host.is_local:
                         node.close()
             case "silent" | "back":
+                self._progress.note_drop()
                 for node in self._nodes:
                     if node.host.id == answer["member"]:
                         self._drops.note(node, is_silent=answer["state"] == "silent")

@@ -58,6 +58,10 @@ class Progress:
                     yield (f"{self._names[rank]} has waited {state.open_seconds:.0f} s in {state.open_name} "
                            f"for {', '.join(late[:MAX_NAMED])}{more}")
 
+    def note_drop(self) -> None:
+        """Waits in network drops say nothing about the network's speed."""
+        self._causes.clear()
+
     def find_bottleneck(self) -> str:
         """The advice, once in a job; else an empty text."""
         spans = list(zip(self._window_start, self.reports, strict=True))

@@ -87,8 +87,9 @@ def a_mounted_job_sits_out_a_drop(world: World) -> None:
     await_offline(anna, "ben")
     await_offline(ben, "anna")
     network(world, "heal")
+    job.says("ben is back")
     write(world, "stop", "")
-    expect("restart 1" not in job.ends(0, "ben is back"), job.text)
+    expect("restart 1" not in job.ends(0), job.text)
 
     os.unlink(world.path("project/stop"))
     await_mesh([anna, ben])
@@ -232,8 +233,9 @@ def all_operations_outlast_a_drop(world: World) -> None:
         network(world, "cut", "2")
         time.sleep(22)  # The drop outlasts the short lease, and the limit for a slow link.
         network(world, "heal")
+        job.says("ben is back")
         stop = write(world, "stop", "")
-        job.ends(0, "ben is back", guard=GUARD)
+        job.ends(0, guard=GUARD)
         stop.unlink()
 
 
@@ -257,8 +259,8 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     job.says("progress", job.text.count("progress") + 2)
     write(world, "stop", "")
     results = re.findall(r"result (\d+) (\w+)", job.ends(0, "ben is back"))
-    print(job.text.replace("progress\n", ""), "resident bytes of the command and the peers:", sizes)
-    expect(all(last < first + (32 << 20) for first, last in zip(sizes[0], sizes[-1], strict=True)), "memory has grown")
+    growth = max(last - first for first, last in zip(sizes[0], sizes[-1], strict=True))
+    expect(growth < 32 << 20, f"the resident bytes of the command and the peers have grown: {sizes}")
     calm = Job(world, anna, python, "--trust=cleo", PROGRAM.name, "train", results[0][0]).ends(0, guard=10 * GUARD)
     equal(results, re.findall(r"result (\d+) (\w+)", calm), "both ranks' weights")
 
@@ -275,8 +277,9 @@ def a_command_lasts_as_ranks_do(world: World) -> None:
     job.says(AWAITED)
     await_offline(anna, "ben")
     network(world, "heal")
+    job.says("ben is back")
     write(world, "go", "")
-    job.ends(0, "ben is back")
+    job.ends(0)
 
     await_mesh(peers)
     write(world, "train.sh", f"""
