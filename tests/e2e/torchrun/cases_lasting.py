@@ -45,7 +45,7 @@ LOOPS = """
 
 
 def network(world: World, *words: str) -> None:
-    """`split N` drops all packets of a host, and `cut N` pulls its cable."""
+    """`cut N` drops all packets of a host."""
     world.peer("hosts").run("lab", "hosts", *words)
 
 
@@ -81,19 +81,20 @@ def a_mounted_job_sits_out_a_drop(world: World) -> None:
     asker = start(world, anna, "-c", "try: mesh.request('ben', 'water', timeout=None)\n"
                                      "except ConnectionError: print('failed', flush=True)")
     next_line(server.stdout)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(f"ben {AWAITED}")
     equal(next_line(asker.stdout).strip(), "failed", "another program's request")
     await_offline(anna, "ben")
     await_offline(ben, "anna")
     network(world, "heal")
+    job.says("ben is back")
     write(world, "stop", "")
-    expect("restart 1" not in job.ends(0, "ben is back"), job.text)
+    expect("restart 1" not in job.ends(0), job.text)
 
     os.unlink(world.path("project/stop"))
     await_mesh([anna, ben])
     job = Job(world, anna, python, "--trust=ben", "--mount=.", name).says("running", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(AWAITED).process.send_signal(signal.SIGINT)
     job.ends(130, guard=GUARD / 2)  # The job's patience lasts a whole GUARD.
     network(world, "heal")
@@ -126,7 +127,7 @@ def a_spare_replaces_a_dropped_host_whose_writes_stay_out(world: World) -> None:
     job = Job(world, anna, python, "--trust=ben,cleo", "--nnodes=2", "--max-restarts=1", "--mount=.", name, word)
     job.says("on ben] saved in attempt 0")
     rival = Job(world, anna, python, "--trust=cleo", script(world, LOOPS, "rival.py")).says("is up", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says(f"ben {AWAITED}")
     await_offline(anna, "ben")
     expect("restart 1" not in job.text, job.text)
@@ -150,7 +151,7 @@ def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
     flags = "--trust=ben", "--nnodes=1:2", "--max-restarts=1", script(world, LOOPS)
     Job(world, anna, python, "--grow", "script.py").ends(2, "--grow needs a range")
     job = Job(world, anna, python, "--grow", *flags).says("of 2 is up after 0", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     job.says("rank 0 of 1 is up after 1")
     network(world, "heal")
     job.says("to grow by ben").says("of 2 is up after 1", 2)
@@ -168,7 +169,7 @@ def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
 
     stop.unlink()
     job = Job(world, anna, python, "--trust=ben", "script.py").says("of 2 is up", 2)
-    network(world, "split", "2")
+    network(world, "cut", "2")
     expect(AWAITED not in job.ends(1), job.text)
 
 
@@ -229,11 +230,12 @@ def all_operations_outlast_a_drop(world: World) -> None:
         await_mesh(peers)
         job = Job(world, peers[0], python, "--trust", trusted, copy(world, PROGRAM), "operations")
         job.says("progress", size)
-        network(world, "split", "2")
+        network(world, "cut", "2")
         time.sleep(22)  # The drop outlasts the short lease, and the limit for a slow link.
         network(world, "heal")
+        job.says("ben is back")
         stop = write(world, "stop", "")
-        job.ends(0, "ben is back", guard=GUARD)
+        job.ends(0, guard=GUARD)
         stop.unlink()
 
 
@@ -245,10 +247,10 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     job = Job(world, anna, python, "--trust=ben", copy(world, PROGRAM), "train").says("progress", 3)
     end, sizes = time.monotonic() + 3600 * FULL, []
     while not sizes or time.monotonic() < end:
-        for seconds, fault in ((3, "split"), (12, "cut"), (60, "split")):
+        for seconds in (3, 12, 60):
             await_mesh(peers)
             cleo.run("task", "run", "--", "true")
-            network(world, fault, "2")
+            network(world, "cut", "2")
             time.sleep(seconds)
             network(world, "heal")
             job.says("progress", job.text.count("progress") + 2)
@@ -257,7 +259,40 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     job.says("progress", job.text.count("progress") + 2)
     write(world, "stop", "")
     results = re.findall(r"result (\d+) (\w+)", job.ends(0, "ben is back"))
-    print(job.text.replace("progress\n", ""), "resident bytes of the command and the peers:", sizes)
-    expect(all(last < first + (32 << 20) for first, last in zip(sizes[0], sizes[-1], strict=True)), "memory has grown")
+    growth = max(last - first for first, last in zip(sizes[0], sizes[-1], strict=True))
+    expect(growth < 32 << 20, f"the resident bytes of the command and the peers have grown: {sizes}")
     calm = Job(world, anna, python, "--trust=cleo", PROGRAM.name, "train", results[0][0]).ends(0, guard=10 * GUARD)
     equal(results, re.findall(r"result (\d+) (\w+)", calm), "both ranks' weights")
+
+
+@case
+def a_command_lasts_as_ranks_do(world: World) -> None:
+    """`job run` on a lender sits out a drop. A launcher's job shrinks, grows, and outlasts its starter's peer."""
+    python = real_torch(world)
+    allow_mounts(world)
+    anna, ben = peers = mesh_on_hosts(world, 2, python)
+    write(world, "count.sh", "echo began; until [ -e go ]; do date >> log; sleep 0.2; done")
+    job = Job(world, anna, python, "--trust=ben", "--host=ben", "--", "sh", "count.sh", verb="job run").says("began")
+    network(world, "cut", "2")
+    job.says(AWAITED)
+    await_offline(anna, "ben")
+    network(world, "heal")
+    job.says("ben is back")
+    write(world, "go", "")
+    job.ends(0)
+
+    await_mesh(peers)
+    write(world, "train.sh", f"""
+        [ -n "$NPROC_PER_NODE" ] || {{ echo by itself; exec sleep 9999; }}
+        python -m torch.distributed.run --nproc-per-node 2 {copy(world, PROGRAM)} train""")
+    job = Job(world, anna, python, "--trust=ben", "--nnodes=1:2", "--grow", "--max-restarts=2", "--", "sh", "train.sh",
+              verb="job run").says("progress")
+    ben.run("lend", "pause")
+    job.says("by itself").says("has shrunk from 2 to 1 host")
+    anna.kill()
+    write(world, PROGRAM.name, PROGRAM.read_text() + "# edited")
+    on_host(world, "anna", "up", "--detach")
+    job.says("by itself", 2).says(f"{PROGRAM.name} has changed")
+    write(world, "stop", "")
+    ben.run("lend", "resume")
+    job.ends(0, "to grow by ben", "result 1 ")
