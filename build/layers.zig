@@ -134,7 +134,7 @@ pub const runtime = [_]Module{
         .light = true,
         .threads = true,
         .toolkit = true,
-        .parts = &.{ "cc", "cli", "cluster", "doctor", "kernel", "look", "open", "record", "store", "task", "text" },
+        .parts = &.{ "cc", "cli", "cluster", "doctor", "job", "kernel", "look", "open", "record", "store", "task", "text" },
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/queue", "sandbox", "folder", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },

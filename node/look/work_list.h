@@ -71,7 +71,8 @@ struct work_list {
     json_t *row;       // the latest one; NULL: it was only counted
     uint32_t resting;  // rows that aren't running, listed or not
     uint32_t resting_max;
-    uint32_t queued;  // towards WORK_QUEUED_MAX
+    uint32_t unlisted;  // rows of which other members have told only the number
+    uint32_t queued;    // towards WORK_QUEUED_MAX
     bool is_folded;
     bool has_long_queue;  // set by the queues' driver; without one, both forms are equal
 };
@@ -81,7 +82,13 @@ json_t *work_list_json(const struct work_parts *p);
 // Adds both forms to the peer's status.
 void work_list_report(const struct work_parts *p, json_t *status);
 
+// ---- for a list of one driver's work ----
+struct work_list work_list_open(const struct work_parts *p, uint32_t resting_max);
+json_t *work_list_finish(struct work_list *l);  // Returns the sorted rows. Only the list's counts stay valid.
+uint32_t work_list_omitted(const struct work_list *l);
+
 // ---- for drivers ----
+json_t *work_list_find(const struct work_list *l, const uint8_t *id);  // NULL: it has no such row so far
 void work_list_add(struct work_list *l, const struct work_item *item);
 // A member works on the latest item: it runs `busy` of its parts, shards, calls or programs now, or 0 between two.
 void work_list_host(struct work_list *l, const struct core_id *member, uint32_t busy);
@@ -96,7 +103,8 @@ void work_list_add_queue(struct work_list *l, const struct work_item *item, uint
 void work_title_of_process(int32_t pid, char out[WORK_TITLE_SIZE]);
 
 // ---- pure ----
-const char *work_kind_name(enum work_item_kind kind);  // NULL: there is no such kind
-enum work_item_kind work_kind_of(const char *name);    // 0: there is none
+int64_t work_row_time(const json_t *row, const char *key);  // in Unix seconds; 0: the row has none
+const char *work_kind_name(enum work_item_kind kind);       // NULL: there is no such kind
+enum work_item_kind work_kind_of(const char *name);         // 0: there is none
 
 #endif

@@ -178,8 +178,9 @@ void overview_merge(json_t *view, const json_t *parts, struct curves *reported)
     complete_rows(rows, parts, false);
     mark_slowest_member(rows);
     complete_rows(json_object_get(view, "absent"), parts, true);
-    complete_curves(view, parts, reported);
-    for (size_t i = 0; i < json_array_size(rows); i++)
+    const bool has_ended = json_object_get(view, "record");  // Such a job has its final curves, and sends nothing.
+    if (!has_ended) complete_curves(view, parts, reported);
+    for (size_t i = 0; !has_ended && i < json_array_size(rows); i++)
         json_object_set(members, text_of(json_array_get(rows, i), "id"), json_array_get(rows, i));
     add_nodes(tree, members, parts, LEVEL_SITE);
     json_object_set_new(view, "tree", tree);

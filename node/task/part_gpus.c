@@ -155,13 +155,22 @@ static enum work_item_kind kind_of(const struct task_part *p)
     return p->worker->is_local || warm_holds_arrays(p->worker) ? WORK_OF_LOOP : WORK_OF_CALLS;
 }
 
+static struct core_hash id_of_work(const struct task_part *p)
+{
+    const struct task *t = p->task;
+    if (!t->warm) return p->id;
+    const bool is_job = kind_of(p) == WORK_OF_RANKS && t->all->ranks;
+    const struct ranks_place *place = is_job ? ranks_place_find(t->all->ranks, &t->warm->connection) : NULL;
+    return place ? place->request.scope.lasting : t->warm->connection;
+}
+
 struct gpu_holder part_gpus_holder(const struct task_part *p)
 {
     const struct task *t = p->task;
     const bool books_alone = p->is_script || kind_of(p) == WORK_OF_TASK;
     return (struct gpu_holder){.booking = books_alone ? SCHED_BOOKED_ALONE : SCHED_BOOKED_SHARED,
                                .kind = kind_of(p),
-                               .id = t->warm ? t->warm->connection : p->id,
+                               .id = id_of_work(p),
                                .member = t->owner};
 }
 
@@ -204,8 +213,8 @@ void part_gpus_note_holders(struct tasks *all)
         for (const struct task_part *p = t->parts; p; p = p->next)
             if (p->has_slots && p->gpus) add_holder(holders, p->gpus, part_gpus_holder(p));
     for (const struct ranks_place *p = all->ranks ? all->ranks->places : NULL; p; p = p->next) {
-        const struct gpu_holder job = {SCHED_BOOKED_ALONE, WORK_OF_RANKS, p->request.scope.job, p->leader};
-        const struct gang_claim *claim = gang_host_find(&all->ranks->claims, &job.id);
+        const struct gpu_holder job = {SCHED_BOOKED_ALONE, WORK_OF_RANKS, p->request.scope.lasting, p->leader};
+        const struct gang_claim *claim = gang_host_find(&all->ranks->claims, &p->request.scope.job);
         if (claim) add_holder(holders, claim->cards, job);
     }
     for (uint32_t i = 0; all->ranks && i < SCHED_MAX_DEVICES; i++) {

@@ -23,6 +23,18 @@ static const struct flag job_run_flags[] = {
     {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},
 };
 
+static const struct flag job_ls_flags[] = {
+    {"all", 0, FLAG_SWITCH, NULL, "all your ended jobs (the last ten)", false},
+};
+
+static const struct flag job_logs_flags[] = {
+    {"follow", 'f', FLAG_SWITCH, NULL, "go on printing until the job has ended", false},
+};
+
+static const struct flag job_cancel_flags[] = {
+    {"all", 0, FLAG_SWITCH, NULL, "all your jobs that run or wait", false},
+};
+
 #define JOB_COMMANDS \
     {"job", NULL, "", 0, 0, false, NULL, 0, "run any command on the mesh's free GPUs, for days", NULL, NULL}, \
     {"job", "run", "", 0, 0, true, FLAGS(job_run_flags), "run a command in this project, on free GPUs", \
@@ -30,7 +42,17 @@ static const struct flag job_run_flags[] = {
      "The command runs once, on a trusted host that sees your project and your activated environment. Its exit " \
      "status is the job's. With --nnodes, the launchers of PyTorch, Accelerate and DeepSpeed start their ranks on " \
      "all hosts of the job (docs/jobs.md).", \
-     command_job_run}
+     command_job_run}, \
+    {"job", "ls", "[ID]", 0, 1, false, FLAGS(job_ls_flags), "list jobs, or show one with its command and cause", \
+     "It includes those of 'mycel torchrun', and in a cluster those of all members.", command_job_ls}, \
+    {"job", "logs", "ID", 1, 1, false, FLAGS(job_logs_flags), "show the output of all ranks of a job", \
+     "The starter's machine keeps up to 64 MB of it, for 30 days after the end.", command_job_logs}, \
+    {"job", "cancel", "ID..", 0, ARGS_WORDS_MAX, false, FLAGS(job_cancel_flags), \
+     "cancel jobs, and keep their output", \
+     "For the member that started it, and for a cluster's administrators. On a lender, it ends the job on that " \
+     "machine.", command_job_cancel}, \
+    {"job", "wait", "ID..", 1, ARGS_WORDS_MAX, false, NULL, 0, "wait for jobs, and exit with their status", \
+     "Of several jobs, the first status that isn't 0 counts. Ctrl-C leaves them running.", command_job_wait}
 // clang-format on
 
 #endif

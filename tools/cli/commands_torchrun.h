@@ -19,6 +19,8 @@ static const struct flag torchrun_flags[] = {
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for all ranks; repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "ranks need their lenders' network (no)", false},
+    {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its script's)", false},
+    {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"module", 'm', FLAG_SWITCH, NULL, "run SCRIPT as python -m does (no)", false},
     {"no-python", 0, FLAG_SWITCH, NULL, "run SCRIPT as a program (no)", false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},

@@ -37,8 +37,8 @@ struct ranks_job {
     struct ranks *all;
     struct session *session;
     uint64_t number, created_ms;
-    uint64_t gpu_memory;  // as in gang_request
-    struct core_hash id;
+    uint64_t gpu_memory;           // as in gang_request
+    struct core_hash id, lasting;  // of this attempt, and of its job (registry.h)
     char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
     struct job_queue_entry entry;  // if it takes turns
@@ -79,7 +79,7 @@ static void add_turn(struct ranks_job *j, uint32_t index, struct message_ranks_a
     ask->ranks = j->hosts[index].ranks;
 }
 
-// A stalled link may be pinned by another job, or still be pinned by this one.
+// A stalled link would have closed, but for the pin of this job or of another one.
 static bool is_unreachable(const struct work_parts *parts, const struct core_id *member)
 {
     return is_offline(parts, member) || links_is_stalled(parts->network->links, member);
@@ -118,7 +118,8 @@ static void ask(struct ranks_job *j, uint32_t index)
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
         ranks_place_answer(j->all, &host->id, &request, &host->told);
         hear(j, index);
-    } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) && !sits_out_drop(j, index)) {
+    } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) &&
+               !sits_out_drop(j, index)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
     } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {
@@ -325,7 +326,7 @@ void ranks_jobs_list(const struct ranks *all, struct work_list *l)
         if (j->gang.phase == GANG_ENDED) continue;
         json_t *progress = json_object_get(j->figures, "progress");
         work_list_add(l, &(struct work_item){.kind = WORK_OF_RANKS,
-                                             .id = {j->id.bytes, WORK_ID_SIZE},
+                                             .id = {j->lasting.bytes, WORK_ID_SIZE},
                                              .uncounted = true,
                                              .progress = progress,
                                              .left_s = json_number_value(json_object_get(progress, "left_s")),
@@ -343,11 +344,16 @@ void ranks_jobs_list(const struct ranks *all, struct work_list *l)
 
 // ---- the session ----
 
-// NULL: there is none.
+static bool is_named(const struct ranks_job *j, const char *digits)
+{
+    return digits_begin(digits, j->id.bytes, CORE_HASH_SIZE) || digits_begin(digits, j->lasting.bytes, WORK_ID_SIZE);
+}
+
+// A lasting ID names the job's latest attempt. NULL: there is none.
 static struct ranks_job *find_job(const struct ranks *all, const char *digits)
 {
     struct ranks_job *j = digits && strlen(digits) >= DIGITS_LEAST ? all->jobs : NULL;
-    while (j && !digits_begin(digits, j->id.bytes, CORE_HASH_SIZE)) j = j->next;
+    while (j && !is_named(j, digits)) j = j->next;
     return j;
 }
 
@@ -360,6 +366,20 @@ bool ranks_job_cancel(struct ranks *all, const char *digits)
     return j;
 }
 
+bool ranks_job_is_placed(const struct ranks *all, const char *digits)
+{
+    const struct ranks_job *j = find_job(all, digits);
+    return j && j->gang.phase == GANG_PLACED;
+}
+
+void ranks_job_evict(struct ranks *all, const char *digits)
+{
+    struct ranks_job *j = find_job(all, digits);
+    if (!j) return;
+    job_queue_remove(&all->queue, &j->entry);
+    end_job(j);
+}
+
 void verb_ranks_figures(void *own, struct session *s)
 {
     struct ranks_job *j = find_job(own, session_text(s, "job"));
@@ -369,15 +389,15 @@ void verb_ranks_figures(void *own, struct session *s)
     }
     json_decref(j->figures);
     j->figures = json_incref(json_object_get(s->request, "figures"));
-    ranks_curves_keep(own, &j->id, s);
+    ranks_curves_keep(own, &j->lasting, s);
     session_end(s, 0, NULL);
 }
 
 json_t *ranks_job_overview(const struct ranks *all, const char *digits)
 {
     const struct ranks_job *j = find_job(all, digits);
-    if (!j || j->gang.phase == GANG_ENDED) return NULL;
-    return ranks_overview_json(all, &j->id, j->gang.phase == GANG_PLACED, j->figures);
+    if (!j || j->gang.phase == GANG_ENDED || !j->figures) return NULL;
+    return ranks_overview_json(all, &j->lasting, j->gang.phase == GANG_PLACED, j->figures);
 }
 
 static void tick_session(struct session *s, uint64_t now_ms)
@@ -470,7 +490,8 @@ void verb_ranks_place(void *own, struct session *s)
         return;
     }
     j->policy.may_restart = json_is_true(json_object_get(s->request, "may_restart"));
-    random_bytes(&j->number, sizeof j->number);
+    j->number = registry_number_attempt(all, s);
+    j->lasting = ranks_lasting_id(&all->parts->self->key.id, j->number);
     j->id = ranks_job_id(&all->parts->self->key.id, j->number);
     j->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));
     j->gpu_memory = (uint64_t)json_integer_value(json_object_get(s->request, "gpu_memory"));

@@ -22,7 +22,7 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch, NoPeer
 from mycel._mesh import Mesh
-from mycel._ranks import _edits, _endings, _plan, _remedies
+from mycel._ranks import _edits, _endings, _plan, _recorder, _remedies
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._figures import Figures
@@ -62,7 +62,6 @@ class Job:
     logs: str = ""
     payload: Payload | None = None
     figures: Figures = dataclasses.field(default_factory=Figures)
-    shown_id: str = ""  # of the attempt whose curves the peer has
     unfit: dict[str, str] = dataclasses.field(default_factory=dict)  # reasons, by members' ids
     unsuited: dict[str, str] = dataclasses.field(default_factory=dict)  # likewise, for the user's environment
     unusable_cards: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # a member's id, a PCI address
@@ -140,10 +139,9 @@ class Attempt:
         for host in plan.hosts if plan.is_local else plan.candidates:
             rows.append(_plan.describe_row(host, plan.has_cards))
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
-                   "title": plain(f"torchrun {os.path.basename(self._options.script)}"), "replaces": replaces,
-                   "gpu_memory": self._options.gpu_memory}
+                   "replaces": replaces, "gpu_memory": self._options.gpu_memory, **_recorder.describe_job(self._options)}
         if plan.runs_once:
-            request |= {"runs_once": True, "gpus": self._options.gpus, "title": plain(os.path.basename(self._options.script))}
+            request |= {"runs_once": True, "gpus": self._options.gpus}
         # Nothing could keep an abandoned rank from writing to a lent folder, so such a job waits for its host.
         writes_lent_folder = any(is_writable for _, is_writable in self._options.reach.folders)
         request["may_restart"] = self._job.restarts < self._options.max_restarts and not writes_lent_folder
@@ -200,7 +198,7 @@ class Attempt:
         for host in hosts:
             if warning := warnings[host.id]:
                 say(f"warning: {host.name} {plain(warning)}; --gpu-memory SIZE would wait for a free one")
-        say(f"to watch it: mycel top {self.id[:8]}")
+        say(f"to watch it: mycel top {_recorder.shown_id(self.id)}")
         logs = f"{self._job.logs}/attempt_{self._job.restarts}"
         for number, host in enumerate(hosts):
             given = [card for card in host.cards if card.bit & cards[host.id]] or host.cards[:host.ranks]
@@ -262,6 +260,8 @@ class Attempt:
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
         rank, text = node.ranks[local_rank], plain(text).rstrip()
         self._streams[rank, STDERR].log(f"{text}\n".encode())
+        if self._outcome.done():
+            _recorder.note_hidden_output(f"rank {rank} on {node.host.name} has failed, too:\n{text}\n")
         if is_refusal:
             self._end(Outcome(2, text, is_final=True))
         else:
@@ -391,9 +391,14 @@ class Attempt:
         for warning in filter(None, [self._job.growth.describe_loss(), _edits.describe()]):
             say(warning)
         self._started = time.time()
+        self._record_start()
         self._begin_ranks()
         self._start_processes()
         await asyncio.gather(self._watch(), self._spread_output(), self._grow())
+
+    def _record_start(self) -> None:
+        hosts = [{"peer": node.host.name, "id": node.host.id, "busy": len(node.ranks)} for node in self._nodes]
+        _recorder.note_start(hosts, self._nodes[-1].ranks.stop if self._plan.has_cards else 0, self._job.restarts)
 
     async def _grow(self) -> None:
         """The ranks halt first, since they may end well meanwhile."""
@@ -428,10 +433,10 @@ class Attempt:
 
     async def _tell_figures(self) -> None:
         job = self._job
+        figures, curves = job.figures.describe(), job.figures.pop_curves()
+        _recorder.note_figures(figures, curves)
         with contextlib.suppress(Error):  # the placement tells of the peer's end
-            await asyncio.to_thread(job.mesh.command, "ranks_figures", job=self.id, continues=job.shown_id,
-                                    figures=job.figures.describe(), curves=job.figures.pop_curves())
-            job.shown_id = self.id
+            await asyncio.to_thread(job.mesh.command, "ranks_figures", job=self.id, figures=figures, curves=curves)
 
     async def _watch(self) -> None:
         is_early = True
@@ -505,6 +510,7 @@ class Attempt:
             outcome = self._outcome.result()
             if outcome.has_run:
                 await self._wind_up(outcome)
+                await self._tell_figures()
             else:
                 say(outcome.text)
             if (outcome.grows or outcome.waiting_request) and self._is_interrupted():

@@ -1,0 +1,42 @@
+// Records of the jobs that this home has started. A job's supervisor writes its record (tools/job/supervisor.h), and
+// commands and the peer read it. Any thread.
+//
+//   HOME/job-logs/ID/lock          is locked while the supervisor lives
+//                    job.json      is a row of `job ls --json` (docs/reference/json.md)
+//                    figures.json  has the latest figures of its ranks, and its curves
+//                    output.N      is a segment of its output (tools/job/output_log.h)
+//                    cancel        asks the supervisor to cancel the job, while no peer runs
+#ifndef NODE_TASK_RANKS_RECORDS_H
+#define NODE_TASK_RANKS_RECORDS_H
+
+#include <jansson.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define JOB_RECORD_LOCK    "lock"
+#define JOB_RECORD_CANCEL  "cancel"
+#define JOB_RECORD_ROW     "job.json"
+#define JOB_RECORD_FIGURES "figures.json"
+
+enum {
+    JOB_ID_DIGITS = 16,
+    JOB_RECORDS_DAYS = 30,
+    JOB_RECORDS_MAX = 5000,          // of ended jobs
+    JOB_RECORDS_BYTES = 1000000000,  // of ended jobs
+};
+
+// An empty `file` gives the record's folder, and with an empty `id` the folder of all records.
+const char *job_record_path(char out[PATH_MAX], const char *home, const char *id, const char *file);
+// Returns the number of records whose ID begins with these digits. `id` gets one of them.
+uint32_t job_record_find(const char *home, const char *digits, char id[JOB_ID_DIGITS + 1]);
+bool job_record_is_live(const char *home, const char *id);
+// Returns the job's row, or NULL. Its state is "lost" if the supervisor has died without recording an end.
+json_t *job_record_read(const char *home, const char *id);
+json_t *job_record_figures(const char *home, const char *id);  // NULL: there are none
+// Returns the rows of the `most` jobs that have ended last, the latest first.
+json_t *job_records_ended(const char *home, size_t most);
+// Deletes the oldest records of ended jobs, until the others are within all limits.
+void job_records_sweep(const char *home);
+
+#endif

@@ -1,0 +1,27 @@
+// A job's output in its record (node/task/ranks/records.h), in numbered segments. The first segment and the last three
+// are kept. Output that the disk refuses is dropped, and the log says so once the disk has room again. One thread.
+#ifndef TOOLS_JOB_OUTPUT_LOG_H
+#define TOOLS_JOB_OUTPUT_LOG_H
+
+#include <stdint.h>
+
+#include "core/bytes.h"
+
+#define OUTPUT_LOG_PREFIX "output."
+
+enum { OUTPUT_SEGMENT_BYTES = 16000000, OUTPUT_LAST_SEGMENTS = 3 };
+
+// It starts zeroed, but for `folder` and `file`.
+struct output_log {
+    int folder;
+    int file;  // -1: the segment isn't open yet
+    uint32_t segment;
+    size_t size;
+    uint64_t lost_bytes, unreported_bytes;
+};
+
+void output_log_add(struct output_log *log, struct slice data);
+// For readers. Opens the first kept segment from `*segment` on, and sets its number. -1: there is none.
+int output_log_open_segment(const char *folder, uint32_t *segment);
+
+#endif
