@@ -24,7 +24,8 @@ class QueuedJob(rank_jobs.Job):
 
     @property
     def shares(self) -> dict[str, int]:
-        return {name: int(count) for name, count in re.findall(r"(\w+), with (\d+) x ", self.text)}
+        places = re.findall(r"(\w+), with (.*?), in your environment", self.text)
+        return {name: sum(map(int, re.findall(r"(\d+) x ", gpus))) for name, gpus in places}
 
     def finish(self) -> None:
         self.says("began")

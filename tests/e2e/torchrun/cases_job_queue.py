@@ -27,7 +27,7 @@ def jobs_wait_for_really_free_gpus(world: World) -> None:
     mesh = QueueMesh(world)
     anna, (_, host) = mesh.peers[0], mesh.add_lender("n1", 2)
     host.gpus[0].fill(5 * GIB)
-    until(lambda: str(5 * GIB) in str(mesh.peers[1].json("status", status=None)), "the peer has read it")
+    until(lambda: str(5 * GIB) in str(anna.json("top", "--gpus")), "the peer has read it")
     large = mesh.submit(anna, "--gpus=2").says("needs 2 free GPUs; n1 has its GPU nvidia:0 in use by other programs")
     first = mesh.submit(anna, "--gpus=1").says("began")
     hungry = mesh.submit(anna, "--gpus=1", "--gpu-memory=4G").says("waiting: the job needs 1 free GPU")
