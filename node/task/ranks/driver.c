@@ -135,7 +135,8 @@ static void gone(void *own, const struct core_id *peer)
     for (struct ranks_place *p = all->places; p; p = p->next) {
         const struct gang_claim *claim = gang_host_find(&all->claims, &p->request.scope.job);
         const bool waits_in_turn = claim && claim->request.takes_turns && !claim->is_held;
-        if ((p->is_used || waits_in_turn) && id_equal(&p->leader, peer)) ranks_place_refuse(all, p, "has lost its link to the job");
+        if ((p->is_used || waits_in_turn) && id_equal(&p->leader, peer))
+            ranks_place_refuse(all, p, "has lost its link to the job");
     }
 }
 

@@ -70,7 +70,7 @@ struct ranks {
     struct gang_host claims;
     struct job_queue queue;
     uint64_t awaited_gpus;  // by jobs that take turns
-    uint64_t parts_gpus;  // whose latest work was a part, and not a job
+    uint64_t parts_gpus;    // whose latest work was a part, and not a job
     struct ranks_place *places;
     struct ranks_job *jobs;        // that this peer leads
     struct ranks_survey *surveys;  // that wait for an answer

@@ -38,6 +38,7 @@ class QueueMesh:
         self.world, self.python = world, rank_jobs.stand_in(world)
         allow_mounts(world)
         self.peers = [world.founder("anna")]
+        self.lending_flags = (*rank_jobs.lends(self.python), "--lend-gpu", "--show", "load")
         self.trusted: list[str] = []
 
     def add_peer(self, name: str, host: GpuHost | None = None, *flags: str) -> Peer:
@@ -51,7 +52,7 @@ class QueueMesh:
 
     def add_lender(self, name: str, gpus: int) -> tuple[Peer, GpuHost]:
         host = GpuHost(self.world, name, "nvidia", gpus, MEMORY)
-        peer = self.add_peer(name, host, *rank_jobs.lends(self.python), "--lend-gpu", "--show", "load")
+        peer = self.add_peer(name, host, *self.lending_flags)
         await_lending(peer)
         self.trusted.append(name)
         return peer, host

@@ -75,7 +75,7 @@ def a_stream_of_tasks_starves_no_job(world: World) -> None:
     job = mesh.submit(anna, "--gpus=1", seconds=0).says("waiting: ")
     second = submit_task(1001)
     mesh.await_waiters(anna, 1)
-    anna.run("cancel", first)
+    anna.run("task", "cancel", first)
     job.ends(STATUS)
     until(lambda: lanes(lender)["nvidia:0"]["run"] == second, "the second task runs")
 
@@ -89,7 +89,7 @@ def jobs_on_processors_take_turns(world: World) -> None:
     mesh.await_waiters(anna, 1)
     waiting = until(lambda: [row for row in rows(anna) if row["state"] == "waiting"], "the job is listed")
     later = [mesh.submit(anna, seconds=0).says("earlier jobs with the same needs go first") for _ in range(2)]
-    anna.run("cancel", waiting[0]["id"])
+    anna.run("job", "cancel", waiting[0]["id"])
     cancelled.ends(128 + signal.SIGINT, "the job was cancelled")
     mesh.await_waiters(anna, 2)
     first.finish()
@@ -112,8 +112,8 @@ def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
     mesh.await_waiters(anna, 2)
     anna.kill()
     jobs[1].says("this machine's peer doesn't run")
-    anna.up()
-    lender.up(env=host.variables)
+    anna.up("--trust", "lasting")
+    lender.up(*mesh.lending_flags, "--gpus", "nvidia:0", env=host.variables)
     lender.run("lend", "resume")
     jobs[0].says("began")
     mesh.add_lender("n2", 1)
