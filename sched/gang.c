@@ -103,7 +103,7 @@ const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct
     return rival;
 }
 
-// The seats that held and earlier claims leave to a waiting one (sched/gang_turns.h).
+// The units that held and earlier claims leave to a waiting one (sched/gang_turns.h).
 static uint64_t find_left(const struct gang_host *h, const struct gang_claim *waiting, const struct sched_gpus *gpus,
                           uint64_t occupied)
 {
@@ -129,9 +129,9 @@ static bool find_cards(const struct gang_host *h, struct gang_claim *waiting, co
 {
     const uint64_t left = find_left(h, waiting, gpus, occupied);
     if (waiting->request.takes_turns) {
-        const uint64_t seats = gang_turns_assess(h, waiting, gpus, left);
-        *cards = seats & ~GANG_PROCESSORS;
-        return seats;
+        const uint64_t units = gang_turns_assess(h, waiting, gpus, left);
+        *cards = units & ~GANG_PROCESSORS;
+        return units;
     }
     *cards = sched_gpus_choose(gpus, need_of(&waiting->request, left));
     return left && sched_gpus_count(*cards) == waiting->request.card_count;

@@ -59,11 +59,11 @@ struct gang_request {
     uint64_t gpu_memory;  // as sched_gpu_need.memory_bytes
     bool is_exclusive;
     bool takes_turns;  // as sched/gang_turns.h says
-    bool reserves;     // Later jobs must leave it seats of this host.
+    bool reserves;     // Later jobs must leave it units of this host.
     bool suffices;     // It needs no other host.
 };
 
-// The numbers of a host's seats for a job that takes turns.
+// The numbers of a host's units for a job that takes turns.
 struct gang_room {
     uint32_t free, reachable, suitable;
 };
@@ -75,7 +75,7 @@ struct gang_claim {
     bool waits_for_outsiders;  // at its latest request
     uint64_t cards;
     struct gang_room room;  // at its latest request
-    uint64_t awaited;       // the seats that the host's other peers must leave to it
+    uint64_t awaited;       // the units that the host's other peers must leave to it
 };
 
 // It starts zeroed.
@@ -106,7 +106,7 @@ struct gang_candidate {
     uint64_t heard_ms, ask_ms;
     // For a job that takes turns:
     struct gang_room room;  // The caller sets it before gang_leader_hear. `suitable` also counts for an absent host.
-    uint32_t share;         // the seats that the job takes or reserves there
+    uint32_t share;         // the units that the job takes or reserves there
     uint32_t setbacks;      // the times that it has done so in vain
 };
 

@@ -34,8 +34,8 @@ static void review_spare(struct gang_candidate *c, bool is_wanted, uint64_t now_
     c->heard_ms = c->ask_ms = now_ms;
 }
 
-// Would a restart of this job, which takes turns, find its seats at once?
-static bool finds_seats(const struct gang_leader *l, uint64_t now_ms)
+// Would a restart of this job, which takes turns, find its units at once?
+static bool finds_units(const struct gang_leader *l, uint64_t now_ms)
 {
     struct gang_leader next = *l;
     next.phase = GANG_QUEUED;
@@ -61,7 +61,7 @@ void gang_patience_review(struct gang_leader *l, struct gang_policy policy, uint
     const bool runs = l->phase == GANG_PLACED;
     const bool weighs_restart = policy.can_wait && policy.may_restart && missed;
     const bool has_hosts = kept - missed + free_spares >= l->shape.least;
-    const bool can_recover = weighs_restart && (l->shape.takes_turns ? finds_seats(l, now_ms) : has_hosts);
+    const bool can_recover = weighs_restart && (l->shape.takes_turns ? finds_units(l, now_ms) : has_hosts);
     l->is_patient = runs && policy.can_wait && !can_recover;
     if (!kept) return;  // A job without places has no spares.
     for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++)

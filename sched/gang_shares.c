@@ -8,7 +8,7 @@ enum { DOUBLINGS_MAX = 20 };
 
 enum purpose { TO_TAKE, TO_RESERVE };
 
-// The number of candidates that can give so many seats.
+// The number of candidates that can give so many units.
 struct supply {
     uint32_t hosts[GANG_SHARE_MAX + 1];
 };
@@ -19,14 +19,14 @@ static struct gang_room present_room(const struct gang_candidate *c)
     return has_answered ? c->room : (struct gang_room){0};
 }
 
-// A job without GPUs has one seat on each host.
-static uint32_t count_seats(const struct gang_leader *l, uint32_t hosts)
+// A job without GPUs has one unit on each host.
+static uint32_t count_units(const struct gang_leader *l, uint32_t hosts)
 {
     return l->shape.gpus ? l->shape.gpus : hosts;
 }
 
-// Can exactly so many hosts give these seats, and each at least one?
-static bool can_supply(const struct supply *s, uint32_t hosts, uint32_t seats)
+// Can exactly so many hosts give these units, and each at least one?
+static bool can_supply(const struct supply *s, uint32_t hosts, uint32_t units)
 {
     uint32_t sum = 0;
     for (uint32_t size = GANG_SHARE_MAX; size > 0; size--) {
@@ -34,16 +34,16 @@ static bool can_supply(const struct supply *s, uint32_t hosts, uint32_t seats)
         hosts -= taken;
         sum += taken * size;
     }
-    return !hosts && sum >= seats;
+    return !hosts && sum >= units;
 }
 
 // The largest share in the most even division among so many idle hosts; 0: there is none.
 static uint32_t find_share_limit(const struct gang_leader *l, uint32_t hosts)
 {
-    for (uint32_t limit = howmany(count_seats(l, hosts), hosts); limit <= GANG_SHARE_MAX; limit++) {
+    for (uint32_t limit = howmany(count_units(l, hosts), hosts); limit <= GANG_SHARE_MAX; limit++) {
         struct supply s = {0};
         for (uint32_t i = 0; i < l->shape.candidates; i++) s.hosts[MIN(l->candidates[i].room.suitable, limit)]++;
-        if (can_supply(&s, hosts, count_seats(l, hosts))) return limit;
+        if (can_supply(&s, hosts, count_units(l, hosts))) return limit;
     }
     return 0;
 }
@@ -71,7 +71,7 @@ static void clear_shares(struct gang_leader *l)
     for (uint32_t i = 0; i < l->shape.candidates; i++) l->candidates[i].share = 0;
 }
 
-// False: so many hosts can't give the seats, and the shares stay as they were.
+// False: so many hosts can't give the units, and the shares stay as they were.
 static bool divide_among(struct gang_leader *l, uint32_t hosts, enum purpose purpose)
 {
     const uint32_t limit = find_share_limit(l, hosts);
@@ -82,22 +82,22 @@ static bool divide_among(struct gang_leader *l, uint32_t hosts, enum purpose pur
         offered[i] = MIN(purpose == TO_TAKE ? room.free : room.reachable, limit);
         rest.hosts[offered[i]]++;
     }
-    if (!can_supply(&rest, hosts, count_seats(l, hosts))) return false;
+    if (!can_supply(&rest, hosts, count_units(l, hosts))) return false;
 
     // A candidate is chosen if those behind it can give the rest.
-    uint32_t chosen = 0, lacking = count_seats(l, hosts);
+    uint32_t chosen = 0, lacking = count_units(l, hosts);
     sort_candidates(l, limit, order);
     for (uint32_t i = 0; i < l->shape.candidates && chosen < hosts; i++) {
-        const uint32_t seats = offered[order[i]], then_lacking = lacking - MIN(seats, lacking);
-        rest.hosts[seats]--;
-        if (!seats || !can_supply(&rest, hosts - chosen - 1, then_lacking)) continue;
+        const uint32_t units = offered[order[i]], then_lacking = lacking - MIN(units, lacking);
+        rest.hosts[units]--;
+        if (!units || !can_supply(&rest, hosts - chosen - 1, then_lacking)) continue;
         order[chosen++] = order[i];
         lacking = then_lacking;
     }
     check(chosen == hosts && !lacking);
 
     clear_shares(l);
-    for (uint32_t i = 0, dealt = 0; dealt < count_seats(l, hosts); i = (i + 1) % hosts) {
+    for (uint32_t i = 0, dealt = 0; dealt < count_units(l, hosts); i = (i + 1) % hosts) {
         if (l->candidates[order[i]].share == offered[order[i]]) continue;
         l->candidates[order[i]].share++;
         dealt++;
@@ -110,7 +110,7 @@ static bool divide(struct gang_leader *l, enum purpose purpose)
     const bool wants_most = !l->shape.gpus && purpose == TO_TAKE;
     for (uint32_t hosts = l->shape.most; wants_most && hosts > l->shape.least; hosts--)
         if (divide_among(l, hosts, purpose)) return true;
-    for (uint32_t hosts = l->shape.least; hosts <= MIN(l->shape.most, count_seats(l, l->shape.least)); hosts++)
+    for (uint32_t hosts = l->shape.least; hosts <= MIN(l->shape.most, count_units(l, l->shape.least)); hosts++)
         if (divide_among(l, hosts, purpose)) return true;
     return false;
 }
@@ -125,7 +125,7 @@ static bool keep_reservation(struct gang_leader *l, uint64_t now_ms)
         gained += MIN(present_room(c).free, c->share);
     }
     check(!reserved || !l->shape.gpus || reserved == l->shape.gpus);
-    if (reserved != count_seats(l, l->shape.least)) return false;
+    if (reserved != count_units(l, l->shape.least)) return false;
     if (gained > l->reservation.gained) {
         l->reservation.gained = gained;
         l->reservation.since_ms = now_ms;
@@ -153,9 +153,9 @@ bool gang_shares_plan(struct gang_leader *l, uint64_t now_ms)
 void gang_shares_request(const struct gang_leader *l, uint32_t candidate, struct gang_request *r)
 {
     const uint32_t share = l->candidates[candidate].share;
-    const uint32_t seats = share ? share : MIN(howmany(count_seats(l, l->shape.least), l->shape.least), GANG_SHARE_MAX);
+    const uint32_t units = share ? share : MIN(howmany(count_units(l, l->shape.least), l->shape.least), GANG_SHARE_MAX);
     r->takes_turns = true;
-    r->card_count = l->shape.gpus ? seats : 0;
+    r->card_count = l->shape.gpus ? units : 0;
     r->reserves = share > 0;
-    r->suffices = l->phase == GANG_QUEUED && seats == count_seats(l, l->shape.least);
+    r->suffices = l->phase == GANG_QUEUED && units == count_units(l, l->shape.least);
 }

@@ -1,25 +1,25 @@
 // A host's side of the jobs that take turns (`mycel job run`), for sched/gang.c. Pure; one thread.
 //
-// Such a job asks for seats. A seat is a GPU, or for a job without GPUs the host's processors, which are one seat. For
-// a given job a seat is
+// Such a job asks for units. A unit is a GPU, or for a job without GPUs the host's processors, which are one unit. For
+// a given job a unit is
 //   reachable  if only work that ends by itself is in the way, and no other program or served model
 //   vacant     if it is reachable, nobody holds it, and no earlier job is promised it, also of the host's other peers
 //   free       if it is vacant, and the readings show its memory as free
 //
-// A waiting job is promised vacant seats only where it reserves, or where it can start at once. So a freed GPU goes to
+// A waiting job is promised vacant units only where it reserves, or where it can start at once. So a freed GPU goes to
 // the first job that fits, whichever leader asks first.
 #ifndef SCHED_GANG_TURNS_H
 #define SCHED_GANG_TURNS_H
 
 #include "sched/gang.h"
 
-#define GANG_PROCESSORS (UINT64_C(1) << 63)  // in a set of seats
+#define GANG_PROCESSORS (UINT64_C(1) << 63)  // in a set of units
 
 void gang_turns_note_bookings(struct gang_host *h, const struct sched_gpus *gpus, uint64_t now_ms);
-// `left` has the seats that this peer's other work and earlier jobs leave to the waiting claim.
+// `left` has the units that this peer's other work and earlier jobs leave to the waiting claim.
 uint64_t gang_turns_promised(const struct gang_host *h, const struct gang_claim *c, const struct sched_gpus *gpus,
                              uint64_t left);
-// Sets the waiting claim's `room`, `awaited` and `waits_for_outsiders`. Returns the seats that it can take; 0: none.
+// Sets the waiting claim's `room`, `awaited` and `waits_for_outsiders`. Returns the units that it can take; 0: none.
 uint64_t gang_turns_assess(const struct gang_host *h, struct gang_claim *c, const struct sched_gpus *gpus,
                            uint64_t left);
 // The turn of the first job that waits for the GPU, which the host's other peers must know; 0: there is none.

@@ -97,17 +97,17 @@ void ranks_queue_explain(const struct job_queue_entry *entry, const struct gang_
                          const char *absent, char *out, size_t size)
 {
     const struct gang_shape *shape = &gang->shape;
-    char seats[32] = "free processors", hosts[32] = "";
+    char units[32] = "free processors", hosts[32] = "";
     if (!entry->is_first_of_kind) {
         snprintf(out, size, "earlier jobs with the same needs go first");
         return;
     }
     out[0] = 0;
     if (gang->is_parked || awaits_answers(gang)) return;
-    if (shape->gpus) snprintf(seats, sizeof seats, "%u free GPU%s", shape->gpus, shape->gpus == 1 ? "" : "s");
+    if (shape->gpus) snprintf(units, sizeof units, "%u free GPU%s", shape->gpus, shape->gpus == 1 ? "" : "s");
     if (shape->most > 1) snprintf(hosts, sizeof hosts, " on %u hosts", shape->most);
     if (shape->least < shape->most) snprintf(hosts, sizeof hosts, " on %u to %u hosts", shape->least, shape->most);
-    snprintf(out, size, "the job needs %s%s%s%s%s%s", seats, hosts, busy[0] ? "; " : "", busy, absent[0] ? "; " : "",
+    snprintf(out, size, "the job needs %s%s%s%s%s%s", units, hosts, busy[0] ? "; " : "", busy, absent[0] ? "; " : "",
              absent);
     text_mend(out);
 }
