@@ -90,7 +90,7 @@ def jobs_on_processors_take_turns(world: World) -> None:
     waiting = until(lambda: [row for row in rows(anna) if row["state"] == "waiting"], "the job is listed")
     later = [mesh.submit(anna, seconds=0).says("earlier jobs with the same needs go first") for _ in range(2)]
     anna.run("job", "cancel", waiting[0]["id"])
-    cancelled.ends(128 + signal.SIGINT, "the job was cancelled")
+    cancelled.ends(128 + signal.SIGINT, "cancelled")
     mesh.await_waiters(anna, 2)
     first.finish()
     expect_order([first, *later])

@@ -239,7 +239,7 @@ static void a_large_job_reserves_one_host_and_moves_on(void **state)
     submit(CLEO, 1, 1, 1, HOUR_MS);
     run_for(1000);
     submit_endless_small_jobs(10);
-    for (uint32_t i = 1; i < world.job_count; i++) world.jobs[i].work_ms = 30000 + 2000 * i;  // They end one by one.
+    for (uint32_t i = 1; i < world.job_count; i++) world.jobs[i].work_ms = 50000 - 2000 * i;  // They end one by one.
     run_for(10000);
     const struct sim_job *large = submit(BEN, 2, 1, 1, 1000);
     run_for(45000);
