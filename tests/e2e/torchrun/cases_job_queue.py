@@ -64,6 +64,7 @@ def peoples_jobs_alternate(world: World) -> None:
 
 @case
 def a_stream_of_tasks_starves_no_job(world: World) -> None:
+    """The GPU that a task frees goes to the waiting job, and then to the next task."""
     mesh = QueueMesh(world)
     anna, (lender, _) = mesh.peers[0], mesh.add_lender("n1", 1)
 
@@ -82,6 +83,7 @@ def a_stream_of_tasks_starves_no_job(world: World) -> None:
 
 @case
 def jobs_on_processors_take_turns(world: World) -> None:
+    """On the starter's own machine. One of them is cancelled while it waits."""
     mesh = QueueMesh(world)
     anna = mesh.peers[0]
     first = mesh.submit(anna).says("began")
@@ -98,6 +100,7 @@ def jobs_on_processors_take_turns(world: World) -> None:
 
 @case
 def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
+    """A lender pauses and is killed, the starter's peer is killed, and a further lender joins."""
     mesh = QueueMesh(world)
     anna, (lender, host) = mesh.peers[0], mesh.add_lender("n1", 1)
     mesh.trusted.clear()
@@ -124,6 +127,7 @@ def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
 
 @case
 def three_people_share_eight_gpus(world: World) -> None:
+    """Jobs of 1 to 4 GPUs on four hosts of two all end, with even shares."""
     mesh = QueueMesh(world)
     people = [mesh.peers[0], mesh.add_peer("ben"), mesh.add_peer("cleo")]
     for number in range(4):
