@@ -24,7 +24,8 @@ class QueuedJob(rank_jobs.Job):
 
     @property
     def shares(self) -> dict[str, int]:
-        return {name: int(count) for name, count in re.findall(r"(\w+), with (\d+) x ", self.text)}
+        places = re.findall(r"(\w+), with (.*?), in your environment", self.text)
+        return {name: sum(map(int, re.findall(r"(\d+) x ", gpus))) for name, gpus in places}
 
     def finish(self) -> None:
         self.says("began")
@@ -37,6 +38,7 @@ class QueueMesh:
         self.world, self.python = world, rank_jobs.stand_in(world)
         allow_mounts(world)
         self.peers = [world.founder("anna")]
+        self.lending_flags = (*rank_jobs.lends(self.python), "--lend-gpu", "--show", "load")
         self.trusted: list[str] = []
 
     def add_peer(self, name: str, host: GpuHost | None = None, *flags: str) -> Peer:
@@ -50,7 +52,7 @@ class QueueMesh:
 
     def add_lender(self, name: str, gpus: int) -> tuple[Peer, GpuHost]:
         host = GpuHost(self.world, name, "nvidia", gpus, MEMORY)
-        peer = self.add_peer(name, host, *rank_jobs.lends(self.python), "--lend-gpu", "--show", "load")
+        peer = self.add_peer(name, host, *self.lending_flags)
         await_lending(peer)
         self.trusted.append(name)
         return peer, host

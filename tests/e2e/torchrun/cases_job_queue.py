@@ -27,7 +27,7 @@ def jobs_wait_for_really_free_gpus(world: World) -> None:
     mesh = QueueMesh(world)
     anna, (_, host) = mesh.peers[0], mesh.add_lender("n1", 2)
     host.gpus[0].fill(5 * GIB)
-    until(lambda: str(5 * GIB) in str(mesh.peers[1].json("status", status=None)), "the peer has read it")
+    until(lambda: str(5 * GIB) in str(anna.json("top", "--gpus")), "the peer has read it")
     large = mesh.submit(anna, "--gpus=2").says("needs 2 free GPUs; n1 has its GPU nvidia:0 in use by other programs")
     first = mesh.submit(anna, "--gpus=1").says("began")
     hungry = mesh.submit(anna, "--gpus=1", "--gpu-memory=4G").says("waiting: the job needs 1 free GPU")
@@ -64,6 +64,7 @@ def peoples_jobs_alternate(world: World) -> None:
 
 @case
 def a_stream_of_tasks_starves_no_job(world: World) -> None:
+    """The GPU that a task frees goes to the waiting job, and then to the next task."""
     mesh = QueueMesh(world)
     anna, (lender, _) = mesh.peers[0], mesh.add_lender("n1", 1)
 
@@ -75,13 +76,14 @@ def a_stream_of_tasks_starves_no_job(world: World) -> None:
     job = mesh.submit(anna, "--gpus=1", seconds=0).says("waiting: ")
     second = submit_task(1001)
     mesh.await_waiters(anna, 1)
-    anna.run("cancel", first)
+    anna.run("task", "cancel", first)
     job.ends(STATUS)
     until(lambda: lanes(lender)["nvidia:0"]["run"] == second, "the second task runs")
 
 
 @case
 def jobs_on_processors_take_turns(world: World) -> None:
+    """On the starter's own machine. One of them is cancelled while it waits."""
     mesh = QueueMesh(world)
     anna = mesh.peers[0]
     first = mesh.submit(anna).says("began")
@@ -89,8 +91,8 @@ def jobs_on_processors_take_turns(world: World) -> None:
     mesh.await_waiters(anna, 1)
     waiting = until(lambda: [row for row in rows(anna) if row["state"] == "waiting"], "the job is listed")
     later = [mesh.submit(anna, seconds=0).says("earlier jobs with the same needs go first") for _ in range(2)]
-    anna.run("cancel", waiting[0]["id"])
-    cancelled.ends(128 + signal.SIGINT, "the job was cancelled")
+    anna.run("job", "cancel", waiting[0]["id"])
+    cancelled.ends(128 + signal.SIGINT, "cancelled")
     mesh.await_waiters(anna, 2)
     first.finish()
     expect_order([first, *later])
@@ -98,6 +100,7 @@ def jobs_on_processors_take_turns(world: World) -> None:
 
 @case
 def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
+    """A lender pauses and is killed, the starter's peer is killed, and a further lender joins."""
     mesh = QueueMesh(world)
     anna, (lender, host) = mesh.peers[0], mesh.add_lender("n1", 1)
     mesh.trusted.clear()
@@ -112,8 +115,8 @@ def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
     mesh.await_waiters(anna, 2)
     anna.kill()
     jobs[1].says("this machine's peer doesn't run")
-    anna.up()
-    lender.up(env=host.variables)
+    anna.up("--trust", "lasting")
+    lender.up(*mesh.lending_flags, "--gpus", "nvidia:0", env=host.variables)
     lender.run("lend", "resume")
     jobs[0].says("began")
     mesh.add_lender("n2", 1)
@@ -124,6 +127,7 @@ def waiting_jobs_outlast_hosts_and_their_peer(world: World) -> None:
 
 @case
 def three_people_share_eight_gpus(world: World) -> None:
+    """Jobs of 1 to 4 GPUs on four hosts of two all end, with even shares."""
     mesh = QueueMesh(world)
     people = [mesh.peers[0], mesh.add_peer("ben"), mesh.add_peer("cleo")]
     for number in range(4):
