@@ -361,7 +361,7 @@ fn aarch64(b: *std.Build, step: *std.Build.Step, sysroot: []const u8, full: bool
     };
     sources.needTests(b, step, only);
     if (only != null) return c.unitTests(step, only);
-    for ([_][]const u8{ "hip", "llm/hip", "hip/user/device", "hip/user/random", "gossip/reduce/exchange", "gossip/reduce/sum" }) |name| c.unitTests(step, name);
+    for ([_][]const u8{ "hip", "llm/hip", "hip/user/device", "hip/user/random", "gossip/reduce/exchange", "gossip/reduce/exchange_exact", "gossip/reduce/float_pack", "gossip/reduce/sum" }) |name| c.unitTests(step, name);
     for (if (full) &[_][]const u8{"llm/model"} else &[_][]const u8{ "llm/model/golden", "llm/model/forward" }) |name| c.unitTests(step, name);
 }
 

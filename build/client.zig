@@ -11,7 +11,7 @@ const version = @import("version.zig");
 // python/wheel_builder.py reads these names, too.
 const own_folders = [_][]const u8{ "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader", "arrays/queue", "toolkit" }; // beside client/
 const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
-const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
+const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/exchange_vectors.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
 const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c" };
 const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };
 
@@ -57,7 +57,7 @@ fn prefixedNames(b: *std.Build) []const []const u8 {
         if (!std.mem.eql(u8, file, "mycel.h")) addDeclared(b, b.fmt("{s}/{s}", .{ folder, file }), &names);
     };
     for (of_kernels) |file| addDeclared(b, b.fmt("{s}h", .{file[0 .. file.len - 1]}), &names);
-    for ([_][]const u8{ "core/blake2b.h", "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| addDeclared(b, file, &names);
+    for ([_][]const u8{ "core/blake2b.h", "core/bytes.h", "core/cpu.h", "core/error.h", "core/pool.h", "gossip/reduce/exact.h", "gossip/reduce/exchange.h", "gossip/reduce/exchange_parts.h", "gossip/reduce/exchange_vectors.h", "gossip/reduce/patch.h", "gossip/reduce/tiles.h" }) |file| addDeclared(b, file, &names);
     return names.items;
 }
 

@@ -48,6 +48,8 @@ static int map_memory(struct chunk_window *w, int file)
     void *memory = mmap(NULL, chunk_memory_bytes(w->programs), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     if (memory == MAP_FAILED) return explain(MYCEL_NO_MEMORY, "cannot map the group's memory: %s", strerror(errno));
     w->memory = memory;
+    const char *packs = getenv("MYCEL_PACK");
+    if (packs && strcmp(packs, "0") == 0) w->memory[CHUNK_PLAIN_AT] = 1;
     if (read_positions(&w->positions, memory)) return MYCEL_OK;
     return explain(MYCEL_IO, "another program of the group has overwritten its memory");
 }

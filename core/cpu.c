@@ -26,9 +26,12 @@ static bool has(uint64_t registers, unsigned wanted)
            (b & wanted) == wanted;
 }
 
+// The answer is kept, since a virtual machine takes microseconds for CPUID.
 bool cpu_has_avx2(void)
 {
-    return has(REGISTERS_YMM, bit_AVX2);
+    static _Atomic int answer = -1;
+    if (answer < 0) answer = has(REGISTERS_YMM, bit_AVX2);
+    return answer;
 }
 
 bool cpu_has_avx512(void)

@@ -52,7 +52,8 @@ enum core_err sched_lane_bind(const struct sched_topology *t, const struct sched
 
 enum core_err sched_services_bind(const struct sched_topology *t, const struct sched_placement *p, int thread)
 {
-    return run_on(t, thread, &p->services);
+    const struct sched_cpus near = sched_services_near_network(t, &p->services);
+    return run_on(t, thread, &near);
 }
 
 static bool is_bound_to(int thread, const struct sched_cpus *cpus)
@@ -67,12 +68,14 @@ static bool is_bound_to(int thread, const struct sched_cpus *cpus)
 void sched_services_follow(const struct sched_topology *t, const struct sched_placement *p,
                            const struct sched_cpus *before)
 {
+    const struct sched_cpus from = sched_services_near_network(t, before);
+    const struct sched_cpus to = sched_services_near_network(t, &p->services);
     DIR *dir = opendir("/proc/self/task");
     const int normal = getpriority(PRIO_PROCESS, 0);
     for (struct dirent *e = dir ? readdir(dir) : NULL; e; e = readdir(dir)) {
         const int thread = (int)strtol(e->d_name, NULL, 10);
-        if (thread > 0 && getpriority(PRIO_PROCESS, (id_t)thread) == normal && is_bound_to(thread, before))
-            (void)run_on(t, thread, &p->services);  // if refused, it is slower, not wrong
+        if (thread > 0 && getpriority(PRIO_PROCESS, (id_t)thread) == normal && is_bound_to(thread, &from))
+            (void)run_on(t, thread, &to);  // if refused, it is slower, not wrong
     }
     if (dir) closedir(dir);
 }

@@ -268,6 +268,23 @@ static struct sched_cpus idle_cpus(const struct part *p, const struct sched_plac
     return set;
 }
 
+struct sched_cpus sched_services_near_network(const struct sched_topology *t, const struct sched_cpus *services)
+{
+    struct sched_cpus near = *services;
+    for (uint32_t w = 0; w < SCHED_MAX_CPUS / 64; w++) near.bits[w] &= t->near_network.bits[w];
+    return sched_cpus_count(&near) >= SCHED_SERVICE_CPUS ? near : *services;
+}
+
+// Adds the last cores that are among `wanted`. The CPU lane keeps them, since it yields to the services anyway.
+static void share_with_services(const struct sched_topology *t, const uint16_t *cores, uint32_t count,
+                                const struct sched_cpus *wanted, struct sched_cpus *services)
+{
+    for (uint32_t i = count; i > 0 && sched_cpus_count(services) < SCHED_SERVICE_CPUS; i--) {
+        const uint32_t cpu = t->cpus[cores[i - 1]].os_index;
+        if (sched_cpus_has(wanted, cpu)) sched_cpus_add(services, cpu);
+    }
+}
+
 static void place_threads(const struct sched_request *r, const struct division *d, struct part *p,
                           struct sched_placement *out)
 {
@@ -280,6 +297,8 @@ static void place_threads(const struct sched_request *r, const struct division *
         out->lanes_count--;
         add_cpu_lane(r, cores, count - count / SCHED_SERVICE_CORES, out);
         out->services = idle_cpus(p, out);
+        share_with_services(r->topology, cores, count, &r->topology->near_network, &out->services);
+        share_with_services(r->topology, cores, count, &p->cpus, &out->services);
     }
     if (sched_cpus_count(&out->services) == 0) out->services = p->cpus;
     out->cpus = sched_cpus_count(&p->cpus);

@@ -29,7 +29,9 @@
 //    failing GPUs.
 // 4. The services (loop, sums, disk) get the cpus on which no lane computes: second threads of cores, and efficiency
 //    cores that the CPU lane doesn't use. If there are none and the CPU lane has at least SCHED_SERVICE_CORES cores, it
-//    gives up one in SCHED_SERVICE_CORES; otherwise the services use all cpus of the part.
+//    gives up one in SCHED_SERVICE_CORES, and shares further ones until the services have SCHED_SERVICE_CPUS, those
+//    near the network card first. Otherwise the services use all cpus of the part. If so many of their cpus are near
+//    the network card, their threads run only there.
 // 5. Memory: a GPU's thread uses the nodes nearest to the GPU, the CPU lane those of its cores.
 // 6. The owner's limits apply after step 1, because the other peers also compute step 1 and don't know them.
 //    share_percent keeps that part of the cores, rounded up; cpus keeps that many cpus, one of each core first. Cores
@@ -54,6 +56,7 @@ enum {
     SCHED_COST_SHARED = 1000000,  // two GPUs driven from one core: more than any distance
     SCHED_COST_SPEED = 1,
     SCHED_SERVICE_CORES = 16,
+    SCHED_SERVICE_CPUS = 8,  // for adding and encrypting on a fast connection
 };
 
 // A working GPU, as hip found it. Broken ones aren't listed.
@@ -116,6 +119,9 @@ struct sched_placement {
 // Fills `out` (some 10 KiB). On a machine with fewer cores than peers, or under a cgroup quota of cpu time, the CPU
 // lane and the services aren't bound: the kernel's scheduler balances them.
 void sched_placement_plan(const struct sched_request *r, struct sched_placement *out);
+
+// The cpus among `services` to which their threads are bound.
+struct sched_cpus sched_services_near_network(const struct sched_topology *t, const struct sched_cpus *services);
 
 bool sched_lane_equal(const struct sched_lane *a, const struct sched_lane *b);
 

@@ -85,6 +85,9 @@ struct sched_topology {
     struct sched_cache caches[SCHED_MAX_CACHES];
     struct sched_kind kinds[SCHED_MAX_KINDS];
     struct sched_pci pci[SCHED_MAX_PCI];
+    // cpus nearest to the network cards with the fastest PCI link; empty: unknown, as without a GPU, since the bus
+    // isn't read then
+    struct sched_cpus near_network;
     // from the firmware, 10: to itself; estimated if it doesn't say
     uint8_t distance[SCHED_MAX_NODES][SCHED_MAX_NODES];
 };

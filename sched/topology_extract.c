@@ -290,6 +290,21 @@ static void extract_pci(const struct extract *x)
     qsort(x->t->pci, x->t->pci_count, sizeof *x->t->pci, by_address);
 }
 
+static void extract_network(const struct extract *x)
+{
+    const unsigned network_class = 0x02;
+    float fastest = 0;
+    for (hwloc_obj_t o = hwloc_get_next_pcidev(x->tree, NULL); o; o = hwloc_get_next_pcidev(x->tree, o)) {
+        if (o->attr->pcidev.class_id >> 8 != network_class || o->attr->pcidev.linkspeed < fastest) continue;
+        if (o->attr->pcidev.linkspeed > fastest) x->t->near_network = (struct sched_cpus){{0}};
+        fastest = o->attr->pcidev.linkspeed;
+        hwloc_const_cpuset_t near = hwloc_get_non_io_ancestor_obj(x->tree, o)->cpuset;
+        for (uint32_t i = 0; i < x->t->cpus_count; i++)
+            if (hwloc_bitmap_isset(near, x->t->cpus[i].os_index))
+                sched_cpus_add(&x->t->near_network, x->t->cpus[i].os_index);
+    }
+}
+
 enum core_err topology_extract(hwloc_topology_t tree, bool here, struct sched_topology *t)
 {
     struct extract x = {tree, hwloc_bitmap_dup(hwloc_topology_get_allowed_cpuset(tree)), t};
@@ -305,6 +320,7 @@ enum core_err topology_extract(hwloc_topology_t tree, bool here, struct sched_to
     if (!err) extract_distances(&x);
     if (!err) err = extract_cpus(&x);
     if (!err) extract_pci(&x);
+    if (!err) extract_network(&x);
     hwloc_bitmap_free(x.usable);
     return err;
 }

@@ -1,6 +1,7 @@
 """Collectives and training steps beside Gloo's, between hosts (needs root) and on one host. It needs PyTorch and numpy.
 
 Between hosts, the tensors have 16 MiB. The speed-up is Gloo's time over ours, and bytes are those of the busiest host.
+Gradients are those of gloo_gradients.py; the repeats take both models in turn, early and after some training.
 On one host, each rank has a peer of its own. Sums have 10 M floats there, and the others 24 MB from each rank.
 The same programs measure Gloo and mycel in turn. A time is that of the slowest rank, after a barrier. The DDP step trains four linear layers
 of 1,024 by 1,024 on 32 rows."""
@@ -9,7 +10,7 @@ import json
 import subprocess
 import sys
 
-from harness import expect
+from harness import ROOT, expect
 from support.apps import environment
 
 from figures import gloo_hosts
@@ -69,9 +70,10 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     parser.add_argument("--ranks", type=int, nargs="*", default=[2, 4], help="on one host")
     parser.add_argument("--hosts", nargs="*", default=list(gloo_hosts.TABLE),
                         help="HOSTSxRANKS@MBIT+MS, as 4x1@200; 4x1@50,200 has one slow host, and 6x1/100+20 two sites")
+    parser.add_argument("--gradients", default=f"{ROOT}/.cache/gradients", help="their folder; it is filled once")
     parser.add_argument("--works", nargs="+", help="rows between hosts, by name")
     parser.add_argument("--kib", type=int, default=16384, help="size of the tensors between hosts")
-    parser.add_argument("--repeats", type=int, default=7)
+    parser.add_argument("--repeats", type=int, default=8)
     parser.add_argument("--elements", type=int, default=10_000_000, help="of the vectors on one host, in fp32")
     args = parser.parse_args(words)
     print_machine(f", {load()}")

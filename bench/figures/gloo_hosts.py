@@ -7,26 +7,29 @@ import subprocess
 from dataclasses import dataclass
 from statistics import median
 
-from harness import Peer, World, expect
+from harness import ROOT, Peer, World, expect
 from support.apps import environment
 from support.network.home_line import tool
 from support.network.two_sites import TwoSites
 
 from figures.common import open_world, print_head, print_row
 
-SUMS = ("all-reduce", "all-reduce of bf16", "all-reduce of real gradients")
+SUMS = ("gradients, autocast", "gradients, bf16", "gradients, f32")
 MOVES = ("all-gather", "reduce-scatter", "broadcast", "all-to-all")
-STEPS = ("DDP step", "FSDP2 step")
+STEPS = ("DDP step, autocast", "DDP step", "FSDP2 step")
 # By HOSTSxRANKS@MBIT+MS, with a one-way delay. With a list of rates, each host has its own. With / for @, the hosts are
 # two sites, and rate and delay lie between these.
 TABLE = {
-    "4x1@200": (*SUMS, *MOVES, *STEPS),
-    "4x1@1000": ("all-reduce", "2,000 all-reduces of one float"),
+    "4x1@200": (*SUMS, *MOVES, "broadcast of random bits", *STEPS),
+    "3x1@200": SUMS,
+    "2x1@1000": SUMS,
     "2x2@200": (*SUMS, *STEPS),
-    "2x1@0": ("all-reduce",),
+    "2x1@2500": SUMS,
+    "2x1@0": SUMS,
+    "8x1@100+20": SUMS,
+    "4x1@1000": ("all-reduce", "2,000 all-reduces of one float"),
     "6x1/100+20": ("all-reduce",),
     "8x1@100": ("all-reduce",),
-    "8x1@100+20": ("all-reduce",),
 }
 
 
@@ -92,7 +95,8 @@ def print_setup(args: argparse.Namespace, setup: Setup, works: list[str]) -> Non
     with open_world("gloo", args.binary) as world:
         hosts = start_hosts(world, setup)
         order = {"places": [(name, peer.home) for name, peer in hosts for _ in range(setup.each)], "works": works,
-                 "elements": args.kib * 256, "repeats": args.repeats, "store": world.path("gloo-store")}
+                 "elements": args.kib * 256, "repeats": args.repeats, "store": world.path("gloo-store"),
+                 "gradients": args.gradients}
         env = environment(world, hosts[0][1]) | {"GLOO_SOCKET_IFNAME": "eth0", "OMP_NUM_THREADS": "1"}
         program = str(pathlib.Path(__file__).with_name("gloo_ranks.py"))
         ranks = subprocess.Popen([args.python, "-P", "-W", "ignore", program, json.dumps(order)], env=env,
@@ -111,7 +115,16 @@ def print_setup(args: argparse.Namespace, setup: Setup, works: list[str]) -> Non
         ranks.wait()
 
 
+def make_gradients(args: argparse.Namespace) -> None:
+    if not pathlib.Path(args.gradients, "complete").exists():
+        program = pathlib.Path(__file__).with_name("gloo_gradients.py")
+        subprocess.run([args.python, "-P", program, args.gradients, f"{ROOT}/.cache/data/plays-train.txt"], check=True)
+
+
 def print_table(args: argparse.Namespace) -> None:
+    rows = {text: list(args.works or TABLE.get(text, (*SUMS, *MOVES))) for text in args.hosts}
+    if any(work in SUMS for works in rows.values() for work in works):
+        make_gradients(args)
     print_head("hosts × ranks, connection", "work", "speed-up", "ms: mycel, Gloo", "MB: mycel, Gloo", "bandwidth used")
-    for text in args.hosts:
-        print_setup(args, Setup.parse(text), list(args.works or TABLE.get(text, (SUMS[0], *MOVES))))
+    for text, works in rows.items():
+        print_setup(args, Setup.parse(text), works)

@@ -22,37 +22,50 @@ import mycel.torch  # noqa: F401  (it registers the backend)
 ORDER = json.loads(sys.argv[1])
 COUNT, RANKS = ORDER["elements"], len(ORDER["places"])
 CLONE_NEWNET = 0x40000000
+GRADIENTS, BATCHES = ("smollm2-early", "resnet18-early", "smollm2-trained", "resnet18-trained"), 4
 
 
-def real_gradient() -> torch.Tensor:
-    last = nn.Linear(256, COUNT // 256, bias=False)
-    net = nn.Sequential(nn.Linear(256, 256), nn.GELU(), last)
-    nn.functional.cross_entropy(20 * net(torch.randn(8, 256)), torch.arange(8)).backward()
-    return last.weight.grad.flatten()
+def gradient_sum(precision: str, turn: int, group: dist.ProcessGroup) -> Callable[[], object]:
+    """The gradient is divided as by DDP. Ranks beyond the batches take one again, moved within its samples."""
+    again, batch = divmod(dist.get_rank(), BATCHES)
+    data = pathlib.Path(ORDER["gradients"], f"{GRADIENTS[turn % len(GRADIENTS)]}-{precision}.{batch}").read_bytes()
+    dtype = torch.bfloat16 if precision == "bf16" else torch.float32
+    gradient = torch.frombuffer(bytearray(data[:4 * COUNT]), dtype=dtype).roll(576 * again) * (1 / RANKS)
+    return lambda: dist.all_reduce(gradient, group=group)
 
 
-def training_step(is_sharded: bool, group: dist.ProcessGroup) -> Callable[[], object]:
+def training_step(name: str, group: dist.ProcessGroup) -> Callable[[], object]:
     """Four square layers with COUNT weights together, on 32 rows."""
     width = int((COUNT / 4) ** 0.5)
     model, rows = nn.Sequential(*(nn.Linear(width, width) for _ in range(4))), torch.randn(32, width)
-    if is_sharded:
+    if name.startswith("FSDP2"):
         for part in (*model, model):
             fully_shard(part, mesh=DeviceMesh.from_group(group, "cpu"))
     else:
         model = nn.parallel.DistributedDataParallel(model, process_group=group, bucket_cap_mb=4)
-    return lambda: model(rows).square().mean().backward()
+    optimizer = torch.optim.SGD(model.parameters(), 0.01)
+
+    def step() -> None:
+        with torch.autocast("cpu", torch.bfloat16, enabled=name.endswith("autocast")):
+            loss = model(rows).square().mean()
+        loss.backward()
+        optimizer.step()
+        optimizer.zero_grad()
+
+    return step
 
 
 def work_of(name: str, group: dist.ProcessGroup) -> Callable[[], object]:
-    if name.endswith("step"):
-        return training_step(name.startswith("FSDP2"), group)
-    given = real_gradient() if name.endswith("gradients") else torch.randn(COUNT // RANKS * RANKS)
-    given = given.bfloat16() if name.endswith("bf16") else given
+    if "step" in name:
+        return training_step(name, group)
+    given = torch.randn(COUNT // RANKS * RANKS)
+    noise = torch.randint(256, (4 * COUNT if name.endswith("bits") else 0,), dtype=torch.uint8)
     out, share = torch.empty_like(given), torch.randn(COUNT // RANKS)
     works: dict[str, Callable[[], object]] = {
         "all-gather": lambda: dist.all_gather_into_tensor(out, share, group=group),
         "reduce-scatter": lambda: dist.reduce_scatter_tensor(share, given, group=group),
         "broadcast": lambda: dist.broadcast(given, 0, group=group),
+        "broadcast of random bits": lambda: dist.broadcast(noise, 0, group=group),
         "all-to-all": lambda: dist.all_to_all_single(out, given, group=group),
         "2,000 all-reduces of one float": lambda: [dist.all_reduce(torch.ones(1), group=group) for _ in range(2000)],
     }
@@ -76,6 +89,14 @@ def time_once(work: Callable[[], object]) -> list[float]:
     return [float(times[1] - times[0]), float(sent)]
 
 
+def time_turns(name: str, groups: list[dist.ProcessGroup]) -> list[list[list[float]]]:
+    turns = range(1 + ORDER["repeats"])
+    if name.startswith("gradients"):
+        return [[time_once(gradient_sum(name.split()[-1], turn, group)) for group in groups] for turn in turns]
+    works = [work_of(name, group) for group in groups]
+    return [[time_once(work) for work in works] for _ in turns]
+
+
 def run_rank(rank: int, namespace: str, home: str) -> None:
     with open(f"/var/run/netns/{namespace}") as file:
         if ctypes.CDLL(None).setns(file.fileno(), CLONE_NEWNET):
@@ -85,8 +106,7 @@ def run_rank(rank: int, namespace: str, home: str) -> None:
     dist.init_process_group("gloo", store=dist.FileStore(ORDER["store"]), rank=rank, world_size=RANKS)
     groups = [dist.new_group(backend=name) for name in ("mycel", "gloo")]
     for name in ORDER["works"]:
-        works = [work_of(name, group) for group in groups]
-        turns = [[time_once(work) for work in works] for _ in range(1 + ORDER["repeats"])]
+        turns = time_turns(name, groups)
         if rank == 0:
             print(json.dumps(turns[1:]), flush=True)
     dist.destroy_process_group()

@@ -1,5 +1,6 @@
 // Exact sums of floats, element by element. A tile's elements are added in doubles, beside a test of each addition. An
 // element whose test fails is added again in a long accumulator, so the result never depends on the way it took.
+// Most elements of bf16 and f32 take a faster way before these two (exchange_vectors.h).
 //
 // An addend is plain, in the vector's own type, or a partial sum. Its size tells which:
 //
@@ -9,13 +10,11 @@
 //   term          u32 element | u8 limb | i32 digit: the number digit 2^(32 limb - 1074)
 #include <math.h>
 #include <stdlib.h>
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
 
 #include "core/check.h"
 #include "gossip/reduce/accumulator.h"
 #include "gossip/reduce/exchange_parts.h"
+#include "gossip/reduce/exchange_vectors.h"
 
 enum {
     TILE = 512,
@@ -342,54 +341,14 @@ static enum core_err put_terms(struct element *sum, uint32_t type, uint32_t elem
 
 // ---- sums ----
 
-// The sum of two floats is rounded once by the processor. False: it has a NaN, whose bits differ between processors.
-static bool add_two_f32(const uint8_t *restrict a, const uint8_t *restrict b, uint64_t n, uint8_t *restrict out)
+// The first element that has a term left, or `end`.
+static uint64_t next_term(const struct addend *addends, uint32_t count, uint64_t end)
 {
-    uint32_t any = 0;
-    for (uint64_t i = 0; i < n; i++) {
-        float x, y;
-        memcpy(&x, a + 4 * i, sizeof x);
-        memcpy(&y, b + 4 * i, sizeof y);
-        const float sum = x + y + 0.0f;
-        any |= -(uint32_t)(isnan(sum) != 0);
-        memcpy(out + 4 * i, &sum, sizeof sum);
+    for (const struct addend *a = addends; a < addends + count; a++) {
+        const uint64_t element = a->term < a->end ? term_element(a->term) : end;
+        if (element < end) end = element;
     }
-    return !any;
-}
-
-// Adds plain f32 without a test of each addition. False: their exponents lie too far apart for a double's 53 digits.
-static bool add_near_f32(struct tile *t, const struct addend *addends, uint32_t count)
-{
-#ifdef __SSE2__
-    const __m128i size_bits = _mm_set1_epi32(INT32_MAX), one = _mm_set1_epi32(1);
-    __m128i most = _mm_setzero_si128(), least = size_bits;  // only the upper halves count, which have the exponents
-    if (t->n % 4) return false;
-    for (uint64_t i = 0, at = 4 * t->first, n = t->n; i < n; i += 4, at += 16) {
-        __m128d first = _mm_setzero_pd(), second = first;
-        for (uint32_t k = 0; k < count; k++) {
-            const __m128 v = _mm_loadu_ps((const float *)(const void *)(addends[k].data + at));
-            const __m128i size = _mm_and_si128(_mm_castps_si128(v), size_bits);
-            most = _mm_max_epi16(most, size);
-            least = _mm_min_epi16(least, _mm_and_si128(_mm_sub_epi32(size, one), size_bits));  // 0 is never the least
-            first = _mm_add_pd(first, _mm_cvtps_pd(v));
-            second = _mm_add_pd(second, _mm_cvtps_pd(_mm_movehl_ps(v, v)));
-        }
-        _mm_storeu_pd(t->high + i, first);
-        _mm_storeu_pd(t->high + i + 2, second);
-    }
-    int32_t sizes[2][4], high = 0, low = 255;
-    memcpy(sizes[0], &most, sizeof most);
-    memcpy(sizes[1], &least, sizeof least);
-    for (uint32_t i = 0; i < 4; i++) {
-        if (sizes[0][i] >> 23 > high) high = sizes[0][i] >> 23;
-        if (sizes[1][i] >> 23 < low) low = sizes[1][i] >> 23;
-    }
-    const int carries = 32 - __builtin_clz(count);
-    return high < 255 && high - low + carries + 24 <= 53;
-#else
-    (void)t, (void)addends, (void)count;
-    return false;
-#endif
+    return end;
 }
 
 // `terms` NULL: results, divided by `divisor`.
@@ -397,26 +356,27 @@ static enum core_err add_all(uint32_t type, const struct slice *inputs, uint32_t
                              uint32_t divisor, uint8_t *out, struct exchange_terms *terms)
 {
     struct addend addends[EXCHANGE_PROGRAMS_MAX];
+    struct vector_addend vectors[EXCHANGE_PROGRAMS_MAX];
+    const struct vector_sum fast = {type, divisor, vectors, inputs_count, out, .writes_heads = terms != NULL};
     struct element sum = {0};
     struct tile t;
     const uint32_t bytes = exchange_element_bytes(type) * (terms ? 2 : 1);
     check(inputs_count >= 1 && inputs_count <= EXCHANGE_PROGRAMS_MAX && count <= UINT32_MAX);
-    for (uint32_t k = 0; k < inputs_count; k++)
+    for (uint32_t k = 0; k < inputs_count; k++) {
         if (!read_addend(type, count, inputs[k], &addends[k])) return CORE_ERR_MALFORMED;
-    bool plain_f32 = type == EXCHANGE_F32;
-    for (uint32_t k = 0; k < inputs_count; k++) plain_f32 &= addends[k].type == type;
-    const bool two = plain_f32 && !terms && divisor == 1 && inputs_count == 2;
-    for (t.first = 0; t.first < count; t.first += TILE) {
+        vectors[k] = (struct vector_addend){addends[k].data, .has_heads = addends[k].type != type};
+    }
+    for (uint64_t done = 0; done < count; done = t.first + t.n) {
+        t.first = exchange_add_vectors(&fast, done, next_term(addends, inputs_count, count));
+        const uint32_t most = t.first > done ? VECTOR_SUM_STEP : TILE;
         uint8_t *to = out + t.first * bytes;
-        t.n = count - t.first < TILE ? (uint32_t)(count - t.first) : TILE;
-        if (two && add_two_f32(addends[0].data + 4 * t.first, addends[1].data + 4 * t.first, t.n, to)) continue;
-        const bool near = plain_f32 && add_near_f32(&t, addends, inputs_count);
-        if (!near) add_tile(&t, type, addends, inputs_count);
+        t.n = count - t.first < most ? (uint32_t)(count - t.first) : most;
+        add_tile(&t, type, addends, inputs_count);
         if (terms)
             put_heads(&t, type, to);
         else
             put_results(&t, type, divisor, to);
-        if (near || !has_nan(&t)) continue;
+        if (!has_nan(&t)) continue;
         for (uint32_t i = 0; i < t.n; i++, to += bytes) {
             if (!isnan(t.high[i])) continue;
             accumulator_clear(&sum.finite);

@@ -87,6 +87,8 @@ void bulk_close(struct bulk *b)
     if (b->tx_runs) bulk_wake(b->tx_wake);
     if (b->rx_runs) pthread_join(b->rx, NULL);
     if (b->tx_runs) pthread_join(b->tx, NULL);
+    cipher_crew_close(&b->rx_crew);
+    cipher_crew_close(&b->tx_crew);
     struct bulk_event e;
     while (bulk_next(b, &e)) bulk_event_done(b, &e);
     check(!b->channels);  // each was dropped by its owner

@@ -148,6 +148,7 @@ struct bulk {
     uint16_t port;
     char name[BULK_NAME_MAX];
     pthread_t rx, tx;
+    struct cipher_crew rx_crew, tx_crew;
     bool rx_runs, tx_runs;
     atomic_uint_fast64_t refused;
     uint64_t line_us;  // the sending thread's: time of the next check of all lines

@@ -139,6 +139,8 @@ static bool channel_prepare(struct bulk_channel *channel)
     bool ok = sealed_reader_open(&channel->reader, channel->cipher, in, b->options.records_a_key, b->pool, &b->mesh,
                                  bulk_allowed, channel) &&
               sealed_writer_open(&channel->writer, channel->cipher, out, b->options.records_a_key);
+    channel->reader.batch.crew = &b->rx_crew;
+    channel->writer.batch.crew = &b->tx_crew;
     sodium_memzero(&channel->keys, sizeof channel->keys);
     return ok;
 }

@@ -22,6 +22,7 @@ struct seal {
     struct core_hash key;
     uint64_t number, records_a_key;
     bool opens, broken;
+    bool is_delegate, is_spent;  // a delegate has one record at a time
 };
 
 bool seal_has_aes(void)
@@ -124,13 +125,37 @@ uint32_t seal_size(const uint8_t record[SEAL_SIZE_SIZE])
     return read_u32(&r);
 }
 
+static bool renew_used_key(struct seal *s)
+{
+    if (s->number < s->records_a_key) return true;
+    s->key = derived(&s->key, "mycel bulk rekey v1");
+    return set_key(s);
+}
+
+bool seal_delegate(struct seal *from, struct seal **to)
+{
+    const enum seal_cipher cipher = from->cipher == EVP_aes_256_gcm() ? SEAL_AES_256_GCM : SEAL_CHACHA20_POLY1305;
+    check(!from->is_delegate);
+    if (!*to) *to = make(cipher, &from->key, from->records_a_key, from->opens, from->wide != NULL);
+    struct seal *s = *to;
+    if (!s) return false;
+    check(renew_used_key(from));
+    if (sodium_memcmp(&s->key, &from->key, sizeof s->key) != 0) {
+        s->key = from->key;
+        check(set_key(s));
+    }
+    s->number = from->number++;
+    s->is_delegate = true;
+    s->is_spent = false;
+    return true;
+}
+
 // The next record's nonce.
 static bool begin(struct seal *s, uint8_t nonce[NONCE_SIZE])
 {
-    if (s->number == s->records_a_key) {
-        s->key = derived(&s->key, "mycel bulk rekey v1");
-        if (!set_key(s)) return false;
-    }
+    check(!s->is_spent);
+    s->is_spent = s->is_delegate;
+    if (!renew_used_key(s)) return false;
     memset(nonce, 0, NONCE_SIZE);
     struct writer w = writer_over(nonce + 4, 8);
     write_u64(&w, s->number++);

@@ -63,6 +63,9 @@ CORE_MUST_USE struct seal *seal_new(enum seal_cipher cipher, const struct core_h
 CORE_MUST_USE struct seal *seal_new_libcrypto(enum seal_cipher cipher, const struct core_hash *key,
                                               uint64_t records_a_key, bool opens);
 void seal_free(struct seal *s);  // forgets the key; NULL is fine
+// Moves the next record of `from` to `*to`, so that another thread can seal or open it: `from` skips that nonce, and
+// `*to` has no other. If `*to` is NULL, it makes a new one. False: no memory, and nothing has moved.
+CORE_MUST_USE bool seal_delegate(struct seal *from, struct seal **to);
 
 // Seals `count` parts as one record: writes their size + SEAL_OVERHEAD bytes to `out`, which must not overlap a part.
 void seal_record(struct seal *s, const struct slice *parts, size_t count, uint8_t *out);

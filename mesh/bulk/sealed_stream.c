@@ -5,7 +5,46 @@
 
 #include "core/check.h"
 
-enum { STAGING = SEALED_FIRST_MAX + SEALED_BULK_MAX + 2 * SEAL_OVERHEAD };
+enum { STAGING = SEALED_FIRST_MAX + SEAL_OVERHEAD + CIPHER_BATCH_MAX * (SEALED_BULK_MAX + SEAL_OVERHEAD) };
+
+// ---- batches ----
+
+// Adds a record, whose seal is the stream's. True: the batch takes another one.
+static bool batch_add(struct sealed_batch *b, struct sealed_record record, bool ends_message)
+{
+    const uint32_t at = b->count++;
+    const bool has_room = !ends_message && b->count < cipher_crew_batch(b->crew);
+    const bool goes_on = has_room && seal_delegate(record.seal, &b->delegates[at]);
+    if (goes_on) record.seal = b->delegates[at];
+    b->records[at] = record;
+    return goes_on;
+}
+
+static void seal_in_batch(void *batch, uint32_t index)
+{
+    const struct sealed_record *r = &((struct sealed_batch *)batch)->records[index];
+    seal_record(r->seal, &r->in, 1, r->out);
+}
+
+static void open_in_batch(void *batch, uint32_t index)
+{
+    struct sealed_record *r = &((struct sealed_batch *)batch)->records[index];
+    r->err = seal_open_parts(r->seal, r->size, r->in.data, r->tag, r->out);
+}
+
+static enum core_err batch_run(struct sealed_batch *b, void (*work)(void *batch, uint32_t index))
+{
+    enum core_err err = CORE_ERR_OK;
+    cipher_crew_run(b->crew, b->count, work, b);
+    for (uint32_t i = 0; i < b->count && !err; i++) err = b->records[i].err;
+    b->count = 0;
+    return err;
+}
+
+static void batch_close(struct sealed_batch *b)
+{
+    for (uint32_t i = 0; i < CIPHER_BATCH_MAX - 1; i++) seal_free(b->delegates[i]);
+}
 
 // ---- writing ----
 
@@ -21,6 +60,7 @@ bool sealed_writer_open(struct sealed_writer *w, enum seal_cipher cipher, const 
 void sealed_writer_close(struct sealed_writer *w)
 {
     seal_free(w->seal);
+    batch_close(&w->batch);
     free(w->staging);
     *w = (struct sealed_writer){0};
 }
@@ -48,13 +88,15 @@ struct slice sealed_writer_next(struct sealed_writer *w)
         w->size = SEALED_SIZES + w->head.size + SEAL_OVERHEAD;
         w->begun = true;
     }
-    size_t left = w->bulk.size - w->bulk_at, size = left < SEALED_BULK_MAX ? left : SEALED_BULK_MAX;
-    if (size) {
-        struct slice part = {w->bulk.data + w->bulk_at, size};
-        seal_record(w->seal, &part, 1, w->staging + w->size);
+    for (bool goes_on = w->bulk_at < w->bulk.size; goes_on;) {
+        const size_t left = w->bulk.size - w->bulk_at, size = left < SEALED_BULK_MAX ? left : SEALED_BULK_MAX;
+        const struct sealed_record record = {
+            .seal = w->seal, .in = {w->bulk.data + w->bulk_at, size}, .out = w->staging + w->size};
+        goes_on = batch_add(&w->batch, record, size == left);
         w->size += size + SEAL_OVERHEAD;
         w->bulk_at += size;
     }
+    check(batch_run(&w->batch, seal_in_batch) == CORE_ERR_OK);
     return (struct slice){w->staging, w->size};
 }
 
@@ -86,6 +128,7 @@ bool sealed_reader_open(struct sealed_reader *r, enum seal_cipher cipher, const 
 void sealed_reader_close(struct sealed_reader *r)
 {
     seal_free(r->seal);
+    batch_close(&r->batch);
     free(r->staging);
     free(r->head);
     buffer_drop(r->bulk);
@@ -156,13 +199,23 @@ static enum core_err take_first(struct sealed_reader *r, size_t size)
     return CORE_ERR_OK;
 }
 
+// The last record of a message ends its batch, so a message is complete only after all have opened.
+static enum core_err take_bulk(struct sealed_reader *r, uint8_t *body, size_t size)
+{
+    struct sealed_record record = {.seal = r->seal, .in = {body, size}, .out = body};
+    memcpy(record.size, r->staging, sizeof record.size);
+    memcpy(record.tag, r->tail, sizeof record.tag);
+    if (batch_add(&r->batch, record, size == bulk_left(r))) return CORE_ERR_OK;
+    return batch_run(&r->batch, open_in_batch);
+}
+
 static enum core_err take_record(struct sealed_reader *r)
 {
     const size_t size = r->need - SEAL_OVERHEAD;
     const bool first = bulk_left(r) == 0;
     uint8_t *body = first ? r->staging + SEAL_SIZE_SIZE : buffer_data(r->bulk) + r->bulk_at;
     const uint8_t *tag = first ? body + size : r->tail;
-    enum core_err err = seal_open_parts(r->seal, r->staging, body, tag, first ? r->head : body);
+    enum core_err err = first ? seal_open_parts(r->seal, r->staging, body, tag, r->head) : take_bulk(r, body, size);
     if (err) return err;
     if (!first) r->bulk_at += size;
     r->have -= r->need;

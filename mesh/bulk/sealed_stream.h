@@ -1,6 +1,6 @@
 // Framing of messages as encrypted records in a byte stream: a message is one record with its sizes and head, then its
 // bulk in records of SEALED_BULK_MAX bytes, the last one shorter. Writer and reader use no socket; each belongs to one
-// thread.
+// thread. With a crew, they seal or open several records of a message at a time, which doesn't change the bytes.
 //
 //   first record  u32 size of the head, u32 size of the bulk, the head
 //   further ones  the bulk, in order; the sizes determine each record's length
@@ -14,6 +14,7 @@
 
 #include "core/hash.h"
 #include "mesh/buffer.h"
+#include "mesh/bulk/cipher_crew.h"
 #include "mesh/bulk/seal.h"
 #include "mesh/wire.h"
 
@@ -24,15 +25,30 @@ enum {
     SEALED_PARTS_MAX = 2,
 };
 
+// Records of bulk that are sealed or opened together. The last one has the stream's own seal.
+struct sealed_batch {
+    struct cipher_crew *crew;  // the owner may set it after opening the stream
+    struct seal *delegates[CIPHER_BATCH_MAX - 1];
+    uint32_t count;
+    struct sealed_record {
+        struct seal *seal;
+        struct slice in;
+        uint8_t *out;
+        uint8_t size[SEAL_SIZE_SIZE], tag[SEAL_TAG_SIZE];  // of one that is read
+        enum core_err err;
+    } records[CIPHER_BATCH_MAX];
+};
+
 // ---- writing ----
 
 struct sealed_writer {
     struct seal *seal;
-    uint8_t *staging;  // room for a first record and one of bulk
+    uint8_t *staging;  // room for a first record and a batch
     size_t at, size;   // encrypted bytes that weren't sent yet
     struct slice head, bulk;
     size_t bulk_at;
     bool begun;
+    struct sealed_batch batch;
 };
 CORE_MUST_USE bool sealed_writer_open(struct sealed_writer *w, enum seal_cipher cipher, const struct core_hash *key,
                                       uint64_t records_a_key);
@@ -61,6 +77,7 @@ struct sealed_reader {
     size_t head_size;
     struct buffer *bulk;
     size_t bulk_at;
+    struct sealed_batch batch;
 };
 CORE_MUST_USE bool sealed_reader_open(struct sealed_reader *r, enum seal_cipher cipher, const struct core_hash *key,
                                       uint64_t records_a_key, struct buffer_pool *pool, const struct core_hash *mesh,

@@ -11,6 +11,7 @@
 #include "node/control/job_scope.h"
 #include "node/control/names.h"
 #include "node/driver.h"
+#include "node/group/adders.h"
 #include "node/group/pipelines.h"
 #include "node/home/self.h"
 #include "node/look/map.h"
@@ -62,6 +63,13 @@ static void open(void *own, struct work_parts *p)
     p->blobs->make = groups_sent_result;
     p->blobs->full = groups_full;
     p->blobs->context = own;
+}
+
+static void stop_threads(void *own)
+{
+    struct groups *all = own;
+    all->is_stopping = true;
+    adders_stop(all);
 }
 
 // Where members may lie, each sum would take everybody's vectors.
@@ -198,6 +206,7 @@ const struct driver group_driver = {
     .work_from = GROUP_WORK_PROGRAMS,
     .size = sizeof(struct groups),
     .open = open,
+    .stop = stop_threads,
     .close = close_all,
     .messages = messages,
     .bulk_message = bulk_message,

@@ -19,6 +19,7 @@
 
 enum {
     GROUPS_MAX = 512,
+    GROUP_ADDERS_MAX = 8,
     GROUP_LATE_MAX = 3,  // results that are kept for a program that is too slow
     GROUP_COPIES = 4,    // of a vector that take memory: itself, its contribution, its sums and its result
     GROUP_DECODED = 16,  // recent results in programs' memory alone, which can be made again for others
@@ -91,9 +92,12 @@ struct groups {
     uint64_t idle_ms;  // next look at the groups whose programs don't wait
     uint64_t serial;   // of the last call of any group
     struct operation_turns turns;
-    struct group_pipeline *pipelines;  // also those that outlive their groups
-    struct buffer_pool *pool;          // for their messages
-    uint16_t program_serial;           // of the last number for a pipeline's program
+    struct group_pipeline *pipelines;        // also those that outlive their groups
+    struct buffer_pool *pool;                // for their messages
+    struct worker adders[GROUP_ADDERS_MAX];  // for their tasks (adders.h)
+    uint32_t adder_turn;
+    bool is_stopping;         // the peer is, so no adder starts
+    uint16_t program_serial;  // of the last number for a pipeline's program
     struct group_work decoded[GROUP_DECODED];
     uint32_t decoded_next;
     bool makes;  // one of these is being made again for a late member

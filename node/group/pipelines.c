@@ -8,8 +8,11 @@
 
 #include "core/check.h"
 #include "gossip/gossip.h"
+#include "gossip/level.h"
+#include "gossip/reduce/float_pack.h"
 #include "mesh/bulk/bulk.h"
 #include "node/clock.h"
+#include "node/group/adders.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/parts.h"
@@ -20,7 +23,8 @@ _Static_assert((int)PIPELINE_MEMBERS_MAX == (int)RUN_MEMBERS_MAX && (int)CHUNK_P
                "every group fits a pipeline");
 
 enum {
-    BUSY_LOOK_MS = 50,  // between two looks at the group and its members, while somebody waits
+    BUSY_LOOK_MS = 50,           // between two looks at the group and its members, while somebody waits
+    OFFLOADED_LEAST = 96 << 10,  // bytes of a task, below which waking another thread costs more
     POOL_KEPT = 32 << 20,
     LINGER_MS = 600000,  // after which a stopped pipeline gives up even a member that it has a link to
 };
@@ -66,6 +70,25 @@ static bool send_to_member(void *context, uint32_t member, struct message *m, vo
     const enum core_err err = send_queue_send_behind(net, &q->members[member], m, slab ? slab : holder);
     buffer_drop(slab);
     return !err;
+}
+
+static bool offload_task(void *context, struct segment_task *task, uint64_t bytes)
+{
+    return bytes >= OFFLOADED_LEAST && adders_take(context, task);
+}
+
+// Members pass packed results on, so all must be able to read them.
+static void choose_packing(struct group_pipeline *q)
+{
+    const struct work_parts *p = q->all->parts;
+    bool all_read = LEVEL_NOW - p->self->levels_behind >= LEVEL_1_7;
+    for (uint32_t m = 0; m < q->member_count && all_read; m++) {
+        struct gossip_member known;
+        if (m == q->self) continue;
+        all_read =
+            gossip_member_find(peer_gossip(p->protocol->peer), &q->members[m], &known) && known.level >= LEVEL_1_7;
+    }
+    chunk_pipeline_set_packing(q->machine, all_read ? adders_cores(q->all) : 0);
 }
 
 // ---- opening ----
@@ -140,6 +163,7 @@ static void free_pipeline(struct group_pipeline **link)
     if (q->file >= 0) close(q->file);
     free(q);
     if (all->pipelines || !all->pool) return;
+    adders_stop(all);
     buffer_pool_close(all->pool);
     all->pool = NULL;
 }
@@ -175,7 +199,9 @@ static bool start_machine(struct group_pipeline *q, const struct job *job, const
                                              .self = q->self,
                                              .memory = buffer_data(q->memory),
                                              .memory_holder = q->memory,
-                                             .held_limit = usual_bytes + q->all->parts->blobs->limit / GROUP_COPIES};
+                                             .held_limit = usual_bytes + q->all->parts->blobs->limit / GROUP_COPIES,
+                                             .packed_least = FLOAT_PACK_LEAST,
+                                             .offload = offload_task};
     q->machine = chunk_pipeline_open(&options, &r->layout);
     return q->machine != NULL;
 }
@@ -297,6 +323,7 @@ static void follow_group(struct group_pipeline *q, const struct job *job)
         chunk_pipeline_set_layout(q->machine, &roster.layout);
     q->epoch = look.epoch;
     q->is_exact = look.exact;
+    choose_packing(q);
     // During an operation of the group's own protocol, that one finds the late programs.
     const bool may_be_late = look.spec->timeout_ms && is_awaited(q) && !q->group->called;
     if (has_lasted(&q->awaited_ms, may_be_late, look.timeout_ms, now_ms)) stop_beginning(q, PIPELINE_LATE);  // 2

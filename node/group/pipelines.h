@@ -1,6 +1,6 @@
 // Pipelines of this peer's groups with `ranks` (gossip/reduce/pipeline/pipeline.h). A group has one if the libraries
 // and peers of all its programs know pipelines, which its epoch tells. Loop's thread; a turn of the loop adds and
-// copies for about PIPELINES_TURN_US at most.
+// copies small segments for about PIPELINES_TURN_US at most, and adders.h takes the large ones.
 //
 //   RUNNING --a program leaves or is late, the group ends, a member's END--> STOPPED
 //   STOPPED --the group has no program here, and each member has its messages or is lost--> freed

@@ -15,7 +15,8 @@ enum {
     CHUNK_WINDOW = 8,       // chunks that a member has open at most
     CHUNK_SLOTS = 2 * CHUNK_WINDOW,
     CHUNK_TABLE = 4096,
-    CHUNK_PROGRAMS_MAX = 16,  // of one peer
+    CHUNK_PLAIN_AT = CHUNK_TABLE - 1,  // a program sets this byte, so that its peer packs no floats
+    CHUNK_PROGRAMS_MAX = 16,           // of one peer
 };
 
 enum chunk_kind {

@@ -10,6 +10,11 @@ enum {
     RETRY_MS = 50,  // while the link takes nothing
 };
 
+static bool has_call(uint64_t what)
+{
+    return what < ROUTE_END || what == ROUTE_PACKED_ADDEND || what == ROUTE_PACKED_RESULT;
+}
+
 bool chunk_route_queue(struct chunk_route *r, const struct chunk_message *m)
 {
     if (r->is_closed) return true;
@@ -68,7 +73,8 @@ bool chunk_route_receive(struct chunk_route *r, const struct message_group_chunk
         r->gap_pass = m->pass;
     }
     r->owes_ack |= m->what == ROUTE_PROBE || m->what == ROUTE_END;
-    if (m->what > ROUTE_END || m->serial != r->received) return false;
+    const bool has_serial = has_call(m->what) || m->what == ROUTE_END;
+    if (!has_serial || m->serial != r->received) return false;
     r->received++;
     return true;
 }
@@ -82,7 +88,7 @@ static bool transmit(struct chunk_route *r, const struct chunk_message *from)
                                                  .received = r->received,
                                                  .chunk = from->chunk,
                                                  .segment = from->segment,
-                                                 .call = {from->call, from->what < ROUTE_END ? sizeof from->call : 0}};
+                                                 .call = {from->call, has_call(from->what) ? sizeof from->call : 0}};
     if (!r->owner->send(r->owner->context, r->member, &m, from->holder)) return false;
     r->owes_ack = false;
     return true;

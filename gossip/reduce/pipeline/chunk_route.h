@@ -14,7 +14,8 @@
 
 #include "core/message.h"
 
-// Services of a pipeline's owner. A *holder* is a counted reference to memory, and may be NULL.
+// Services of a pipeline's owner. A *holder* is a counted reference to memory, and may be NULL. Tasks call the
+// first three on their threads.
 struct pipeline_owner {
     void *context;
     void *(*allocate)(void *context, size_t bytes, uint8_t **data);  // returns a holder; NULL: no memory
@@ -24,17 +25,20 @@ struct pipeline_owner {
     bool (*send)(void *context, uint32_t member, struct message *m, void *holder);
 };
 
-// `what` of MESSAGE_GROUP_CHUNK. Those up to ROUTE_END have serial numbers.
+// `what` of MESSAGE_GROUP_CHUNK. ROUTE_END and those with a call have serial numbers.
 enum chunk_what {
     ROUTE_CALL,
     ROUTE_ADDEND,  // a plain vector, or a partial sum
-    ROUTE_PACKED,  // a packed sum
+    ROUTE_PACKED,  // a partial sum in the form of gossip/reduce/packed_sum.h
     ROUTE_RESULT,  // bytes on their way down
     ROUTE_END,     // `chunk`: the first one that the sender doesn't finish; `segment`: 256 cause + culprit
     ROUTE_PROBE,
     ROUTE_ACK,
     ROUTE_REWIND,
     ROUTE_UNKNOWN,  // the answer to a PROBE for a pipeline that isn't open; the owner reads it
+    // From 1.7 on: as ROUTE_ADDEND and ROUTE_RESULT, in the form of gossip/reduce/float_pack.h.
+    ROUTE_PACKED_ADDEND,
+    ROUTE_PACKED_RESULT,
 };
 
 enum { ROUTE_CALL_BYTES = 56 };  // a struct chunk_call, and the version of its layout

@@ -27,7 +27,7 @@ from mycel._workers._world import is_within
 # Libraries read these, and all ranks must agree on them.
 SHARED_VARIABLE = re.compile(r"(ACCELERATE|FSDP|PARALLELISM_CONFIG|PL|TORCH_DISTRIBUTED|TORCHDYNAMO|TOKENIZERS)_.*"
                              r"|(OMP|MKL)_NUM_THREADS|PYTHON(HASHSEED|OPTIMIZE|WARNINGS)|TORCH_COMPILE_DISABLE"
-                             r"|CUBLAS_WORKSPACE_CONFIG|PYTORCH_.*ALLOC_CONF|WANDB_MODE|TQDM_DISABLE")
+                             r"|CUBLAS_WORKSPACE_CONFIG|PYTORCH_.*ALLOC_CONF|WANDB_MODE|TQDM_DISABLE|MYCEL_PACK")
 # PyTorch's settings that suit any host. None names a path, a device or a network.
 TORCH_SETTINGS = frozenset({
     "TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD", "TORCH_FORCE_WEIGHTS_ONLY_LOAD",

@@ -12,7 +12,7 @@ from support.apps import environment
 from support.releases import as_released
 
 COVERS = ("client", "gossip/reduce", "mesh", "node/group")
-RELEASES_NEEDED = {"pipeline_is_left_out_beside_release_1_5": "1.5"}
+RELEASES_NEEDED = {"pipeline_is_left_out_beside_release_1_5": "1.5", "pipeline_works_beside_release_1_6": "1.6"}
 PROGRAM = os.path.join(ROOT, "tests/e2e/groups/pipeline_rank.py")
 VECTOR = 4_000_000  # bytes, of on_command
 
@@ -34,8 +34,8 @@ def answers(programs):
     return [next_line(program.stdout).strip() for program in programs]
 
 
-def commanded(world, peers, name):
-    programs = start_ranks(world, f"on_command-{name}", [environment(world, peer) for peer in peers])
+def commanded(world, peers, name, **variables):
+    programs = start_ranks(world, f"on_command-{name}", [environment(world, peer) | variables for peer in peers])
     equal(answers(programs), ["ready"] * len(peers), "the ranks' first words")
     return programs
 
@@ -89,7 +89,33 @@ def pipeline_sends_a_vector_once_from_a_host(world):
             tell(programs, work)
             equal(answers(programs), ["True"] * 4, f"the results of a {work}")
         vectors = max(sent_by(peer) - earlier for peer, earlier in zip(peers, before, strict=True)) / 8 / VECTOR
-        expect(1 <= vectors < 1.25, f"the busiest host sent {vectors:.2f} vectors for a {work}")
+        expect(0.8 <= vectors < 1.25, f"the busiest host sent {vectors:.2f} vectors for a {work}")
+
+
+@case
+def pipeline_packs_gradients_unless_told_not_to(world):
+    """Of n hosts, each sends 2 (n - 1) / n plain vectors."""
+    peers = world.lab_on_hosts(3, 3)
+    for name, places, packs, least, most in (("three", peers, "", 0.3, 0.6), ("pairs", peers[:2] * 2, "", 0.3, 0.65),
+                                             ("off", peers, "0", 1, 1.1)):
+        programs, before = commanded(world, places, name, MYCEL_PACK=packs), sent_by(peers[0])
+        for _ in range(3):
+            tell(programs, "gradients")
+            equal(answers(programs), ["True"] * len(places), f"the results of '{name}'")
+        hosts = len({peer.home for peer in places})
+        part = (sent_by(peers[0]) - before) / 3 / VECTOR / (2 * (hosts - 1) / hosts)
+        expect(least <= part < most, f"in '{name}', a host sent {part:.2f} of the plain bytes")
+
+
+@case
+def pipeline_works_beside_release_1_6(world):
+    """Two ranks share the newer peer, which would pack their partial sums."""
+    old = as_released(world, "1.6")
+    anna = world.founder("anna")
+    olga, ben, new = old.member("olga", anna), world.member("ben", anna), environment(world, anna)
+    older_library = environment(old, ben) | {"PYTHONPATH": f"{tree_of('1.6')}/python"}
+    for name, other in (("peer", environment(world, olga)), ("library", older_library)):
+        equal(seen_by(world, f"usual-{name}", [new, other, new]), [[True, True, 7]] * 3, f"beside an older {name}")
 
 
 @case

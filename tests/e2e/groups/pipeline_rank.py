@@ -21,10 +21,19 @@ def error_of(call):
     return None
 
 
-def sum_is_right(count, **more):
+def as_under_autocast(floats):
+    """With the digits of bf16, and then divided as by DDP."""
+    short = array("f", array("I", (bits & 0xffff0000 for bits in array("I", floats.tobytes()))).tobytes())
+    factor = array("f", [1 / RANKS])[0]
+    return array("f", (value * factor for value in short))
+
+
+def sum_is_right(count, has_few_digits=False, **more):
     """1,001 numbers repeat, so a chunk at a wrong place shows."""
     draw, times = random.Random(count), count // 1001 + 1
     rows = [array("f", (draw.gauss(0, 1) for _ in range(1001))) for _ in range(RANKS)]
+    if has_few_digits:
+        rows = [as_under_autocast(row) for row in rows]
     vector = (rows[RANK] * times)[:count]
     team.all_reduce(vector, "f32", **more)
     return vector == (array("f", map(math.fsum, zip(*rows, strict=True))) * times)[:count]
@@ -65,6 +74,7 @@ def unusual():
 def on_command():
     """Does what each line of its input says, with 4 MB."""
     works = {"sum": lambda: sum_is_right(1_000_000),
+             "gradients": lambda: sum_is_right(1_000_000, has_few_digits=True),
              "broadcast": lambda: gather_is_right(4_000_000, *[0] * (RANKS - 1))}
     print("ready", flush=True)
     for line in sys.stdin:

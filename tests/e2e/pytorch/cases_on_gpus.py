@@ -59,6 +59,13 @@ def diloco_trains_on_gpus(world: World) -> None:
 
 
 @case
+def collectives_overlap_with_gpus(world: World) -> None:
+    """Queued sums and FSDP2's prefetches begin early, with the right results and without a race."""
+    anna = world.founder("anna")
+    finish(*[Program(world, anna, "gpu_program.py", "overlapping_ranks", RANK=rank) for rank in "01"])
+
+
+@case
 def together_and_diloco_suit_the_oldest_pytorch(world: World) -> None:
     """The same checks with PyTorch 2.4."""
     anna, oldest = world.founder("anna"), f"{FOLDER}-2.4"

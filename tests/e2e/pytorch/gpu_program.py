@@ -1,7 +1,9 @@
-"""Checks of `together` and DiLoCo on fake GPUs, for cases_on_gpus.py. The arguments name them."""
+"""Checks of `together`, DiLoCo and the backend on fake GPUs, for cases_on_gpus.py. The arguments name them."""
+import copy
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 
 import fake_cuda
 import torch
@@ -117,6 +119,50 @@ def diloco_ranks() -> None:
     with torch.no_grad():  # This leaves whole copies in place of the shards.
         sharded(torch.ones(4, device=GPU))
     check_round(sharded, "fsdp", eager=True)
+    dist.destroy_process_group()
+
+
+def queued_sums() -> None:
+    """Sums begin before their turn, but not while the GPU still computes them, or an earlier one writes them."""
+    buckets = [torch.full((70_000,), float(number + GPU.index), device=GPU) for number in range(5)]
+    torch.cuda._sleep(BUSY_CYCLES)
+    works = [dist.all_reduce(bucket, async_op=True) for bucket in (*buckets[:4], buckets[2])]
+    torch.cuda._sleep(10 * BUSY_CYCLES)
+    works.append(dist.all_reduce(buckets[4].mul_(2), async_op=True))
+    for work in works:
+        work.wait()
+    assert [bucket.cpu().unique().tolist() for bucket in buckets] == [[1], [3], [10], [7], [18]]
+
+
+def prefetched_layers() -> None:
+    """Rank 1 begins the backward pass only after rank 0 computes in it, which a blocking prefetch would prevent."""
+    from torch.distributed.fsdp import fully_shard
+
+    torch.manual_seed(0)
+    plain, rows = nn.Sequential(*(nn.Linear(4, 4) for _ in range(3))), torch.randn(2, 4)
+    sharded, store = copy.deepcopy(plain).to(GPU), dist.FileStore("computes", 2)
+
+    def tell_in_backward(_layer: nn.Module, _given: object, output: Tensor) -> Tensor:
+        output.register_hook(lambda _: store.set("last layer", "computes"))
+        return output.clone()
+
+    sharded[2].register_forward_hook(tell_in_backward)
+    for part in (*sharded, sharded):
+        fully_shard(part, reshard_after_forward=part is not sharded[2])
+    loss = sharded(rows.to(GPU)).sum()
+    if GPU.index == 1:
+        store.wait(["last layer"], timedelta(seconds=GUARD))
+    loss.backward()
+    plain(rows).sum().backward()
+    for ours, wanted in zip(sharded.parameters(), plain.parameters(), strict=True):
+        torch.testing.assert_close(ours.grad.full_tensor().cpu(), wanted.grad)
+
+
+def overlapping_ranks() -> None:
+    os.environ["MYCEL_HOST_SUMS"] = "0"
+    dist.init_process_group("mycel", init_method=f"file://{os.getcwd()}/overlap", rank=GPU.index, world_size=2)
+    queued_sums()
+    prefetched_layers()
     dist.destroy_process_group()
 
 

@@ -207,6 +207,39 @@ static void tampered_records_do_not_open(void **state)
     pair_close(&p);
 }
 
+// One thread uses each nonce once, so equal bytes show that several do, also where the key changes within a batch.
+static void a_crew_seals_the_same_bytes_and_checks_each_record(void **state)
+{
+    static uint8_t alone[sizeof wire];
+    uint8_t raw[WIRE_BULK_HEAD_MAX];
+    const struct slice head = {raw, chunk_head(sizeof text, raw)}, plain = {text, sizeof text};
+    fill(text, sizeof text);
+    for (uint32_t turn = 0; turn < 12; turn++) {
+        const enum seal_cipher cipher = turn % 2 ? SEAL_AES_256_GCM : SEAL_CHACHA20_POLY1305;
+        struct cipher_crew crew = {.threads = 2 + turn / 4};
+        struct pair one, several;
+        pair_open(&one, cipher, 1 + turn, SIZE_MAX / 2);
+        pair_open(&several, cipher, 1 + turn, SIZE_MAX / 2);
+        several.writer.batch.crew = several.reader.batch.crew = &crew;
+        for (int left = 3; left >= 0; left--) {
+            size_t size = sealed_bytes(&one, head, plain, alone), at = 0;
+            struct slice got;
+            struct buffer *bulk;
+            assert_int_equal(sealed_bytes(&several, head, plain, wire), size);
+            assert_int_equal(memcmp(wire, alone, size), 0);
+            if (!left) wire[turn % 3 * SEALED_BULK_MAX + 5000] ^= 1;
+            assert_int_equal(feed(&several, wire, size, 70000, &at, &got, &bulk),
+                             left ? CORE_ERR_OK : CORE_ERR_VERIFY_FAILED);
+            if (left) assert_int_equal(memcmp(buffer_data(bulk), text, sizeof text), 0);
+            buffer_drop(bulk);
+        }
+        assert_non_null(crew.pool);
+        pair_close(&one);
+        pair_close(&several);
+        cipher_crew_close(&crew);
+    }
+}
+
 static enum core_err read_first(struct slice plain, size_t allowed, struct slice *got, struct buffer **bulk)
 {
     struct pair p;
@@ -427,6 +460,7 @@ int main(void)
         cmocka_unit_test(records_round_trip),
         cmocka_unit_test(keys_change_by_themselves),
         cmocka_unit_test(tampered_records_do_not_open),
+        cmocka_unit_test(a_crew_seals_the_same_bytes_and_checks_each_record),
         cmocka_unit_test(first_records_that_lie_are_refused),
         cmocka_unit_test(packets_that_lie_are_refused),
         cmocka_unit_test(unsealed_memory_is_not_mapped),

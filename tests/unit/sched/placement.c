@@ -91,6 +91,9 @@ static void the_server(void **state)
     assert_int_equal(cpu_lane(&m)->threads, 120);
     assert_int_equal(cpu_lane(&m)->nodes, 3);
     assert_int_equal(sched_cpus_count(&m.p.services), 120);
+    const struct sched_cpus near = sched_services_near_network(m.t, &m.p.services);
+    assert_int_equal(sched_cpus_count(&near), 60);
+    assert_true(sched_cpus_at(&near, 59) < 192);  // the network card is at the first socket
     assert_int_equal(m.p.cpus, 256);
     sched_topology_close(m.t);
 }
@@ -132,8 +135,8 @@ static void the_others(void **state)
         plan(&m);
         assert_int_equal(m.p.lanes[0].nodes, 1 << m.r.peer);
         assert_int_equal(cpu_lane(&m)->nodes, 1 << m.r.peer);
-        assert_int_equal(cpu_lane(&m)->threads, 22);  // 24 cores: the GPU's, and one in 16 for the services
-        assert_int_equal(sched_cpus_count(&m.p.services), 1);
+        assert_int_equal(cpu_lane(&m)->threads, 22);           // 24 cores: the GPU's, and one in 16 for the services
+        assert_int_equal(sched_cpus_count(&m.p.services), 8);  // they share seven more
     }
     sched_topology_close(m.t);
 

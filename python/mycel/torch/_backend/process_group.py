@@ -19,7 +19,7 @@ import torch.distributed as dist
 from torch import Tensor
 from torch.futures import Future
 
-from . import futures, moves, order, sums, versions
+from . import futures, moves, order, prefetch, sums, versions
 from .link import open_link
 from .memory import bytes_of, flattened, on_cpu, overlap, tensor_from, untracked
 from .streams import SideStreams, Tensors, gpus_of
@@ -132,9 +132,10 @@ class ProcessGroup(versions.Backend):
     def __init__(self, link: Link, timeout: timedelta) -> None:
         super().__init__(link.rank, link.size)
         futures.install()
+        prefetch.install()
         self._link = link
         self._workers = Workers(link.cancel)
-        self._queue: order.CallQueue[tuple[Tensor, Collective]] = order.CallQueue(self._workers)
+        self._queue: order.CallQueue[sums.DirectSum] = order.CallQueue(self._workers)
         self._order = threading.RLock()  # of callers; the collectives' thread waits for it only in callbacks
         self._tried: tuple[Collective, Callable[[], Work]] | None = None  # by its caller, and the way to queue it
         # `done` and `awaited` of the last receive, by rank and tag
@@ -173,10 +174,12 @@ class ProcessGroup(versions.Backend):
         return work
 
     def _start(self, result: Tensors, call: Callable[[], None], inputs: Tensors = (),
-               direct: tuple[Tensor, Collective] | None = None) -> Work:
+               direct: sums.DirectSum | None = None) -> Work:
         with self._order:
             self._queue_tried()
             work = self._make_work(result, inputs)
+            if direct:
+                direct.streams = work.streams
             self._queue.add(lambda: work.run(call), work.position, direct)
         return work
 
@@ -227,10 +230,15 @@ class ProcessGroup(versions.Backend):
         """The queued all-reduces that may begin now, since none of them reads the result of one before it."""
         written: list[Tensor] = [running]
         following: list[Collective] = []
-        for tensor, collective in self._queue.offer_following():
-            if len(following) == FOLLOWING_MAX or any(overlap(tensor, t) for t in written):
+        for later in self._queue.offer_following():
+            if len(following) == FOLLOWING_MAX or later.tensor.device != running.device:
                 break
-            written.append(tensor)
+            if any(overlap(later.tensor, t) for t in written):
+                break
+            collective = later.prepare_early()
+            if collective is None:
+                break
+            written.append(later.tensor)
             following.append(collective)
         return following
 
@@ -241,17 +249,19 @@ class ProcessGroup(versions.Backend):
         direct = sums.direct_all_reduce(held[0], op) if len(held) == 1 else None
 
         def call() -> None:
-            if not direct or not self._link.collective(direct, self._following(held[0])):
+            if direct:
+                direct.run(self._link, self._following)
+            else:
                 for t in held:
                     sums.all_reduce(self._link, t, op)
 
-        if not direct:
-            return self._start(tensors, call)
+        if not direct or direct.tensor.is_cuda:
+            return self._start(tensors, call, direct=direct)
         queued: list[Work] = []
 
         def queue() -> Work:
             if not queued:
-                queued.append(self._start(tensors, call, direct=(held[0], direct)))
+                queued.append(self._start(tensors, call, direct=direct))
             return queued[0]
 
         with self._order:
@@ -259,8 +269,8 @@ class ProcessGroup(versions.Backend):
             # The way through another thread costs as much as a small sum, so a caller that would wait tries it itself.
             if getattr(opts, "asyncOp", True) or not self._queue.is_idle:
                 return queue()
-            self._tried = direct, queue
-            has_ended = self._link.try_briefly(direct)
+            self._tried = direct.prepare(), queue
+            has_ended = self._link.try_briefly(direct.prepare())
             self._tried = None
             return JoinedWork([], tensors) if has_ended else queue()
 

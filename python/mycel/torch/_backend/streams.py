@@ -50,7 +50,7 @@ class SideStreams:
                 stack.enter_context(torch.cuda.stream(stream))
             yield
 
-    def run(self, call: Callable[[], None]) -> None:
+    def run(self, call: Callable[[], object]) -> None:
         """Runs `call` behind the caller's events, and waits for the work that it has queued."""
         for stream, event in zip(self._streams, self._events, strict=True):
             stream.wait_event(event)

@@ -22,6 +22,7 @@ from .memory import agreed_slices, bytes_of, flattened, is_its_bytes, on_cpu, pi
 
 if TYPE_CHECKING:
     from .link import Link
+    from .streams import SideStreams
 
 # Types that a group sums itself; the others are converted, or gathered and folded here.
 _SUMMED = {torch.int32, torch.int64, torch.float16, torch.bfloat16, torch.float32, torch.float64}
@@ -85,11 +86,45 @@ def _check_dense(tensor: Tensor) -> None:
         raise NotImplementedError("the mycel backend takes sparse tensors only in all_reduce; call .to_dense() first")
 
 
-def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> Collective | None:
-    """The all-reduce as one collective over the tensor's own memory, if it can be one."""
+class DirectSum:
+    """An all-reduce as one collective, which may begin before its turn. A GPU's tensor gets a pinned copy for it."""
+
+    def __init__(self, tensor: Tensor, op: ReduceOp, form: tuple[int, int]) -> None:
+        self.tensor, self._op, self._form = tensor, op, form
+        self.streams: SideStreams | None = None  # of its work, once that is queued
+        self._own = tensor
+        self._collective: Collective | None = None
+
+    def prepare(self) -> Collective:
+        if self._collective is None:
+            if self.tensor.is_cuda:
+                self._own = on_cpu(self.tensor)
+            self._collective = Collective(Kind.ALL_REDUCE, [piece_of(self._own)], [piece_of(self._own)], self._form)
+        return self._collective
+
+    def prepare_early(self) -> Collective | None:
+        """None: its GPU is still computing it, for which the running collective must not wait."""
+        if self._collective is None and self.streams and self.tensor.is_cuda:
+            if not self.streams.has_inputs():
+                return None
+            with self.streams.entered():
+                self.streams.run(self.prepare)
+        return self.prepare()
+
+    def run(self, link: Link, find_following: Callable[[Tensor], list[Collective]]) -> None:
+        if not link.collective(self.prepare(), find_following(self.tensor)):
+            all_reduce(link, self._own, self._op)
+        if self.tensor.is_cuda:
+            _assign(self.tensor, self._own)
+
+
+def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> DirectSum | None:
+    """None: the all-reduce can't be one collective."""
     form = _form_of(tensor, op)
-    if form and tensor.layout == torch.strided and is_its_bytes(tensor) and 0 < tensor.nbytes <= memory.SLICE_BYTES:
-        return Collective(Kind.ALL_REDUCE, [piece_of(tensor)], [piece_of(tensor)], form)
+    if not form or tensor.layout != torch.strided or not 0 < tensor.nbytes <= memory.SLICE_BYTES:
+        return None
+    if is_its_bytes(tensor) or (tensor.is_cuda and tensor.is_contiguous()):
+        return DirectSum(tensor, op, form)
     return None
 
 

@@ -40,6 +40,7 @@ VERSION = _torch_version.parse(torch.__version__)
 HAS_COMPLETE_BINDINGS = VERSION >= (2, 16)
 HAS_PYTHON_BACKENDS = VERSION >= (2, 14)
 GREETS_IN_FLOATS = VERSION >= (2, 13)
+AWAITS_UNUSED_PREFETCHES = VERSION >= (2, 9)  # FSDP2 does, at the end of a backward pass
 KEEPS_PYTHON_WORKS = ENDS_ALL_GROUPS = VERSION >= (2, 7)
 OPTIONS_PARAMETER = "backend_options" if VERSION >= (2, 6) else "pg_options"  # of _new_process_group_helper
 
@@ -166,7 +167,7 @@ if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
 
 # ---- modules that the script may import later ----
 
-def _change_module(name: str, change: Callable[[ModuleType], None]) -> None:
+def change_module(name: str, change: Callable[[ModuleType], None]) -> None:
     if name in sys.modules:
         change(sys.modules[name])
     else:
@@ -191,9 +192,9 @@ def _change_pipelines(stages: ModuleType) -> None:
         intercept(stages._PipelineStageBase, "_get_init_p2p_neighbors_ops", greet_in_floats)
 
 
-_change_module("torch._dynamo.trace_rules", _hide_from_compiler)
+change_module("torch._dynamo.trace_rules", _hide_from_compiler)
 if not GREETS_IN_FLOATS:
-    _change_module("torch.distributed.pipelining.stage", _change_pipelines)
+    change_module("torch.distributed.pipelining.stage", _change_pipelines)
 
 
 # ---- the backend's base ----

@@ -63,6 +63,43 @@ static void every_tree_gives_the_same_bits(void **state)
     }
 }
 
+// Numbers around one exponent, which may be the lowest or the highest, with zeros, opposites, and a few of any bits.
+static void draw_near_floats(uint8_t data[PROGRAMS][4 * COUNT], size_t bytes, uint64_t *seed)
+{
+    static const uint32_t exponents[] = {0, 1, 20, 120, 251};
+    const uint32_t exponent = exponents[draw(seed) % 5];
+    for (size_t i = 0; i < COUNT; i++)
+        for (uint32_t k = 0, bits = 0; k < PROGRAMS; k++) {
+            const uint32_t any = (uint32_t)draw(seed), kind = (uint32_t)draw(seed) % 600;
+            bits = kind < 100 ? bits ^ 0x80000000 : (any & 0x81ffffff) + (exponent << 23);
+            if (kind > 500) bits &= 0x80000000;
+            if (kind < 2) bits = kind ? any : any | 0x7f800000;
+            memcpy(data[k] + i * bytes, (uint8_t *)&bits + 4 - bytes, bytes);
+        }
+}
+
+// A sum of one element never takes the way of exchange_vectors.h.
+static void vectors_give_the_bits_of_single_elements(void **state)
+{
+    static uint8_t data[PROGRAMS][4 * COUNT], together[4 * COUNT], single[4 * COUNT];
+    uint64_t seed = 2;
+    for (uint32_t turn = 0; turn < 240; turn++) {
+        const uint32_t count = 2 + turn / 4 % (PROGRAMS - 1);
+        const struct all_reduce x = {EXCHANGE_BF16 + turn % 2, EXCHANGE_SUM + turn / 2 % 2, .count = COUNT};
+        const size_t bytes = exchange_element_bytes(x.type);
+        struct slice inputs[PROGRAMS];
+        draw_near_floats(data, bytes, &seed);
+        for (size_t i = 0; i < COUNT; i++) {
+            for (uint32_t k = 0; k < count; k++) inputs[k] = (struct slice){data[k] + i * bytes, bytes};
+            assert_int_equal(exchange_exact_round(&x, inputs, count, 1, count, single + i * bytes), CORE_ERR_OK);
+        }
+        for (uint32_t k = 0; k < PROGRAMS; k++) inputs[k] = (struct slice){data[k], COUNT * bytes};
+        assert_int_equal(exchange_exact_round(&x, inputs, count, COUNT, count, together), CORE_ERR_OK);
+        assert_memory_equal(together, single, COUNT * bytes);
+        if (count == PROGRAMS) compare_trees(&x, inputs);
+    }
+}
+
 static void the_least_number_survives_the_largest(void **state)
 {
     const struct all_reduce x = {EXCHANGE_F64, EXCHANGE_SUM, EXCHANGE_EXACT, 5, 2};
@@ -133,6 +170,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_tree_gives_the_same_bits),
+        cmocka_unit_test(vectors_give_the_bits_of_single_elements),
         cmocka_unit_test(the_least_number_survives_the_largest),
         cmocka_unit_test(a_mean_is_finite_where_its_sum_is_not),
         cmocka_unit_test(false_partial_sums_are_refused),

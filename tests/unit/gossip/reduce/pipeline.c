@@ -17,6 +17,8 @@ struct member {
     uint64_t sent[PIPELINE_MEMBERS_MAX];  // bytes, by receiver
     uint64_t busy_us;                     // its connection sends until then
     uint64_t leaves_after;                // so many chunks
+    struct segment_task *tasks[CHUNK_WINDOW * PIPELINE_MEMBERS_MAX];  // offloaded
+    uint32_t task_count;
 };
 
 static struct {
@@ -30,6 +32,8 @@ static struct {
     uint64_t done_us;  // when the last chunk finished
     int64_t holders;
 } w;
+
+static uint32_t packed_kinds;  // a bit for each kind of chunk that had a packed message, in any world
 
 // ---- the data of a chunk is a function of its number, and of positions ----
 
@@ -129,9 +133,26 @@ static bool send_message(void *context, uint32_t to, struct message *m, void *ho
 {
     struct member *from = context;
     if (w.has_faults && sim_chance(&w.sim, 50) == 0) return false;
+    if (m->group_chunk.what >= ROUTE_PACKED_ADDEND) packed_kinds |= 1u << w.calls[m->group_chunk.chunk].kind;
     from->sent[to] += m->bulk.size;
     sim_send(&w.sim, (uint32_t)(from - w.members), to, m);
     return true;
+}
+
+static bool offload(void *context, struct segment_task *task, uint64_t bytes)
+{
+    struct member *m = context;
+    if (!w.has_faults || sim_chance(&w.sim, 2)) return false;
+    m->tasks[m->task_count++] = task;
+    return true;
+}
+
+static void complete_any_task(struct member *m)
+{
+    struct segment_task **drawn = &m->tasks[sim_chance(&w.sim, m->task_count)];
+    segment_task_run(*drawn);
+    chunk_pipeline_complete(m->machine, *drawn);
+    *drawn = m->tasks[--m->task_count];
 }
 
 static void begin_chunk(uint32_t m, uint64_t chunk)
@@ -161,6 +182,7 @@ static void advance(uint32_t m)
     const struct pipeline_state *s = chunk_pipeline_state(p);
     const uint64_t last = w.members[m].leaves_after;
     const bool dawdles = w.has_faults && s->begun < last && s->begun < s->limit && sim_chance(&w.sim, 4) > 0;
+    while (w.members[m].task_count && sim_chance(&w.sim, 3)) complete_any_task(&w.members[m]);
     for (bool moves = true, has_result; moves;) {
         while (!dawdles && s->begun < last && s->begun < s->limit && s->begun < s->finished + CHUNK_WINDOW)
             begin_chunk(m, s->begun);
@@ -171,7 +193,7 @@ static void advance(uint32_t m)
     if (s->finished == last) chunk_pipeline_stop(p, last, PIPELINE_LOST, m);
     const uint64_t next_ms = chunk_pipeline_flush(p, w.sim.now_us / 1000);
     if (next_ms != UINT64_MAX) sim_tick_at(&w.sim, m, 1000 * next_ms);
-    if (dawdles) sim_tick_at(&w.sim, m, w.sim.now_us + 5000);
+    if (dawdles || w.members[m].task_count) sim_tick_at(&w.sim, m, w.sim.now_us + 5000);
 }
 
 // ---- the network: each member sends a byte in a microsecond ----
@@ -225,9 +247,9 @@ static void open_world(uint64_t seed, const struct tree_member *places, const ui
     for (uint32_t n = 0; n < CHUNKS; n++) w.dissenter[n] = NOBODY;
     for (uint32_t m = 0; m < count; m++) {
         struct member *one = &w.members[m];
-        one->memory = malloc(chunk_memory_bytes(programs[m]));
+        one->memory = calloc(1, chunk_memory_bytes(programs[m]));
         const struct pipeline_options options = {
-            {one, allocate, keep, drop, send_message}, m, one->memory, NULL, 1 << 30};
+            {one, allocate, keep, drop, send_message}, m, one->memory, NULL, 1 << 30, .offload = offload};
         one->machine = chunk_pipeline_open(&options, &w.layout);
         one->leaves_after = CHUNKS;
         w.sim.peers[m].up = true;
@@ -257,6 +279,7 @@ static void close_world(void)
     for (uint32_t m = 0; m < w.layout.count; m++) {
         assert_true(!w.sim.peers[m].up || chunk_pipeline_is_over(w.members[m].machine));
         assert_int_equal(chunk_pipeline_state(w.members[m].machine)->cause, PIPELINE_LOST);
+        while (w.members[m].task_count) complete_any_task(&w.members[m]);
         chunk_pipeline_close(w.members[m].machine);
         free(w.members[m].memory);
     }
@@ -280,6 +303,7 @@ static void open_drawn_world(uint64_t seed, uint32_t count)
     }
     open_world(seed, places, programs, count);
     w.has_faults = true;
+    for (uint32_t m = 0; m < count; m++) chunk_pipeline_set_packing(w.members[m].machine, rng_below(&r, 4) > 0);
     w.spread = seed % 2 ? 8 : 90;  // a double can't hold the second kind of sums
     for (uint32_t kind = 0; kind < SIM_MISHAPS; kind++) w.sim.odds[kind] = (uint32_t)rng_below(&r, 20);
     for (uint32_t n = 0; n < CHUNKS; n++) {
@@ -288,7 +312,7 @@ static void open_drawn_world(uint64_t seed, uint32_t count)
                                     .total = 12, .index = n};
         const bool is_whole = call->kind < CHUNK_GATHER && call->kind != CHUNK_REDUCE_SCATTER;
         call->root = (uint32_t)rng_below(&r, w.layout.positions);
-        call->bytes = (uint32_t)(is_whole ? 4 * rng_below(&r, 1800) : 32 + 16 * rng_below(&r, 8));
+        call->bytes = (uint32_t)(is_whole ? 4 * rng_below(&r, 1800) : 32 + 16 * rng_below(&r, count <= 3 ? 128 : 8));
         if (count > 1 && rng_below(&r, 10) == 0) w.dissenter[n] = (uint32_t)rng_below(&r, count);
     }
 }
@@ -305,6 +329,8 @@ static void all_get_the_results_of_a_member_that_leaves(void **state)
             assert_int_equal(chunk_pipeline_state(w.members[m].machine)->finished, last);
         close_world();
     }
+    for (uint32_t kind = CHUNK_ALL_REDUCE; kind < CHUNK_KINDS; kind++)
+        assert_true(packed_kinds >> kind & 1 || kind == CHUNK_SMALL_REDUCE);
 }
 
 static void a_crash_ends_all_without_a_wrong_result(void **state)
