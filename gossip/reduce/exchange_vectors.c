@@ -48,6 +48,7 @@ FUSED bool add_bf16_step(const struct vector_sum *s, uint64_t first)
 {
     f32x8 sums[VECTORS], next[VECTORS];
     i64x4 unfit = {0};
+    __builtin_prefetch(s->out + (2 * first << s->writes_heads) + AHEAD_BYTES);
     load_bf16_step(&s->addends[0], first, sums);
     for (uint32_t k = 1; k < s->count; k++) {
         load_bf16_step(&s->addends[k], first, next);
@@ -78,6 +79,7 @@ FUSED bool add_f32_step(const struct vector_sum *s, uint64_t first)
 {
     f64x4 sums[VECTORS], next[VECTORS];
     i64x4 unfit = {0};
+    __builtin_prefetch(s->out + (4 * first << s->writes_heads) + AHEAD_BYTES);
     load_f32_step(&s->addends[0], first, sums);
     for (uint32_t k = 1; k < s->count; k++) {
         load_f32_step(&s->addends[k], first, next);

@@ -14,9 +14,9 @@ enum { CHUNKS = 40, EVENTS_MAX = 2000000, NOBODY = PIPELINE_MEMBERS_MAX };
 struct member {
     struct chunk_pipeline *machine;
     uint8_t *memory;
-    uint64_t sent[PIPELINE_MEMBERS_MAX];  // bytes, by receiver
-    uint64_t busy_us;                     // its connection sends until then
-    uint64_t leaves_after;                // so many chunks
+    uint64_t sent[PIPELINE_MEMBERS_MAX];                              // bytes, by receiver
+    uint64_t busy_us;                                                 // its connection sends until then
+    uint64_t leaves_after;                                            // so many chunks
     struct segment_task *tasks[CHUNK_WINDOW * PIPELINE_MEMBERS_MAX];  // offloaded
     uint32_t task_count;
 };
