@@ -49,7 +49,9 @@ static struct worker *choose_adder(const struct group_pipeline *q)
 
 bool adders_take(struct group_pipeline *q, struct segment_task *task)
 {
-    if (q->all->is_stopping) return false;
+    // The task of one program is short, and without a spare core its way to a thread and back only adds to it.
+    const bool gains = q->program_count > 1 || adders_cores(q->all) > 1;
+    if (!gains || q->all->is_stopping) return false;
     struct worker *adder = choose_adder(q);
     if (!adder->started && worker_start(adder, "adder", &q->all->parts->rt->inbox, NULL, NULL, NULL)) return false;
     struct adder_job *own = malloc(sizeof *own);

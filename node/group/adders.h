@@ -5,7 +5,7 @@
 
 #include "node/group/pipelines.h"
 
-// Takes a task, and completes it on the loop later. False: there is no thread or memory for it.
+// Takes a task, and completes it on the loop later. False: the loop should run it.
 bool adders_take(struct group_pipeline *q, struct segment_task *task);
 // The cores that they can count on, beside those that encrypt.
 uint32_t adders_cores(const struct groups *all);

@@ -24,7 +24,7 @@ _Static_assert((int)PIPELINE_MEMBERS_MAX == (int)RUN_MEMBERS_MAX && (int)CHUNK_P
 
 enum {
     BUSY_LOOK_MS = 50,           // between two looks at the group and its members, while somebody waits
-    OFFLOADED_LEAST = 96 << 10,  // bytes of a task, below which waking another thread costs more
+    OFFLOADED_LEAST = 64 << 10,  // bytes of a task, below which waking another thread costs more
     POOL_KEPT = 32 << 20,
     LINGER_MS = 600000,  // after which a stopped pipeline gives up even a member that it has a link to
 };

@@ -2,9 +2,8 @@
 
 enum {
     MEASURED_BYTES = 16 << 20,
-    // Bytes that a core of a 2 GHz Skylake packs and unpacks in a millisecond.
-    CODED_WIDE = 1400000,
-    CODED_NARROW = 900000,
+    // Bytes that a core of a 2 GHz Skylake packs and unpacks in a millisecond, by perf in a peer's all-reduces.
+    CODED_PER_MS = 1500000,
     SLOW_PERMILLE = 50,  // where so small a saving pays, packing in vain costs next to nothing
     TRIAL_CHUNKS = 16,
 };
@@ -24,8 +23,8 @@ void packing_gauge_note_saving(struct packing_gauge *g, uint64_t plain_bytes, ui
     g->saved_permille = (g->saved_permille + 1000 * (plain_bytes - packed_bytes) / plain_bytes) / 2;
 }
 
-bool packing_gauge_pays(const struct packing_gauge *g, uint64_t index, uint32_t width, uint32_t cores)
+bool packing_gauge_pays(const struct packing_gauge *g, uint64_t index, uint32_t cores)
 {
-    const uint64_t needed_permille = 1000 * g->bytes_per_ms / (width == 2 ? CODED_NARROW : CODED_WIDE) / cores;
+    const uint64_t needed_permille = 1000 * g->bytes_per_ms / CODED_PER_MS / cores;
     return needed_permille < SLOW_PERMILLE || g->saved_permille >= needed_permille || index % TRIAL_CHUNKS == 0;
 }

@@ -19,6 +19,6 @@ struct packing_gauge {
 void packing_gauge_note_time(struct packing_gauge *g, bool is_busy, uint64_t now_ms);
 void packing_gauge_note_saving(struct packing_gauge *g, uint64_t plain_bytes, uint64_t packed_bytes);
 // Decides for the chunk `index` of an operation. Some chunks are always packed, which shows when the data changes.
-bool packing_gauge_pays(const struct packing_gauge *g, uint64_t index, uint32_t width, uint32_t cores);
+bool packing_gauge_pays(const struct packing_gauge *g, uint64_t index, uint32_t cores);
 
 #endif

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/reduce/exchange.h"
+#include "gossip/reduce/float_pack.h"
 #include "gossip/reduce/pipeline/packing_gauge.h"
 #include "gossip/reduce/pipeline/segment_task.h"
 
@@ -287,7 +287,6 @@ static struct segment_task *make_task(struct chunk_pipeline *p, struct pipeline_
     const uint64_t bit = PIPELINE_MEMBER(j);
     const bool rises = c->rising & bit, is_top = c->segments[j].parent == p->options.self;
     const bool may_pack = p->packing_cores && !p->options.memory[CHUNK_PLAIN_AT];
-    const uint32_t width = exchange_element_bytes(c->call.type);
     struct segment_task *t = malloc(sizeof *t);
     if (!t) return NULL;
     *t = (struct segment_task){.options = &p->options,
@@ -301,7 +300,7 @@ static struct segment_task *make_task(struct chunk_pipeline *p, struct pipeline_
                                .rises = rises,
                                .falls = c->falling & bit && (is_top || !rises),
                                .packs_vectors =
-                                   may_pack && packing_gauge_pays(&p->gauge, c->call.index, width, p->packing_cores),
+                                   may_pack && packing_gauge_pays(&p->gauge, c->call.index, p->packing_cores),
                                .packs_partial_sums = may_pack};
     c->arrivals[j].first = NULL;
     c->running |= bit;
@@ -314,7 +313,8 @@ static uint64_t cost_of(const struct segment_task *t)
 {
     const bool only_sends = !t->arrivals && t->programs == 1 && !t->packs_vectors;
     uint64_t bytes = 0;
-    for (const struct chunk_arrival *a = t->arrivals; a; a = a->next) bytes += a->content.data.size;
+    for (const struct chunk_arrival *a = t->arrivals; a; a = a->next)
+        bytes += a->content.what >= ROUTE_PACKED_ADDEND ? float_unpacked_size(a->content.data) : a->content.data.size;
     if (only_sends || (t->arrivals && !t->rises)) return bytes;
     if (t->call.kind != CHUNK_EXCHANGE) return bytes + (uint64_t)t->programs * t->segment.bytes;
     // The cells of an exchange have room for the largest size.

@@ -95,7 +95,7 @@ static bool pays(uint64_t mbit, uint64_t percent, uint64_t index, uint32_t cores
     g.sent_bytes = mbit * 125000;
     packing_gauge_note_time(&g, false, 61000);
     for (int i = 0; i < 8; i++) packing_gauge_note_saving(&g, 100, percent);
-    return packing_gauge_pays(&g, index, 4, cores);
+    return packing_gauge_pays(&g, index, cores);
 }
 
 static void a_fast_connection_needs_a_large_saving(void **state)
