@@ -32,7 +32,8 @@ enum {
     SUSTAINED_PERIODS = 8,         // with a delay, over which the sustained rate falls
     STEADY_PERCENT = 120,          // of that rate without a delay ..
     STEADY_PERCENT_US = 600,       // .. and one less for each such delay, ..
-    STANDING_PERCENT_US = 100000,  // .. and for each such time that it has lasted
+    STANDING_PERCENT_US = 100000,  // .. and for each such time that it has lasted, ..
+    STANDING_US = 2500000,         // .. up to this one
 };
 #define SECOND_US 1000000ull
 
@@ -169,9 +170,10 @@ static void keep_steady(struct pace *p, uint64_t delay_us, const struct pace_sam
 {
     const uint64_t queued_us = delay_us > LOW_US ? s->now_us - p->crowded_us : 0;
     // The queue must empty now and then, or it would pass for a part of the path.
-    const uint64_t cut = delay_us / STEADY_PERCENT_US + queued_us / STANDING_PERCENT_US;
+    const uint64_t cut =
+        delay_us / STEADY_PERCENT_US + (queued_us < STANDING_US ? queued_us : STANDING_US) / STANDING_PERCENT_US;
     const uint64_t percent = cut < STEADY_PERCENT - FULL_PERCENT ? STEADY_PERCENT - cut : FULL_PERCENT;
-    p->rate = most(p->sustained * percent / 100, LEAST);
+    p->rate = most(p->sustained * percent / 100, most(p->most / LEAST_PART, LEAST));
     p->most = most(p->most, p->sustained);
     if (delay_us > LOW_US) enter(p, PACE_STATE_STEADY, s->now_us);
     if (delay_us > FULL_US && queued_us > PERIOD_US && !p->period.had_room)
