@@ -1,9 +1,9 @@
-"""A mounted folder between two hosts at 1 Gbit/s: starts, fences, epochs over small files, and a large file. Needs root.
+"""A mounted folder between two hosts at 1 Gbit/s: starts, fences, small files and a large one. Needs root.
 
-Rank 0 idles on the starter, and rank 1 measures in the lender's sandbox, without PyTorch. An epoch opens and reads every
-file once, in shuffled order; the first one counts from the command's start, less an empty job's time. tar sends the same
-files through a socket, and unpacks them. The line's rate is that of plain TCP. Memory is the peak of the mount's client
-and server together."""
+Rank 0 idles on the starter, and rank 1 measures in the lender's sandbox, without PyTorch. An epoch opens and reads
+every file once, in shuffled order; the first one counts from the command's start, less an empty job's time. tar sends
+the same files through a socket, and unpacks them. The line's rate is that of plain TCP. Memory is the peak of the
+mount's client and server together."""
 import argparse
 import contextlib
 import os
@@ -77,7 +77,8 @@ class Hosts:
         return int(subprocess.check_output(self._on(2, "cat", "/sys/class/net/eth0/statistics/rx_bytes")))
 
     def time_pipe(self, sender: list[str], receiver: list[str]) -> float:
-        with subprocess.Popen(self._on(2, sys.executable, "-c", CONNECTED, "2", *receiver), stdout=subprocess.PIPE) as end:
+        listener = self._on(2, sys.executable, "-c", CONNECTED, "2", *receiver)
+        with subprocess.Popen(listener, stdout=subprocess.PIPE) as end:
             assert end.stdout
             end.stdout.readline()
             began = time.monotonic()
@@ -88,12 +89,14 @@ class Hosts:
         total = 0
         for process in subprocess.getoutput("pgrep -x mycel-folder; pgrep -f 'mycel folder-serve[r]'").split():
             with contextlib.suppress(OSError):
-                total += sum(map(int, re.findall(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{process}/status").read_text())))
+                status = pathlib.Path(f"/proc/{process}/status").read_text()
+                total += sum(map(int, re.findall(r"VmHWM:\s*(\d+)", status)))
         self.peak_bytes = max(self.peak_bytes, total << 10)
 
     def time_job(self, *works: str, flags: tuple[str, ...] = ()) -> list[float]:
         """The seconds of the whole job, and then of each work."""
-        job = Job(self._world, self._starter, self._python, "--trust", "ben", "--mount", ".", *flags, self._script, *works)
+        job = Job(self._world, self._starter, self._python, "--trust", "ben", "--mount", ".", *flags,
+                  self._script, *works)
         began, self.peak_bytes = time.monotonic(), 0
         while job.process.poll() is None:
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -113,7 +116,8 @@ def measure_small_files(world: World, hosts: Hosts, count: int) -> None:
             file.truncate(10**10)
     hand_over(world, str(hosts.project))
     os.sync()
-    print_row(f"a job beside {count:,} files and 100 GB", f"{hosts.time_job()[0]:.1f} s", f"{empty:.1f} s in an empty folder")
+    print_row(f"a job beside {count:,} files and 100 GB", f"{hosts.time_job()[0]:.1f} s",
+              f"{empty:.1f} s in an empty folder")
     print_row("a fence while no file changes", f"{hosts.time_job('fences')[1] * 100:.0f} µs", "")
     os.mkdir(world.path("unpacked"))
     tar = hosts.time_pipe(["tar", "c", "data"], ["tar", "x", "-C", world.path("unpacked")])
@@ -125,7 +129,8 @@ def measure_small_files(world: World, hosts: Hosts, count: int) -> None:
     before = hosts.count_received()
     _, first, later = hosts.time_job("epoch", "epoch")
     received = f"{(hosts.count_received() - before) / 1e6:,.0f} of {count * FILE_BYTES / 1e6:,.0f} MB travel"
-    print_row("the next job at 20 ms: first, later epoch", f"{count / first:,.0f}, {count / later:,.0f} files/s", received)
+    print_row("the next job at 20 ms: first, later epoch", f"{count / first:,.0f}, {count / later:,.0f} files/s",
+              received)
     hosts.lab.run("lab", "hosts", "delay", "none")
 
 

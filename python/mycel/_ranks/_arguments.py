@@ -164,7 +164,8 @@ def _check(options: Options) -> None:
     is_found = shutil.which(options.script) if options.no_python else options.module or os.path.exists(options.script)
     may_be_on_lender = options.runs_once and "/" not in options.script
     if options.runs_once and not is_found and os.path.isfile(options.script):
-        raise UsageError(f"{options.script} isn't an executable on PATH: name its interpreter, or its path after chmod +x")
+        raise UsageError(f"{options.script} isn't an executable on PATH: "
+                         "name its interpreter, or its path after chmod +x")
     if not is_found and not may_be_on_lender:
         raise UsageError(f"{'program' if options.no_python else 'script'} {options.script} not found")
     for path in options.outputs:

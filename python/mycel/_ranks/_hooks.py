@@ -118,7 +118,7 @@ def _change_trainer(module: ModuleType) -> None:
         names_checkpoint = isinstance(resumed, str | os.PathLike) and resumed
         if names_checkpoint and not _rank.is_common(str(resumed), "mounted", "output", "read"):
             _rank.refuse(f"the Trainer would resume from {resumed}, which only one host has: "
-                         f"add --output {os.path.dirname(resumed) or resumed}, or --mount")
+                         f"add --output {os.path.dirname(str(resumed)) or resumed}, or --mount")
         return call()
 
     if _rank.HOSTS > 1:

@@ -16,7 +16,7 @@ SIZE = int(os.environ.get("MYCEL_RANKS_LAUNCH_SIZE", 0))
 
 
 def _launch(count: int, words: list[str], **options: object) -> int:
-    """Returns the launch's exit status. The ranks' output becomes this process's, which a script may have redirected."""
+    """Returns its exit status. The ranks' output becomes this process's, which a script may have redirected."""
     request = {"count": count, "words": words, "folder": os.getcwd(), "variables": dict(os.environ),
                "python": sys.executable, **options}
     sys.stdout.flush()
@@ -40,7 +40,7 @@ def _launch_for_pytorch(_call: Call, given: Given) -> dict[int, None]:
     nodes = min(config.max_nodes, max(SIZE // config.nproc_per_node, config.min_nodes))
     count = nodes * config.nproc_per_node
     if getattr(config.logs_specs, "_redirects", 0) or getattr(config.logs_specs, "_tee", 0):
-        _rank.warn("on several hosts, the launcher's --redirects and --tee write no files, and all ranks' output is shown")
+        _rank.warn("on several hosts, the launcher's --redirects and --tee write no files, and hide no output")
     for restart in range(config.max_restarts + 1):
         if not _launch(count, [program, *arguments], is_virtual=getattr(config, "virtual_local_rank", False),
                        restart=restart):

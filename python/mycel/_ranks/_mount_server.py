@@ -71,7 +71,8 @@ def _describe(notice: Notice) -> str:
             return (f"warning: several hosts have saved different versions of {path} at once. The lowest rank's stays, "
                     f"and {member}'s {_describe_copy(notice)}")
         case Kind.UNPUBLISHED:
-            return f"{member}'s version of {path} may be incomplete, so it hasn't taken that path. It {_describe_copy(notice)}"
+            return (f"{member}'s version of {path} may be incomplete, so it hasn't taken that path. "
+                    f"It {_describe_copy(notice)}")
         case Kind.NOT_SAVED:
             return f"{member}'s file {path} can't be saved on this machine: {cause}"
         case Kind.NOT_LISTED if notice.error == errno.ENOSPC:

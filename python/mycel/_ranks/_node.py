@@ -62,7 +62,8 @@ class Node:
     def _worker_words(self) -> list[str]:
         words = [WORKER_WORD, _survey.reach_of(self._options)]
         if self._options.mounts:
-            words = [MOUNTED_WORKER_WORD, words[1], "\n".join(self._options.mounts.select_points(not self.host.lent_cause))]
+            points = self._options.mounts.select_points(not self.host.lent_cause)
+            words = [MOUNTED_WORKER_WORD, words[1], "\n".join(points)]
         if self._options.runs_once and not self.host.lent_cause:
             words.append(ANY_PYTHON)
         elif self._job.mesh._roster.is_own_machine():
@@ -198,14 +199,17 @@ class Node:
         relayed = _console.logged_streams(self._options, 0) if self.host.is_local else STDOUT | STDERR
         self.line.tell("start_command", words=self._command(), variables=variables, relayed=relayed)
 
-    def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int, **launch: object) -> None:
+    def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int,
+                       launch: dict[str, Any]) -> None:
         """The ranks of a command's launcher. The agent sees only the job's GPUs."""
         variables = self._variables(job_id, nodes)
         variables["MYCEL_RANKS_LAUNCHED"] = "1"
         variables.pop("OMP_NUM_THREADS", None)  # The launcher has set it.
-        variables |= {"TORCHELASTIC_RESTART_COUNT": str(self._job.restarts + restart), "LOCAL_SIZE": str(len(self.ranks)),
-                      "CROSS_RANK": str(self.number), "CROSS_SIZE": str(len(nodes))}  # the last three for DeepSpeed
-        self.line.tell("start", words=words, variables=variables, ranks=[(rank, STDOUT | STDERR) for rank in self.ranks],
+        variables["TORCHELASTIC_RESTART_COUNT"] = str(self._job.restarts + restart)
+        for_deepspeed = {"LOCAL_SIZE": len(self.ranks), "CROSS_RANK": self.number, "CROSS_SIZE": len(nodes)}
+        variables |= {name: str(value) for name, value in for_deepspeed.items()}
+        self.line.tell("start", words=words, variables=variables,
+                       ranks=[(rank, STDOUT | STDERR) for rank in self.ranks],
                        cards=[(index, card.pci) for index, card in enumerate(self._cards)],
                        folders=self._common_folders(nodes), **launch)
 

@@ -172,10 +172,10 @@ class CommandPayload(Payload):
         if options.nnodes[1] > 1:
             os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))
         if not self.mounts.holds("."):
-            self.warnings.append(f"warning: other hosts don't see {os.getcwd()}, since your home and the system's folders "
-                                 "aren't mounted unasked. Start the job in a project's folder, or add --mount")
+            self.warnings.append(f"warning: other hosts don't see {os.getcwd()}, since your home and the system's "
+                                 "folders aren't mounted unasked. Start the job in a project's folder, or add --mount")
         if withheld := [name for name in _environment.list_secret_variables() if name not in dict(options.reach.env)]:
-            self.warnings.append(f"note: other hosts get your variables, but for {', '.join(withheld)}; --env passes one")
+            self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret")
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
         variables = _environment.collect_variables(with_environment) | dict(self._options.reach.env)

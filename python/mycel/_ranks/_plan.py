@@ -193,7 +193,8 @@ def _describe_environment(host: Host) -> str:
 
 def describe_place(host: Host) -> str:
     """The place that a command has got."""
-    gpus = ", ".join(f"{count} x {name}" for name, count in collections.Counter(card.name for card in host.cards).items())
+    models = collections.Counter(card.name for card in host.cards)
+    gpus = ", ".join(f"{count} x {name}" for name, count in models.items())
     return f"{host.name}, with {gpus or counted(host.cpus, 'processor')}, {_describe_environment(host)}"
 
 

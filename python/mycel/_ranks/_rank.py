@@ -71,7 +71,7 @@ def log(text: str) -> None:
 
 @functools.cache
 def folders() -> dict[str, list[str]]:
-    """The paths that all hosts have: the "mounted", the "output", those lent to be "written", and those to be "read"."""
+    """The paths that all hosts have: the "mounted", the "output", and those to be "written" or "read"."""
     return dict(json.loads(FOLDERS))
 
 

@@ -1,7 +1,7 @@
 """An attempt of `mycel job run`. Its command runs once, on the first host. On several hosts, each of its *launches*
 starts ranks on all of them, and the places outlast the launch.
 
-    command --launch--> its agent --> here: a fence on all hosts -> start the ranks -> their end -> a fence -> the status
+    command --launch--> its agent --> here: a fence on all hosts -> start the ranks -> their end -> a fence -> status
 
 Invariants
   1. One launch runs at a time, and its launcher decides the number of its ranks.
@@ -32,8 +32,9 @@ from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
 UNLAUNCHED_SECONDS = 60
-NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, torch.distributed.launch, "
-             "accelerate launch and deepspeed span hosts, unless a script overwrites PYTHONPATH before them")
+NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, "
+             "torch.distributed.launch, accelerate launch and deepspeed span hosts, unless a script overwrites "
+             "PYTHONPATH before them")
 
 
 def divide_ranks(count: int, limits: list[int]) -> list[int]:
@@ -97,8 +98,10 @@ class CommandAttempt(Attempt):
     # ---- the agents' messages ----
 
     def _handlers(self, node: Node) -> Handlers:
-        own = {"launch": self._on_launch, "launcher_gone": self._end_launch} if node is self._nodes[0] else {}
-        return {**super()._handlers(node), **own}
+        handlers = dict(super()._handlers(node))
+        if node is self._nodes[0]:
+            handlers["launch"], handlers["launcher_gone"] = self._on_launch, self._end_launch
+        return handlers
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         if local_rank == COMMAND:
@@ -180,7 +183,8 @@ class CommandAttempt(Attempt):
             node.ranks = range(first, first + share)
             first += share
         working = [node for node in self._nodes if node.ranks]
-        say(f"launching {counted(count, 'rank')}: " + ", ".join(f"{len(one.ranks)} on {one.host.name}" for one in working))
+        shares = ", ".join(f"{len(node.ranks)} on {node.host.name}" for node in working)
+        say(f"launching {counted(count, 'rank')}: {shares}")
 
         self._launch_status = asyncio.get_running_loop().create_future()
         self._has_launched, self._has_joined, self._keys = True, False, Keys()
@@ -189,8 +193,9 @@ class CommandAttempt(Attempt):
         await self._begin_epoch()
         if self._outcome.done():
             return {"status": 1}
+        launch = {"folder": folder, "exports": exports, "is_virtual": is_virtual}
         for node in working:
-            node.start_launched(self.id, working, words, restart, folder=folder, exports=exports, is_virtual=is_virtual)
+            node.start_launched(self.id, working, words, restart, launch)
         status = await self._launch_status
         if self._failed_node and not self._outcome.done():
             await self._let_others_run_on(self._failed_node)

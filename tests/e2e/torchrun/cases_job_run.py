@@ -15,7 +15,7 @@ from support.rank_jobs import EXAMPLE, Job, copy, hand_over, losses, mesh, mesh_
 
 COVERS = ("folder", "python")
 MAIN_CASES = ("commands_run_once_in_their_project",)
-GATE_CASES = ("launchers_span_hosts", "commands_that_stay_apart_fail")
+GATE_CASES = ("launchers_span_hosts",)
 PLACE = 'echo "place $RANK/$WORLD_SIZE $LOCAL_RANK $(basename "$PWD") $EXPORTED $(cat before)"; touch "after-$RANK"'
 
 
@@ -34,6 +34,7 @@ def read(world: World, name: str) -> str:
 
 @case
 def commands_run_once_in_their_project(world: World) -> None:
+    """On a lender, in the user's environment, without PyTorch or secrets. Their status is the job's."""
     start, own = begin(world, stand_in(world)), stand_in(world, "own")
     shutil.rmtree(next(pathlib.Path(own).glob("lib/*/site-packages/torch")))
     write(world, "data", "text")
@@ -71,6 +72,7 @@ def commands_keep_their_bytes_without_a_project(world: World) -> None:
 
 @case
 def unsuited_environments_give_way_to_lent_ones(world: World) -> None:
+    """The lender tries the user's Python, and the job says why it takes another."""
     lent = stand_in(world)
     start, own = begin(world, lent), stand_in(world, "own")
     # As if it needed a library that only the starter has.
@@ -106,6 +108,7 @@ def launchers_span_hosts(world: World) -> None:
 
 @case
 def commands_that_stay_apart_fail(world: World) -> None:
+    """Without a launcher, or with samples by the local rank. A launcher inside of a rank gets a warning."""
     python = real_torch(world)
     start = begin(world, python)
     start("--nnodes", "2", "--", "true").ends(1, "never called a launcher")
@@ -113,13 +116,15 @@ def commands_that_stay_apart_fail(world: World) -> None:
         import os, torch
         torch.distributed.init_process_group("gloo")
         torch.utils.data.DistributedSampler(range(8), num_replicas=2, rank=int(os.environ["LOCAL_RANK"]))""")
-    start("--nnodes", "2", "--", "sh", "-c", "torchrun --nproc-per-node 2 sample.py; true").ends(2, "DistributedSampler")
+    job = start("--nnodes", "2", "--", "sh", "-c", "torchrun --nproc-per-node 2 sample.py; true")
+    job.ends(2, "DistributedSampler")
     inner = "torchrun --standalone --local-addr 127.0.0.1 --no-python true".split()
     Job(world, world.peer("anna"), python, "--trust", "ben", "--no-python", *inner).says("mycel job run --gpus N")
 
 
 @case
 def launchers_count_the_jobs_gpus(world: World) -> None:
+    """Accelerate takes those of all hosts. More ranks than GPUs are refused, and fewer get a warning."""
     start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)
     write(world, "add.py", r"""
         import accelerate, os, torch
@@ -138,6 +143,7 @@ def launchers_count_the_jobs_gpus(world: World) -> None:
 
 @case
 def commands_open_only_their_gpus_at_the_starter(world: World) -> None:
+    """The other GPUs' device files can't be opened."""
     if os.geteuid():
         raise Skipped("only root can make device files")
     python = stand_in(world)

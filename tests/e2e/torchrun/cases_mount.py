@@ -23,7 +23,8 @@ from support.rank_jobs import (
 
 COVERS = ("folder", "python")
 MAIN_CASES = ("mounted_projects_are_read_and_written",)
-GATE_CASES = ("mounted_operations_equal_one_disk", "mounted_saves_never_tear", "mounted_libraries_leave_torchruns_files")
+GATE_CASES = ("mounted_operations_equal_one_disk", "mounted_saves_never_tear",
+              "mounted_libraries_leave_torchruns_files")
 HERE = pathlib.Path(__file__).parent
 
 
@@ -44,6 +45,7 @@ def read(world: World, name: str) -> str:
 
 @case
 def mounted_projects_are_read_and_written(world: World) -> None:
+    """A lender sees the project and Hugging Face's cache, but no secrets and nothing outside."""
     _, start = begin(world)
     hub = "../lab/anna/.cache/huggingface"
     for name in ("config.yaml", "data/a", ".env", "../elsewhere/b", f"{hub}/token", f"{hub}/hub/models--a--b/weights"):
@@ -69,18 +71,21 @@ def mounted_projects_are_read_and_written(world: World) -> None:
         print("has", Path(f"out/{1 - rank}").read_text())
         Path(f"last-{rank}").write_text("end")
         """))
-    job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None", "has of 0",
+    job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None",
+             "has of 0",
              "has of 1", "unpatched builtin_function_or_method", "can read, change and delete all in", "without tokens",
              f"add --mount {world.path('elsewhere')}", "ben may not open .env")
     equal(read(world, "last-1"), "end", "the file that came at the end")
     expect("copies" not in job.text and "mycel-kept" not in job.text, job.text)
     for flags, words in ((("--mount", "absent"), "is no folder"), (("--mount", "/usr"), "has its own files"),
-                         (("--mount", "~/.ssh"), "ssh's keys"), (("--mount", "data:ro", "--output", "data/o"), "read-only")):
+                         (("--mount", "~/.ssh"), "ssh's keys"),
+                         (("--mount", "data:ro", "--output", "data/o"), "read-only")):
         start(*flags, "script.py").ends(2, words)
 
 
 @case
 def mounted_operations_equal_one_disk(world: World) -> None:
+    """File operations on two hosts give the results of one disk."""
     _, start = begin(world, 3, mesh_on_hosts)
     copy(world, HERE / "file_operations_program.py")
     text = start(script(world, f"""
@@ -93,6 +98,7 @@ def mounted_operations_equal_one_disk(world: World) -> None:
 
 @case
 def mounted_appends_and_locks_span_hosts(world: World) -> None:
+    """No appended line and no locked update is lost."""
     _, start = begin(world, 3)
     write(world, "count", "0")
     start(script(world, """
@@ -126,6 +132,7 @@ def mounted_appends_and_locks_span_hosts(world: World) -> None:
 
 @case
 def mounted_saves_never_tear(world: World) -> None:
+    """A path has one whole version, also after a conflict or a failure."""
     peers, start = begin(world)
     start(script(world, """
         os.listdir()
@@ -161,6 +168,7 @@ def mounted_saves_never_tear(world: World) -> None:
 
 @case
 def mounted_full_disks_end_the_job(world: World) -> None:
+    """A write that the starter can't keep doesn't end with status 0."""
     _, start = begin(world)
     small = world.path("project/small")
     os.makedirs(small)
@@ -179,6 +187,7 @@ def mounted_full_disks_end_the_job(world: World) -> None:
 
 @case
 def mounted_files_never_seem_missing_without_the_server(world: World) -> None:
+    """A lost connection gives another error than a missing file."""
     _, start = begin(world)
     write(world, "unseen/file", "")
     job = start(script(world, """
@@ -194,18 +203,21 @@ def mounted_files_never_seem_missing_without_the_server(world: World) -> None:
 
 @case
 def mounted_jobs_leave_out_hosts_that_cannot_mount(world: World) -> None:
+    """The plan names their obstacles."""
     python = stand_in(world)
     allow_mounts(world, "600")
     peers = mesh(world, 2, python)
     world.env["MYCEL_FAULT"] = "level30"
     await_mesh([*peers, world.member("cleo", peers[0], *lends(python))])
     del world.env["MYCEL_FAULT"]
-    Job(world, peers[0], python, "--trust", "ben,cleo", "--mount", ".", script(world, "print('of', os.environ['WORLD_SIZE'])")).ends(
+    program = script(world, "print('of', os.environ['WORLD_SIZE'])")
+    Job(world, peers[0], python, "--trust", "ben,cleo", "--mount", ".", program).ends(
         0, "left out: ben may not open /dev/fuse (chmod 666", "--mount needs 1.7", "of 1")
 
 
 @case
 def mounted_libraries_leave_torchruns_files(world: World) -> None:
+    """Real libraries save through the mount as they do on one host."""
     python = real_torch(world)
     allow_mounts(world)
     peers = mesh_on_hosts(world, 2, python)
@@ -234,7 +246,8 @@ def mounted_libraries_leave_torchruns_files(world: World) -> None:
                 with kind(f"{kind.__name__}.lock"):
                     (out / "count").write_text((out / "count").read_text() + "x" if (out / "count").exists() else "x")
             dist.barrier()
-        rows = datasets.load_dataset("text", data_files="save.py", split="train").map(lambda row: {"n": len(row["text"])})
+        rows = datasets.load_dataset("text", data_files="save.py", split="train")
+        rows = rows.map(lambda row: {"n": len(row["text"])})
         rows.to_json(out / f"rows-{rank}.json")
         dist.destroy_process_group()
         """).name
