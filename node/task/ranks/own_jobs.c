@@ -89,6 +89,12 @@ void verb_ranks_register(void *own, struct session *s)
 {
     struct ranks *all = own;
     char id[JOB_ID_DIGITS + 1];
+    // Ranks get no session once three quarters are in use.
+    const uint32_t most = s->server->pools[SESSION_PROGRAMS].most / 8 * 5;
+    if (s->server->pools[SESSION_PROGRAMS].count > most) {
+        session_fail(s, CORE_ERR_LIMIT, "wait until some have ended", "this peer has %u jobs and programs", most);
+        return;
+    }
     struct registered_job *j = malloc(sizeof *j);
     if (!j) {
         session_fail(s, CORE_ERR_NO_MEMORY, "close other programs", "the peer is out of memory");
