@@ -265,8 +265,8 @@ void links_set_incarnation(struct links *links, uint64_t incarnation);
 bool links_is_up(const struct links *links, const struct core_id *id);
 
 // A pinned link outlasts a network drop. Where another link closes as silent or slow, it is *stalled*, for
-// LINKS_PATIENCE_MS at most: it keeps its messages, and TCP delivers them later. Both ends must pin it. Only a link that
-// is up can be pinned, and the pin ends with it.
+// LINKS_PATIENCE_MS at most: it keeps its messages, and TCP delivers them later. Both ends must pin it. Only a link
+// that is up can be pinned, and the pin ends with it.
 enum { LINKS_PATIENCE_MS = 180000 };
 void links_pin(struct links *links, const struct core_id *id);
 void links_unpin_all(struct links *links);
