@@ -35,9 +35,11 @@ def gradient_sum(precision: str, turn: int, group: dist.ProcessGroup) -> Callabl
 
 
 def training_step(name: str, group: dist.ProcessGroup) -> Callable[[], object]:
-    """Four square layers with COUNT weights together, on 32 rows."""
+    """Four square layers with COUNT weights together, on 32 rows. Under autocast it takes 2, since a processor
+    without bf16 would be the limit, and not the connection."""
     width = int((COUNT / 4) ** 0.5)
-    model, rows = nn.Sequential(*(nn.Linear(width, width) for _ in range(4))), torch.randn(32, width)
+    model = nn.Sequential(*(nn.Linear(width, width) for _ in range(4)))
+    rows = torch.randn(2 if name.endswith("autocast") else 32, width)
     if name.startswith("FSDP2"):
         for part in (*model, model):
             fully_shard(part, mesh=DeviceMesh.from_group(group, "cpu"))

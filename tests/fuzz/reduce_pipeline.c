@@ -7,7 +7,7 @@
 #include "gossip/reduce/exchange.h"
 #include "gossip/reduce/pipeline/pipeline.h"
 
-enum { MEMBERS = 3, PROGRAMS = 2, BYTES = 1600, USED = MEMBERS * PROGRAMS * BYTES, TURNS = 4 };
+enum { MEMBERS = 3, PROGRAMS = 2, BYTES = 640, USED = MEMBERS * PROGRAMS * BYTES, TURNS = 4 };
 
 static struct chunk_pipeline *members[MEMBERS];
 static struct reader in;
@@ -33,7 +33,7 @@ static void drop(void *holder)
 
 static bool deliver(void *context, uint32_t to, struct message *m, void *held)
 {
-    static uint8_t spoiled[1 << 19];
+    static uint8_t spoiled[1 << 18];
     struct message_group_chunk *c = &m->group_chunk;
     uint64_t *fields[] = {&c->what, &c->serial, &c->pass, &c->received, &c->chunk, &c->segment};
     const uint8_t how = read_u8(&in) % 64;
@@ -70,7 +70,7 @@ static void begin_chunk(struct chunk_pipeline *p, uint8_t *memory, const struct 
     if (s->begun >= s->limit || s->begun == s->finished + CHUNK_WINDOW) return;
     for (uint32_t k = 0; k < PROGRAMS; k++) {
         uint8_t *input = memset(memory + chunk_input_at(PROGRAMS, s->begun, k), 0x3d + (int)k, USED);
-        for (size_t at = 0; at < USED; at += BYTES) memcpy(input + at, &(uint32_t){BYTES / 2}, sizeof(uint32_t));
+        for (size_t at = 0; at < USED; at += BYTES) memcpy(input + at, &(uint32_t){BYTES - 32}, sizeof(uint32_t));
         (void)input_spoil(&in, input, USED, USED);
     }
     chunk_pipeline_begin(p, call);
