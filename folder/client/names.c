@@ -54,6 +54,9 @@ int folder_need_child(struct folder_client *c, struct folder_call *call, struct 
 
 int folder_call_lookup(struct folder_client *c, struct folder_call *call)
 {
+    // Libraries that log the project's commit expect that it may be missing, but not that it is forbidden.
+    const bool is_hidden_repository = call->node->entry.flags & ENTRY_DENIED && strcmp(call->node->name, ".git") == 0;
+    if (is_hidden_repository) return ENOENT;
     const int result = folder_need_child(c, call, call->node, call->name, &call->found);
     if (result) return result;
     return call->found ? folder_need_attributes(c, call, call->found) : ENOENT;

@@ -57,9 +57,10 @@ def _list_root_files() -> Iterator[str]:
     if _launch_paths.PRIVATE_ROOT not in os.environ or not os.path.exists("/proc/self/mounts"):
         return
     points = (row.split()[1] for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines())
-    mounts = {os.fsdecode(point.decode("unicode_escape").encode("latin-1")) for point in points}
+    skipped = {os.fsdecode(point.decode("unicode_escape").encode("latin-1")) for point in points}
+    skipped.add("/var/cache")  # It has no results, and fontconfig fills it for each plot.
     for folder, folders, leaves in os.walk("/"):
-        folders[:] = [name for name in folders if os.path.join(folder, name) not in mounts]
+        folders[:] = [name for name in folders if os.path.join(folder, name) not in skipped]
         yield from (path for leaf in leaves if not os.path.islink(path := os.path.join(folder, leaf)))
 
 

@@ -36,6 +36,8 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
     if module := re.search(r"No module named '([\w.]+)'", message):
         yield (f"{member} lacks the module {module[1]}. If it is yours, add --send or --mount with its folder; "
                "else its owner must install it in the environment of --lend-python")
+    elif payload.mounts and re.search(r"not a git repository|InvalidGitRepositoryError|Command '\['git'", message):
+        yield f"{member} doesn't see your Git repository. --mount .git:ro shows it, with its history and settings"
     elif path := next(filter(payload.lacks, words), None):
         yield f"{member} lacks {shorten(path)}: add {name_flags(shorten(path))}"
     elif OFFLINE.search(text):

@@ -30,11 +30,11 @@ static void make_folder(const char *name)
 
 static void secrets_stay_hidden_through_links_and_renames(void **state)
 {
-    static const char *const hidden[] = {".env", "twin", "behind", "copied-key", ".git/config", ".local/state/mycel/x"};
+    static const char *const hidden[] = {".env", "twin", "behind", "copied-key", ".aws/config", ".local/state/mycel/x"};
     char key[200];
     struct opened f;
     snprintf(key, sizeof key, "mycel key v1\nseed %0150d\n", 7);
-    for (const char *const *name = (const char *const[]){".git", ".local", ".local/state", ".local/state/mycel", NULL};
+    for (const char *const *name = (const char *const[]){".aws", ".local", ".local/state", ".local/state/mycel", NULL};
          *name; name++)
         make_folder(*name);
     for (size_t i = 0; i < 6; i++)
@@ -49,7 +49,7 @@ static void secrets_stay_hidden_through_links_and_renames(void **state)
         assert_int_equal(change_name(ben, removal, hidden[i], NULL), EACCES);
     }
     assert_int_equal(change_name(ben, renaming, ".local", "open"), EBUSY);
-    expect(rename(join(world.project, ".git"), join(world.project, "moved")) == 0 && collective());
+    expect(rename(join(world.project, ".aws"), join(world.project, "moved")) == 0 && collective());
     assert_int_equal(open_file(ben, "moved/config", O_RDONLY, &f), EACCES);
 }
 
