@@ -106,7 +106,7 @@ static void set_kernel_rate(int fd, struct bulk_line *line, uint64_t rate)
 }
 
 // The rate that the delay allows, 0 where nothing is on its way.
-static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint32_t connections, uint64_t now_us)
+static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint64_t now_us)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof info;
@@ -123,8 +123,7 @@ static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint32_
                                   .rtt_us = info.tcpi_rtt,
                                   .least_us = info.tcpi_min_rtt,
                                   .waits = waits,
-                                  .was_idle = was_idle,
-                                  .connections = connections};
+                                  .was_idle = was_idle};
     return pace_step(&line->pace, &s);
 }
 
@@ -147,15 +146,6 @@ static void pace_line(struct shared_lines *all, uint64_t budget, int fd, struct 
     all->rates[all->count++] = rate;
 }
 
-// With the mutex.
-static uint32_t count_paced_channels(const struct bulk *b, uint64_t now_us)
-{
-    uint32_t count = 0;
-    for (const struct bulk_channel *channel = b->channels; channel; channel = channel->next)
-        count += channel->tx_has && now_us < channel->line.pace.stepped_us + PACE_LATELY_US;
-    return count;
-}
-
 int bulk_line_step(struct bulk *b)
 {
     const uint64_t now_us = clock_us(), budget = b->options.upload;
@@ -163,11 +153,9 @@ int bulk_line_step(struct bulk *b)
     struct shared_lines all = {0};
     bool busy = false;
     pthread_mutex_lock(&b->mutex);
-    const uint32_t connections = count_paced_channels(b, now_us);
     for (struct bulk_channel *channel = b->channels; channel; channel = channel->next) {
         if (!channel->tx_has || !channel->line.outside) continue;
-        const uint64_t rate =
-            measure_rate(channel->fd, &channel->line, channel->item || channel->first, connections, now_us);
+        const uint64_t rate = measure_rate(channel->fd, &channel->line, channel->item || channel->first, now_us);
         busy = busy || rate;
         pace_line(&all, budget, channel->fd, &channel->line, rate);
     }
@@ -178,7 +166,7 @@ int bulk_line_step(struct bulk *b)
             g->fd = -1;
             continue;
         }
-        const uint64_t rate = measure_rate(g->fd, &g->line, false, 1, now_us);
+        const uint64_t rate = measure_rate(g->fd, &g->line, false, now_us);
         busy = true;
         if (rate) g->used_us = now_us;
         pace_line(&all, budget, g->fd, &g->line, rate);
