@@ -22,7 +22,7 @@ def is_system(path: str) -> bool:
     return path in SYSTEM_PARENTS or any(is_within(path, folder) for folder in SYSTEM_FOLDERS)
 
 
-def _check_folder(named: str) -> None:
+def _check_folder(named: str, is_writable: bool) -> None:
     real = os.path.realpath(named)
     if not os.path.isdir(real):
         raise UsageError(f"--mount names {named}, which is no folder")
@@ -32,7 +32,9 @@ def _check_folder(named: str) -> None:
         raise UsageError(f"{real!r} can't be mounted, since its path has a control character, or isn't UTF-8")
     name = os.path.basename(real)
     secret = _secret_files.describe(real)
-    if secret or (name.startswith(".") and _launch_secrets.FILE.fullmatch(name)):
+    has_secret_name = name.startswith(".") and _launch_secrets.FILE.fullmatch(name)
+    shows_repository = name == ".git" and not is_writable
+    if secret or (has_secret_name and not shows_repository):
         raise UsageError(f"{named} can't be mounted, since it holds {secret or 'secrets'}")
 
 
@@ -44,8 +46,9 @@ class Mounts:
         self.aliases: dict[str, str] = {}  # real paths, by the paths with links that the user knows them under
         for flag in flags:
             named = os.path.expanduser(flag.removesuffix(":ro").removesuffix(":rw"))
-            _check_folder(named)
-            self.add(named, is_writable=not flag.endswith(":ro"))
+            is_writable = not flag.endswith(":ro")
+            _check_folder(named, is_writable)
+            self.add(named, is_writable)
         self._named = dict(self.folders)
         self._has_hub = False
         self._environment: set[str] = set()

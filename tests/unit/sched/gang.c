@@ -159,7 +159,7 @@ static void draw_world(uint64_t seed, uint32_t host_count)
 
 static void want_everything(struct sim_job *j)
 {
-    j->shape = (struct gang_shape){world.host_count, world.host_count, world.host_count, true};
+    j->shape = (struct gang_shape){world.host_count, world.host_count, world.host_count, .needs_first = true};
     j->request.card_count = CARDS;
     j->request.is_exclusive = false;
     j->crash_ms = UINT64_MAX;
