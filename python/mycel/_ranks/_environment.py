@@ -2,9 +2,11 @@
 
 The job's command runs in that environment's Python (tools/torchrun.c), so `sys` describes it.
 """
+import contextlib
 import fcntl
 import importlib.metadata
 import json
+import mmap
 import os
 import pathlib
 import platform
@@ -31,6 +33,8 @@ MACHINE_VARIABLE = re.compile(
 ENVIRONMENT_VARIABLE = re.compile(r"PATH|LD_.*|VIRTUAL_ENV.*|_?CONDA_.*|PYTHONHOME|CUDA_(HOME|PATH)|ROCM_(HOME|PATH)")
 SECRET_VARIABLE = re.compile(r"(.*_)?(KEY|APIKEY|PASS|PASSWD|PASSPHRASE|CREDENTIALS?|AUTH|PAT)|.*(PASSWORD|SECRET).*")
 SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
+# A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
+UNIT_TOOLS = re.compile(rb"MYU1.{8}(/[^\0]+)\0.{4}([^\0]*)\0", re.DOTALL)
 
 
 def is_activated() -> bool:
@@ -88,6 +92,14 @@ def _find_libraries(program: str) -> list[str]:
     return re.findall(r"=> (/.*)/[^/]* \(0x", listed)
 
 
+def _find_kernel_tools(program: str) -> list[str]:
+    with (contextlib.suppress(OSError, ValueError), open(program, "rb") as file,
+          mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content):
+        if unit := UNIT_TOOLS.search(content):
+            return [os.fsdecode(path) for path in unit.groups()]
+    return []
+
+
 def add_mounts(mounts: Mounts, command: str) -> None:
     """Adds, read-only, the environment and what else the command's program needs."""
     program = os.path.abspath(shutil.which(command) or command)
@@ -97,8 +109,8 @@ def add_mounts(mounts: Mounts, command: str) -> None:
     for folder in filter(_may_mount_unasked, environment):
         mounts.add_environment(folder)
     further = [*sys.path, *_find_editable_packages()]
-    if os.path.exists(program):
-        further += [*_find_installations(program), *_find_libraries(program)]
+    for path in filter(os.path.exists, [program, *_find_kernel_tools(program)]):
+        further += [*_find_installations(path), *_find_libraries(path)]
     if os.path.exists(own_python := os.path.join(find_project() or ".", ".venv/bin/python")):  # for `uv run`
         further += _find_installations(os.path.abspath(own_python))
     for folder in filter(_may_mount_unasked, further):

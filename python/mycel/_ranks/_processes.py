@@ -4,8 +4,10 @@ import contextlib
 import ctypes
 import functools
 import os
+import pathlib
 import signal
 import subprocess
+import time
 from collections.abc import Iterator
 
 from mycel._mesh import Mesh
@@ -19,6 +21,7 @@ READ_BYTES = 1 << 16
 MAX_ECHOED_BYTES = 16 << 20
 ERROR_FILE, MAX_ERROR_BYTES = "TORCHELASTIC_ERROR_FILE", 16 << 20  # PyTorch's `@record` writes it
 LAST_OUTPUT_SECONDS = 2  # a rank's daemon may keep its pipes open
+CHILDREN_SECONDS, LOOK_SECONDS = 30, 0.1  # for the processes that a command leaves behind
 
 
 def show_cards(indexes: list[int]) -> dict[str, str]:
@@ -42,8 +45,29 @@ def bound_near(home: str, pci: str) -> Iterator[list[int]]:
         os.sched_setaffinity(0, before)
 
 
-def _die_with_parent() -> None:
+def _prepare_child(is_lent: bool) -> None:
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    if is_lent:  # A lender's peer ignores these if a shell has started it in the background.
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+            signal.signal(number, signal.SIG_DFL)
+
+
+def _name_living(group: int) -> list[str]:
+    """The programs in a process group. Without /proc, their names are unknown."""
+    try:
+        os.killpg(group, 0)
+    except OSError:
+        return []
+    if not os.path.exists("/proc/self"):
+        return ["a process"]
+    names = set()
+    for process in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError, ValueError):
+            head, _, tail = pathlib.Path(f"/proc/{process}/stat").read_text(errors="replace").rpartition(")")
+            state, _, its_group = tail.split()[:3]
+            if int(its_group) == group and state != "Z":
+                names.add(head.partition("(")[2])
+    return sorted(names)
 
 
 def _echo(prefix: str, lines: list[bytes]) -> None:
@@ -66,9 +90,10 @@ class RankProcess:
         output, errors = (subprocess.PIPE if relayed & stream else None for stream in (STDOUT, STDERR))
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
                                          stdin=subprocess.DEVNULL if local_rank == COMMAND else None, cwd=folder,
-                                         preexec_fn=_die_with_parent)
+                                         preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self._exited = asyncio.Event()
+        self._is_killed = False  # with its whole group
         line.spawn(self._follow())
 
     @property
@@ -80,12 +105,14 @@ class RankProcess:
         """Call it at each SIGCHLD. True: it has ended since the last call."""
         if self._exited.is_set() or self._process.poll() is None:
             return False
-        self.send_signal(signal.SIGKILL)  # its loaders' workers
+        if self._local_rank != COMMAND:
+            self.send_signal(signal.SIGKILL)  # its loaders' workers
         self._exited.set()
         return True
 
     def send_signal(self, number: int) -> None:
-        if not self._exited.is_set():
+        if not self._is_killed:
+            self._is_killed = number == signal.SIGKILL
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(self._process.pid, number)
 
@@ -107,9 +134,22 @@ class RankProcess:
             if data := file.read(MAX_ERROR_BYTES):
                 self._line.tell("error_file", data, local_rank=self._local_rank)
 
+    async def _await_children(self) -> None:
+        """They may still be writing the command's results, as after `exec > >(tee log)`."""
+        end = time.monotonic() + CHILDREN_SECONDS
+        while not self._is_killed and (names := _name_living(self._process.pid)):
+            if time.monotonic() > end:
+                self._line.tell("warn", local_rank=self._local_rank,
+                                text=f"killing {', '.join(names)}, {CHILDREN_SECONDS} s after the command's end, so "
+                                     "files may be missing or cut off. A script waits for its children by `wait`")
+                self.send_signal(signal.SIGKILL)
+            await asyncio.sleep(LOOK_SECONDS)
+        self.send_signal(signal.SIGKILL)
+
     async def _follow(self) -> None:
         relays = asyncio.gather(self._relay(STDOUT), self._relay(STDERR), return_exceptions=True)
         await self._exited.wait()
+        await self._await_children()
         await asyncio.wait([relays], timeout=LAST_OUTPUT_SECONDS)
         status = self._process.returncode
         log.debug("rank %s has ended with status %d", self._rank, status)

@@ -93,7 +93,10 @@ class CommandAttempt(Attempt):
             self._end(Outcome(0, is_final=True))
 
     def _describe_unjoined(self, verb: str) -> str:
-        return super()._describe_unjoined(verb) if self._launch_status else ""
+        text = super()._describe_unjoined(verb) if self._launch_status else ""
+        if text and self._plan.has_cards:
+            text += ". If it has found too few GPUs: torch.cuda.device_count() counts only those of its own host"
+        return text
 
     # ---- the agents' messages ----
 

@@ -16,6 +16,7 @@ from support.rank_jobs import EXAMPLE, Job, copy, hand_over, losses, mesh, mesh_
 COVERS = ("folder", "python")
 MAIN_CASES = ("commands_run_once_in_their_project",)
 GATE_CASES = ("launchers_span_hosts",)
+LONG_CASES = ("built_programs_bring_their_compiler",)
 PLACE = 'echo "place $RANK/$WORLD_SIZE $LOCAL_RANK $(basename "$PWD") $EXPORTED $(cat before)"; touch "after-$RANK"'
 
 
@@ -60,6 +61,8 @@ def commands_run_once_in_their_project(world: World) -> None:
     for host in ("anna", "ben"):
         start("--host", host, "--", "no-such-program").ends(127, "no-such-program: No such file")
         start("--host", host, "--", "sh", "-c", "kill -9 $$").ends(137)
+        start("--host", host, "--", "bash", "-c", f"exec > >(sort -n > {host}); seq 200000").ends()
+        equal(read(world, host).count("\n"), 200000, "the lines that a child writes after the command's end")
 
 
 @case
@@ -158,3 +161,23 @@ def commands_open_only_their_gpus_at_the_starter(world: World) -> None:
     for count in (0, 1, 2):
         text = Job(world, anna, python, "--gpus", str(count), "--", "sh", "-c", probe, verb="job run").ends()
         equal(text.count("opens /dev"), count, f"the GPUs that it opens in {text}")
+
+
+@case
+def built_programs_bring_their_compiler(world: World) -> None:
+    """A program of `mycel cc` compiles its kernel on a lender."""
+    builder = os.path.abspath(world.binary)
+    start = begin(world, stand_in(world))
+    source = write(world, "product.cu", r"""
+        #include <cstdio>
+        __global__ void multiply(int *product, int factor) { *product = 6 * factor; }
+        int main() {
+            int *on_device, product = 0;
+            cudaMalloc(&on_device, sizeof product);
+            multiply<<<1, 1>>>(on_device, 7);
+            cudaMemcpy(&product, on_device, sizeof product, cudaMemcpyDeviceToHost);
+            printf("the product is %d\n", product);
+        }""")
+    subprocess.run([builder, "cc", source, "-o", source.with_suffix("")], env=world.env | {"HOME": world.folder},
+                   check=True, timeout=4 * GUARD)
+    start("--host", "ben", "--", "./product").ends(0, "the product is 42")

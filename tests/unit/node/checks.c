@@ -550,6 +550,7 @@ static void every_trouble_was_named(void **state)
     // Members' troubles are tested in node/inspect and cases_inspect.py, the compiler in cases_installed.py.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
     seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = true;  // the latter in cases_audits.py
+    seen[TROUBLE_DRIVER_HANGS] = true;                                   // in cases_gpu_readings.py
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
         if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));
 }
