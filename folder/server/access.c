@@ -82,8 +82,9 @@ void folder_access_close(struct folder_server *s)
 static bool has_secret_name(const char *name, uint32_t mode)
 {
     static const char drafts[] = PASSING_PREFIX "*";
-    static const char *const patterns[] = {".env", ".env.*", ".netrc",        ".git",        ".git-credentials", ".ssh",
-                                           ".aws", "token",  "stored_tokens", "kaggle.json", drafts};
+    static const char *const patterns[] = {".env", ".env.*", ".netrc", ".git",          ".git-credentials",
+                                           ".ssh", ".aws",   "token",  "stored_tokens", "kaggle.json",
+                                           drafts};
     if (name[0] != '.' && (!mode || S_ISDIR(mode))) return false;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (patterns[i][0] == name[0] && fnmatch(patterns[i], name, 0) == 0) return true;

@@ -547,10 +547,9 @@ static void a_cluster_names_its_file(void **state)
 // Run last: a trouble without a test is one that nobody has seen.
 static void every_trouble_was_named(void **state)
 {
-    // Members' troubles are tested in node/inspect and cases_inspect.py, the compiler in cases_installed.py.
+    // These are tested in node/inspect, and in cases_inspect, cases_installed, cases_audits and cases_gpu_readings.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
-    seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = true;  // the latter in cases_audits.py
-    seen[TROUBLE_DRIVER_HANGS] = true;                                   // in cases_gpu_readings.py
+    seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = seen[TROUBLE_DRIVER_HANGS] = true;
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
         if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));
 }
