@@ -198,8 +198,6 @@ def docs_figures(world):
     for ours, theirs in rows:
         is_speedup = theirs == "| 1 "  # the page tells it in a sentence
         wanted = [f" {ours.strip('| ')} as fast"] if is_speedup else [ours, theirs]
-        if is_speedup and "times" not in ours:  # or in a table of speed-ups
-            wanted = [ours]
         expect(any(all(figure in line for figure in wanted) for line in lines), f"no line of docs/performance.md has {ours}{theirs}")
 
 
