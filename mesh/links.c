@@ -149,6 +149,7 @@ void links_up(struct links *l, struct link *link, const struct message *hello, c
     char host[ADDRESS_HOST_MAX + 1];
     relay_note_far(l, link);
     far_end(l, link, &fd, host);
+    if (fd >= 0) socket_limit_backoff(fd);
     const enum neighbour where = neighbour_of(fd);
     link->outside_lan = where == NEIGHBOUR_AFAR;
     links_emit(l, &(struct link_event){.kind = LINK_EVENT_UP,

@@ -267,7 +267,8 @@ bool links_is_up(const struct links *links, const struct core_id *id);
 // A pinned link outlasts a network drop. Where another link closes as silent or slow, it is *stalled*, for
 // LINKS_PATIENCE_MS at most: it keeps its messages, and TCP delivers them later. Both ends must pin it. Only a link
 // that is up can be pinned, and the pin ends with it.
-enum { LINKS_PATIENCE_MS = 180000 };
+// After a drop of a minute, TCP may try again only after 110 and 230 s, and one of these may get lost.
+enum { LINKS_PATIENCE_MS = 240000 };
 void links_pin(struct links *links, const struct core_id *id);
 void links_unpin_all(struct links *links);
 bool links_is_pinned(const struct links *links, const struct core_id *id);

@@ -285,6 +285,14 @@ bool socket_is_mute(int fd, const char *host, uint16_t port)
     return socket_is(fd, host, port) && socket_stalls(fd);
 }
 
+void socket_limit_backoff(int fd)
+{
+    enum { OPTION_RTO_MAX_MS = 44 };  // TCP_RTO_MAX_MS, which older headers lack
+    // Linux gives up after 15 tries, and these must outlast LINKS_PATIENCE_MS.
+    const int most_ms = 30000;
+    (void)!setsockopt(fd, IPPROTO_TCP, OPTION_RTO_MAX_MS, &most_ms, sizeof most_ms);
+}
+
 void socket_shutdown(int fd, const char *host, uint16_t port)
 {
     if (socket_is(fd, host, port)) shutdown(fd, SHUT_RDWR);

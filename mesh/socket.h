@@ -73,6 +73,8 @@ bool socket_is(int fd, const char *host, uint16_t port);
 // hour if this machine lost its address. A slow reader still answers TCP's probes: LINK_SLOW handles it.
 // TCP_USER_TIMEOUT (ZMQ_TCP_MAXRT) would end that one too, because it counts the time with a closed window.
 bool socket_is_mute(int fd, const char *host, uint16_t port);
+// Limits those intervals, from Linux 6.15 on. A retry that falls into a second drop then costs 30 s, and not 120.
+void socket_limit_backoff(int fd);
 bool socket_stalls(int fd);  // the same for a socket outside libzmq
 // Bytes that an accepted connection has received so far; 0 if it is closed.
 uint64_t socket_received(int fd, const char *host, uint16_t port);

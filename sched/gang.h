@@ -37,8 +37,8 @@ enum {
     GANG_SILENT_MS = 15000,
     GANG_LEASE_MS = 20000,
     // These replace the two above for a job that sits out network drops (gang_patience.h).
-    GANG_PATIENCE_MS = 180000,
-    GANG_LONG_LEASE_MS = 185000,
+    GANG_PATIENCE_MS = 240000,
+    GANG_LONG_LEASE_MS = 245000,
 };
 
 // These numbers are sent to other peers.

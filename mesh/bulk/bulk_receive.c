@@ -15,6 +15,7 @@
 
 #include "core/check.h"
 #include "mesh/bulk/bulk_internal.h"
+#include "mesh/socket.h"
 
 enum {
     EVENTS = 32,
@@ -130,6 +131,7 @@ static bool channel_prepare(struct bulk_channel *channel)
     }
     int one = 1;
     (void)!setsockopt(channel->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    socket_limit_backoff(channel->fd);
     // Data that waits in the system's buffer leaves the CPU cache: twice the processor time a byte.
     const int unsent = SEALED_BULK_MAX;
     (void)!setsockopt(channel->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);

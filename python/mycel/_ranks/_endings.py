@@ -10,7 +10,7 @@ from mycel._ranks._node import Node
 from mycel._ranks._plan import names_of
 from mycel._scripts._launch import say
 
-PATIENCE_SECONDS = 180  # as in sched/gang.h
+PATIENCE_SECONDS = 240  # as in sched/gang.h
 QUIET_SECONDS = 2  # A shorter wait for a halt isn't reported.
 
 

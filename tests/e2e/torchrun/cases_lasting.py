@@ -255,6 +255,7 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
             time.sleep(seconds)
             network(world, "heal")
             job.says("progress", job.text.count("progress") + 2)
+            job.says("ben is back", job.text.count(AWAITED))  # Older kernels would join this drop with the next.
             sizes.append([resident_bytes(process) for process in (command_of(job), anna.pid(), ben.pid())])
     ben.run("lend", "drain", "--timeout", "2s", status=5)
     job.says("progress", job.text.count("progress") + 2)
