@@ -6,11 +6,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-uint64_t folder_now_ms(void)
+uint64_t folder_now_us(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+uint64_t folder_now_ms(void)
+{
+    return folder_now_us() / 1000;
 }
 
 void folder_set_nonblocking(int fd)

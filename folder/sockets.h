@@ -5,6 +5,7 @@
 #include "folder/fence.h"
 #include "folder/wire.h"
 
+uint64_t folder_now_us(void);
 uint64_t folder_now_ms(void);
 void folder_set_nonblocking(int fd);
 // Both move what they can. False: the other end has closed.

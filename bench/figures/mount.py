@@ -105,6 +105,12 @@ class Hosts:
         return [time.monotonic() - began, *map(float, re.findall(r"took (\S+)", job.ends(0)))]
 
 
+def read_all(folder: pathlib.Path) -> None:
+    """Brings the files into the starter's page cache, so that tar and the mount begin alike."""
+    for path in folder.glob("*/*"):
+        path.read_bytes()
+
+
 def measure_small_files(world: World, hosts: Hosts, count: int) -> None:
     empty = min(hosts.time_job()[0] for _ in range(3))
     for number in range(count):
@@ -120,8 +126,10 @@ def measure_small_files(world: World, hosts: Hosts, count: int) -> None:
               f"{empty:.1f} s in an empty folder")
     print_row("a fence while no file changes", f"{hosts.time_job('fences')[1] * 100:.0f} µs", "")
     os.mkdir(world.path("unpacked"))
+    read_all(hosts.project / "data")
     tar = hosts.time_pipe(["tar", "c", "data"], ["tar", "x", "-C", world.path("unpacked")])
     shutil.rmtree(world.path("unpacked"))
+    read_all(hosts.project / "data")
     whole, _, later = hosts.time_job("epoch", "epoch", flags=("--send", "data"))
     print_row("the first epoch, with `--send`", f"{whole - later - empty:.1f} s", f"tar: {tar:.1f} s")
     print_row("a later epoch", f"{count / later:,.0f} files/s", "")

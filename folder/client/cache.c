@@ -182,15 +182,21 @@ bool folder_cache_has(const struct folder_cache *c, const struct folder_block_ke
     return folder_tree_find(&c->blocks, key, folder_block_compare);
 }
 
+static bool read_part(struct folder_cache *c, struct block *block, size_t offset, size_t size, uint8_t *out)
+{
+    if (block->is_checked) return !file_read_at(block->segment->data, out, size, block->offset + offset);
+    if (file_read_at(block->segment->data, c->checked, block->size, block->offset)) return false;
+    memcpy(out, c->checked + offset, size);
+    block->is_checked = checksum_of(&block->key, (struct slice){c->checked, block->size}) == block->checksum;
+    return block->is_checked;
+}
+
 bool folder_cache_read(struct folder_cache *c, const struct folder_block_key *key, size_t offset, size_t size,
                        uint8_t *out)
 {
     struct block *block = folder_tree_find(&c->blocks, key, folder_block_compare);
     if (!block) return false;
-    if (!block->is_checked && !file_read_at(block->segment->data, c->checked, block->size, block->offset))
-        block->is_checked = checksum_of(key, (struct slice){c->checked, block->size}) == block->checksum;
-    const bool has_range = block->is_checked && offset + size <= block->size;
-    if (has_range && !file_read_at(block->segment->data, out, size, block->offset + offset)) return true;
+    if (offset + size <= block->size && read_part(c, block, offset, size, out)) return true;
     forget_block(c, block);
     return false;
 }

@@ -119,6 +119,8 @@ bool folder_client_run(struct folder_client *c, uint64_t now_ms, uint64_t finish
 uint64_t folder_client_next_ms(const struct folder_client *c);  // for the next run; UINT64_MAX: only after an event
 // Copies the call. `answer` follows, perhaps at once.
 void folder_client_call(struct folder_client *c, const struct folder_call *call);
+// CALL_LOOKUP for a name in a listing. NULL: the name is missing, or that call would have to wait.
+struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name);
 void folder_client_forget(struct folder_client *c, struct folder_node *node, uint64_t lookups);
 
 #endif

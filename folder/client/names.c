@@ -62,6 +62,14 @@ int folder_call_lookup(struct folder_client *c, struct folder_call *call)
     return call->found ? folder_need_attributes(c, call, call->found) : ENOENT;
 }
 
+struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name)
+{
+    struct folder_node *node = folder_node_child(folder, name);
+    if (!node || c->renames || folder->is_busy || node->is_busy || node->entry.flags & ENTRY_REVOKED) return NULL;
+    node->lookups++;
+    return node;
+}
+
 int folder_call_getattr(struct folder_client *c, struct folder_call *call)
 {
     if (call->node->is_detached && !call->node->file) return ESTALE;

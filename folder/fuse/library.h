@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 #define FOLDER_FUSE_FUNCTIONS(X)   \
-    X(add_direntry)                \
+    X(add_direntry_plus)           \
     X(lowlevel_notify_inval_entry) \
     X(lowlevel_notify_inval_inode) \
     X(reply_attr)                  \

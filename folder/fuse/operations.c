@@ -75,22 +75,43 @@ static void answer_open(fuse_req_t request, const struct folder_call *call, cons
         libfuse.reply_open(request, &info);
 }
 
-static void add_name(fuse_req_t request, struct writer *listing, const char *name, const struct folder_node *node)
+// An open folder's listing is an array of these, so that an offset is an index.
+struct listed_name {
+    char *name;
+    uint64_t inode;
+    uint32_t mode;
+};
+
+static void add_name(struct writer *listing, const char *name, const struct folder_node *node)
 {
-    _Alignas(uint64_t) char bytes[2 * NAME_MAX];
-    const struct stat st = {.st_ino = node->inode, .st_mode = node->entry.mode};
-    const size_t size = libfuse.add_direntry(request, NULL, 0, name, NULL, 0);
-    (void)libfuse.add_direntry(request, bytes, sizeof bytes, name, &st, (off_t)(listing->size + size));
-    folder_append(listing, bytes, size);
+    const struct listed_name listed = {folder_copy_text(name), node->inode, node->entry.mode};
+    folder_append(listing, &listed, sizeof listed);
 }
 
-// The kernel ignores a last name that is cut.
-static void send_names(fuse_req_t request, const struct writer *listing, size_t offset, size_t size)
+static void clear_names(struct writer *listing)
 {
-    if (offset >= listing->size)
-        libfuse.reply_buf(request, NULL, 0);
-    else
-        libfuse.reply_buf(request, (const char *)listing->data + offset, MIN(size, listing->size - offset));
+    const struct listed_name *names = (const void *)listing->data;
+    for (size_t i = 0; i < listing->size / sizeof *names; i++) free(names[i].name);
+    listing->size = 0;
+}
+
+// Names come with their attributes, which saves a lookup for each file that the program then opens.
+static void send_names(fuse_req_t request, struct folder_node *folder, const struct writer *listing, size_t first,
+                       size_t room)
+{
+    const struct folder_mount *m = mount_of(request);
+    const struct listed_name *names = (const void *)listing->data;
+    char *bytes = folder_allocate(room);
+    size_t size = 0;
+    for (size_t i = first; i < listing->size / sizeof *names; i++) {
+        if (size + libfuse.add_direntry_plus(request, NULL, 0, names[i].name, NULL, 0) > room) break;
+        struct fuse_entry_param entry = {.attr = {.st_ino = names[i].inode, .st_mode = names[i].mode}};
+        const struct folder_node *node = folder_client_lookup_known(m->client, folder, names[i].name);
+        if (node) entry = describe(m, node);
+        size += libfuse.add_direntry_plus(request, bytes + size, room - size, names[i].name, &entry, (off_t)i + 1);
+    }
+    libfuse.reply_buf(request, bytes, size);
+    free(bytes);
 }
 
 // The names are fixed when a program begins to read them.
@@ -102,12 +123,12 @@ static void answer_list(fuse_req_t request, const struct folder_call *call)
         libfuse.reply_open(request, &(struct fuse_file_info){.fh = (uintptr_t)folder_allocate(sizeof *listing)});
         return;
     }
-    listing->size = 0;
-    add_name(request, listing, ".", folder);
-    add_name(request, listing, "..", folder->parent ? folder->parent : folder);
+    clear_names(listing);
+    add_name(listing, ".", folder);
+    add_name(listing, "..", folder->parent ? folder->parent : folder);
     for (const struct folder_node *n = TAILQ_FIRST(&folder->listing->children); n; n = TAILQ_NEXT(n, sibling))
-        add_name(request, listing, n->name, n);
-    send_names(request, listing, 0, call->size);
+        add_name(listing, n->name, n);
+    send_names(request, call->node, listing, 0, call->size);
 }
 
 static void answer_lock(fuse_req_t request, const struct folder_call *call)
@@ -266,7 +287,7 @@ static void on_opendir(fuse_req_t request, fuse_ino_t node, struct fuse_file_inf
 static void on_readdir(fuse_req_t request, fuse_ino_t node, size_t size, off_t offset, struct fuse_file_info *info)
 {
     if (offset)
-        send_names(request, at_address(info->fh), (size_t)offset, size);
+        send_names(request, node_of(request, node), at_address(info->fh), (size_t)offset, size);
     else
         begin(request, node, &(struct folder_call){.operation = CALL_LIST, .opening = info->fh, .size = size});
 }
@@ -275,6 +296,7 @@ static void on_releasedir(fuse_req_t request, fuse_ino_t node, struct fuse_file_
 {
     (void)node;
     struct writer *listing = at_address(info->fh);
+    clear_names(listing);
     free(listing->data);
     free(listing);
     libfuse.reply_err(request, 0);
@@ -407,7 +429,7 @@ const struct fuse_lowlevel_ops folder_operations = {
     .rmdir = on_rmdir,
     .rename = on_rename,
     .opendir = on_opendir,
-    .readdir = on_readdir,
+    .readdirplus = on_readdir,
     .releasedir = on_releasedir,
     .statfs = on_statfs,
     .open = on_open,

@@ -1,6 +1,7 @@
 // The client's process: one loop over the FUSE devices, the server's stream and the ranks' fences.
 #include <errno.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 
 enum { POLL_STREAM_IN, POLL_STREAM_OUT, POLL_REVOKER, POLL_FENCES, POLL_DEVICES };
 enum {
+    SPIN_US = 100,          // after a call
     TURN_CALLS = 16,        // of one device, before the stream has its turn
     QUEUED_CALLS = 1 << 17  // more than the kernel can have queued
 };
@@ -83,7 +85,7 @@ static bool open_sessions(struct program *p)
         m->root = folder_client_mount(p->client, p->mount_count);
         // A library that is older than the header knows the operations up to this one.
         m->session =
-            libfuse.session_new(&arguments, &folder_operations, offsetof(struct fuse_lowlevel_ops, fallocate), m);
+            libfuse.session_new(&arguments, &folder_operations, offsetof(struct fuse_lowlevel_ops, copy_file_range), m);
         snprintf(device, sizeof device, "/dev/fd/%d", fd);
         if (!m->root || !m->session || libfuse.session_mount(m->session, device)) return false;
         folder_set_nonblocking(fd);
@@ -117,10 +119,25 @@ static void take_fence(struct program *p)
                                                         .opening = (uint64_t)request.connection});
 }
 
+// Python reads a small file by four calls, and waking this process for each takes longer than answering it.
+// True: an event has come.
+static bool spin_after_call(struct program *p)
+{
+    bool has_had_call = false;
+    for (uint32_t i = 0; i < p->mount_count; i++) has_had_call |= p->polled[POLL_DEVICES + i].revents != 0;
+    if (!has_had_call) return false;
+    for (const uint64_t end_us = folder_now_us() + SPIN_US; folder_now_us() < end_us;) {
+        if (poll(p->polled, POLL_DEVICES + p->mount_count, 0) > 0) return true;
+        (void)sched_yield();  // The caller may need this core.
+    }
+    return false;
+}
+
 static void await_event(struct program *p)
 {
     const uint64_t now_ms = folder_now_ms(), next_ms = MAX(folder_client_next_ms(p->client), now_ms);
     p->polled[POLL_STREAM_OUT].fd = folder_stream_unsent(folder_client_stream(p->client)).size ? p->options->out : -1;
+    if (spin_after_call(p)) return;
     (void)poll(p->polled, POLL_DEVICES + p->mount_count, (int)MIN(next_ms - now_ms, INT_MAX));
 }
 
