@@ -65,7 +65,9 @@ int folder_call_lookup(struct folder_client *c, struct folder_call *call)
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name)
 {
     struct folder_node *node = folder_node_child(folder, name);
-    if (!node || c->renames || folder->is_busy || node->is_busy || node->entry.flags & ENTRY_REVOKED) return NULL;
+    if (!node) return NULL;
+    const bool is_changing = c->renames || folder->is_busy || node->is_busy;
+    if (is_changing || node->entry.flags & ENTRY_REVOKED) return NULL;
     node->lookups++;
     return node;
 }
