@@ -120,13 +120,36 @@ FUSED bool add_two_f32_step(const struct vector_sum *s, uint64_t first)
     return true;
 }
 
+// A float has over twice the digits of a bf16, so rounding the sum of two to a float first changes nothing.
+FUSED bool add_two_bf16_step(const struct vector_sum *s, uint64_t first)
+{
+    const u32x8 *a = (const u32x8 *)(s->addends[0].data + 2 * first);
+    const u32x8 *b = (const u32x8 *)(s->addends[1].data + 2 * first);
+    u32x8 pairs[VECTORS / 2], *out = (u32x8 *)(s->out + 2 * first);
+    i64x4 unfit = {0};
+    __builtin_prefetch((const uint8_t *)a + AHEAD_BYTES);
+    __builtin_prefetch((const uint8_t *)out + AHEAD_BYTES);
+    for (int i = 0; i < VECTORS / 2; i++) {
+        const u32x8 even = (u32x8)((f32x8)(a[i] << 16) + (f32x8)(b[i] << 16) + 0.0f);
+        const u32x8 odd = (u32x8)((f32x8)(a[i] & 0xffff0000) + (f32x8)(b[i] & 0xffff0000) + 0.0f);
+        unfit |= (i64x4)((even & 0x7f800000) == 0x7f800000) | (i64x4)((odd & 0x7f800000) == 0x7f800000);
+        pairs[i] = (even + 0x7fff + (even >> 16 & 1)) >> 16 | ((odd + 0x7fff + (odd >> 16 & 1)) & 0xffff0000);
+    }
+    if (is_any_set(&unfit)) return false;
+    for (int i = 0; i < VECTORS / 2; i++) out[i] = pairs[i];
+    return true;
+}
+
 FUSED uint64_t add_steps(const struct vector_sum s, uint64_t first, uint64_t end)
 {
     const uint64_t step = VECTOR_SUM_STEP;
     const bool has_two_vectors = s.count == 2 && !s.addends[0].has_heads && !s.addends[1].has_heads;
-    if (s.type == EXCHANGE_BF16)
+    const bool is_one_addition = has_two_vectors && !s.writes_heads && s.divisor == 1;
+    if (s.type == EXCHANGE_BF16 && is_one_addition)
+        while (first + step <= end && add_two_bf16_step(&s, first)) first += step;
+    else if (s.type == EXCHANGE_BF16)
         while (first + step <= end && add_bf16_step(&s, first)) first += step;
-    else if (has_two_vectors && !s.writes_heads && s.divisor == 1)
+    else if (is_one_addition)
         while (first + step <= end && add_two_f32_step(&s, first)) first += step;
     else
         while (first + step / 2 <= end && add_f32_step(&s, first)) first += step / 2;
