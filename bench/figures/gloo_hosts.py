@@ -27,6 +27,7 @@ TABLE = {
     "2x1@2500": SUMS,
     "2x1@0": SUMS,
     "8x1@100+20": SUMS,
+    "8x1@40+20": SUMS[-1:],  # The lab's delays are made by one thread, which has less to do here.
     "4x1@1000": ("all-reduce", "2,000 all-reduces of one float"),
     "6x1/100+20": ("all-reduce",),
     "8x1@100": ("all-reduce",),

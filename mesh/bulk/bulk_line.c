@@ -37,13 +37,14 @@ static uint64_t clock_us(void)
 // ---- sending ----
 
 // BBR paces each connection at its own recent rate, so connections that share a line in changing parts leave it idle: a
-// gather of four hosts used 84 % of it, and 96 % with a window. Every user may choose Reno.
+// gather of four hosts used 84 % of it, and 96 % with a window. CUBIC ends its slow start at the first delay, which the
+// other connections cause, so a sum after a pause took 3 % longer than with Reno. Every user may choose Reno.
 static void use_window_control(int fd)
 {
     char name[16] = "";
     socklen_t size = sizeof name;
-    if (getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &size) != 0 || memcmp(name, "bbr", 3) != 0) return;
-    if (setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", strlen("cubic")) != 0)
+    if (getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &size) != 0) return;
+    if (memcmp(name, "bbr", 3) == 0 || strcmp(name, "cubic") == 0)
         (void)!setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "reno", strlen("reno"));
 }
 
@@ -106,7 +107,7 @@ static void set_kernel_rate(int fd, struct bulk_line *line, uint64_t rate)
 }
 
 // The rate that the delay allows, 0 where nothing is on its way.
-static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint64_t now_us)
+static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint32_t connections, uint64_t now_us)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof info;
@@ -123,7 +124,8 @@ static uint64_t measure_rate(int fd, struct bulk_line *line, bool waits, uint64_
                                   .rtt_us = info.tcpi_rtt,
                                   .least_us = info.tcpi_min_rtt,
                                   .waits = waits,
-                                  .was_idle = was_idle};
+                                  .was_idle = was_idle,
+                                  .connections = connections};
     return pace_step(&line->pace, &s);
 }
 
@@ -146,6 +148,15 @@ static void pace_line(struct shared_lines *all, uint64_t budget, int fd, struct 
     all->rates[all->count++] = rate;
 }
 
+// With the mutex.
+static uint32_t count_paced_channels(const struct bulk *b, uint64_t now_us)
+{
+    uint32_t count = 0;
+    for (const struct bulk_channel *channel = b->channels; channel; channel = channel->next)
+        count += channel->tx_has && now_us < channel->line.pace.stepped_us + PACE_LATELY_US;
+    return count;
+}
+
 int bulk_line_step(struct bulk *b)
 {
     const uint64_t now_us = clock_us(), budget = b->options.upload;
@@ -153,9 +164,11 @@ int bulk_line_step(struct bulk *b)
     struct shared_lines all = {0};
     bool busy = false;
     pthread_mutex_lock(&b->mutex);
+    const uint32_t connections = count_paced_channels(b, now_us);
     for (struct bulk_channel *channel = b->channels; channel; channel = channel->next) {
         if (!channel->tx_has || !channel->line.outside) continue;
-        const uint64_t rate = measure_rate(channel->fd, &channel->line, channel->item || channel->first, now_us);
+        const uint64_t rate =
+            measure_rate(channel->fd, &channel->line, channel->item || channel->first, connections, now_us);
         busy = busy || rate;
         pace_line(&all, budget, channel->fd, &channel->line, rate);
     }
@@ -166,7 +179,7 @@ int bulk_line_step(struct bulk *b)
             g->fd = -1;
             continue;
         }
-        const uint64_t rate = measure_rate(g->fd, &g->line, false, now_us);
+        const uint64_t rate = measure_rate(g->fd, &g->line, false, 1, now_us);
         busy = true;
         if (rate) g->used_us = now_us;
         pace_line(&all, budget, g->fd, &g->line, rate);

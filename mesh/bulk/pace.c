@@ -27,7 +27,13 @@ enum {
     AFAR_US = 3000,       // a way so long leaves the house
     START_BYTES = 30000,  // in the first round trip, twice as much as TCP sends
     START_HIGH_US = 10000,
-    START_TRIPS = 2,  // in which the rate doubles, or a little more
+    START_TRIPS = 2,               // in which the rate doubles, or a little more
+    PERIOD_US = 400000,            // of sending, over which bursts even out
+    SUSTAINED_PERIODS = 8,         // with a delay, over which the sustained rate falls
+    STEADY_PERCENT = 120,          // of that rate without a delay ..
+    STEADY_PERCENT_US = 600,       // .. and one less for each such delay, ..
+    STANDING_PERCENT_US = 100000,  // .. and for each such time that it has lasted, ..
+    STANDING_US = 2500000,         // .. up to this one
 };
 #define SECOND_US 1000000ull
 
@@ -142,6 +148,48 @@ static void grow(struct pace *p, const struct pace_sample *s)
     p->rate += p->rate * growth / PERMILLE * (s->now_us - p->stepped_us) / SECOND_US;
 }
 
+// ---- among many connections ----
+
+// A slow period without a delay says nothing about the line.
+static void measure_period(struct pace *p, uint64_t delay_us, const struct pace_sample *s)
+{
+    struct pace_period *period = &p->period;
+    period->busy_us += s->was_idle ? PACE_STEP_US : s->now_us - p->stepped_us;
+    period->had_delay |= delay_us > LOW_US;
+    period->had_room |= delay_us <= PACE_HIGH_US;
+    if (period->busy_us < PERIOD_US) return;
+    const uint64_t rate = (s->acked - period->acked) * SECOND_US / period->busy_us;
+    if (rate > p->sustained || !period->had_room)
+        p->sustained = rate;
+    else if (period->had_delay)
+        p->sustained -= (p->sustained - rate) / SUSTAINED_PERIODS;
+    *period = (struct pace_period){.acked = s->acked};
+}
+
+static void keep_steady(struct pace *p, uint64_t delay_us, const struct pace_sample *s)
+{
+    const uint64_t queued_us = delay_us > LOW_US ? s->now_us - p->crowded_us : 0;
+    // The queue must empty now and then, or it would pass for a part of the path.
+    const uint64_t cut =
+        delay_us / STEADY_PERCENT_US + (queued_us < STANDING_US ? queued_us : STANDING_US) / STANDING_PERCENT_US;
+    const uint64_t percent = cut < STEADY_PERCENT - FULL_PERCENT ? STEADY_PERCENT - cut : FULL_PERCENT;
+    p->rate = most(p->sustained * percent / 100, most(p->most / LEAST_PART, LEAST));
+    p->most = most(p->most, p->sustained);
+    if (delay_us > LOW_US) enter(p, PACE_STATE_STEADY, s->now_us);
+    if (delay_us > FULL_US && queued_us > PERIOD_US && !p->period.had_room)
+        drain(p, delay_us, s->now_us);
+    else if (s->connections < PACE_CROWD || s->now_us - p->since_us > CALM_US)
+        enter(p, PACE_STATE_GROWING, s->now_us);
+}
+
+static bool is_steady(const struct pace *p, uint64_t delay_us, const struct pace_sample *s)
+{
+    const bool knows_rate = p->state == PACE_STATE_GROWING && p->sustained > p->late / 2;
+    return p->state == PACE_STATE_STEADY || (s->connections >= PACE_CROWD && knows_rate && delay_us > LOW_US);
+}
+
+// ---- steps ----
+
 // TCP's own start doubles with each round trip and learns of a full queue when twice as much is on its way.
 static void start(struct pace *p, uint64_t delay_us, const struct pace_sample *s)
 {
@@ -157,6 +205,7 @@ static void start(struct pace *p, uint64_t delay_us, const struct pace_sample *s
 // After a pause, data on the last packets is outdated. The rate stays, because the line is the same.
 static void begin(struct pace *p, const struct pace_sample *s)
 {
+    p->period = (struct pace_period){.acked = s->acked};
     if (!p->stepped_us && s->least_us >= AFAR_US) {
         p->rate = START_BYTES * SECOND_US / s->least_us;
         p->state = PACE_STATE_STARTING;
@@ -181,10 +230,13 @@ uint64_t pace_step(struct pace *p, const struct pace_sample *s)
     const bool fresh = p->mark_count && s->acked - p->marks[oldest].acked >= SEEN_BYTES;
     const uint64_t delay_us = fresh ? delay_of(p, s) : 0;
     mark(p, s);
+    measure_period(p, delay_us, s);
     if (fresh && p->state == PACE_STATE_DRAINING)
         drained(p, delay_us, s);
     else if (p->state == PACE_STATE_STARTING)
         start(p, delay_us, s);
+    else if (is_steady(p, delay_us, s))
+        keep_steady(p, delay_us, s);
     else if (delay_us > PACE_HIGH_US)
         drain(p, delay_us, s->now_us);
     else if (p->state == PACE_STATE_GROWING)

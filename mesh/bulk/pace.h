@@ -11,6 +11,12 @@
 //     v
 //   GROWING   from just below the arrival rate: fast up to the line's former rate, then slowly, then ever faster
 //             -> DRAINING when the delay returns, -> FREE when the limit has no effect
+//
+// A group's exchange keeps many connections busy in bursts, and waits for the slowest. Each would take another's burst
+// for a slow line. So among PACE_CROWD or more, a connection answers a delay with another state:
+//
+//   STEADY    a little above the rate that it has sustained lately, and lower in proportion to the delay
+//             -> DRAINING when a long queue stays, -> GROWING when there is none for long, or the others have ended
 #ifndef MESH_BULK_PACE_H
 #define MESH_BULK_PACE_H
 
@@ -20,6 +26,8 @@
 enum {
     PACE_STEP_US = 10000,  // interval of steps while sending
     PACE_HIGH_US = 20000,  // delay caused by us that ends a growth
+    PACE_CROWD = 3,
+    PACE_LATELY_US = 300000,  // for which an idle connection counts among them
     PACE_MARKS = 16,
 };
 #define PACE_FREE UINT64_MAX
@@ -27,14 +35,15 @@ enum {
 // Current state of one connection, from TCP_INFO.
 struct pace_sample {
     uint64_t now_us;
-    uint64_t acked;     // total bytes acknowledged
-    uint32_t rtt_us;    // smoothed round trip
-    uint32_t least_us;  // shortest round trip of the last minutes
-    bool waits;         // there is more to send
-    bool was_idle;      // nothing was on its way at some time since the last step
+    uint64_t acked;        // total bytes acknowledged
+    uint32_t rtt_us;       // smoothed round trip
+    uint32_t least_us;     // shortest round trip of the last minutes
+    bool waits;            // there is more to send
+    bool was_idle;         // nothing was on its way at some time since the last step
+    uint32_t connections;  // of this peer that have sent lately, with this one
 };
 
-enum pace_state { PACE_STATE_FREE, PACE_STATE_STARTING, PACE_STATE_DRAINING, PACE_STATE_GROWING };
+enum pace_state { PACE_STATE_FREE, PACE_STATE_STARTING, PACE_STATE_DRAINING, PACE_STATE_GROWING, PACE_STATE_STEADY };
 
 // All zero at first.
 struct pace {
@@ -55,6 +64,12 @@ struct pace {
         uint64_t at_us, acked;
     } marks[PACE_MARKS];  // recent steps, a ring
     uint32_t mark_count;
+    uint64_t sustained;  // arrival rate of the best recent period; 0: none yet
+    struct pace_period {
+        uint64_t acked;            // at its beginning
+        uint64_t busy_us;          // so far
+        bool had_delay, had_room;  // a queue; none, or a short one
+    } period;
 };
 
 // Returns the new rate in bytes a second, or PACE_FREE.

@@ -69,7 +69,10 @@ static void paced(struct line *l, struct flow *f)
 {
     if (f->free_running || l->now_us < f->step_us || f->rtt_us <= 0) return;
     f->step_us = l->now_us + PACE_STEP_US;
+    uint32_t connections = 0;
+    for (int i = 0; i < FLOWS; i++) connections += l->flows[i].on && !l->flows[i].free_running;
     const struct pace_sample s = {.now_us = l->now_us,
+                                  .connections = connections,
                                   .acked = f->acked,
                                   .rtt_us = (uint32_t)f->rtt_us,
                                   .least_us = f->least_us,
@@ -253,6 +256,26 @@ static void others_go_first(void **state)
     free(l);
 }
 
+static void a_crowd_yields_too(void **state)
+{
+    struct line *l = line_of(20 * MBIT);
+    for (int i = 1; i < FLOWS; i++) flow_starts(l, i, 20000);
+    pass(l, 5);
+    l->flows[0].free_running = true;
+    flow_starts(l, 0, 20000);
+    pass(l, 5);
+    const uint64_t before = l->flows[0].acked;
+    pass(l, 30);
+    assert_true((double)(l->flows[0].acked - before) > 0.6 * l->rate * 30);
+    l->flows[0].on = false;
+    pass(l, 5);
+    assert_true(pass(l, 10).used > 0.9);
+    l->rate = 5 * MBIT;
+    pass(l, 3);
+    assert_true(pass(l, 10).late < 60);
+    free(l);
+}
+
 static void who_made_room_has_it_back(void **state)
 {
     struct line *l = line_of(20 * MBIT);
@@ -345,6 +368,7 @@ int main(void)
         cmocka_unit_test(it_follows_a_line_that_gets_slower_and_faster),
         cmocka_unit_test(a_burst_at_the_beginning_costs_little),
         cmocka_unit_test(others_go_first),
+        cmocka_unit_test(a_crowd_yields_too),
         cmocka_unit_test(who_made_room_has_it_back),
         cmocka_unit_test(few_packets_are_answered_late),
         cmocka_unit_test(a_pair_of_packets_is_no_queue),
