@@ -332,9 +332,11 @@ int command_up(struct call *call)
             status = stop_for_settings(call);
         return status ? status : run_peer(call, true, call->changed);
     }
-    if (!was_typed(call, "name")) return run_peer(call, args_has(&call->args, "if-needed"), false);
+    const bool is_personal = args_has(&call->args, "personal");
+    if (!is_personal && !was_typed(call, "name")) return run_peer(call, args_has(&call->args, "if-needed"), false);
     output_error(&call->out, "USAGE",
-                 "--name names a new peer, so 'up' takes it only with --cluster FILE; 'mycel rename' renames this one");
+                 "%s names a new peer, so 'up' takes it only with --cluster FILE; 'mycel rename' renames this one",
+                 is_personal ? "--personal" : "--name");
     return core_error_exit(CORE_ERR_USAGE);
 }
 

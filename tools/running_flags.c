@@ -7,8 +7,8 @@ enum { FLAGS_SIZE = 16384, LINE_SIZE = 512 };
 
 bool running_flags_concern(const struct call *call, const struct flag *flag)
 {
-    static const char *const others[] = {"detach", "at-login",  "name", "sponsor",
-                                         "mine",   "if-needed", "wait", "cluster"};
+    static const char *const others[] = {"detach",    "at-login", "name",    "sponsor", "mine",
+                                         "if-needed", "wait",     "cluster", "personal"};
     const struct command *command = call->args.command;
     if (flag < command->flags || flag >= command->flags + command->flag_count) return false;  // of every command
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)

@@ -10,4 +10,5 @@ setup_packages libmicrohttpd12 fonts-inter
 [ -x zig-out/bin/mycel ] || ./zig.sh build
 python3 build/pictures/shots.py "$@"
 python3 build/pictures/work_shots.py "$@"
+python3 build/pictures/gpu_shots.py "$@"
 exec python3 build/pictures/open_shots.py "$@"

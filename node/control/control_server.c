@@ -199,6 +199,11 @@ void control_server_end_scope(struct control_server *server, const struct job_sc
         if (server->sessions[i].scope == scope) session_close(&server->sessions[i]);
 }
 
+uint32_t session_pool_job_limit(const struct control_server *server, enum session_pool pool)
+{
+    return server->pools[pool].most / 8 * 5;
+}
+
 bool session_admit(struct session *s, enum session_pool pool)
 {
     struct control_server *server = s->server;

@@ -149,6 +149,9 @@ void session_local_close(struct session *s);
 
 // Moves a brief session to the pool. False: that is full. Sessions without a client take no place.
 bool session_admit(struct session *s, enum session_pool pool);
+// The number of sessions up to which a pool takes further jobs. It leaves room for the ranks of running jobs, which get
+// no session once three quarters are in use.
+uint32_t session_pool_job_limit(const struct control_server *server, enum session_pool pool);
 // Takes the open file that came with the request; -1: none.
 int session_take_file(struct session *s);
 // Requests `parts` binary parts before the answer.

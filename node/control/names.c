@@ -126,6 +126,11 @@ bool member_is_trusted(const struct self *self, const struct gossip_member *m)
     return m->self || (self->options->trusts_lasting && !m->ephemeral);
 }
 
+bool member_is_optional(const struct self *self, const struct gossip_member *m)
+{
+    return charter_is_cluster(&self->charter) && (m->helper || charter_is_founder(&self->charter, &m->id));
+}
+
 bool member_is_administrator(const struct peer *peer, const struct self *self, const struct core_id *id)
 {
     struct gossip_member m;

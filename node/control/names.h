@@ -45,5 +45,7 @@ bool name_fits(struct fitting *f, enum fit fit, const char *text, const void *id
 struct gossip_member;
 // May the member's results run code in this machine's programs? A closed lab's keys are all this user's.
 bool member_is_trusted(const struct self *self, const struct gossip_member *m);
+// A cluster needs neither its founder nor people's peers, which lend nothing, so their absence is no failure.
+bool member_is_optional(const struct self *self, const struct gossip_member *m);
 
 #endif

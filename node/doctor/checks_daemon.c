@@ -70,8 +70,7 @@ static void members(const struct work_parts *p, struct checks *c)
         if (m.self) continue;
         facts.sponsor_unmet = false;
         if (m.ephemeral && m.state != GOSSIP_ALIVE) continue;  // nobody expects it back
-        // A cluster doesn't need its administrator.
-        m.stopped |= charter_is_cluster(&p->self->charter) && charter_is_founder(&p->self->charter, &m.id);
+        m.stopped |= member_is_optional(p->self, &m);
         facts.known += m.state != GOSSIP_LEFT;
         facts.up += m.state == GOSSIP_ALIVE;
         const bool lost = m.state == GOSSIP_SUSPECT || m.state == GOSSIP_DEAD;

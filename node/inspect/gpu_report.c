@@ -7,6 +7,7 @@
 #include "node/compute/gpu_readings.h"
 #include "node/compute/gpu_refusal.h"
 #include "node/inspect/report.h"
+#include "node/node.h"
 
 enum { PERCENT_MAX = 100, CELSIUS_MAX = 200, MILLIWATTS_MAX = 100000000 };
 #define MEMORY_MAX (UINT64_C(1) << 50)
@@ -25,7 +26,8 @@ static void add_load(const struct devices *all, uint32_t device, struct gpu_repo
     const struct gpu_holder holder = gpu_bookings_holder(d);
     const enum device_state state = device_state(all, d);
     r->reading = gpu_readings_latest(d);
-    if (gpu_refusal_find(all, device) == GPU_REFUSAL_NONE) r->flags |= GPU_REPORT_LENT;
+    const bool works_for_others = !all->options->no_models && !all->rests[0];
+    if (works_for_others && gpu_refusal_find(all, device) == GPU_REFUSAL_NONE) r->flags |= GPU_REPORT_LENT;
     if (state == DEVICE_LOST || state == DEVICE_PROBING) r->flags |= GPU_REPORT_LOST;
     if (r->reading.is_asleep) r->flags |= GPU_REPORT_ASLEEP;
     if (holder.booking) r->flags |= GPU_REPORT_HELD;

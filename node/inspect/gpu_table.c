@@ -95,6 +95,7 @@ static int compare_gpus(const struct gpu_table_item *a, const struct gpu_table_i
 static int compare_reporters(const struct gpu_table_item *a, const struct gpu_table_item *b)
 {
     enum { RANK = GPU_REPORT_LENT | GPU_REPORT_OWN };
+    if (a->from.is_helper != b->from.is_helper) return a->from.is_helper - b->from.is_helper;
     const int order = (b->report.flags & RANK) - (a->report.flags & RANK);
     return order ? order : strverscmp(text_of(a->from.row, "name"), text_of(b->from.row, "name"));
 }
@@ -184,8 +185,9 @@ static void add_holder(const struct gpu_table_item *item, json_t *holders, json_
     if (r->work) snprintf(id, sizeof id, "%016" PRIx64, r->work);
     json_array_append_new(holders, json_pack("{s:s, s:s?, s:s?, s:s}", "kind", kind, "id", id[0] ? id : NULL, "by",
                                              owner[0] ? owner : NULL, "peer", text_of(item->from.row, "name")));
+    const char *noun = r->kind == WORK_OF_RANKS ? "job" : kind;
     json_array_append_new(texts,
-                          json_sprintf("%s%s%s%s%.8s", owner, owner[0] ? "'s " : "", kind, id[0] ? " " : "", id));
+                          json_sprintf("%s%s%s%s%.8s", owner, owner[0] ? "'s " : "", noun, id[0] ? " " : "", id));
 }
 
 static json_t *gpu_json(const struct merged_gpu *g)

@@ -12,6 +12,7 @@ struct gpu_reporter {
     json_t *row;  // its row of load, with `name` and `id`; borrowed until gpu_table_finish
     struct core_hash host;
     bool is_watcher;
+    bool is_helper;  // It lends nothing, as a person's peer on a cluster's host.
 };
 
 // Zeroed at first.

@@ -217,8 +217,7 @@ static const char *judge(const struct inspect *all, const struct gossip_member *
     char name[64], time[CHECKS_SHORT];
     size_t i;
     bool fails = false;
-    const struct charter *charter = &all->parts->self->charter;
-    const bool may_be_off = m->stopped || (charter_is_cluster(charter) && charter_is_founder(charter, &m->id));
+    const bool may_be_off = m->stopped || member_is_optional(all->parts->self, m);
     if (m->state == GOSSIP_LEFT || (m->state == GOSSIP_DEAD && may_be_off)) return "absent";
     member_name(all->parts->protocol->peer, &m->id, name);
     if (m->state == GOSSIP_DEAD && !json_array_size(problems)) {

@@ -348,7 +348,7 @@ static bool find_reporter(const struct inspect *all, const struct load_verb *ver
     struct core_id id;
     check(hex_decode(id.bytes, CORE_ID_SIZE, json_string_value(json_object_get(row, "id"))));
     if (!find_key(inspect_gossip(all), key_of(&id), m)) return false;
-    *out = (struct gpu_reporter){.row = row, .host = m->host, .is_watcher = m->self};
+    *out = (struct gpu_reporter){.row = row, .host = m->host, .is_watcher = m->self, .is_helper = m->helper};
     return true;
 }
 

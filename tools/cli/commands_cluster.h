@@ -50,6 +50,7 @@ static const struct flag cluster_admin_flags[] = {
 static const struct flag cluster_up_flags[] = {
     HOSTS_FLAG,
     DRAIN_FLAG,
+    {"for-jobs", 0, FLAG_SWITCH, NULL, "lend all GPUs, and let members trust each other", false},
     {"per-gpu", 0, FLAG_SWITCH, NULL, "start a peer for each GPU of a host", false},
     {"admin", 0, FLAG_TEXT, "HOST", "make this host an administrator, too; repeatable", true},
     {"seeds", 0, FLAG_TEXT, "HOSTS", "machines that all ask (the first three hosts)", true},

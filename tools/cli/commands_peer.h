@@ -92,6 +92,7 @@ static const struct flag init_flags[] = {
 static const struct flag up_flags[] = {
     {"cluster", 0, FLAG_FILE, "FILE", "be a member of this file's cluster; - is stdin", false},
     {"name", 0, FLAG_TEXT, "NAME", "with --cluster: name of a new peer (the host's)", false},
+    {"personal", 0, FLAG_SWITCH, NULL, "with --cluster: named USER-HOST, and lends nothing", false},
     {"if-needed", 0, FLAG_SWITCH, NULL, "succeed also if the peer runs with these flags", false},
     {"detach", 0, FLAG_SWITCH, NULL, "run in the background, and print the process id", false},
     {"at-login", 0, FLAG_SWITCH, NULL, "run in the background, also after each login", false},

@@ -24,8 +24,10 @@ static const struct flag *find_key(const struct conf *conf, const char *name)
 // Flags for a single call, or for creating a mesh, don't belong in a file.
 static bool is_of_one_call(const char *name)
 {
-    return strcmp(name, "detach") == 0 || strcmp(name, "fault-model") == 0 || strcmp(name, "if-needed") == 0 ||
-           strcmp(name, "wait") == 0;
+    static const char *const flags[] = {"detach", "fault-model", "if-needed", "personal", "wait"};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+        if (strcmp(name, flags[i]) == 0) return true;
+    return false;
 }
 
 static void add_key(struct conf *conf, const struct flag *flag)

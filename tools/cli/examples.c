@@ -17,7 +17,7 @@ static const struct {
     {"leave", "leave"},
     {"down", "down"},
     {"cluster", "cluster up lab 'n[1-12]'"},
-    {"cluster up", "cluster up lab 'n[1-12]'"},
+    {"cluster up", "cluster up lab 'n[1-12]' --for-jobs"},
     {"cluster upgrade", "cluster upgrade lab"},
     {"cluster down", "cluster down lab n7 --drain"},
     {"cluster ls", "cluster ls"},

@@ -1,4 +1,4 @@
-// Runs a program, mostly this one as another peer, and collects its output for error messages. One thread.
+// Runs a program, mostly this one as another peer, and collects its output for error messages. Any thread.
 #ifndef TOOLS_CLI_SPAWN_H
 #define TOOLS_CLI_SPAWN_H
 

@@ -6,6 +6,7 @@
 #include "mesh/identity/identity.h"
 #include "node/machine.h"
 #include "tools/cli/client.h"
+#include "tools/cluster/personal.h"
 #include "tools/cluster/place.h"
 #include "tools/cluster/seed_check.h"
 
@@ -13,9 +14,11 @@ enum { MAKING_TRIES = 250, MAKING_NS = 20000000 };  // another call may be makin
 
 static int enrol_home(struct call *call, const struct cluster_file *file, struct cluster_enrolled *out)
 {
+    char name[CHARTER_NAME_MAX + 1];
+    const char *usual_name = args_has(&call->args, "personal") ? personal_name(name) : NULL;
     const struct cluster_enrol_options options = {.home = call->home,
                                                   .file = file,
-                                                  .peer_name = args_text(&call->args, "name", NULL),
+                                                  .peer_name = args_text(&call->args, "name", usual_name),
                                                   .listen = args_text(&call->args, "listen", NULL)};
     struct node_failure why = {0};
     char key[HOME_PATH_SIZE + 8];
@@ -29,6 +32,10 @@ static int enrol_home(struct call *call, const struct cluster_file *file, struct
     }
     if (err) return cluster_failed(call, err, &why);
     call->changed |= out->changed;
+    // Commands may find the home by themselves now that it has a key, and hints then need no --home.
+    char home[HOME_PATH_SIZE];
+    memcpy(home, call->home, sizeof home);
+    call_set_home(call, home);
     return 0;
 }
 
@@ -48,11 +55,15 @@ static int take_settings(struct call *call, const struct cluster_file *file, int
 static int enrol(struct call *call, const struct cluster_file *file, int stop(struct call *call))
 {
     struct cluster_enrolled enrolled;
-    int status = enrol_home(call, file, &enrolled);
+    const bool is_personal = args_has(&call->args, "personal");
+    int status = is_personal ? personal_check_home(call) : 0;
+    if (!status) status = enrol_home(call, file, &enrolled);
+    if (!status && is_personal) status = personal_store_setting(call);
     if (!status) status = cluster_file_hide(call, args_text(&call->args, "cluster", "-"));
     if (status) return status;
     if (!enrolled.home.before) output_note(&call->out, "Enrolled in the cluster %s.", enrolled.home.name);
     cluster_file_say_reach(call, file);
+    if (is_personal) output_note(&call->out, "This peer lends nothing itself, and may be off while you have no jobs.");
     if (enrolled.outdated)
         output_note(&call->out, "The cluster file was rotated or has expired; this peer stays a member without it.");
     json_t *answer = NULL;

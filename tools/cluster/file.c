@@ -21,6 +21,8 @@
 enum { LASTS_MOST_S = 3660 * 86400 };
 
 static const char suffix[] = ".cluster";
+static const char trust_setting[] = "trust = lasting\n";
+static const char *const job_settings[] = {"lend-gpu = yes\n", "lend-display = yes\n", trust_setting};  // --for-jobs
 static char file_text[CLUSTER_TEXT_MAX];  // a file's; cleared after each use
 
 int cluster_failed(const struct call *call, enum core_err err, const struct node_failure *why)
@@ -89,8 +91,13 @@ void cluster_file_say_reach(const struct call *call, const struct cluster_file *
             output_note(&call->out, "The cluster's file lets members' programs use the network.");
         if (strcmp(line->key->name, "lend-python") == 0 && strcmp(line->value, "none") != 0)
             output_note(&call->out, "The cluster's file lets members' training scripts read a Python environment.");
+        if (strcmp(line->key->name, "lend-gpu") == 0 && strcmp(line->value, "yes") == 0)
+            output_note(&call->out, "The cluster's file lets members' programs use the GPUs, and so their drivers.");
+        if (strcmp(line->key->name, "lend-display") == 0 && strcmp(line->value, "yes") == 0)
+            output_note(&call->out, "The cluster's file also lends GPUs that drive a display, which may then stall.");
         if (strcmp(line->key->name, "trust") == 0 && strcmp(line->value, "lasting") == 0)
-            output_note(&call->out, "The cluster's file lets lasting members' results run code in Python programs.");
+            output_note(&call->out, "The cluster's file lets lasting members' results run code in Python programs, and "
+                                    "a job's hosts run any code as its starter. Anybody with the file can be a host.");
     }
 }
 
@@ -99,11 +106,16 @@ static size_t key_length(const char *line)
     return strcspn(line, " =\n");
 }
 
+static bool have_same_key(const char *a, const char *b)
+{
+    return key_length(a) == key_length(b) && strncmp(a, b, key_length(a)) == 0;
+}
+
 static bool is_set(const struct args *args, const char *line)
 {
     const char *set;
     for (size_t i = 0; (set = args_nth(args, "set", i)); i++)
-        if (key_length(set) == key_length(line) && strncmp(set, line, key_length(line)) == 0) return true;
+        if (have_same_key(set, line)) return true;
     return false;
 }
 
@@ -128,14 +140,48 @@ void cluster_file_say_dropped(const struct call *call, const struct cluster_file
             output_note(&call->out, "--set drops the setting '%.*s'.", (int)strcspn(line, "\n"), line);
 }
 
+// Returns the first of the file's settings with the key of that line; NULL: there is none.
+static const char *find_setting(const struct cluster_file *file, const char *wanted)
+{
+    for (const char *line = file->settings; *line; line = strchr(line, '\n') + 1)
+        if (have_same_key(line, wanted)) return line;
+    return NULL;
+}
+
+bool cluster_file_trusts_lasting(const struct cluster_file *file)
+{
+    const char *line = find_setting(file, trust_setting);
+    return line && strncmp(line, trust_setting, strlen(trust_setting)) == 0;
+}
+
+// Returns the line that --for-jobs puts in the place of this one, or else the line itself.
+static const char *adapt_for_jobs(const struct args *args, const char *line)
+{
+    for (size_t i = 0; args_has(args, "for-jobs") && i < sizeof job_settings / sizeof *job_settings; i++)
+        if (have_same_key(job_settings[i], line)) return job_settings[i];
+    return line;
+}
+
+// Writes the settings that --set leaves alone. They keep their order, since any change restarts the hosts' peers.
+static void write_kept_settings(struct writer *w, const struct args *args, const struct cluster_file *file)
+{
+    for (const char *line = file->settings; *line; line = strchr(line, '\n') + 1) {
+        const char *kept = adapt_for_jobs(args, line);
+        if (!is_set(args, line)) write_bytes(w, kept, strcspn(kept, "\n") + 1);
+    }
+    for (size_t i = 0; args_has(args, "for-jobs") && i < sizeof job_settings / sizeof *job_settings; i++) {
+        const char *line = job_settings[i];
+        if (!is_set(args, line) && !find_setting(file, line)) write_bytes(w, line, strlen(line));
+    }
+}
+
 // A key of --set replaces all of its lines; "KEY=" removes them.
 static int edit_settings(const struct call *call, struct cluster_file *file)
 {
     char settings[CLUSTER_SETTINGS_MAX] = "";
     struct writer w = writer_over(settings, sizeof settings - 1);
     const char *set;
-    for (const char *line = file->settings; *line; line = strchr(line, '\n') + 1)
-        if (!is_set(&call->args, line)) write_bytes(&w, line, strcspn(line, "\n") + 1);
+    write_kept_settings(&w, &call->args, file);
     for (size_t i = 0; (set = args_nth(&call->args, "set", i)); i++) {
         const char *equals = strchr(set, '=');
         if (!equals || strchr(set, '\n')) return refuse(call, "--set takes KEY=VALUE, such as lend=none");

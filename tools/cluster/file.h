@@ -19,11 +19,12 @@ void cluster_file_keep_edits(const char *path, struct cluster_file *file);
 int cluster_file_save(const struct call *call, const char *path, const struct cluster_file *file);
 // Keeps the file at `path` from the programs that the call's home runs (node/lent_reach.h).
 int cluster_file_hide(const struct call *call, const char *path);
-// Tells which folders the file's settings open to programs, and whether the network.
+// Tells what the file's settings open to members' programs.
 void cluster_file_say_reach(const struct call *call, const struct cluster_file *file);
+bool cluster_file_trusts_lasting(const struct cluster_file *file);
 // Names the file's settings that --set is about to replace or remove.
 void cluster_file_say_dropped(const struct call *call, const struct cluster_file *file);
-// Applies the call's --seeds, which replace the file's, and its --set.
+// Applies the call's --seeds, which replace the file's, its --for-jobs, and then its --set.
 int cluster_file_edit(const struct call *call, struct cluster_file *file);
 // Reads the call's --for, if it has one; 'ever' is 0.
 int cluster_file_lasts(const struct call *call, uint64_t *lasts_s);

@@ -19,6 +19,9 @@ static void print_cluster(const struct call *call, const struct cluster_paths *p
         output_note(&call->out, "It expires at %s, and its members with it; 'mycel cluster rotate' renews it.", until);
     if (!file->seeds.count) output_note(&call->out, "It names no seeds, so the machines must be in one LAN.");
     output_note(&call->out, "Back up this home: only it can rotate the file, and a cluster has no heirs.");
+    if (cluster_file_trusts_lasting(file))
+        output_note(&call->out, "This home trusts no member unless it runs 'up --cluster', which guards its key. Start "
+                                "jobs on another member, or name their hosts by --trust.");
     struct output elsewhere = call->out;
     elsewhere.mycel = NULL;
     output_note(&elsewhere, "\nNext, on every machine:\n  mycel up --cluster %s --detach",

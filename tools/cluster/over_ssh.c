@@ -2,7 +2,7 @@
 // left out of the later ones.
 //
 //   up        connect and copy; restart peers of an older version; start; choose seeds and certify administrators, then
-//             hand over the changed file; wait until all see all
+//             hand over the changed file; wait until all see all; examine the hosts
 //   upgrade   connect and copy; drain and restart host by host, and stop at a host that doesn't come back
 //   down      connect; stop
 //
@@ -26,6 +26,7 @@
 #include "tools/cli/tour_build.h"
 #include "tools/cluster/host_list.h"
 #include "tools/cluster/place.h"
+#include "tools/cluster/readiness.h"
 #include "tools/cluster/remote.h"
 #include "tools/cluster/verbs.h"
 
@@ -175,6 +176,7 @@ static int open_cluster(struct fleet *f, bool exists)
     memcpy(settings, f->file.settings, sizeof settings);
     cluster_file_say_dropped(call, &f->file);
     status = cluster_file_edit(call, &f->file);
+    f->plan.trusts_lasting = cluster_file_trusts_lasting(&f->file);
     f->has_new_settings = strcmp(settings, f->file.settings) != 0;
     if (!status && f->plan.verb == REMOTE_UP) cluster_file_say_reach(call, &f->file);
     return status ? status : store_file(f);
@@ -255,6 +257,12 @@ static void await(struct fleet *f, struct remote *host)
 {
     remote_await(host, f->ids, f->end_ms);
     remote_ask_lending(host);
+}
+
+static void examine(struct fleet *f, struct remote *host)
+{
+    (void)f;
+    readiness_examine(host);
 }
 
 // Before one host's peers restart: waits for their parts, and with --drain for their jobs. It names what it ends.
@@ -397,6 +405,7 @@ static int bring_up(struct fleet *f)
     for (size_t i = 0; i < f->named.count; i++)
         if (host_list_has(&f->administrators, f->named.names[i])) certify(f, &f->hosts[i]);
     await_all(f);
+    on_all(f, examine);
     return 0;
 }
 
@@ -415,10 +424,11 @@ static json_t *host_json(const struct remote *host)
             json_array_append_new(peers,
                                   json_pack("{s:s,s:s,s:i,s:i,s:s?}", "name", p->name, "id", p->id, "pid", p->pid,
                                             "port", (int)p->port, "gpu", p->gpu[0] == '-' ? NULL : p->gpu));
-    return json_pack("{s:s,s:s,s:s?,s:b,s:b,s:b,s:s?,s:s?,s:s?,s:o}", "host", host->destination, "state",
+    return json_pack("{s:s,s:s,s:s?,s:b,s:b,s:b,s:s?,s:s?,s:s?,s:o,s:O,s:O}", "host", host->destination, "state",
                      state_of(host), "cause", host->cause[0] ? host->cause : NULL, "changed", host->changed, "copied",
                      host->copied, "upgraded", host->upgraded, "version", host->version[0] ? host->version : NULL,
-                     "boot", host->boot, "no_tasks", host->no_tasks[0] ? host->no_tasks : NULL, "peers", peers);
+                     "boot", host->boot, "no_tasks", host->no_tasks[0] ? host->no_tasks : NULL, "peers", peers, "gpus",
+                     host->gpus, "lacks", host->lacks);
 }
 
 static void print_host(const struct fleet *f, const struct remote *host, int width)
@@ -437,6 +447,8 @@ static void print_host(const struct fleet *f, const struct remote *host, int wid
                : host->copied  ? "installed"
                : host->changed ? "changed"
                                : "unchanged");
+    if (!host->cause[0] && host->was_renamed && remote_runs(host))
+        printf("; it was renamed, and keeps its peer %s", host->peers[0].name);
     if (!host->cause[0] && host->boot) printf("; %s starts it at boot", host->boot);
     if (!host->cause[0] && !host->boot && f->plan.verb == REMOTE_UP)
         printf("; nothing starts it at boot (no cron, no systemd)");
@@ -451,10 +463,12 @@ static int report(const struct fleet *f)
     json_t *hosts = json_array();
     size_t failed = 0, width = 0;
     bool changed = f->changed;
+    const struct remote *working = NULL;  // the first
     for (const struct remote *host = f->hosts; host < f->hosts + f->named.count; host++) {
         json_array_append_new(hosts, host_json(host));
         failed += host->cause[0] != '\0';
         changed |= host->changed;
+        if (!working && !host->cause[0]) working = host;
         if (strlen(host->destination) > width) width = strlen(host->destination);
     }
     for (size_t i = 0; i < f->named.count && !call->out.json; i++) print_host(f, &f->hosts[i], (int)width);
@@ -464,12 +478,13 @@ static int report(const struct fleet *f)
                               hosts));
     json_decref(hosts);
     fflush(stdout);
+    if (working && f->plan.verb == REMOTE_UP) {
+        readiness_print_table(call, f->hosts, f->named.count);
+        readiness_print_next(call, working, f->paths.lasting);
+    }
     if (failed)
         output_note(&call->out, "%zu of %zu hosts failed. Repeat this command when they are mended.", failed,
                     f->named.count);
-    if (failed < f->named.count && f->plan.verb == REMOTE_UP && changed && !home_holder(call->home))
-        output_note(&call->out, "\nNext: use mycel on any host, or make this machine a member, too:\n  %s up --detach",
-                    call->mycel);
     return failed ? core_error_exit(CORE_ERR_FAILED) : 0;
 }
 
@@ -495,7 +510,8 @@ static int visit_hosts(struct fleet *f)
     f->hosts = calloc(f->named.count, sizeof *f->hosts);
     check(f->hosts);
     for (size_t i = 0; i < f->named.count; i++)
-        f->hosts[i] = (struct remote){.destination = f->named.names[i], .plan = &f->plan};
+        f->hosts[i] = (struct remote){
+            .destination = f->named.names[i], .plan = &f->plan, .gpus = json_array(), .lacks = json_array()};
     output_note(&f->call->out, "Connecting to %s.", text_things(count, (double)f->named.count, "host"));
     as_caller(f, true);
     on_all(f, prepare);
@@ -507,6 +523,10 @@ static int visit_hosts(struct fleet *f)
     if (!status) status = store_hosts(f);
     if (!status && f->paths.lasting[0]) status = cluster_paths_save(f->call, &f->paths);
     if (!status) status = report(f);
+    for (size_t i = 0; i < f->named.count; i++) {
+        json_decref(f->hosts[i].gpus);
+        json_decref(f->hosts[i].lacks);
+    }
     free(f->hosts);
     return status;
 }

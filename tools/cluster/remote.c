@@ -61,8 +61,7 @@ static void fail_with(struct remote *r, const char *what)
     json_decref(answer);
 }
 
-// NULL: the peer doesn't answer.
-static json_t *ask(struct remote *r, const struct remote_peer *peer, const char *verb)
+json_t *remote_ask(struct remote *r, const struct remote_peer *peer, const char *verb)
 {
     run(r, no_input, "ask %s %s", peer->index, verb);
     json_t *answer = answer_of(r);
@@ -79,7 +78,7 @@ static void copy_text(char *out, size_t size, const char *text)
 
 static void look_at(struct remote *r, struct remote_peer *peer)
 {
-    json_t *status = ask(r, peer, "status");
+    json_t *status = remote_ask(r, peer, "status");
     peer->pid = (int)field_number(status, "pid", 0);
     peer->port = (unsigned)field_number(status, "port", 0);
     copy_text(peer->name, sizeof peer->name, field_text(status, "name", ""));
@@ -92,6 +91,11 @@ bool remote_runs(const struct remote *r)
     for (size_t i = 0; i < r->peer_count; i++)
         if (r->peers[i].pid) return true;
     return false;
+}
+
+bool remote_has_python(struct remote *r)
+{
+    return run(r, no_input, "python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))'") == 0;
 }
 
 // ---- the peers ----
@@ -219,6 +223,7 @@ void remote_prepare(struct remote *r)
         fail_with(r, "its shell fails");
     if (r->cause[0]) return;
     copy_text(r->host_name, sizeof r->host_name, ssh_last_line(r->ssh.output));
+    r->was_renamed = run(r, no_input, "take_former_name") == 0;
     set_peers(r, run(r, no_input, "recorded 2") ? "" : r->ssh.output);
     const bool was_copied = try_program(r, "$(recorded 1)") && run(r, no_input, "[ \"$P\" != \"$(installed)\" ]") == 0;
     if (!r->version[0]) try_program(r, "$(installed)");
@@ -267,7 +272,7 @@ void remote_start(struct remote *r)
 
 // ---- waiting ----
 
-static bool pause_until(const struct remote *r, uint64_t end_ms)
+bool remote_pause(const struct remote *r, uint64_t end_ms)
 {
     if (r->cause[0] || node_clock_ms() >= end_ms) return false;
     nanosleep(&(struct timespec){.tv_nsec = AGAIN_NS}, NULL);
@@ -278,7 +283,7 @@ static bool pause_until(const struct remote *r, uint64_t end_ms)
 // peer takes those in its home for alive, so one without a link sees only itself.
 static json_t *list_alive(struct remote *r, const struct remote_peer *peer, const json_t *ids)
 {
-    json_t *answer = ask(r, peer, "peers"), *alive = json_object();
+    json_t *answer = remote_ask(r, peer, "peers"), *alive = json_object();
     const json_t *member;
     size_t i;
     bool linked = false;
@@ -303,7 +308,7 @@ static size_t await_members(struct remote *r, const struct remote_peer *peer, co
         json_t *alive = list_alive(r, peer, ids);
         seen = json_object_size(alive);
         json_decref(alive);
-    } while (seen < json_object_size(ids) && pause_until(r, end_ms));
+    } while (seen < json_object_size(ids) && remote_pause(r, end_ms));
     return seen;
 }
 
@@ -319,8 +324,8 @@ void remote_await(struct remote *r, const json_t *ids, uint64_t end_ms)
 void remote_ask_lending(struct remote *r)
 {
     const uint64_t end_ms = node_clock_ms() + TRIAL_MS;
-    for (bool tries = true; tries; tries = tries && pause_until(r, end_ms)) {
-        json_t *status = ask(r, &r->peers[0], "status");
+    for (bool tries = true; tries; tries = tries && remote_pause(r, end_ms)) {
+        json_t *status = remote_ask(r, &r->peers[0], "status");
         const json_t *lending = json_object_get(status, "lending");
         copy_text(r->no_tasks, sizeof r->no_tasks, field_text(lending, "why", ""));
         tries = field_number(lending, "parts", 1) == 0 && !r->no_tasks[0];
@@ -331,7 +336,7 @@ void remote_ask_lending(struct remote *r)
 // The closed rounds of the peer's running runs, by their ids.
 static json_t *list_rounds(struct remote *r, const struct remote_peer *peer)
 {
-    json_t *status = ask(r, peer, "status"), *rounds = json_object();
+    json_t *status = remote_ask(r, peer, "status"), *rounds = json_object();
     const json_t *row;
     size_t i;
     json_array_foreach(json_object_get(status, "runs"), i, row)
@@ -350,7 +355,7 @@ static void await_runs(struct remote *r, const struct remote_peer *peer, const j
 {
     json_t *back = NULL, *round;
     const char *id;
-    for (bool behind = true; behind && pause_until(r, end_ms);) {
+    for (bool behind = true; behind && remote_pause(r, end_ms);) {
         json_t *now = list_rounds(r, peer);
         if (!back) back = json_incref(now);
         behind = false;
@@ -377,10 +382,10 @@ static uint32_t count_parts(const json_t *status)
 
 static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains, json_t *jobs)
 {
-    json_t *status = ask(r, peer, "status"), *answer = NULL;
+    json_t *status = remote_ask(r, peer, "status"), *answer = NULL;
     const bool is_too_early = r->plan->awaits_jobs && running_jobs_end_by_drain(status);
     if (*drains && !is_too_early) {
-        answer = ask(r, peer, "lend drain --timeout 1s");
+        answer = remote_ask(r, peer, "lend drain --timeout 1s");
         *drains = answer;
     }
     const uint32_t parts = answer ? (uint32_t)field_number(answer, "parts", 0) : count_parts(status);
@@ -416,7 +421,7 @@ uint32_t remote_count_unfetched(struct remote *r)
 {
     uint32_t count = 0;
     for (size_t i = 0; i < r->peer_count; i++) {
-        json_t *status = r->peers[i].pid ? ask(r, &r->peers[i], "status") : NULL, *task;
+        json_t *status = r->peers[i].pid ? remote_ask(r, &r->peers[i], "status") : NULL, *task;
         size_t k;
         json_array_foreach(json_object_get(status, "tasks"), k, task) count +=
             field_true(task, "own") ? (uint32_t)field_number(task, "queued", 1) : 0;

@@ -17,8 +17,9 @@ struct remote_plan {
     struct program_archive program;
     struct slice file;  // the cluster file's text
     bool per_gpu;
-    bool drains;       // running parts finish before their peer stops
-    bool awaits_jobs;  // so do jobs of ranks
+    bool trusts_lasting;  // by the file's settings, so the hosts should be fit for jobs
+    bool drains;          // running parts finish before their peer stops
+    bool awaits_jobs;     // so do jobs of ranks
     uint64_t wait_ms;
 };
 
@@ -41,15 +42,22 @@ struct remote {
     const char *boot;               // "systemd" or "cron" starts its peers after a reboot; NULL: nothing does
     bool replaces;                  // its running peers have to restart with a new program
     bool copied, upgraded, changed;
-    json_t *jobs;        // that run there, while all hosts are drained at once
-    size_t seen;         // by remote_await: peers that all of its own see
-    char no_tasks[160];  // why its peer lends itself to tasks, but can't run any
+    bool was_renamed;      // since the last `up` or `upgrade`; its homes keep their names
+    json_t *gpus, *lacks;  // lists that tools/cluster/readiness.h fills
+    json_t *jobs;          // that run there, while all hosts are drained at once
+    size_t seen;           // by remote_await: peers that all of its own see
+    char no_tasks[160];    // why its peer lends itself to tasks, but can't run any
     char cause[REMOTE_CAUSE_SIZE];
 };
 
 // Connects, finds the peers, and copies the program if the verb needs that.
 void remote_prepare(struct remote *r);
 bool remote_runs(const struct remote *r);
+bool remote_has_python(struct remote *r);  // of a version that runs jobs
+// Runs `mycel VERB --json` for a peer, and returns its answer, which the caller releases. NULL: it has failed.
+json_t *remote_ask(struct remote *r, const struct remote_peer *peer, const char *verb);
+// Sleeps before a question is repeated. False: that time has passed, or the host has failed.
+bool remote_pause(const struct remote *r, uint64_t end_ms);
 // Hands over the file, starts the peers that don't run, and arranges their start after a reboot.
 void remote_start(struct remote *r);
 // Returns the number of parts that run on the host, after a second at most. With `*drains` no further ones begin for a

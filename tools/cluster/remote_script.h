@@ -4,7 +4,10 @@
 //
 //   HOST, HOST-N       homes (client/home_path.h)
 //   .programs/HASH/    a copied program (tools/cluster/program_archive.h); removed when no host's record names it
-//   .hosts/HOST        a host's record: the path of its program, then a line with its peers' GPUs
+//   .hosts/HOST        a host's record: a line each for its program's path, its peers' GPUs and its fingerprint
+//
+// A renamed host keeps its record and its homes, and symbolic links lead there from its new name. NOW is its present
+// name, and H the one that its homes have.
 #ifndef TOOLS_CLUSTER_REMOTE_SCRIPT_H
 #define TOOLS_CLUSTER_REMOTE_SCRIPT_H
 
@@ -12,7 +15,8 @@
 static const char remote_script[] =
     "unset MYCEL_HOME MYCEL_CLUSTER\n"
     "D=${XDG_STATE_HOME:-$HOME/.local/state}/mycel-clusters/$CLUSTER\n"
-    "H=$(uname -n | cut -c1-60 | sed 's/\\..*//; s/[^-_A-Za-z0-9]/-/g')\n"
+    "NOW=$(uname -n | cut -c1-60 | sed 's/\\..*//; s/[^-_A-Za-z0-9]/-/g')\n"
+    "H=$(readlink \"$D/.hosts/$NOW\") || H=$NOW\n"
     "COPY=$D/.programs/$HASH RECORD=$D/.hosts/$H\n"
     "recorded() { sed -n \"$1p\" \"$RECORD\" 2>/dev/null; }\n"
     "installed() {\n"
@@ -22,6 +26,30 @@ static const char remote_script[] =
     "}\n"
     "named() { if [ \"$1\" = - ]; then echo \"$H\"; else echo \"$H-$1\"; fi; }\n"
     "ask() { h=$D/$(named \"$1\"); shift; \"$P\" --home \"$h\" --json -q \"$@\"; }\n"
+
+    // Machines from one image often have the same machine-id, so a host without an Ethernet address has no fingerprint.
+    "fingerprint() {\n"
+    "  a=$(PATH=$PATH:/sbin:/usr/sbin ip -o link 2>/dev/null |\n"
+    "    sed -n 's/^[0-9]*: e.*link.ether \\([^ ]*\\).*/\\1/p' | sort)\n"
+    "  [ -z \"$a\" ] || echo \"mycel $a $(cat /etc/machine-id 2>/dev/null)\" | sha256sum | cut -c1-32\n"
+    "}\n"
+    // Records of 1.6 have no fingerprint, but each machine has a crontab of its own, which names its homes.
+    "is_own_record() {\n"
+    "  m=$(sed -n 3p \"$D/.hosts/$1\")\n"
+    "  if [ -n \"$m\" ]; then [ \"$m\" = \"$(fingerprint)\" ]\n"
+    "  else crontab -l 2>/dev/null | grep -qF -e \"/$CLUSTER/$1'\" -e \"/$CLUSTER/$1-0'\"; fi\n"
+    "}\n"
+    "take_former_name() {\n"
+    "  [ ! -e \"$RECORD\" ] || return 1\n"
+    "  for f in \"$D\"/.hosts/*; do\n"
+    "    if [ -f \"$f\" ] && [ ! -L \"$f\" ] && is_own_record \"${f##*/}\"; then H=${f##*/} RECORD=$f; return 0; fi\n"
+    "  done\n"
+    "  return 1\n"
+    "}\n"
+    "link_new_name() {\n"
+    "  ln -sfn \"$H\" \"$D/.hosts/$NOW\"\n"
+    "  for s in '' -0; do [ ! -d \"$D/$H$s\" ] || [ -e \"$D/$NOW$s\" ] || ln -s \"$H$s\" \"$D/$NOW$s\"; done\n"
+    "}\n"
 
     "unpack() {\n"
     "  t=$D/.programs/.new-$H-$$\n"
@@ -89,8 +117,9 @@ static const char remote_script[] =
     "}\n"
 
     "record() {\n"
-    "  mkdir -p \"$D/.hosts\" && printf '%s\\n%s\\n' \"$P\" \"$1\" >\"$RECORD.new\" &&\n"
+    "  mkdir -p \"$D/.hosts\" && printf '%s\\n' \"$P\" \"$1\" \"$(fingerprint)\" >\"$RECORD.new\" &&\n"
     "    mv \"$RECORD.new\" \"$RECORD\" || return\n"
+    "  [ \"$H\" = \"$NOW\" ] || link_new_name\n"
     "  [ -n \"$(installed)\" ] || { mkdir -p \"$HOME/.local/bin\" && ln -sfn \"$P\" \"$HOME/.local/bin/mycel\"; }\n"
     "  for p in \"$D\"/.programs/*; do\n"
     "    [ \"$p\" = \"$COPY\" ] || grep -qF \"/.programs/${p##*/}/\" \"$D\"/.hosts/* || [ $? != 1 ] || rm -rf \"$p\"\n"

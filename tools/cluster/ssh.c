@@ -1,7 +1,9 @@
 #include "tools/cluster/ssh.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
+#include <pwd.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -16,7 +18,7 @@
 #include "core/sign.h"
 #include "tools/cli/spawn.h"
 
-enum { SILENCE_MS = 180000, OUTPUT_MOST = 16 << 20, READ_SIZE = 16384, ERRORS_SIZE = 2048 };
+enum { SILENCE_MS = 180000, OUTPUT_MOST = 16 << 20, READ_SIZE = 16384, ERRORS_SIZE = 2048, SETTINGS_SIZE = 32768 };
 
 const char *ssh_last_line(const char *text)
 {
@@ -28,6 +30,60 @@ static void trim(char *text, size_t size)
 {
     while (size && strchr("\r\n", text[size - 1])) size--;
     text[size] = '\0';
+}
+
+// ---- ssh's settings and keys ----
+
+static bool run_here(const char *const *words, char said[SETTINGS_SIZE])
+{
+    struct spawn s;
+    return !spawn_start(&s, words[0], (char *const *)words, "") && spawn_wait(&s, said, SETTINGS_SIZE) == 0;
+}
+
+static bool read_settings(const char *destination, char out[SETTINGS_SIZE])
+{
+    return run_here((const char *const[]){"ssh", "-G", "--", destination, NULL}, out);
+}
+
+// ssh takes ~ from the user's account, and not from HOME. Only it can expand other tokens, so those files may exist.
+static bool key_may_exist(const char *name)
+{
+    char path[2 * PATH_MAX], texts[PATH_MAX];
+    struct passwd account, *found = NULL;
+    if (strpbrk(name, "%$")) return true;
+    if (name[0] != '~') return access(name, F_OK) == 0;
+    if (name[1] != '/' || getpwuid_r(getuid(), &account, texts, sizeof texts, &found) || !found) return true;
+    snprintf(path, sizeof path, "%s%s", account.pw_dir, name + 1);
+    return access(path, F_OK) == 0;
+}
+
+// True: ssh has no key at all for the destination, and `out` is the first file that it looks for.
+static bool lacks_all_keys(const char *destination, char out[SSH_HOST_SIZE])
+{
+    char settings[SETTINGS_SIZE], name[SSH_HOST_SIZE];
+    out[0] = '\0';
+    if (!read_settings(destination, settings)) return false;
+    for (const char *line = settings; (line = strstr(line + 1, "\nidentityfile ")) != NULL;) {
+        if (sscanf(line, " identityfile %255[^\n]", name) != 1 || key_may_exist(name)) return false;
+        if (!out[0]) memcpy(out, name, sizeof name);
+    }
+    if (strstr(settings, "\nidentityagent none\n")) return out[0];
+    const bool names_agent = strstr(settings, "\nidentityagent ");
+    return out[0] && !names_agent && !run_here((const char *const[]){"ssh-add", "-l", NULL}, settings);
+}
+
+// ssh itself names a missing file of its configuration, unless its LogLevel is low, but never a missing default one.
+static bool explain_missing_key(struct ssh *s, const char *said)
+{
+    char name[SSH_HOST_SIZE];
+    const char *line = strstr(said, "no such identity: ");
+    const bool is_named = line && sscanf(line, "no such identity: %255[^:]", name) == 1;
+    if (!is_named && !lacks_all_keys(s->destination, name)) return false;
+    snprintf(s->why, sizeof s->why,
+             "permission denied, and ssh's key file %s is missing here; correct IdentityFile in ~/.ssh/config, or run "
+             "`ssh-keygen` and `ssh-copy-id`",
+             name);
+    return true;
 }
 
 // ---- the connection ----
@@ -58,6 +114,7 @@ static void explain_end(struct ssh *s)
     const off_t end = lseek(s->errors, 0, SEEK_END);
     const ssize_t size = pread(s->errors, said, sizeof said - 1, end >= ERRORS_SIZE ? end - ERRORS_SIZE + 1 : 0);
     trim(said, size > 0 ? (size_t)size : 0);
+    if (strstr(said, "Permission denied") && explain_missing_key(s, said)) return;
     const char *remedy = "", *line = ssh_last_line(said);
     for (size_t i = 0; i < sizeof remedies / sizeof *remedies && !*remedy; i++)
         if (strstr(said, remedies[i][0])) remedy = remedies[i][1];
@@ -166,7 +223,7 @@ bool ssh_open(struct ssh *s, const char *destination)
 {
     uint8_t drawn[12];
     int ends[2] = {-1, -1};
-    *s = (struct ssh){.errors = memfd_create("ssh", MFD_CLOEXEC)};
+    *s = (struct ssh){.destination = destination, .errors = memfd_create("ssh", MFD_CLOEXEC)};
     random_bytes(drawn, sizeof drawn);
     hex_encode(s->mark, drawn, sizeof drawn);
     const int number = s->errors < 0 || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends)
@@ -193,10 +250,8 @@ void ssh_close(struct ssh *s)
 
 bool ssh_host_name(const char *destination, char out[SSH_HOST_SIZE])
 {
-    const char *const words[] = {"ssh", "-G", "--", destination, NULL};
-    char said[32768];
-    struct spawn s;
-    if (spawn_start(&s, words[0], (char *const *)words, "") || spawn_wait(&s, said, sizeof said)) return false;
+    char said[SETTINGS_SIZE];
+    if (!read_settings(destination, said)) return false;
     const char *line = strstr(said, "\nhostname ");
     return line && sscanf(line, " hostname %255s", out) == 1;
 }

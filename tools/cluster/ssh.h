@@ -17,9 +17,10 @@
 enum { SSH_LOST = -1, SSH_WHY_SIZE = 512, SSH_HOST_SIZE = 256 };
 
 struct ssh {
-    pid_t pid;   // 0: there is no connection
-    int socket;  // the shell's input and output
-    int errors;  // ssh's own messages, in memory
+    const char *destination;  // the caller's text
+    pid_t pid;                // 0: there is no connection
+    int socket;               // the shell's input and output
+    int errors;               // ssh's own messages, in memory
     char mark[40];
     char *output;  // of the last command, without final newlines; valid until the next one
     size_t capacity;

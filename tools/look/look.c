@@ -313,7 +313,7 @@ static void print_work(const json_t *s)
             continue;
         }
         work_text_progress(part, row, false);
-        snprintf(text, sizeof text, "%s %.8s  %s  %s%sfor %s%s%s", kind, field_text(row, "id", ""),
+        snprintf(text, sizeof text, "%s %.8s  %s  %s%sfor %s%s%s", work_text_kind(row), field_text(row, "id", ""),
                  field_text(row, "state", "?"), part, part[0] ? " " : "", field_text(row, "by", "?"),
                  title[0] ? ": " : "", title);
         output_wrapped(stdout, 11, lead, text);

@@ -47,7 +47,7 @@ static void list_jobs(const struct call *call, FILE *out)
     {
         if (strcmp(field_text(row, "kind", ""), "ranks") != 0) continue;
         if (!work_text_hosts(text, row)[0]) work_text_reason(text, row);
-        fprintf(out, "ranks %.8s  %s for %s: %s\n", field_text(row, "id", ""), field_text(row, "title", ""),
+        fprintf(out, "job %.8s  %s for %s: %s\n", field_text(row, "id", ""), field_text(row, "title", ""),
                 field_text(row, "by", "?"), text);
     }
     json_decref(status);

@@ -284,7 +284,7 @@ static void paint_foot(const struct screen *s, const struct top_lines *view, uin
     if (s->asked)
         top_append(foot,
                    WARN "Cancel %s %.8s? What it is computing is lost. " BOLD "y" PLAIN " yes  " BOLD "n" PLAIN " no",
-                   field_text(s->asked, "kind", ""), field_text(s->asked, "id", ""));
+                   work_text_kind(s->asked), field_text(s->asked, "id", ""));
     else if (s->note[0])
         top_append(foot, BOLD "%s", s->note);
     else if (s->typing || s->log.task[0])

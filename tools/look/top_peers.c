@@ -8,6 +8,7 @@
 #include "tools/look/health.h"
 #include "tools/look/plot.h"
 #include "tools/look/top.h"
+#include "tools/look/work_text.h"
 
 enum { GAP = 2, WIDE = 120, WIDER = 180, GRAPH_ROWS = 5 };
 
@@ -77,7 +78,7 @@ static bool append_work(char *line, const json_t *load)
     {
         char owner[ATLAS_LABEL_MAX + 1];
         const json_t *next = json_array_get(all, i + 1);
-        top_append(line, "%s", field_text(item, "kind", "?"));
+        top_append(line, "%s", work_text_kind(item));
         if (json_equal(json_object_get(item, "by"), json_object_get(next, "by")))
             top_append(line, ", ");
         else

@@ -51,7 +51,7 @@ static bool matches(const json_t *row, const char *filter)
     static const char *const keys[] = {"kind", "id", "state", "by", "title"};
     char line[TOP_LINE_SIZE] = "", hosts[WORK_TEXT_SIZE];
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) top_append(line, "%s ", field_text(row, keys[i], ""));
-    top_append(line, "%s", work_text_hosts(hosts, row));
+    top_append(line, "%s %s", work_text_hosts(hosts, row), work_text_kind(row));
     return strcasestr(line, filter) != NULL;
 }
 
@@ -73,7 +73,7 @@ static void add_notes(const json_t *row, const struct top_display *display, stru
     if (work_text_hosts(text, row)[0] || failed[0])
         top_lines_say(out, display->width, INDENT, "%*s" DIM "%s%s", INDENT, "", failed, text);
     if (work_text_reason(text, row)[0])
-        top_lines_say(out, display->width, INDENT, "%*s%s%s", INDENT, "", waits ? WARN : DIM, text);
+        top_lines_say(out, display->width, INDENT, "%*s%s%s", INDENT, "", waits || work_is_job(row) ? WARN : DIM, text);
 }
 
 static void add_row(const json_t *row, struct widths w, const struct top_display *display, struct top_lines *out)
@@ -86,9 +86,8 @@ static void add_row(const json_t *row, struct widths w, const struct top_display
     atlas_label(owner, field_text(row, "by", "?"), (size_t)w.owner);
     if (field_number(row, "left_s", 0) > 0) text_seconds(left, field_number(row, "left_s", 0));
     if (field_number(row, "host_count", 0) > 0) snprintf(busy, sizeof busy, "%.0f", field_number(row, "busy", 0));
-    top_append(line, "%-6.6s  %.8s  %s%-7.7s" PLAIN "  %-*s  %*s", field_text(row, "kind", "?"),
-               field_text(row, "id", ""), top_marks[top_state_tint(state)], state, w.owner, owner, w.done,
-               work_text_progress(done, row, true));
+    top_append(line, "%-6.6s  %.8s  %s%-7.7s" PLAIN "  %-*s  %*s", work_text_kind(row), field_text(row, "id", ""),
+               top_marks[top_state_tint(state)], state, w.owner, owner, w.done, work_text_progress(done, row, true));
     if (!is_narrow) top_append(line, "  %4s  %5s  ", busy, left);
     // A command is cut at the edge, but a queue's counts and reason move below the row.
     const bool has_counts = work_is_queue(row) && work_text_queue(counts, row, !is_narrow)[0];
@@ -252,8 +251,8 @@ static void row_details(const json_t *row, const struct top_display *display, st
 {
     char line[TOP_LINE_SIZE] = "", text[WORK_TEXT_SIZE];
     const char *state = field_text(row, "state", "?");
-    top_lines_add(out, BOLD "%s %.8s" PLAIN " for %s, %s%s" PLAIN, field_text(row, "kind", "?"),
-                  field_text(row, "id", ""), top_safe(text, row, "by", "?"), top_marks[top_state_tint(state)], state);
+    top_lines_add(out, BOLD "%s %.8s" PLAIN " for %s, %s%s" PLAIN, work_text_kind(row), field_text(row, "id", ""),
+                  top_safe(text, row, "by", "?"), top_marks[top_state_tint(state)], state);
     add_fact("what", field_text(row, "title", ""), display, out);
     add_fact("since", field_text(row, "created", ""), display, out);
     const double share = field_number(json_object_get(row, "progress"), "share", top_share(row, "done", "total"));

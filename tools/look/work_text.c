@@ -31,6 +31,11 @@ bool work_is_job(const json_t *row)
     return strcmp(field_text(row, "kind", ""), "ranks") == 0;
 }
 
+const char *work_text_kind(const json_t *row)
+{
+    return work_is_job(row) ? "job" : field_text(row, "kind", "?");
+}
+
 bool work_is_training(const json_t *row)
 {
     return !strcmp(field_text(row, "kind", ""), "run") || work_is_job(row);

@@ -21,8 +21,9 @@ char *work_text_hosts(char out[WORK_TEXT_SIZE], const json_t *row);
 char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row);
 // A queue's counts and reason: "2 run, 3 ready, 1 failed, 24 wait: workers are busy". `brief` leaves out the first two.
 char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief);
-bool work_is_job(const json_t *row);       // of ranks
-bool work_is_training(const json_t *row);  // a run or a job of ranks
+bool work_is_job(const json_t *row);            // of ranks
+const char *work_text_kind(const json_t *row);  // The kind "ranks" reads "job".
+bool work_is_training(const json_t *row);       // a run or a job of ranks
 // "ben doesn't train: cause; remedy", for an entry of a training's `absent`.
 char *work_text_absence(char out[WORK_TEXT_SIZE], const json_t *entry);
 

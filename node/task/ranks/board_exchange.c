@@ -33,6 +33,7 @@ struct cancel_order {
     struct cancel_order *next;
     struct ranks *all;
     uint8_t job[WORK_ID_SIZE];
+    struct core_id starter;
 };
 
 static bool is_cluster(const struct ranks *all)
@@ -134,7 +135,11 @@ static void list_row(struct work_list *l, const struct core_id *member, const st
                                          .cancel_verb = may_cancel || has_place_here ? "ranks_cancel" : NULL,
                                          .cancel_field = "job"});
     json_decref(progress);
-    for (uint32_t i = 0; i < row->named; i++) work_list_host(l, &row->hosts[i].id, row->hosts[i].busy);
+    for (uint32_t i = 0; i < row->named; i++) {
+        work_list_host(l, &row->hosts[i].id, row->hosts[i].busy);
+        registry_note_silence(l, "host", &row->hosts[i].id);
+    }
+    registry_note_silence(l, "starter", member);
     json_t *started = numbers[BOARD_STARTED_S] ? json_time((uint64_t)numbers[BOARD_STARTED_S]) : NULL;
     json_object_update_new(l->row, json_pack("{s:I, s:I, s:o?}", "gpus", (json_int_t)numbers[BOARD_GPUS], "restarts",
                                              (json_int_t)numbers[BOARD_RESTARTS], "started", started));
@@ -261,16 +266,24 @@ void boards_second(struct ranks *all)
 
 // ---- an administrator's order ----
 
+static bool has_board_of(const struct ranks *all, const struct core_id *member)
+{
+    const struct heard_board *heard = all->registry.boards;
+    while (heard && !id_equal(&heard->board.member, member)) heard = heard->next;
+    return heard;
+}
+
+// Only a board without the job proves its end. A board also vanishes when its member is silent.
 static void await_end(struct session *s, uint64_t now_ms)
 {
     const struct cancel_order *order = s->state;
     char id[2 * WORK_ID_SIZE + 1];
     struct board_row row;
     hex_encode(id, order->job, WORK_ID_SIZE);
-    const struct core_id *starter = find_row(order->all, id, &row);
-    if (!starter)
+    const bool has_board = has_board_of(order->all, &order->starter);
+    if (has_board && !find_row(order->all, id, &row))
         session_end(s, 0, json_pack("{s:s}", "id", id));
-    else if (!warm_is_alive(order->all->parts->tasks, starter))
+    else if (!has_board || !warm_is_alive(order->all->parts->tasks, &order->starter))
         session_fail(s, CORE_ERR_UNREACHABLE, "try again when it is back", "the job's starter doesn't answer");
     else if (now_ms >= s->started_ms + CANCEL_MS)
         session_fail(s, CORE_ERR_TIMED_OUT, "'mycel job ls' shows when it has", "the job hasn't ended yet");
@@ -301,7 +314,7 @@ bool boards_cancel(struct ranks *all, struct session *s, const char *digits)
         session_fail(s, CORE_ERR_NO_MEMORY, "close other programs", "the peer is out of memory");
         return true;
     }
-    *order = (struct cancel_order){.next = all->registry.orders, .all = all};
+    *order = (struct cancel_order){.next = all->registry.orders, .all = all, .starter = *starter};
     memcpy(order->job, row.id, sizeof row.id);
     all->registry.orders = order;
     s->state = order;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/json_values.h"
 #include "folder/programs.h"
 #include "node/doctor/checks.h"
 #include "node/home/self.h"
@@ -78,12 +79,24 @@ static void refresh(struct ranks *all, uint64_t valid_ms)
     worker_submit(&t->thread, &t->job);
 }
 
-const char *mount_trial_obstacle(const struct ranks *all, const struct core_id *member)
+static const char *find_obstacle(const struct ranks *all)
 {
-    if (id_equal(member, &all->parts->self->key.id)) return "";  // its ranks use the folders themselves
     if (all->parts->tasks->sandbox != SANDBOX_HOLDS) return "runs no sandbox, which a mount needs (mycel doctor)";
     if (!all->mount_trial.ended_ms) return "hasn't finished its trial mount yet (try again)";
     return all->mount_trial.obstacle;
+}
+
+const char *mount_trial_obstacle(const struct ranks *all, const struct core_id *member)
+{
+    if (id_equal(member, &all->parts->self->key.id)) return "";  // its ranks use the folders themselves
+    return find_obstacle(all);
+}
+
+void mount_trial_status(void *own, json_t *status)
+{
+    const struct ranks *all = own;
+    const char *obstacle = lends_sandboxes(all->parts->tasks) ? find_obstacle(all) : "";
+    json_object_set_new(status, "no_mount", obstacle[0] ? json_path(obstacle) : json_null());
 }
 
 bool mount_trial_defers(struct ranks *all, const struct core_id *from, const struct message_ranks_survey *survey)

@@ -71,7 +71,8 @@ int mount_supervisor_main(char **words);
 const char *mount_trial_obstacle(const struct ranks *all, const struct core_id *member);
 // True: the survey waits for a trial, and comes to ranks_survey_asked again.
 bool mount_trial_defers(struct ranks *all, const struct core_id *from, const struct message_ranks_survey *survey);
-bool mount_trial_examines(void *own, uint64_t since_ms);  // these two are hooks of node/driver.h
+bool mount_trial_examines(void *own, uint64_t since_ms);  // these three are hooks of node/driver.h
+void mount_trial_status(void *own, json_t *status);
 void mount_trial_findings(void *own, struct checks *c);
 void mount_trial_second(struct ranks *all);
 void mount_trial_stop(struct ranks *all);

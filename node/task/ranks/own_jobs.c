@@ -89,8 +89,7 @@ void verb_ranks_register(void *own, struct session *s)
 {
     struct ranks *all = own;
     char id[JOB_ID_DIGITS + 1];
-    // Ranks get no session once three quarters are in use.
-    const uint32_t most = s->server->pools[SESSION_PROGRAMS].most / 8 * 5;
+    const uint32_t most = session_pool_job_limit(s->server, SESSION_PROGRAMS);
     if (s->server->pools[SESSION_PROGRAMS].count > most) {
         session_fail(s, CORE_ERR_LIMIT, "wait until some have ended", "this peer has %u jobs and programs", most);
         return;
@@ -149,6 +148,16 @@ bool registry_cancel(struct ranks *all, const char *digits, const struct core_id
 static json_int_t fact_of(const struct registered_job *j, const char *key)
 {
     return json_integer_value(json_object_get(j->facts, key));
+}
+
+void registry_note_silence(struct work_list *l, const char *role, const struct core_id *member)
+{
+    const struct peer *peer = l->parts->protocol->peer;
+    struct gossip_member m;
+    char name[64];
+    if (!l->row || !gossip_member_find(peer_gossip(peer), member, &m) || m.state < GOSSIP_DEAD) return;
+    json_t *cause = json_sprintf("its %s %s doesn't answer", role, member_name(peer, member, name));
+    json_object_set_new(l->row, "waiting", json_pack("{s:o, s:s}", "cause", cause, "remedy", ""));
 }
 
 void registry_list_own(const struct ranks *all, struct work_list *l)

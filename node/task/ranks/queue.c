@@ -40,8 +40,8 @@ bool ranks_queue_admit(struct session *s, struct gang_shape *shape, struct job_q
                      GANG_SHARE_MAX);
         return false;
     }
-    // Ranks get no session once three quarters are in use. A refused waiter asks again.
-    const uint32_t most = s->server->pools[SESSION_COMMANDS].most / 8 * 5;
+    // A refused waiter asks again.
+    const uint32_t most = session_pool_job_limit(s->server, SESSION_COMMANDS);
     if (session_flag(s, "stands_in") && s->server->pools[SESSION_COMMANDS].count > most) {
         session_fail(s, CORE_ERR_LIMIT, "wait until some have started", "this peer's queue is full, at %u jobs", most);
         return false;
@@ -79,7 +79,7 @@ bool ranks_queue_next_member(const struct ranks *all, const struct session *s, u
     while (*index < gossip_member_count(gossip)) {
         struct gossip_member m;
         gossip_member_at(gossip, (*index)++, &m);
-        if (m.self || m.level < LEVEL_1_7 || is_listed(unfit, &m.id)) continue;
+        if (m.self || m.helper || m.level < LEVEL_1_7 || is_listed(unfit, &m.id)) continue;
         *out = m.id;
         if (json_is_true(later) ? member_is_trusted(all->parts->self, &m) : is_listed(later, &m.id)) return true;
     }

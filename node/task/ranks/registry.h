@@ -46,6 +46,8 @@ void verb_ranks_ended(void *own, struct session *s);
 // The number for a new attempt of the job that the request's `job_number` names, or else of a new job.
 uint64_t registry_number_attempt(struct ranks *all, const struct session *s);
 bool registry_cancel(struct ranks *all, const char *digits, const struct core_id *by);  // false: it has no such job
+// If the member is offline, the list's latest row gets that as its reason, also while the job counts as running.
+void registry_note_silence(struct work_list *l, const char *role, const struct core_id *member);
 void registry_list_own(const struct ranks *all, struct work_list *l);
 void registry_list(const struct ranks *all, struct work_list *l);  // all jobs that this peer knows
 // The overview of a job that has no figures here: it waits, has ended, or is another member's. `hosts` may be NULL,

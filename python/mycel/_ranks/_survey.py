@@ -227,7 +227,10 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     named = {mesh.member(name).key.hex() for name in options.host}
     for row in answer["peers"]:
         is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
-        if row["state"] == "left" or (options.standalone and not is_wanted):
+        is_awaited = options.runs_once and is_wanted  # `job run` also waits for a member that has left
+        if (row["state"] == "left" and not is_awaited) or (options.standalone and not is_wanted):
+            continue
+        if row["helper"] and not row["self"] and row["id"] not in trusted | named:  # another person's peer
             continue
         host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"])
         host.shares_machine = row["same_host"] and not row["self"]
@@ -244,7 +247,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = f"runs mycel {row['version']}, and ranks need 1.6"
         elif novelty and row["level"] < LEVEL_1_7:
             host.why = f"runs mycel {row['version']}, and {novelty} needs 1.7"
-        elif row["state"] == "dead" or (row["id"] in lost and row["state"] != "alive"):
+        elif row["state"] in ("dead", "left") or (row["id"] in lost and row["state"] != "alive"):
             host.why, host.may_return = "is offline", True
         hosts.append(host)
     with concurrent.futures.ThreadPoolExecutor(32) as pool:

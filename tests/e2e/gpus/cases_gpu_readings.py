@@ -140,7 +140,7 @@ def the_starters_ranks_are_mycels_own(world: World) -> None:
     host.gpus[0].fill(GIB, int(until(lambda: re.search(r"process (\d+)\.", job.text), "the rank runs")[1]))
     host.gpus[0].set_sensors(percent=80, celsius=60, watts=200)
     await_rows(anna, "own_bytes other_bytes utilisation used_by",
-               (GIB, 0, 0.8, [f"anna's ranks {rank_jobs.rows(anna)[0]['id'][:8]}"]))
+               (GIB, 0, 0.8, [f"anna's job {rank_jobs.rows(anna)[0]['id'][:8]}"]))
 
 
 def hang_cause(peer: Peer) -> str:

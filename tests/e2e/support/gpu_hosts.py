@@ -98,3 +98,12 @@ class GpuHost:
             self.variables.update(MYCEL_HIP_LIBRARY=driver)
         else:
             self.variables.update(MYCEL_CUDA_LIBRARY=driver, MYCEL_NVML_LIBRARY=driver)
+
+    def plug_in_display(self, index: int) -> None:
+        """Somebody is logged in at a display of that GPU."""
+        drm = self.system / "sys/class/drm"
+        _replace(drm / "card0-DP-1/status", "connected")
+        _replace(drm / "card0-DP-1/dpms", "On")
+        (drm / "card0").mkdir()
+        (drm / "card0/device").symlink_to(self.gpus[index].folder)
+        _replace(self.system / "run/systemd/sessions/1", "ACTIVE=1\nCLASS=user\nTYPE=wayland\nREMOTE=0")

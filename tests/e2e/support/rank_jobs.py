@@ -6,7 +6,6 @@ import re
 import shutil
 import subprocess
 import sys
-import sysconfig
 import textwrap
 
 from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, equal, expect, until
@@ -79,11 +78,12 @@ def real_torch(world: World, version: str = "") -> str:
     return folder
 
 
-def stand_in(world: World, name: str = "python", version: str = "2.16.0", buses: str = "") -> str:
+def stand_in(world: World, name: str = "python", version: str = "2.16.0", buses: str = "",
+             base: str = sys.executable) -> str:
     """Makes an environment, and returns its folder."""
-    _install(world, sys.executable)
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", world.path(name)], check=True)
-    site = pathlib.Path(sysconfig.get_path("purelib", "posix_prefix", {"base": world.path(name)}))
+    _install(world, base)
+    subprocess.run([base, "-m", "venv", "--without-pip", world.path(name)], check=True)
+    site, = pathlib.Path(world.path(name)).glob("lib/*/site-packages")
     build = f"__version__, cuda, hip = '{version}', '13.0', None"
     files = {"torch/__init__.py": STAND_IN, "torch/version.py": build, "torch/buses": buses,
              f"torch-{version}.dist-info/METADATA": f"Name: torch\nVersion: {version}\n"}

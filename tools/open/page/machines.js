@@ -37,16 +37,22 @@ function loadOfHost(peers) {
   return { ...rows[0], gpu_count: measured.length || sum("gpus"), gpus_utilised: utilised, parts: sum("parts") };
 }
 
-// Hosts by site and name, those with problems first. A host has the names of its peers.
+// A host has the names of its peers, but not of those that lend nothing beside one that does.
+function hostName(peers) {
+  const lenders = peers.filter((p) => !p.helper);
+  return (lenders.length ? lenders : peers).map((p) => p.name).sort(byName).join(", ");
+}
+
+// Hosts by site and name, those with problems first.
 function hostsOf(members, map, load) {
   const mapped = new Map(map.peers.map((p) => [p.id, p])), rows = new Map(load.rows.map((row) => [row.id, row])), hosts = new Map();
   for (const m of members) {
     const known = mapped.get(m.id), key = known ? `${known.site}/${known.host}` : m.id;
     if (!hosts.has(key)) hosts.set(key, { site: known?.site || "", peers: [] });
-    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, version: m.version, addresses: m.addresses, problems: m.problems, hw: known?.hw, load: rows.get(m.id),
+    hosts.get(key).peers.push({ id: m.id, name: m.name, state: m.state, self: m.self, helper: m.helper, health: m.health, version: m.version, addresses: m.addresses, problems: m.problems, hw: known?.hw, load: rows.get(m.id),
       gpus: (load.gpu_rows || []).filter((gpu) => gpu.told_by === m.id) });
   }
-  const all = [...hosts.values()].map((h) => ({ ...h, name: h.peers.map((p) => p.name).sort(byName).join(", "), load: loadOfHost(h.peers),
+  const all = [...hosts.values()].map((h) => ({ ...h, name: hostName(h.peers), load: loadOfHost(h.peers),
     problems: h.peers.flatMap((p) => p.problems.map((problem) => ({ ...problem, peer: p.name }))) }));
   return all.sort((a, b) => byName(a.site, b.site) || !a.problems.length - !b.problems.length || byName(a.name, b.name));
 }
@@ -65,9 +71,10 @@ function shardsAt(host, isThere) {
 
 function hostState(host) {
   const away = host.peers.every((p) => p.state !== "alive"), shards = heldShards(host).reduce((n, held) => n + held.count, 0);
+  if (host.peers.every((p) => p.state === "dead" && p.health === "absent")) return "off";
   if (away) return host.peers[0].state === "dead" ? "lost" : host.peers[0].state;
   if (!host.load) return host.peers.some((p) => p.load?.private) ? "load is private" : "load not told";
-  const told = host.peers.flatMap((p) => p.load?.work || []).map((w) => `${w.kind} for ${w.by}`);
+  const told = host.peers.flatMap((p) => p.load?.work || []).map((w) => `${w.kind === "ranks" ? "job" : w.kind} for ${w.by}`);
   const doing = new Set(told.length ? told : host.peers.flatMap((p) => p.load?.devices || []).map((d) => d.doing).filter(Boolean));
   const gpus = host.peers.flatMap((p) => p.gpus), free = gpus.filter((gpu) => gpu.state === "free").length;
   if (gpus.some((gpu) => gpu.state !== "unknown")) doing.add(`${free} of ${many(gpus.length, "GPU", "GPUs")} free`);
@@ -105,6 +112,22 @@ function gpuUse(reading) {
   return [reading.used_by.join(", "), figures.join(", ")].filter(Boolean).join(": ");
 }
 
+function gpuRow(host, g) {
+  const facts = [g.model, g.memory && bytes(g.memory), g.nodes?.length === 1 && `near memory ${g.nodes[0]}`, g.load ? g.load.state !== "up" && g.load.state : !g.memory && "not used"];
+  const lines = shardsAt(host, (held) => held.device === g.name), busy = g.reading?.utilisation ?? g.load?.busy;
+  if (g.reading) lines.unshift(gpuUse(g.reading));
+  const row = deviceRow(g.name, facts.filter(Boolean).join(", "), lines, busy !== undefined && gauge("Busy", busy, "its time"));
+  row.classList.toggle("free", g.reading?.state === "free");
+  return row;
+}
+
+// A closed host still tells who uses its GPUs.
+function gpusOfClosed(host) {
+  const list = el("ul", null, "devices"), read = gpusOf(host, {}).filter((gpu) => gpu.reading);
+  list.append(...read.map((gpu) => gpuRow(host, gpu)));
+  return read.length ? [list] : [];
+}
+
 function hostDevices(host) {
   const machine = host.peers.find((p) => p.hw)?.hw.machine, list = el("ul", null, "devices");
   for (const p of host.peers) list.append(deviceRow(`Peer ${p.name}`, [p.version && `mycel ${p.version}`, ...(p.addresses || []), `id ${p.id.slice(0, 8)}`].filter(Boolean).join(", "), []));
@@ -117,13 +140,7 @@ function hostDevices(host) {
     const facts = [bytes(n.memory_bytes), n.cpus && `CPUs ${n.cpus}`, machine.packages > 1 && `socket ${n.package}`];
     list.append(deviceRow(`Memory ${n.node}`, facts.filter(Boolean).join(", "), shardsAt(host, (held) => held.device === "cpu" && (held.node ?? n.node) === n.node)));
   }
-  for (const g of gpusOf(host, machine)) {
-    const facts = [g.model, g.memory && bytes(g.memory), g.nodes?.length === 1 && `near memory ${g.nodes[0]}`, g.load ? g.load.state !== "up" && g.load.state : !g.memory && "not used"];
-    const lines = shardsAt(host, (held) => held.device === g.name), busy = g.reading?.utilisation ?? g.load?.busy;
-    if (g.reading) lines.unshift(gpuUse(g.reading));
-    list.append(deviceRow(g.name, facts.filter(Boolean).join(", "), lines, busy !== undefined && gauge("Busy", busy, "its time")));
-    list.lastChild.classList.toggle("free", g.reading?.state === "free");
-  }
+  list.append(...gpusOf(host, machine).map((gpu) => gpuRow(host, gpu)));
   return list;
 }
 
@@ -139,13 +156,13 @@ function hostRow(host, isOpen) {
     drawMachines();
   });
   problems.append(...host.problems.map(problemRow));
-  node.append(more, ...(host.problems.length ? [problems] : []));
+  node.append(more, ...(isOpen ? [] : gpusOfClosed(host)), ...(host.problems.length ? [problems] : []));
   return node;
 }
 
 function drawMachines() {
   const wanted = $("host-filter").value.trim().toLowerCase(), sites = new Map();
-  const fits = (h) => [h.name, h.site, hostState(h), ...h.problems.map((p) => p.cause)].some((text) => text.toLowerCase().includes(wanted));
+  const fits = (h) => [h.name, ...h.peers.map((p) => p.name), h.site, hostState(h), ...h.problems.map((p) => p.cause)].some((text) => text.toLowerCase().includes(wanted));
   const shown = fleet.hosts.filter(fits), isOpen = (h) => fleet.toggled.get(h.peers[0].id) ?? shown.length <= HOSTS_OPEN;
   for (const h of shown) sites.set(h.site, [...(sites.get(h.site) || []), h]);
   $("host-filter").parentNode.hidden = fleet.hosts.length <= HOSTS_OPEN && !wanted;

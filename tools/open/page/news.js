@@ -13,12 +13,12 @@ function newsOfRun(r, self, nameOf) {
 function newsText(w) {
   if (w.kind === "queue") return `has ${queueText(w)}.`;
   const done = progressText(w);
-  if (w.state === "running") return `runs on ${many(w.host_count, "member", "members")}${done && `: ${done} done`}.`;
+  if (w.state === "running" && !w.waiting) return `runs on ${many(w.host_count, "member", "members")}${done && `: ${done} done`}.`;
   return `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
 }
 
 function newsOfWork(w) {
-  const thing = { calls: "Python program", ranks: "torchrun job" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
+  const thing = { calls: "Python program", ranks: "job" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
   return { icon: "work", room: "work", id: w.id, about, title: w.title, text: newsText(w), done: shareDone(w), all: w.state === "running" && shareDone(w) !== null && 1 };
 }
 

@@ -19,6 +19,7 @@ MISSING = ("libzmq", "libsodium", "libmsgpack", "libhwloc", "libjansson", "libzi
 USER = 4711
 BOOT = """set -e
 echo "$1" > /proc/sys/kernel/hostname
+eval "$4"
 mount -t overlay libraries -o "lowerdir=libraries:$2" "$2"
 mount -t overlay etc -o lowerdir=etc:/etc /etc
 [ ! -d /etc/cron.d ] || mount -t tmpfs none /etc/cron.d
@@ -31,7 +32,7 @@ mount -t tmpfs none /tmp
 mkdir -m 755 /run/sshd
 cd /
 /usr/local/bin/cron
-exec /usr/local/bin/sshd -D -e -f /etc/sshd_config
+exec /usr/local/bin/sshd -D -e -f /etc/sshd_config ${5:+-o "SetEnv $5"}
 """
 
 
@@ -116,10 +117,12 @@ class Hosts:
         self.addresses.update({name: f"10.88.0.{first + k}" for k, name in enumerate(self.names, 1)})
         self.world.file("hosts", "127.0.0.1 localhost\n" + "".join(f"{at} {name}\n" for name, at in self.addresses.items()))
 
-    def boot(self, name: str) -> None:
+    def boot(self, name: str, setup: str = "", variables: str = "") -> None:
+        """Root runs `setup` among the host's mounts. `variables`, as in "A=1 B=2", replace those of all hosts."""
         self.ip(name, "link set lo up", "link set eth0 up", f"addr add {self.addresses[name]}/24 dev eth0")
         with open(self.world.path(f"{name}.log"), "wb") as log:
-            sshd = subprocess.Popen([*self.inside(name), "unshare", "--mount", "--uts", "sh", "-c", BOOT, "boot", name, LIBRARIES, self.home_of(name)],
+            script = ["sh", "-c", BOOT, "boot", name, LIBRARIES, self.home_of(name), setup, variables]
+            sshd = subprocess.Popen([*self.inside(name), "unshare", "--mount", "--uts", *script],
                                     cwd=self.world.folder, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.world.processes.append(sshd)
         until(lambda: "listening" in self.log(name) or sshd.poll() is not None, f"{name} boots", every=0.01)
