@@ -1,7 +1,48 @@
-"""`mycel torchrun`: starts a distributed script's ranks on the mesh's hosts (docs/reference/torchrun.md).
+"""`mycel torchrun` and `mycel job run`: they start a job's processes on the mesh's hosts (docs/reference/torchrun.md).
 
     the command (_command, _attempt) <--a line--> an agent on each host (_agent) <--a socket--> its ranks (_rank)
 
-The command leads the job. Its peer gets the places, and a lender's agent is a warm worker (node/task/ranks/ranks.h).
-Collectives don't pass through this package: each rank has its own connections to its peer.
+The command leads the job from the starter's machine. Its peer gets the places, and a lender's agent is a warm worker
+(node/task/ranks/ranks.h). Collectives don't pass through this package: each rank has its own connections to its peer
+(mycel/torch/_backend). Read _command, _attempt, _node and _agent first, in that order. A *card* is a GPU.
+
+The command plans the job
+    _start, _command        the entry point, and the loop over attempts
+    _arguments, _names      the command line, and ranges of names such as n[1-4]
+    _survey, _plan          the members' offers, and the choice of hosts and ranks
+    _probe, _torch_version  a host's PyTorch and GPUs, and the supported versions
+    _payload, _mounts       the files that other hosts get, and the folders that they mount
+    _environment            the user's project, Python and variables, for `job run`
+    _job                    the state that outlasts an attempt
+
+The command runs an attempt
+    _attempt, _run_once     an attempt of `torchrun`, and its subclass for `job run`
+    _placement, _waiting    the request for places, and the wait in the queue
+    _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
+    _keys                   the keys of the ranks' torch.distributed.Store
+    _mount_server           the server of the mounted folders
+    _output, _deleted       the rounds that copy --output, and the rescue of deleted files
+    _endings, _growth       network drops, the halt before a stop, and --grow
+
+The command reports
+    _console, _log          the ranks' output, and the log of -v
+    _recorder, _figures     the job's record, and its figures for `mycel top`
+    _progress, _remedies    advice on slow jobs, and on failures
+    _edits                  the warning of files that have changed since the submission
+    _wording, _paths        counts, lists and paths in messages
+
+An agent
+    _agent, _processes      its messages, and its child processes
+    _mirror                 the sent files in a lender's sandbox
+    _exports                the variables that a launcher passes to its ranks
+
+Both ends of a line
+    _line, _transfer        remote calls, and files
+    _replica                one host's copy of a folder of --output
+
+A rank, or the user's command of `job run`
+    _site, _hooks           the entry point in each Python, and the changes to others' modules
+    _launchers, _intercept  the changes to torchrun and DeepSpeed, and the means to replace a function
+    _rank, _steps           calls of the agent, and reports of steps
+    _fences, _halt          fences of the mounted folders, and the halt at a collective
 """

@@ -1,12 +1,13 @@
 """A host's agent, which starts its ranks and stands between them and the command. It ends them when its line ends.
 
-    the command   probe, look, offer, piece, settle    before the start, on a lender
+    the command   probe, look, offer, piece, settle, try_environment    before the start, on a lender
                   verbose, start, halt, stop
                   start_command, launch_fence, launch_output    for `job run` (mycel/_ranks/_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
-                  store, joined, report, stepped, missed, raised, collective_failed, log    go on to the command
+                  launch                               from a launcher in the command of `job run`
+                  store, joined, report, stepped, missed, raised, collective_failed, warn, log    go on to the command
 """
 import asyncio
 import contextlib
@@ -38,10 +39,14 @@ def _free_port() -> int:
 
 
 class Agent:
-    """`home` has the peer's socket for this job. `scratch` goes on the ranks' PYTHONPATH."""
+    """One host's agent for one attempt. A method `_on_VERB` handles that message of the command.
+
+    `home` has the peer's socket for this job. `scratch` goes on the ranks' PYTHONPATH.
+    """
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, home: str, scratch: str) -> None:
         self._home, self._scratch = home, scratch
+        self._address = f"{scratch}/agent"  # of the socket that ranks call
         self._inbox = _transfer.Inbox(os.getcwd())
         self._mirror: Mirror | None = None
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
@@ -54,10 +59,29 @@ class Agent:
         self._has_mounts = False  # on a lender
         self._has_failure = False  # of a rank, in any launch
         self._publishing = asyncio.Lock()
-        self._own_round = self._settled_round = 0  # the latest that it asked for, and the latest before a barrier
+        self._own_round = 0  # the latest round of --output that this agent has asked for
+        self._settled_round = 0  # the latest one before a barrier that its ranks have passed
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
-        handlers = {name.removeprefix("_on_"): getattr(self, name) for name in dir(self) if name.startswith("_on_")}
-        self._line = Line(reader, writer, handlers | {"piece": self._inbox.add_piece})
+        self._line = Line(reader, writer, {
+            "verbose": self._on_verbose,
+            "probe": self._on_probe,
+            "look": self._on_look,
+            "offer": self._on_offer,
+            "piece": self._inbox.add_piece,
+            "settle": self._on_settle,
+            "try_environment": self._on_try_environment,
+            "start_command": self._on_start_command,
+            "launch_output": self._on_launch_output,
+            "launch_fence": self._on_launch_fence,
+            "start": self._on_start,
+            "halt": self._on_halt,
+            "stop": self._on_stop,
+            "changes": self._on_changes,
+            "apply": self._on_apply,
+            "last_fence": self._on_last_fence,
+            "strays": self._on_strays,
+            "fetch": self._on_fetch,
+        })
 
     # ---- before the start ----
 
@@ -68,24 +92,29 @@ class Agent:
                   _probe.find_vendor() or "none", platform.platform())
 
     def _on_probe(self, has_cards: bool) -> dict[str, object]:
+        """Reports this host's PyTorch and the GPUs that it sees. A text in "why" says that the host is unfit."""
         found: dict[str, object] = {"torch": _probe.find_version(), "cards": [], "why": ""}
         if has_cards:
             done = subprocess.run([sys.executable, _probe.__file__], capture_output=True, text=True,
                                   errors="replace", check=False)
             log.debug("PyTorch has listed its GPUs, with status %d:\n%s%s", done.returncode, done.stdout, done.stderr)
             if done.returncode:
-                return found | {"why": f"has a PyTorch that fails: {done.stderr.strip().rpartition(chr(10))[2]}"}
+                last_line = done.stderr.strip().rpartition("\n")[2]
+                return found | {"why": f"has a PyTorch that fails: {last_line}"}
             found |= json.loads(done.stdout.splitlines()[-1])
         return found
 
     def _on_look(self, path: str) -> dict[str, bool]:
+        """Looks for a file that the command has just made, which shows whether both write to the same disk."""
         return {"is_shared": os.path.exists(path) and os.access(os.path.dirname(path), os.W_OK)}
 
     def _on_offer(self, rows: _transfer.Rows, surroundings: dict[str, Any]) -> dict[str, list[str]]:
+        """Takes the list of the job's files, and answers with those that this host lacks."""
         self._mirror = Mirror(Surroundings(**surroundings), _transfer.read_entries(rows))
         return {"names": self._mirror.reuse_kept()}
 
     def _on_settle(self, names: list[str]) -> None:
+        """Puts the received files in place, and takes on the starter's working folder and variables."""
         assert self._mirror
         mirror, around = self._mirror, self._mirror.surroundings
         mirror.settle(names, self._inbox)
@@ -99,92 +128,132 @@ class Agent:
         self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
 
     def _on_try_environment(self, needs: dict[str, Any]) -> dict[str, str]:
+        """Adopts the starter's mounted Python, and reports whether it runs on this host."""
         self._python = needs["python"]
         return {"why": _probe.try_environment(**needs), "libc": platform.libc_ver()[1]}
 
     # ---- the command of `job run` ----
 
     def _on_start_command(self, words: list[str], variables: dict[str, str], relayed: int) -> None:
+        """Starts the user's command. It has `variables` only on several hosts, and then also gets our hooks."""
         own = {"PYTHONUNBUFFERED": "1"} | variables | dict(os.environ)  # Its output goes through a pipe.
         if variables:
-            hooks = self._common_variables({})
-            own |= {name: value for name, value in hooks.items() if not name.startswith("MASTER_")}
+            for name, value in self._common_variables({}).items():
+                if not name.startswith("MASTER_"):
+                    own[name] = value
             own["MYCEL_RANKS_LOCAL"] = str(_processes.COMMAND)
         self._command_variables = own
         try:
             self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
-                                                   "[job] " if self._mirror else "")
+                                                   self._echo_prefix("job"))
         except OSError as error:
             self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {error.strerror}")
 
+    def _translate_launch(self, request: dict[str, Any]) -> None:
+        """Rewrites a launcher's request, so that it suits all hosts.
+
+        Each host's ranks take that host's Python, unless the command has activated another one.
+        """
+        del request["local_rank"]
+        request["exports"] = _exports.find(self._command_variables, request.pop("variables"))
+        python_folder = os.path.dirname(request.pop("python"))
+        if not os.path.samefile(python_folder, os.path.dirname(self._python)):
+            request["other_python"] = python_folder
+            return
+        request["other_python"] = ""
+        folder, name = os.path.split(request["words"][0])
+        if folder == python_folder and name.startswith("python"):
+            request["words"][0] = ""  # `_on_start` fills it in.
+
     async def _serve_launcher(self, request: dict[str, Any], reader: asyncio.StreamReader,
                               writer: asyncio.StreamWriter) -> object:
-        """Each host's ranks take that host's Python, unless the command has activated another one."""
-        del request["local_rank"]
-        programs, own_programs = os.path.dirname(request.pop("python")), os.path.dirname(self._python)
-        is_jobs_python = os.path.samefile(programs, own_programs)
-        folder, name = os.path.split(request["words"][0])
-        if is_jobs_python and folder == programs and name.startswith("python"):
-            request["words"][0] = ""
-        request |= {"exports": _exports.find(self._command_variables, request.pop("variables")),
-                    "other_python": "" if is_jobs_python else programs}
+        """Passes a launch on, and returns its result. If the launcher ends first, its ranks are stopped."""
+        self._translate_launch(request)
         self._launcher = writer
         launch = asyncio.ensure_future(self._line.ask("launch", **request))
         gone = asyncio.ensure_future(reader.read())
         await asyncio.wait([launch, gone], return_when=asyncio.FIRST_COMPLETED)
-        if not gone.cancel():
-            gone.exception()
+        if gone.done():
+            gone.exception()  # asyncio would log an error that nobody has read.
             self._launcher = None
             self._line.tell("launcher_gone")
+        else:
+            gone.cancel()
         return await launch
 
     def _on_launch_output(self, stream: int, text: str) -> None:
+        """Hands a rank's output to the launcher, which prints it as its own."""
         if self._launcher and not self._launcher.is_closing():
             self._launcher.write(json.dumps({"stream": stream, "text": text}).encode() + b"\n")
 
     async def _on_launch_fence(self, ranks: int) -> None:
+        """Forgets the last launch's ranks, and tells the mounts, if any, how many ranks this host has now."""
         self._ranks.clear()
         if os.path.exists(_fences.name_socket(self._home)):
             await asyncio.to_thread(_fences.pass_fence, self._home, _fences.LAUNCH, ranks)
 
     # ---- ranks ----
 
+    def _echo_prefix(self, name: str) -> str:
+        """Returns the prefix under which a lender's owner sees a process's output. The starter's machine has none."""
+        return f"[{name}] " if self._mirror else ""
+
     def _common_variables(self, folders: dict[str, list[str]]) -> dict[str, str]:
+        """Returns the variables by which a child loads our hooks, and finds its agent and its peer."""
         root = self._mirror.root if self._mirror else ""
-        real = {kind: [os.path.realpath(root + path) for path in paths] for kind, paths in folders.items()}
+        real = {}
+        for kind, paths in folders.items():
+            real[kind] = [os.path.realpath(root + path) for path in paths]
         return {"MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(_free_port()), "MYCEL_RANKS_HOME": self._home,
-                "MYCEL_RANKS_AGENT": f"{self._scratch}/agent", "MYCEL_RANKS_PARENT": str(os.getpid()),
+                "MYCEL_RANKS_AGENT": self._address, "MYCEL_RANKS_PARENT": str(os.getpid()),
                 "MYCEL_RANKS_FOLDERS": json.dumps(real),
                 "PYTHONPATH": os.pathsep.join(filter(None, [self._scratch, os.environ.get("PYTHONPATH")]))}
 
     def _on_start(self, words: list[str], variables: dict[str, str], ranks: list[tuple[int, int]],
                   cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]],
                   folder: str | None = None, exports: _exports.Exports | None = None) -> None:
-        """A launcher gives its working `folder`, and its `exports`."""
-        words = list(map(self._mirror.locate, words)) if self._mirror and not folder else words
+        """Starts this host's ranks.
+
+        Args:
+            words: The ranks' command line. An empty first word stands for this host's Python.
+            variables: The variables that all ranks of this host share.
+            ranks: For each local rank, its global rank, and the streams that go to the command.
+            cards: For each local rank, its GPU's index and PCI address. Empty on processors.
+            is_virtual: Each rank sees only its own GPU, and has the LOCAL_RANK 0.
+            folders: The starter's paths that all hosts have, by their kinds (`folders` in _rank.py).
+            folder: The working folder of a launcher in `job run`.
+            exports: The changes to the variables that were made before that launcher.
+        """
+        if self._mirror and not folder:
+            words = list(map(self._mirror.locate, words))
         words[0] = words[0] or self._python
-        self._shares_an_output = not self._replicas.keys() >= set(folders["output"])
+        self._shares_an_output = not set(folders["output"]).issubset(self._replicas)
         common = _exports.apply(exports or {}, os.environ | self._common_variables(folders)) | variables
         for local_rank, (rank, relayed) in enumerate(ranks):
-            own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(0 if is_virtual else local_rank),
+            own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(local_rank),
                    "MYCEL_RANKS_LOCAL": str(local_rank),
                    _processes.ERROR_FILE: f"{self._scratch}/error-{local_rank}.json"}
+            if is_virtual:
+                own["LOCAL_RANK"] = "0"
             with contextlib.ExitStack() as stack:
                 if cards:
-                    own |= _processes.show_cards([index for index, _ in ([cards[local_rank]] if is_virtual else cards)])
-                    cpus = stack.enter_context(_processes.bound_near(self._home, cards[local_rank][1]))
+                    visible = [cards[local_rank]] if is_virtual else cards
+                    own |= _processes.show_cards([index for index, _ in visible])
+                    _, pci = cards[local_rank]
+                    cpus = stack.enter_context(_processes.bound_near(self._home, pci))
                     own["MYCEL_RANK_CPUS"] = ",".join(map(str, cpus))
-                    log.debug("rank %d gets the GPU at %s, and the cores %s", rank, cards[local_rank][1], cpus)
+                    log.debug("rank %d gets the GPU at %s, and the cores %s", rank, pci, cpus)
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
-                                                              f"[rank {rank}] " if self._mirror else "", folder))
+                                                              self._echo_prefix(f"rank {rank}"), folder))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
         if self._replicas:
             self._line.spawn(self._keep_publishing())
 
     def _poll_ranks(self) -> None:
+        """Handles SIGCHLD: notes the children that have ended, and any failure among the ranks."""
         if self._command:
             self._command.poll()
         for rank in self._ranks:
@@ -196,7 +265,7 @@ class Agent:
                 self._distrust_drafts()
 
     def _distrust_drafts(self) -> None:
-        """An exception closes half a file as if it were whole."""
+        """Tells the mounts that a rank has failed, since an exception closes half a file as if it were whole."""
         if self._has_mounts:
             _fences.pass_fence(self._home, _fences.FAILURE)
 
@@ -205,26 +274,34 @@ class Agent:
             rank.send_signal(number)
 
     def _interrupt(self, number: int) -> None:
-        """Half a checkpoint mustn't replace a whole one."""
+        """Signals the ranks, and first notes the files of --output that they are rewriting.
+
+        Half a checkpoint mustn't replace a whole one.
+        """
         for folder, replica in self._replicas.items():
             self._torn |= {(folder, name) for name in replica.find_rewritten()}
         self._signal_ranks(number)
 
     def _on_halt(self) -> dict[str, bool]:
-        address = f"{self._scratch}/agent"
-        os.makedirs(_halt.name_folder(address), exist_ok=True)
-        running = [local_rank for local_rank, rank in enumerate(self._ranks) if not rank.ended.is_set()]
-        return {"has_halted": all(_halt.has_halted(address, local_rank) for local_rank in running)}
+        """Asks the ranks to halt at their next collective, and reports whether all have. The command repeats it."""
+        os.makedirs(_halt.name_folder(self._address), exist_ok=True)
+        for local_rank, rank in enumerate(self._ranks):
+            if not rank.ended.is_set() and not _halt.has_halted(self._address, local_rank):
+                return {"has_halted": False}
+        return {"has_halted": True}
 
     def _end_halt(self) -> None:
-        """A signal's handler may call collectives."""
-        folder = _halt.name_folder(f"{self._scratch}/agent")
+        """Lets halted ranks run again, since their signal handlers may call collectives."""
+        folder = _halt.name_folder(self._address)
         with contextlib.suppress(OSError):
             os.rename(folder, f"{folder}-ended")  # Ranks keep making files in it.
             shutil.rmtree(f"{folder}-ended")
 
     async def _on_stop(self, number: int, seconds: float, spares_command: bool = False) -> None:
-        commands = [self._command] if self._command and not spares_command else []
+        """Sends the signal `number` to the children, and SIGKILL after `seconds`. Returns when all have ended."""
+        commands = []
+        if self._command and not spares_command:
+            commands.append(self._command)
 
         def interrupt(number: int) -> None:
             self._interrupt(number)
@@ -239,6 +316,7 @@ class Agent:
         kill.cancel()
 
     async def _answer_rank(self, verb: str, fields: dict[str, Any]) -> object:
+        """Returns the answer to a rank's call. Most calls just go on to the command."""
         if verb == "store":
             return (await self._line.ask(verb, question=fields["question"]))["value"]
         if verb == "publish":
@@ -253,6 +331,7 @@ class Agent:
         return None
 
     async def _serve_rank(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Serves one connection of a rank or a launcher, which carries one call."""
         ends = OSError, LineEnded, asyncio.IncompleteReadError, asyncio.CancelledError
         with contextlib.closing(writer), contextlib.suppress(*ends):
             verb, fields = json.loads(await reader.readuntil())
@@ -265,7 +344,10 @@ class Agent:
     # ---- files that ranks write ----
 
     async def _publish(self) -> None:
-        """The lock makes a rank wait for a round that has already taken its changes."""
+        """Asks the command for a round of --output if this host may have changes, and waits for it.
+
+        The lock makes a rank wait for a round that has already taken its changes.
+        """
         async with self._publishing:
             if self._shares_an_output or any(replica.find_changes() for replica in self._replicas.values()):
                 self._own_round = (await self._line.ask("publish"))["number"]
@@ -276,10 +358,15 @@ class Agent:
             await self._publish()
 
     async def _on_changes(self, folder: str) -> dict[str, object]:
+        """Sends the changed files of one folder of --output, and answers with their list."""
         assert self._mirror
         replica = self._replicas[folder]
-        changes = {name: entry for name, entry in replica.find_changes().items()
-                   if (folder, name) not in self._torn or entry.size >= replica.known.get(name, entry).size}
+        changes = {}
+        for name, entry in replica.find_changes().items():
+            has_shrunk = entry.size < replica.known.get(name, entry).size
+            is_cut_off = has_shrunk and (folder, name) in self._torn
+            if not is_cut_off:
+                changes[name] = entry
         if self._mirror.is_wiped():
             raise LineEnded("its owner has deleted the job's files there")
         sent = await _transfer.send(self._line, replica.root, changes)
@@ -290,28 +377,33 @@ class Agent:
                 "unreadable": list(replica.unreadable)}
 
     def _on_apply(self, folder: str, rows: _transfer.Rows) -> None:
+        """Applies other hosts' changes to a folder of --output. Their files are in the inbox already."""
         self._replicas[folder].apply(_transfer.read_entries(rows), self._inbox)
         log.debug("received %d changes of --output", len(rows))
         self._inbox.clear()
 
     async def _on_last_fence(self) -> None:
-        kind = _fences.END if self._has_failure or (self._command and self._command.status) else _fences.SUCCESS
+        """Tells the mounts whether this host's processes have ended well, and waits for their last files."""
+        has_failed = self._has_failure or (self._command and self._command.status)
+        kind = _fences.END if has_failed else _fences.SUCCESS
         await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
     def _on_strays(self) -> dict[str, _transfer.Entries]:
+        """Lists the files that ranks have written outside of the shared folders."""
         assert self._mirror
         return {"rows": self._mirror.find_strays()}
 
     async def _on_fetch(self, rows: _transfer.Rows) -> None:
+        """Sends the stray files that the command has chosen."""
         assert self._mirror
         await _transfer.send(self._line, self._mirror.root, _transfer.read_entries(rows))
 
     async def run(self) -> str:
-        """Returns the cause of its line's end."""
+        """Serves the command and the ranks until the line ends, and then kills its children. Returns the cause."""
         os.symlink(_version.HERE, f"{self._scratch}/mycel")
         shutil.copy(pathlib.Path(__file__).with_name("_site.py"), f"{self._scratch}/sitecustomize.py")
         asyncio.get_running_loop().add_signal_handler(signal.SIGCHLD, self._poll_ranks)
-        with _rank.short_address(f"{self._scratch}/agent") as address:
+        with _rank.short_address(self._address) as address:
             server = await asyncio.start_unix_server(self._serve_rank, address, limit=MAX_MESSAGE_BYTES)
         try:
             return await self._line.ended
@@ -323,11 +415,12 @@ class Agent:
 
 
 def main(words: list[str]) -> None:
-    """On the command's machine."""
+    """Runs the agent of the starter's machine. `words` are the line's descriptor and the job's temporary folder."""
     descriptor, home = int(words[0]), words[1]
 
     async def serve() -> str:
-        return await Agent(*await asyncio.open_unix_connection(sock=socket.socket(fileno=descriptor)), home, home).run()
+        reader, writer = await asyncio.open_unix_connection(sock=socket.socket(fileno=descriptor))
+        return await Agent(reader, writer, home, scratch=home).run()
 
     try:
         asyncio.run(serve())
@@ -336,13 +429,15 @@ def main(words: list[str]) -> None:
 
 
 def run(pipes: str) -> None:
-    """In a lender's sandbox (mycel/_scripts/_launch_start.py)."""
+    """Runs an agent in a lender's sandbox, on the two pipes in that folder (mycel/_scripts/_launch_start.py)."""
     async def serve(scratch: str) -> str:
         loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
         with open(f"{pipes}/calls", "rb", 0) as calls, open(f"{pipes}/answers", "wb", 0) as answers:
             await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), calls)
-            ends = await loop.connect_write_pipe(lambda: asyncio.StreamReaderProtocol(asyncio.StreamReader()), answers)
-            return await Agent(reader, asyncio.StreamWriter(*ends, None, loop), pipes, scratch).run()
+            transport, protocol = await loop.connect_write_pipe(
+                lambda: asyncio.StreamReaderProtocol(asyncio.StreamReader()), answers)
+            writer = asyncio.StreamWriter(transport, protocol, None, loop)
+            return await Agent(reader, writer, pipes, scratch).run()
 
     scratch = f"{pipes}/ranks"
     os.mkdir(scratch)

@@ -16,6 +16,7 @@ from mycel._shipping import _reach
 from mycel._workers._world import is_within
 
 MAX_HOSTS, MAX_HOST_RANKS = 64, 16
+# torchrun's flags that we ignore with a notice, and those that we refuse.
 UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master-port", "local-addr",
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
@@ -29,11 +30,15 @@ class _Parser(argparse.ArgumentParser):
         raise UsageError(f"{message}; 'mycel help {self.prog}' shows the usage")
 
     def add_torchrun_flag(self, name: str, *short: str, default: str | bool | None = None) -> argparse.Action:
-        """It has both spellings and a variable. A default of False makes it a switch."""
+        """Adds a flag as torchrun has it: with hyphens or underscores, and with a PET_ variable.
+
+        A default of False makes it a switch.
+        """
         snake = name.replace("-", "_")
-        names, given = dict.fromkeys([*short, f"--{name}", f"--{snake}"]), os.environ.get(f"PET_{snake.upper()}")
-        if self.prog != "torchrun":  # The variables are then for the command's own launcher.
-            given = None
+        names = dict.fromkeys([*short, f"--{name}", f"--{snake}"])  # Both spellings may be the same.
+        given = None
+        if self.prog == "torchrun":  # In `job run`, the variables are for the command's own launcher.
+            given = os.environ.get(f"PET_{snake.upper()}")
         if default is False:
             return self.add_argument(*names, action="store_true", default=given not in (None, "", "0"))
         return self.add_argument(*names, default=given or default)
@@ -46,8 +51,11 @@ def _count(text: str) -> int:
 
 
 def _host_range(text: str) -> tuple[int, int]:
+    """Parses --nnodes into the least and the most hosts."""
     first, has_second, second = text.partition(":")
-    least, most = _count(first), _count(second if has_second else first)
+    least = most = _count(first)
+    if has_second:
+        most = _count(second)
     if not 0 < least <= most:
         raise argparse.ArgumentTypeError(f"expected N or MIN:MAX, from 1 on, not '{text}'")
     if most > MAX_HOSTS:
@@ -56,6 +64,7 @@ def _host_range(text: str) -> tuple[int, int]:
 
 
 def _host_ranks(text: str) -> int | str:
+    """Parses --nproc-per-node."""
     if text in ("gpu", "cpu", "auto"):
         return text
     if not text.isdecimal() or not int(text):
@@ -66,25 +75,38 @@ def _host_ranks(text: str) -> int | str:
 
 
 def _size(text: str) -> int:
+    """Parses a size with a unit into bytes."""
     found = re.fullmatch(r"(\d+\.?\d*|\.\d+) ?([a-z]+)", text.lower())
-    size = float(found[1]) * UNITS.get(found[2], 0) if found else 0
+    size = 0.0
+    if found:
+        number, unit = found.groups()
+        size = float(number) * UNITS.get(unit, 0)
     if not 1 <= size <= 1 << 62:
         raise argparse.ArgumentTypeError(f"expected a size such as 20G or 512MB, not '{text}'")
     return round(size)
 
 
 def _streams(text: str) -> dict[int, int]:
-    """By local rank: 1 for stdout, plus 2 for stderr."""
+    """Parses --redirects or --tee into each local rank's streams: 1 for stdout, plus 2 for stderr."""
     if re.fullmatch("[0-3]", text):
         return dict.fromkeys(range(MAX_HOST_RANKS), int(text))
     if not re.fullmatch(r"\d+:[0-3](,\d+:[0-3])*", text):
         raise argparse.ArgumentTypeError(f"expected 0 to 3, or a list such as 0:1,1:2, not '{text}'")
-    return {int(pair[:-2]): int(pair[-1]) for pair in text.split(",")}
+    streams = {}
+    for pair in text.split(","):
+        local_rank, chosen = pair.split(":")
+        streams[int(local_rank)] = int(chosen)
+    return streams
+
+
+def _local_ranks(text: str) -> set[int]:
+    return {_count(word) for word in text.split(",") if word}
 
 
 def _signals(text: str) -> list[signal.Signals]:
     names = [name.strip() for name in text.split(",")]
-    if not set(names) <= signal.Signals.__members__.keys() - {"SIGKILL", "SIGSTOP"}:
+    catchable = signal.Signals.__members__.keys() - {"SIGKILL", "SIGSTOP"}
+    if not catchable.issuperset(names):
         raise argparse.ArgumentTypeError(f"expected signals that can be caught, such as SIGTERM,SIGUSR1, not '{text}'")
     return [signal.Signals[name] for name in names]
 
@@ -98,8 +120,9 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     flag("node-rank", default="0").type = _count
     flag("shutdown-timeout", default=os.environ.get("TORCH_ELASTIC_SHUTDOWN_TIMEOUT", "30")).type = _count
     flag("signals-to-handle", default="SIGTERM,SIGINT,SIGHUP,SIGQUIT").type = _signals
-    flag("redirects", "-r", default="0").type = flag("tee", "-t", default="0").type = _streams
-    flag("local-ranks-filter").type = lambda text: set(map(_count, filter(None, text.split(","))))
+    flag("redirects", "-r", default="0").type = _streams
+    flag("tee", "-t", default="0").type = _streams
+    flag("local-ranks-filter").type = _local_ranks
     flag("log-line-prefix-template", default=os.environ.get("TORCHELASTIC_LOG_LINE_PREFIX_TEMPLATE"))
     flag("role", default="default")
     flag("module", "-m", default=False)
@@ -124,23 +147,56 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     return parser
 
 
+def _find_action(parser: _Parser, name: str) -> argparse.Action | None:
+    """Looks a flag up by its name or an abbreviation. None: it is unknown or ambiguous, which argparse will report."""
+    actions = parser._option_string_actions
+    if name in actions:
+        return actions[name]
+    fitting = {action for known, action in actions.items() if known.startswith(name)}
+    older = {action for action in fitting if action.dest not in SINCE_1_7}
+    preferred = older or fitting
+    if len(preferred) != 1:
+        return None
+    return preferred.pop()
+
+
 def _split(parser: _Parser, words: list[str]) -> tuple[list[str], list[str]]:
-    """Our flags with their whole names, and the command. argparse would judge the script's flags, too."""
-    actions, flags, rest = parser._option_string_actions, [], list(words)
-    while rest and rest[0].startswith("-") and (word := rest.pop(0)) != "--":
+    """Separates our flags, which get their whole names, from the command. argparse would judge its flags, too."""
+    flags = []
+    rest = list(words)
+    while rest and rest[0].startswith("-"):
+        word = rest.pop(0)
+        if word == "--":
+            break
         name, sign, value = word.partition("=")
-        fitting = {action for known, action in actions.items() if known.startswith(name)}
-        fitting = {action for action in fitting if action.dest not in SINCE_1_7} or fitting
-        if name in actions or len(fitting) == 1:
-            action = actions.get(name) or fitting.pop()
-            if action.nargs != 0 and not sign and rest:
+        action = _find_action(parser, name)
+        if action:
+            takes_next_word = action.nargs != 0 and not sign
+            if takes_next_word and rest:
                 sign, value = "=", rest.pop(0)
             word = action.option_strings[-1].replace("_", "-") + sign + value
         flags.append(word)
     return flags, rest
 
 
+def _check_script(options: Options) -> None:
+    """Raises UsageError if the script or the program is missing."""
+    script = options.script
+    if not options.no_python:
+        if not options.module and not os.path.exists(script):
+            raise UsageError(f"script {script} not found")
+        return
+    if shutil.which(script):
+        return
+    if options.runs_once and os.path.isfile(script):
+        raise UsageError(f"{script} isn't an executable on PATH: name its interpreter, or its path after chmod +x")
+    may_be_on_lender = options.runs_once and "/" not in script
+    if not may_be_on_lender:
+        raise UsageError(f"program {script} not found")
+
+
 def _check(options: Options) -> None:
+    """Raises UsageError for flags that can't work, and names those that have no effect."""
     def given(names: tuple[str, ...]) -> str:
         return ", ".join(f"--{name}" for name in names if getattr(options, name.replace("-", "_")))
 
@@ -151,7 +207,8 @@ def _check(options: Options) -> None:
         raise UsageError(f"{given(UNSUPPORTED)} isn't supported; --log-dir, --redirects and --tee are")
     if options.json and not options.detach:
         raise UsageError("--json needs --detach, since the job's own output has no such form")
-    if options.grow and not (options.nnodes and options.nnodes[0] < options.nnodes[1]):
+    has_host_range = options.nnodes and options.nnodes[0] < options.nnodes[1]
+    if options.grow and not has_host_range:
         raise UsageError("--grow needs a range of hosts, such as --nnodes 2:4")
     if options.grow and options.gpus:
         say("ignoring --grow, since a job with --gpus never shrinks: a restart waits for all its GPUs")
@@ -161,13 +218,7 @@ def _check(options: Options) -> None:
         raise UsageError("--gpu-memory and --nproc-per-node cpu exclude each other")
     if options.standalone and options.nnodes and options.nnodes[0] > 1:
         raise UsageError("--standalone stays on this machine, so it excludes --nnodes above 1")
-    is_found = shutil.which(options.script) if options.no_python else options.module or os.path.exists(options.script)
-    may_be_on_lender = options.runs_once and "/" not in options.script
-    if options.runs_once and not is_found and os.path.isfile(options.script):
-        raise UsageError(f"{options.script} isn't an executable on PATH: "
-                         "name its interpreter, or its path after chmod +x")
-    if not is_found and not may_be_on_lender:
-        raise UsageError(f"{'program' if options.no_python else 'script'} {options.script} not found")
+    _check_script(options)
     for path in options.outputs:
         if os.path.exists(path) and not os.path.isdir(path):
             raise UsageError(f"--output names {path}, which is no folder")
@@ -179,7 +230,10 @@ def _check(options: Options) -> None:
 
 
 def _apply_mounts(options: Options) -> None:
-    """Below a mount, --send only prefetches, and --output only makes its folder."""
+    """Sets `mounts`, and takes the mounted paths out of `send` and `outputs`.
+
+    Below a mount, --send only prefetches, and --output only makes its folder.
+    """
     mounts = options.mounts = Mounts(options.mount)
     if options.runs_once:
         _environment.add_mounts(mounts, options.script)
@@ -191,13 +245,19 @@ def _apply_mounts(options: Options) -> None:
             raise UsageError(f"--output names {path}, which has a mounted folder inside: mount it, too")
     options.made_folders = options.outputs
     options.outputs = [path for path in options.outputs if not mounts.holds(path)]
-    sent = {path: os.path.realpath(os.path.expanduser(path)) for path in options.send}
-    options.prefetched = [real for real in sent.values() if mounts.holds(real)]
-    options.send = [path for path, real in sent.items() if not mounts.holds(real)]
+    sent = []
+    options.prefetched = []
+    for path in dict.fromkeys(options.send):
+        real = os.path.realpath(os.path.expanduser(path))
+        if mounts.holds(real):
+            options.prefetched.append(real)
+        else:
+            sent.append(path)
+    options.send = sent
 
 
 def _find_script(path: str) -> str:
-    """The docs name our example by its path in the repository. Without such a file, it means the installed copy."""
+    """Returns the script's path. The docs' path of our example means the installed copy, if it is missing here."""
     if os.path.exists(path) or not path.startswith("examples/ranks/"):
         return path
     installed = os.path.join(os.path.dirname(os.path.dirname(program())), "share/mycel", path)
@@ -205,7 +265,16 @@ def _find_script(path: str) -> str:
 
 
 def parse(words: list[str]) -> Options:
-    """Beside the flags, the result has `script`, its `arguments`, and the `reach` of --folder, --env and --network."""
+    """Parses the command line of `mycel torchrun`.
+
+    Beside the flags, the result has:
+        script, arguments   the user's command
+        runs_once           true for `job run`, whose command runs once, and not once for each rank
+        reach               the rights that --folder, --env and --network ask of a lender
+        mounts              the `Mounts`
+        prefetched          the paths of --send that lie in mounts
+        made_folders        all folders of --output, also those in mounts
+    """
     parser = _make_parser()
     flags, command = _split(parser, words)
     options = parser.parse_args(flags)
@@ -220,7 +289,10 @@ def parse(words: list[str]) -> Options:
 
 
 def parse_job(words: list[str]) -> Options:
-    """The same for `mycel job run`, whose flags tools/cli/commands_job.h has checked. `script` is its program."""
+    """Parses the command line of `mycel job run`, whose flags tools/cli/commands_job.h has checked.
+
+    The result is like that of `parse`, and its `script` is the command's program.
+    """
     parser = _make_parser("job run")
     parser.add_argument("--gpus", type=_count, default=0)
     parser.add_argument("--host", action="append")
@@ -230,19 +302,24 @@ def parse_job(words: list[str]) -> Options:
         parser.error("name a command after --")
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
-    options.gpus = options.gpus or int(bool(options.gpu_memory))
+    if options.gpu_memory and not options.gpus:
+        options.gpus = 1
     least, most = options.nnodes or (1, 1)
     if 0 < options.gpus < least:
         raise UsageError(f"--gpus counts the GPUs of all hosts, so {least} hosts need {least} or more")
-    options.nnodes = least, min(most, options.gpus or most)
+    if options.gpus:
+        most = min(most, options.gpus)
+    options.nnodes = least, most
     if _environment.has_input():
         say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
-    if project := _environment.find_project():
+    project = _environment.find_project()
+    if project:
         options.mount.insert(0, project)
     return _complete(options)
 
 
 def _complete(options: Options) -> Options:
+    """Checks the options of either verb, and adds those that follow from them."""
     options.trust, options.host = _names.expand(options.trust), _names.expand(options.host)
     options.reach = _reach.asked(options.folder, options.env, options.network)
     _check(options)

@@ -15,18 +15,14 @@ import os
 import pathlib
 import signal
 import sys
-import tempfile
 import time
 from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch, NoPeer
-from mycel._mesh import Mesh
 from mycel._ranks import _edits, _endings, _plan, _recorder, _remedies
-from mycel._ranks._arguments import Options
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
-from mycel._ranks._figures import Figures
-from mycel._ranks._growth import Growth
+from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
@@ -34,7 +30,7 @@ from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
 from mycel._ranks._output import THIS_MACHINE, Output
 from mycel._ranks._paths import name_kept_folder, shorten
-from mycel._ranks._payload import Payload, store_program
+from mycel._ranks._payload import store_program
 from mycel._ranks._placement import Placement
 from mycel._ranks._progress import GroupState, Progress, Report
 from mycel._ranks._survey import Host
@@ -49,43 +45,23 @@ CANCELLED = 128 + signal.SIGINT
 
 
 @dataclasses.dataclass
-class Job:
-    """The state that outlasts an attempt."""
-
-    mesh: Mesh
-    options: Options
-    run_id: str
-    growth: Growth
-    created: float = dataclasses.field(default_factory=time.time)
-    restarts: int = 0
-    has_lost_peer: bool = False  # this machine's, and hasn't yet waited for it
-    logs: str = ""
-    payload: Payload | None = None
-    figures: Figures = dataclasses.field(default_factory=Figures)
-    unfit: dict[str, str] = dataclasses.field(default_factory=dict)  # reasons, by members' ids
-    unsuited: dict[str, str] = dataclasses.field(default_factory=dict)  # likewise, for the user's environment
-    unusable_cards: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # a member's id, a PCI address
-
-    def make_logs(self) -> None:
-        if not self.logs:
-            self.logs = tempfile.mkdtemp(prefix=f"{self.run_id}_".replace("/", "_"), dir=self.options.log_dir)
-            say(f"the ranks' logs go to {self.logs}")
-
-
-@dataclasses.dataclass
 class Outcome:
+    """The end of an attempt, from which _command.py decides whether another one follows."""
+
     status: int = 1
     text: str = ""
     is_final: bool = False  # no further attempt would help
-    has_run: bool = False
+    has_run: bool = False  # its processes were started
     waiting_request: dict[str, Any] | None = None  # The job goes on as a waiter (_waiting.py).
     grows: bool = False  # the next attempt uses up no restart
     failed: Node | None = None  # the host of the rank that has failed
     lost: list[str] = dataclasses.field(default_factory=list)  # members' ids
-    stop: tuple[int, float] = (signal.SIGTERM, GRACE_SECONDS)  # for the ranks that still run
+    stop: tuple[int, float] = (signal.SIGTERM, GRACE_SECONDS)  # the ranks' signal, and the seconds until SIGKILL
 
 
 class Attempt:
+    """An attempt of `mycel torchrun`. `run` drives it, and any event may decide its outcome by `_end`."""
+
     def __init__(self, job: Job, plan: _plan.Plan) -> None:
         self.id = ""
         self._job, self._plan, self._options = job, plan, job.options
@@ -105,11 +81,17 @@ class Attempt:
         self._is_cancelled = False
         self._drops = _endings.Drops()
 
+    @property
+    def _world_size(self) -> int:
+        return self._nodes[-1].ranks.stop
+
     def release(self) -> None:
+        """Gives the attempt's places back."""
         if self._placement:
             self._placement.close()
 
     def _end(self, outcome: Outcome) -> None:
+        """Decides the outcome, unless an earlier cause has. `run` then stops the ranks."""
         if self._outcome.done():
             self._abandon_silent_hosts()
             return
@@ -119,11 +101,12 @@ class Attempt:
         outcome.has_run = bool(self._started)
         self._outcome.set_result(outcome)
         for (_, number), stream in self._streams.items():
-            stream.is_shown &= outcome.is_final or number == STDOUT
+            if number == STDERR and not outcome.is_final:  # Further errors would only echo the first one.
+                stream.is_shown = False
         self._abandon_silent_hosts()
 
     def _abandon_silent_hosts(self) -> None:
-        """Only an attempt that runs, or has ended well, waits for the network."""
+        """Gives up unreachable hosts after a failure or an interruption. Otherwise the attempt waits for them."""
         if self._outcome.done() and (self._outcome.result().status or self._is_interrupted()):
             for node in self._drops.since:
                 node.close()
@@ -135,9 +118,8 @@ class Attempt:
 
     def _ask_for_places(self, replaces: str) -> None:
         plan = self._plan
-        rows = []
-        for host in plan.hosts if plan.is_local else plan.candidates:
-            rows.append(_plan.describe_row(host, plan.has_cards))
+        hosts = plan.hosts if plan.is_local else plan.candidates
+        rows = [_plan.describe_row(host, plan.has_cards) for host in hosts]
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
                    "replaces": replaces, "gpu_memory": self._options.gpu_memory}
         request |= _recorder.describe_job(self._options)
@@ -150,10 +132,12 @@ class Attempt:
         self._placement = Placement(self._job.mesh, request | plan.later_hosts, self._hear_placement)
 
     def _leave_to_waiter(self, cause: str) -> None:
+        """Ends the attempt, so that the job waits in the queue without a Python process (_waiting.py)."""
         assert self._placement
         self._end(Outcome(text=f"waiting: {cause}", waiting_request=self._placement.request | {"cause": cause}))
 
     def _hear_placement(self, answer: dict[str, Any]) -> None:
+        """Handles each answer of this machine's peer about the places, from the wait for them to their loss."""
         log.debug("the job's places: %s", answer["state"])
         match answer["state"]:
             case "waiting" if self._plan.runs_once:
@@ -185,6 +169,7 @@ class Attempt:
                 self._end(Outcome(text=f"this machine's peer has ended the job: {answer['error']}", is_final=True))
 
     def _choose_hosts(self, cards: dict[str, int]) -> list[Host]:
+        """Returns the candidates that have got a place. `cards` has the bits of the granted GPUs, by members' ids."""
         hosts = [host for host in self._plan.candidates if host.id in cards]
         if hosts != self._plan.hosts:
             say("some hosts are busy, so the plan changes")
@@ -193,30 +178,39 @@ class Attempt:
         return hosts
 
     def _take_places(self, answer: dict[str, Any]) -> None:
+        """Makes a node for each host that the peer has granted, and numbers the ranks."""
         self.id = answer["job"]
-        cards, first = {row["member"]: row["cards"] for row in answer["hosts"]}, 0
+        cards = {row["member"]: row["cards"] for row in answer["hosts"]}
         hosts = self._choose_hosts(cards)
         warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
         for host in hosts:
-            if warning := warnings[host.id]:
-                say(f"warning: {host.name} {plain(warning)}; --gpu-memory SIZE would wait for a free one")
+            if warnings[host.id]:
+                say(f"warning: {host.name} {plain(warnings[host.id])}; --gpu-memory SIZE would wait for a free one")
         say(f"to watch it: mycel top {_recorder.shown_id(self.id)}")
         logs = f"{self._job.logs}/attempt_{self._job.restarts}"
+        first = 0
         for number, host in enumerate(hosts):
-            given = [card for card in host.cards if card.bit & cards[host.id]] or host.cards[:host.ranks]
-            node = Node(self._job, host, number, range(first, first + host.ranks), given * self._plan.has_cards)
+            given = []
+            if self._plan.has_cards:  # The peer grants no GPU that only PyTorch knows.
+                given = host.select_cards(cards[host.id]) or host.cards[:host.ranks]
+            node = Node(self._job, host, number, range(first, first + host.ranks), given)
             self._nodes.append(node)
-            self._streams |= {(rank, stream): Stream(self._options, stream, rank, rank - first, host.name, logs)
-                              for rank in node.ranks for stream in (STDOUT, STDERR)}
+            for local_rank, rank in enumerate(node.ranks):
+                for stream in (STDOUT, STDERR):
+                    self._streams[rank, stream] = Stream(self._options, stream, rank, local_rank, host.name, logs)
             first += host.ranks
 
     # ---- the agents' messages ----
 
     def _handlers(self, node: Node) -> Handlers:
-        methods = (self._on_output, self._on_exited, self._on_raised, self._on_joined, self._on_missed,
-                   self._on_report, self._on_stepped, self._on_store, self._on_publish, self._on_log,
-                   self._on_collective_failed, self._on_error_file, self._on_warn)
-        return {method.__name__.removeprefix("_on_"): functools.partial(method, node) for method in methods}
+        """Returns the handlers for one agent's messages, by their verbs."""
+        methods: Handlers = {
+            "output": self._on_output, "log": self._on_log, "warn": self._on_warn, "missed": self._on_missed,
+            "joined": self._on_joined, "report": self._on_report, "stepped": self._on_stepped,
+            "store": self._on_store, "publish": self._on_publish, "collective_failed": self._on_collective_failed,
+            "raised": self._on_raised, "error_file": self._on_error_file, "exited": self._on_exited,
+        }
+        return {verb: functools.partial(method, node) for verb, method in methods.items()}
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         self._streams[node.ranks[local_rank], stream].write(data)
@@ -236,7 +230,7 @@ class Attempt:
         self._failed_collectives.add((node.ranks[local_rank], int(code)))
 
     def _on_error_file(self, node: Node, local_rank: int, data: bytes) -> None:
-        """As torchrun, it keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs."""
+        """Keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs, as torchrun does."""
         if self._options.log_dir or self._job.logs:
             self._job.make_logs()
             folder = pathlib.Path(self._job.logs, f"attempt_{self._job.restarts}", str(node.ranks[local_rank]))
@@ -244,9 +238,9 @@ class Attempt:
             (folder / "error.json").write_bytes(data)
 
     def _explain(self, node: Node, rank: int, text: str) -> str:
-        """The lines that follow a rank's failure. `text` has its last words."""
+        """Returns the likely causes and remedies to print after a rank's failure. `text` is its last output."""
         lines = []
-        ended = set(range(self._nodes[-1].ranks.stop)) - self._running - {rank}
+        ended = set(range(self._world_size)) - self._running - {rank}
         if (rank, MemberLost.code) in self._failed_collectives and ended:
             lines.append(f"rank {min(ended)} had already ended with status 0, so the ranks didn't call the same "
                          "collectives")
@@ -255,11 +249,13 @@ class Attempt:
                          "they may if one lacks a file that another has")
         if not node.host.is_local and self._job.payload:
             lines += _remedies.find(text, node.host.name, self._job.payload)
-        if versions := _plan.describe_torch_versions([other.host for other in self._nodes]):
+        versions = _plan.describe_torch_versions([other.host for other in self._nodes])
+        if versions:
             lines.append(versions)
         return "".join(f"\nmycel: {line}" for line in lines)
 
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
+        """Ends the attempt for a rank's uncaught exception, or the whole job for a refusal of our hooks."""
         rank, text = node.ranks[local_rank], plain(text).rstrip()
         self._streams[rank, STDERR].log(f"{text}\n".encode())
         if self._outcome.done():
@@ -271,13 +267,16 @@ class Attempt:
             self._end(Outcome(text=f"rank {rank} on {node.host.name} has failed:\n{text}{explanation}", failed=node))
 
     def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
+        """Ends the attempt if this rank has failed, or was the last one."""
         rank = node.ranks[local_rank]
         errors = self._streams[rank, STDERR]
         self._streams[rank, STDOUT].flush()
         errors.flush()
         self._running.remove(rank)
         if status:
-            details = ("" if errors.is_shown else f"\n{errors.tail}".rstrip()) + self._explain(node, rank, errors.tail)
+            details = self._explain(node, rank, errors.tail)
+            if not errors.is_shown:
+                details = f"\n{errors.tail}".rstrip() + details
             self._end(Outcome(text=f"rank {rank} on {node.host.name} {ending(int(status))}{details}", failed=node))
         elif not self._running:
             self._end(Outcome(0, self._describe_unjoined("never called"), is_final=True))
@@ -286,20 +285,23 @@ class Attempt:
         self._has_joined = True
 
     def _describe_unjoined(self, verb: str) -> str:
-        size = self._nodes[-1].ranks.stop
-        if self._has_joined or size == 1:
+        """Returns a warning if there are several ranks, and none has called init_process_group."""
+        if self._has_joined or self._world_size == 1:
             return ""
-        return "warning: " + _remedies.NOT_JOINED.format(verb, size, len(self._nodes))
+        return "warning: " + _remedies.NOT_JOINED.format(verb, self._world_size, len(self._nodes))
 
     def _on_missed(self, node: Node, local_rank: int, path: str) -> None:
-        is_news = path not in self._missed and len(self._missed) < MAX_MISSED
-        if is_news and self._job.payload and self._job.payload.lacks(path) and os.stat(path).st_ctime < self._started:
+        """Warns if a lender's rank has looked in vain for a file that this machine had before the start."""
+        if path in self._missed or len(self._missed) >= MAX_MISSED:
+            return
+        if self._job.payload and self._job.payload.lacks(path) and os.stat(path).st_ctime < self._started:
             self._missed.add(path)
             shown = plain(shorten(path))
             say(f"warning: rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
                 f"machine has, so the ranks may differ. Add {_remedies.name_flags(shown)}")
 
     def _on_report(self, node: Node, local_rank: int, totals: list[float], groups: dict[str, list[Any]]) -> None:
+        """Takes a rank's report of its waits in collectives (mycel/torch/_backend/waits.py)."""
         seconds, waited, collectives, size = totals
         states = {name: GroupState(*row) for name, row in groups.items()}
         rank = node.ranks[local_rank]
@@ -311,15 +313,24 @@ class Attempt:
         self._job.figures.take_points(node.ranks[local_rank], points)
 
     def _on_store(self, _node: Node, question: dict[str, Any]) -> asyncio.Future[object]:
+        """Answers a rank's call of its torch.distributed.Store, which may have to wait for a key."""
         answer = asyncio.get_running_loop().create_future()
-        self._keys.ask(question, lambda value: None if answer.done() else answer.set_result({"value": value}))
+
+        def reply(value: object) -> None:
+            if not answer.done():  # The line's end cancels it.
+                answer.set_result({"value": value})
+
+        self._keys.ask(question, reply)
         return answer
 
     async def _on_publish(self, node: Node) -> dict[str, int]:
-        """The round outlives this line, since other hosts may be in the middle of a file."""
-        return {"number": await asyncio.shield(self._publish(self._output, node.number)) if self._output else 0}
+        if not self._output:
+            return {"number": 0}
+        # The round outlives this line, since other hosts may be in the middle of a file.
+        return {"number": await asyncio.shield(self._publish(self._output, node.number))}
 
     async def _publish(self, output: Output, host: int) -> int:
+        """Runs a round of --output for a host. Returns the round's number, or 0 if it has failed."""
         try:
             return await output.publish(host, pushes=bool(self._running))
         except LineEnded:
@@ -329,14 +340,14 @@ class Attempt:
         return 0
 
     def _fail_for_files(self, text: str) -> None:
-        """It counts even after the ranks have ended well."""
+        """Fails the job since its files can't be saved, even if the ranks have already ended well."""
         if self._outcome.done():
             say(text)
         self._end(Outcome(text=text, is_final=True))
         self._outcome.result().status = self._outcome.result().status or 1
 
     def _lose_mounts(self, text: str) -> None:
-        """Without the server, a lender's ranks wait in their calls, and not even SIGKILL ends them."""
+        """Fails the job and drops its lenders, whose ranks would wait for the mounts' server, even after SIGKILL."""
         self._fail_for_files(text)
         for node in self._nodes:
             if not node.host.is_local:
@@ -349,13 +360,19 @@ class Attempt:
     # ---- its course ----
 
     async def _open_agents(self) -> None:
-        job, lenders = self._job, [node.host for node in self._nodes if not node.host.is_local]
-        program, packages = [store_program(job.mesh)] if lenders else [], []
+        """Stores the software that lenders need, and starts an agent on each host."""
+        job = self._job
+        lenders = [node.host for node in self._nodes if not node.host.is_local]
+        program, packages = [], []
+        if lenders:
+            program = [store_program(job.mesh)]
         if job.payload and any(host.needs_packages for host in lenders):
             packages = await asyncio.to_thread(job.payload.store_packages, job.mesh, self._plan.has_cards)
         assert self._placement
         for node in self._nodes:
-            stored = program + packages * node.host.needs_packages
+            stored = list(program)
+            if node.host.needs_packages:
+                stored += packages
             await node.open(self.id, self._placement.home, stored, self._handlers(node))
             node.line.ended.add_done_callback(functools.partial(self._lose, node))
 
@@ -375,9 +392,11 @@ class Attempt:
             self._lose(node, node.line.ended)
 
     async def _launch(self) -> None:
+        """Waits for the places, prepares the hosts, starts the ranks, and watches them until `run` cancels it."""
         self._take_places(await self._placed)
         lenders = [node for node in self._nodes if not node.host.is_local]
-        self._output = Output(self._options.outputs, self.id) if self._options.outputs and lenders else None
+        if self._options.outputs and lenders:
+            self._output = Output(self._options.outputs, self.id)
         await self._open_agents()
         if self._options.mounts and lenders:
             await self._serve_mounts(lenders)
@@ -400,10 +419,11 @@ class Attempt:
 
     def _record_start(self) -> None:
         hosts = [{"peer": node.host.name, "id": node.host.id, "busy": len(node.ranks)} for node in self._nodes]
-        _recorder.note_start(hosts, self._nodes[-1].ranks.stop if self._plan.has_cards else 0, self._job.restarts)
+        gpus = self._world_size if self._plan.has_cards else 0
+        _recorder.note_start(hosts, gpus, self._job.restarts)
 
     async def _grow(self) -> None:
-        """The ranks halt first, since they may end well meanwhile."""
+        """With --grow, ends the attempt once a further host is free. The ranks halt first, and may finish meanwhile."""
         if not self._job.growth.has_room:
             return
         hosts = await self._job.growth.await_free_hosts(self._job.mesh, self.id)
@@ -413,10 +433,15 @@ class Attempt:
         self._end(Outcome(text=text, grows=True, stop=(signal.SIGTERM, seconds)))
 
     def _begin_ranks(self) -> None:
-        self._running = set(range(self._nodes[-1].ranks.stop))
-        self._progress = Progress([f"rank {rank} on {node.host.name}" for node in self._nodes for rank in node.ranks])
-        spare = [host for host in self._plan.candidates if all(node.host.id != host.id for node in self._nodes)]
-        ranks = [rank for node in self._nodes for rank in node.describe_ranks()]
+        """Resets the bookkeeping for the ranks that are about to start."""
+        self._running = set(range(self._world_size))
+        names, ranks = [], []
+        for node in self._nodes:
+            names += [f"rank {rank} on {node.host.name}" for rank in node.ranks]
+            ranks += node.describe_ranks()
+        self._progress = Progress(names)
+        taken = {node.host.id for node in self._nodes}
+        spare = [host for host in self._plan.candidates if host.id not in taken]
         self._job.figures.begin(ranks, self._plan.left_out, spare)
 
     def _start_processes(self) -> None:
@@ -426,7 +451,7 @@ class Attempt:
     def _tell_slow_start(self, lenders: list[Node]) -> None:
         for activity in filter(None, {node.activity for node in lenders}):
             hosts = [node.host for node in lenders if node.activity == activity]
-            say(f"waiting: {'each of ' if len(hosts) > 1 else ''}{_plan.names_of(hosts)} {activity}")
+            say(f"waiting: {_plan.name_each(hosts)} {activity}")
 
     async def _spread_output(self) -> None:
         while self._output:
@@ -434,6 +459,7 @@ class Attempt:
             await asyncio.shield(self._publish(self._output, THIS_MACHINE))
 
     async def _tell_figures(self) -> None:
+        """Sends the job's figures to its record, and to the peer for `mycel top`."""
         job = self._job
         figures, curves = job.figures.describe(), job.figures.pop_curves()
         _recorder.note_figures(figures, curves)
@@ -441,12 +467,15 @@ class Attempt:
             await asyncio.to_thread(job.mesh.command, "ranks_figures", job=self.id, figures=figures, curves=curves)
 
     async def _watch(self) -> None:
+        """Keeps the figures fresh, and prints notices about ranks that wait or are slow."""
         is_early = True
         while True:
             await self._tell_figures()
             await asyncio.sleep(TICK_SECONDS)
-            copies = " (the files of --output are being copied)" if self._output and self._output.lock.locked() else ""
-            notices = [*(text + copies for text in self._progress.find_long_waits()), self._progress.find_bottleneck()]
+            notices = list(self._progress.find_long_waits())
+            if self._output and self._output.lock.locked():
+                notices = [f"{text} (the files of --output are being copied)" for text in notices]
+            notices.append(self._progress.find_bottleneck())
             if is_early and time.time() > self._started + UNJOINED_SECONDS:
                 is_early = False
                 notices.append(self._describe_unjoined("hasn't yet called"))
@@ -454,15 +483,16 @@ class Attempt:
                 say(plain(text))
 
     def _take_signal(self, number: signal.Signals) -> None:
-        """The ranks get it, as under torchrun. A second one waits for nothing."""
-        for node in self._nodes if self._signal else ():
-            node.close()
+        """Ends the job and passes the signal to the ranks, as torchrun does. A second signal kills them at once."""
+        if self._signal:
+            for node in self._nodes:
+                node.close()
         self._signal = number
         stop = number, self._options.shutdown_timeout
         self._end(Outcome(128 + number, f"the job was ended by {number.name}", is_final=True, stop=stop))
 
     async def _let_others_run_on(self, failed: Node | None) -> None:
-        """After a failure, a rank on another host may be in the middle of the only checkpoint."""
+        """Stops the failed host's ranks, and halts the others, which may be in the middle of the only checkpoint."""
         others = [node for node in self._nodes if node is not failed]
         cause = f"a failure on {failed.host.name} ends the ranks" if failed else "the job has lost a place"
         seconds = self._options.shutdown_timeout
@@ -473,10 +503,12 @@ class Attempt:
         await halting
 
     async def _wind_up(self, outcome: Outcome) -> None:
+        """Stops the ranks, prints the outcome, and fetches the lenders' last files."""
         if not outcome.is_final and not outcome.grows:
             await self._let_others_run_on(outcome.failed)
         log.debug("stopping the ranks, and fetching their last files")
-        stops = (node.line.ask("stop", number=outcome.stop[0], seconds=outcome.stop[1]) for node in self._nodes)
+        number, seconds = outcome.stop
+        stops = [node.line.ask("stop", number=number, seconds=seconds) for node in self._nodes]
         await asyncio.gather(*stops, return_exceptions=True)
         sys.stdout.flush()
         if outcome.text:
@@ -495,12 +527,13 @@ class Attempt:
                 outcome.status = outcome.status or 1
 
     async def run(self, replaces: str) -> Outcome:
-        """`replaces` is the id of the attempt before, or empty."""
+        """Runs the attempt to its end. `replaces` is the id of the attempt whose places it takes over, or empty."""
         loop = asyncio.get_running_loop()
         self._outcome: asyncio.Future[Outcome] = loop.create_future()
         self._placed: asyncio.Future[dict[str, Any]] = loop.create_future()
         for number in self._options.signals_to_handle:
-            if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
+            is_under_nohup = number == signal.SIGHUP and signal.getsignal(number) == signal.SIG_IGN
+            if not is_under_nohup:
                 loop.add_signal_handler(number, self._take_signal, number)
         self._ask_for_places(replaces)
         launch: asyncio.Future[Any] = asyncio.create_task(self._launch())
@@ -515,9 +548,10 @@ class Attempt:
                 await self._tell_figures()
             else:
                 say(outcome.text)
-            if (outcome.grows or outcome.waiting_request) and self._is_interrupted():
-                outcome.status = 128 + (self._signal or signal.SIGINT)
-            outcome.is_final |= self._is_interrupted()
+            if self._is_interrupted():
+                outcome.is_final = True
+                if outcome.grows or outcome.waiting_request:
+                    outcome.status = 128 + (self._signal or signal.SIGINT)
             return outcome
         finally:
             for node in self._nodes:

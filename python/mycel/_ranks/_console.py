@@ -9,8 +9,10 @@ import sys
 from mycel._ranks import _recorder
 from mycel._ranks._arguments import Options
 
-STDOUT, STDERR = 1, 2
+STDOUT, STDERR = 1, 2  # descriptors, and also the bits of a set of streams
+LOG_NAMES = {STDOUT: "stdout.log", STDERR: "stderr.log"}
 MAX_LINE, MAX_TAIL = 1 << 16, 4000  # characters
+OVERWRITTEN = re.compile(r"(?m)^.*\r(?=[^\r\n])")  # the earlier states of a progress bar
 ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 CONTROL = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 
@@ -21,10 +23,12 @@ def plain(text: object) -> str:
 
 
 def logged_streams(options: Options, local_rank: int) -> int:
+    """Returns the bits of a rank's streams that go to log files."""
     return int(options.redirects.get(local_rank, 0) | options.tee.get(local_rank, 0))
 
 
 def is_filtered(options: Options, local_rank: int) -> bool:
+    """Tells whether --local-ranks-filter hides this rank's output."""
     return bool(options.local_ranks_filter) and local_rank not in options.local_ranks_filter
 
 
@@ -32,20 +36,24 @@ class Stream:
     """The stdout or stderr of one rank. `logs` is the folder of this attempt's log files."""
 
     def __init__(self, options: Options, number: int, rank: int, local_rank: int, member: str, logs: str) -> None:
-        is_logged, is_teed = logged_streams(options, local_rank) & number, options.tee.get(local_rank, 0) & number
+        is_logged = logged_streams(options, local_rank) & number
+        is_teed = options.tee.get(local_rank, 0) & number
         self.is_shown = bool(is_teed or not is_logged) and not is_filtered(options, local_rank)
-        self.tail = ""
+        self.tail = ""  # the latest output, which may explain a failure
         self._terminal = sys.stdout if number == STDOUT else sys.stderr
         self._keeps_bytes = options.runs_once and not self._terminal.isatty()  # as in `job run -- tar c . > all.tar`
-        self._log = f"{logs}/{rank}/{'stdout' if number == STDOUT else 'stderr'}.log" if is_logged else ""
-        self._prefix = f"[rank {rank} on {member}] " if rank else ""
+        self._log = self._prefix = ""
+        if is_logged:
+            self._log = f"{logs}/{rank}/{LOG_NAMES[number]}"
         if is_teed:
             template = string.Template(options.log_line_prefix_template or "[${role_name}${rank}]:")
             self._prefix = template.safe_substitute(role_name=options.role, rank=rank, local_rank=local_rank,
                                                     hostname=member)
+        elif rank != 0:
+            self._prefix = f"[rank {rank} on {member}] "
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._unfinished = ""
-        self.log(b"")
+        self.log(b"")  # A silent rank has a file, too.
 
     def log(self, data: bytes) -> None:
         if self._log:
@@ -54,27 +62,33 @@ class Stream:
                 file.write(data)
 
     def write(self, data: bytes) -> None:
+        """Logs and shows a piece of output. With a prefix, only whole lines are shown."""
         self.log(data)
         text = plain(self._decoder.decode(data))
         self.tail = (self.tail + text)[-MAX_TAIL:]
         if not self._prefix:
             self._show(data if self._keeps_bytes else text)
             return
-        # Of a progress bar, only the last state is shown.
-        *lines, self._unfinished = re.sub(r"(?m)^.*\r(?=[^\r\n])", "", self._unfinished + text).split("\n")
+        *lines, self._unfinished = OVERWRITTEN.sub("", self._unfinished + text).split("\n")
         self._show("".join(f"{self._prefix}{line}\n" for line in lines))
         if len(self._unfinished) > MAX_LINE:
             self.flush()
 
     def flush(self) -> None:
+        """Shows the last line, though it has no end."""
         if self._unfinished:
             self._show(f"{self._prefix}{self._unfinished}\n")
         self._unfinished = ""
 
     def _show(self, text: str | bytes) -> None:
-        if self.is_shown:
-            with contextlib.suppress(OSError):  # nobody reads it any more
-                self._terminal.buffer.write(text.encode() if isinstance(text, str) else text)
-                self._terminal.flush()
-        else:
-            _recorder.note_hidden_output(text if isinstance(text, str) else plain(text.decode(errors="replace")))
+        """Writes to the terminal. A hidden stream goes only to the job's record."""
+        if not self.is_shown:
+            if not isinstance(text, str):
+                text = plain(text.decode(errors="replace"))
+            _recorder.note_hidden_output(text)
+            return
+        if isinstance(text, str):
+            text = text.encode()
+        with contextlib.suppress(OSError):  # nobody reads it any more
+            self._terminal.buffer.write(text)
+            self._terminal.flush()

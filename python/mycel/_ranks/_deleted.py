@@ -5,14 +5,14 @@ import re
 import shutil
 
 from mycel._ranks._console import plain
+from mycel._ranks._wording import list_some
 from mycel._scripts._launch import say
 
 FOLDER_NAME = re.compile(r"mycel-kept-[0-9a-f]{8}-deleted")
-MAX_NAMED = 8
 
 
 class DeletedFiles:
-    """`root` is the real path of a folder of --output."""
+    """The files that other hosts have deleted in one folder of --output, whose real path is `root`."""
 
     def __init__(self, root: str, job_id: str) -> None:
         self.protected: set[str] = set()  # the paths at the job's start
@@ -21,6 +21,7 @@ class DeletedFiles:
         self._untold: list[str] = []
 
     def discard(self, path: str) -> None:
+        """Deletes a file, or moves it aside if it predates the job."""
         if path not in self.protected:
             os.remove(path)
             return
@@ -32,11 +33,10 @@ class DeletedFiles:
         self._untold.append(name)
 
     def report(self, member: str) -> None:
+        """Names the files that were moved aside since the last call."""
         if not self._untold:
             return
-        shown = ", ".join(sorted(self._untold)[:MAX_NAMED])
-        if len(self._untold) > MAX_NAMED:
-            shown += f" and {len(self._untold) - MAX_NAMED} more"
+        shown = list_some(sorted(self._untold))
         say(f"a rank on {member}, or that machine's owner, has deleted {plain(shown)}. Files from before the job "
             f"are moved to {os.path.relpath(self._folder)}, and stay there until you delete them")
         self._untold.clear()

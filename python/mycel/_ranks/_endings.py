@@ -15,12 +15,13 @@ QUIET_SECONDS = 2  # A shorter wait for a halt isn't reported.
 
 
 class Drops:
-    """The hosts that an attempt waits for."""
+    """The unreachable hosts that an attempt waits for, with the times at which they fell silent."""
 
     def __init__(self) -> None:
         self.since: dict[Node, float] = {}
 
     def note(self, node: Node, is_silent: bool) -> None:
+        """Records and prints that a host has fallen silent, or is back."""
         if is_silent:
             self.since[node] = time.monotonic()
             say(f"{node.host.name} can't be reached; the job waits up to {PATIENCE_SECONDS} s for the network")
@@ -30,6 +31,7 @@ class Drops:
 
 
 async def _has_halted(node: Node) -> bool:
+    """Asks a host's ranks to halt, and tells whether they have. A lost host counts as halted."""
     try:
         return bool((await node.line.ask("halt"))["has_halted"])
     except LineEnded:

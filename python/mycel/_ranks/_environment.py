@@ -38,15 +38,18 @@ UNIT_TOOLS = re.compile(rb"MYU1.{8}(/[^\0]+)\0.{4}([^\0]*)\0", re.DOTALL)
 
 
 def is_activated() -> bool:
-    return not is_system(os.path.realpath(sys.prefix)) or bool(site.ENABLE_USER_SITE and site.USER_SITE in sys.path)
+    """Tells whether this Python has packages of the user's, in an environment or by `pip install --user`."""
+    has_user_packages = bool(site.ENABLE_USER_SITE) and site.USER_SITE in sys.path
+    return has_user_packages or not is_system(os.path.realpath(sys.prefix))
 
 
 def has_input() -> bool:
-    """Does a file or a pipe feed this process? An empty pipe may just be ssh's."""
+    """Tells whether a file or a pipe has bytes for this process. An empty pipe may just be ssh's."""
     try:
-        return not os.isatty(0) and any(fcntl.ioctl(0, termios.FIONREAD, bytes(4)))
+        unread = fcntl.ioctl(0, termios.FIONREAD, bytes(4))
     except OSError:
         return False
+    return not os.isatty(0) and int.from_bytes(unread, sys.byteorder) != 0
 
 
 def _may_mount_unasked(folder: str) -> bool:
@@ -67,6 +70,7 @@ def find_project() -> str:
 # ---- folders ----
 
 def _find_editable_packages() -> Iterator[str]:
+    """Yields the source folders of the packages that `pip install -e` has installed."""
     for package in importlib.metadata.distributions():
         origin = json.loads(package.read_text("direct_url.json") or "{}")
         if origin.get("dir_info", {}).get("editable"):
@@ -86,6 +90,7 @@ def _find_installations(program: str) -> Iterator[str]:
 
 
 def _find_libraries(program: str) -> list[str]:
+    """Returns the folders of the shared libraries that a program of the user's loads."""
     if is_system(os.path.realpath(program)) or not shutil.which("ldd"):
         return []
     listed = subprocess.run(["ldd", program], capture_output=True, text=True, errors="replace", check=False).stdout
@@ -93,9 +98,11 @@ def _find_libraries(program: str) -> list[str]:
 
 
 def _find_kernel_tools(program: str) -> list[str]:
+    """Returns the paths of the tools that a program of `mycel cc` needs while it runs."""
     with (contextlib.suppress(OSError, ValueError), open(program, "rb") as file,
           mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content):
-        if unit := UNIT_TOOLS.search(content):
+        unit = UNIT_TOOLS.search(content)
+        if unit:
             return [os.fsdecode(path) for path in unit.groups()]
     return []
 
@@ -111,7 +118,8 @@ def add_mounts(mounts: Mounts, command: str) -> None:
     further = [*sys.path, *_find_editable_packages()]
     for path in filter(os.path.exists, [program, *_find_kernel_tools(program)]):
         further += [*_find_installations(path), *_find_libraries(path)]
-    if os.path.exists(own_python := os.path.join(find_project() or ".", ".venv/bin/python")):  # for `uv run`
+    own_python = os.path.join(find_project() or ".", ".venv/bin/python")  # for `uv run`
+    if os.path.exists(own_python):
         further += _find_installations(os.path.abspath(own_python))
     for folder in filter(_may_mount_unasked, further):
         mounts.add_needed(folder)
@@ -120,7 +128,7 @@ def add_mounts(mounts: Mounts, command: str) -> None:
 # ---- the host's system ----
 
 def describe_needs() -> dict[str, object]:
-    """For a lender's agent, which tries the environment (`try_environment` in _probe.py)."""
+    """Returns the arguments of `try_environment` in _probe.py, which a lender's agent calls."""
     return {"python": sys.executable, "version": list(sys.version_info[:2]), "machine": platform.machine(),
             "cuda": _probe.find_cuda_version()}
 
@@ -137,7 +145,8 @@ def judge_libc(version: str) -> str:
         tags = package.read_text("WHEEL") or ""
         needs = re.findall(r"manylinux_(\d+_\d+)", tags)
         is_built_here = "-linux_" in tags and (package.read_text("INSTALLER") or "").strip() != "conda"
-        if is_built_here or (needs and min(map(number, needs)) > number(version)):
+        needs_newer = needs and min(map(number, needs)) > number(version)
+        if is_built_here or needs_newer:
             return f"its glibc {version} is older than that of your package {package.metadata['Name']}"
     return ""
 
@@ -154,7 +163,10 @@ def list_secret_variables() -> list[str]:
 
 
 def collect_variables(with_environment: bool) -> dict[str, str]:
-    """Nothing watches which variables a command reads, so it gets all but the secret ones and this machine's."""
+    """Returns the variables for a command on another host.
+
+    Nothing watches which variables a command reads, so it gets all but the secret ones and this machine's.
+    """
     variables = {}
     for name, value in os.environ.items():
         if MACHINE_VARIABLE.fullmatch(name) or _is_secret(name):

@@ -8,16 +8,20 @@ OLD_VALUE = "\0"  # within a list of folders that was extended, since each host 
 
 
 def find(before: Mapping[str, str], now: Mapping[str, str]) -> Exports:
+    """Returns the changes from `before` to `now`, without the variables that each host sets itself."""
     exports: Exports = {}
     for name in {*before, *now}:
         old, new = before.get(name), now.get(name)
         if old == new or HOSTS_OWN.fullmatch(name):
             continue
-        exports[name] = new.replace(old, OLD_VALUE) if old and new and name.endswith("PATH") else new
+        if old and new and name.endswith("PATH"):
+            new = new.replace(old, OLD_VALUE)
+        exports[name] = new
     return exports
 
 
 def apply(exports: Exports, variables: Mapping[str, str]) -> dict[str, str]:
+    """Returns a copy of a host's variables with these changes."""
     changed = dict(variables)
     for name, value in exports.items():
         old = changed.pop(name, "")

@@ -9,11 +9,12 @@ os.register_at_fork(after_in_child=_idle.clear)
 
 
 def name_socket(home: str) -> str:
-    """`home` is the folder with the job's socket of the peer."""
+    """Returns the path of the socket for fences, which lies in `home`, beside the job's socket of the peer."""
     return f"{home}/fences"
 
 
 def pass_fence(home: str, kind: bytes, local_rank: int = 0) -> None:
+    """Sends a fence, and waits until the mounts confirm it. For a LAUNCH, `local_rank` is the number of ranks."""
     try:
         connection = _idle.pop()
     except IndexError:

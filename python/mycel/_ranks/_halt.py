@@ -23,7 +23,7 @@ def name_folder(agent: str) -> str:
 
 
 def has_halted(agent: str, local_rank: int) -> bool:
-    """For the agent with this socket."""
+    """Tells the agent, whose socket is `agent`, whether a rank stands before a collective or waits in one."""
     return any(pathlib.Path(name_folder(agent)).glob(f"{local_rank}-*"))
 
 
@@ -32,6 +32,7 @@ def _is_asked() -> bool:
 
 
 def _mark(state: str, holds: bool) -> None:
+    """Makes or removes the file that shows this state of the rank to its agent."""
     path = pathlib.Path(name_folder(_rank.AGENT), f"{_rank.LOCAL_RANK}-{state}")
     with contextlib.suppress(OSError):
         if holds:
@@ -41,7 +42,7 @@ def _mark(state: str, holds: bool) -> None:
 
 
 def stand_if_asked() -> None:
-    """Call it before a collective."""
+    """Blocks for as long as the agent asks for a halt. Call it before a collective."""
     while _is_asked():
         _mark("stands", True)
         time.sleep(LOOK_SECONDS)
@@ -49,7 +50,7 @@ def stand_if_asked() -> None:
 
 @contextlib.contextmanager
 def waiting() -> Iterator[None]:
-    """Around a call that needs other ranks."""
+    """Notes, for `sample`, that this thread is in a call that needs other ranks."""
     thread = threading.get_ident()
     _waits[thread] = time.monotonic()
     try:
@@ -59,7 +60,7 @@ def waiting() -> Iterator[None]:
 
 
 def sample() -> None:
-    """A thread calls it every LOOK_SECONDS."""
+    """During a halt, shows the agent whether this rank is stuck in a wait. A thread calls it every LOOK_SECONDS."""
     if _is_asked():
         now = time.monotonic()
         _mark("waits", any(now >= start + STUCK_SECONDS for start in _waits.copy().values()))

@@ -26,7 +26,10 @@ C10D_FUNCTIONS = ("rendezvous", "_new_process_group_helper", "_create_process_gr
 
 def _report_exception(steps: Steps, kind: type[BaseException], error: BaseException,
                       trace: TracebackType | None) -> None:
-    """The command shows only the job's first one. A rank's child prints its own, which may be harmless."""
+    """Sends an uncaught exception to the command, which shows only the job's first one.
+
+    A rank's child prints its own, which may be harmless.
+    """
     if str(os.getppid()) == os.environ.get("MYCEL_RANKS_PARENT"):
         steps.flush()
         with contextlib.suppress(OSError):
@@ -39,7 +42,7 @@ def _report_exception(steps: Steps, kind: type[BaseException], error: BaseExcept
 
 @functools.cache
 def _load_backend() -> ModuleType:
-    """PyTorch isn't complete before the script first calls it."""
+    """Imports the backend at its first use, since PyTorch isn't complete before the script first calls it."""
     try:
         return importlib.import_module("mycel.torch._backend.rank")
     except ImportError as error:
@@ -51,7 +54,10 @@ def _call_backend(name: str, call: Call, given: Given) -> object:
 
 
 def _change_groups(c10d: ModuleType) -> None:
-    """It runs before any module imports these functions. The backend refuses a PyTorch that lacks one that it needs."""
+    """Reports init_process_group, and gives a job on the mesh our backend.
+
+    It runs before any module imports these functions. The backend refuses a PyTorch that lacks one that it needs.
+    """
     def initialize(call: Call, _given: Given) -> None:
         if _rank.JOB:
             _load_backend()
@@ -66,8 +72,11 @@ def _change_groups(c10d: ModuleType) -> None:
 
 
 def _change_checkpoints(filesystem: ModuleType) -> None:
-    """A distributed checkpoint is written without a barrier. Its shards must be on all hosts before its .metadata,
-    which marks it as complete, and that before `save` returns."""
+    """Spreads --output after each stage of a distributed checkpoint.
+
+    A distributed checkpoint is written without a barrier. Its shards must be on all hosts before its .metadata, which
+    marks it as complete, and that before `save` returns.
+    """
     def then_publish(call: Call, _given: Given) -> object:
         result = call()
         _rank.publish()
@@ -78,7 +87,10 @@ def _change_checkpoints(filesystem: ModuleType) -> None:
 
 
 def _check_sampler(module: ModuleType) -> None:
-    """On one host, LOCAL_RANK serves as well as RANK. On several, all hosts would take the same part of the data."""
+    """Warns of a DistributedSampler that has got the local rank, or refuses it.
+
+    On one host, LOCAL_RANK serves as well as RANK. On several, all hosts would take the same part of the data.
+    """
     def make(call: Call, given: Given) -> None:
         call()
         sampler = given["self"]
@@ -97,8 +109,11 @@ def _check_sampler(module: ModuleType) -> None:
 
 
 def _change_sharding(fsdp: ModuleType) -> None:
-    """glibc keeps the gathered layers that FSDP frees, up to several times the shards. In a lender's sandbox that would
-    count against the lent memory, so large tensors get mappings of their own."""
+    """Makes a rank that uses FSDP return its freed memory to the system.
+
+    glibc keeps the gathered layers that FSDP frees, up to several times the shards. In a lender's sandbox that would
+    count against the lent memory, so large tensors get mappings of their own.
+    """
     def shard(call: Call, _given: Given) -> object:
         ctypes.CDLL(None).mallopt(M_MMAP_THRESHOLD, MIN_MAPPED_BYTES)
         return call()
@@ -108,12 +123,16 @@ def _change_sharding(fsdp: ModuleType) -> None:
 
 
 def _change_trainer(module: ModuleType) -> None:
-    """A Trainer's rank that finds no checkpoint goes on with another model than rank 0's."""
+    """Refuses a Trainer that would load a checkpoint which only one host has.
+
+    A Trainer's rank that finds no checkpoint goes on with another model than rank 0's.
+    """
     def train(call: Call, given: Given) -> object:
         settings, resumed = given["self"].args, given.get("resume_from_checkpoint")
         reloads = settings.load_best_model_at_end and not settings.save_on_each_node
         if (reloads or resumed is True) and not _rank.is_common(settings.output_dir, "mounted", "output", "written"):
-            _rank.refuse(f"the Trainer would {'reload its best model' if reloads else 'resume'} from a checkpoint "
+            action = "reload its best model" if reloads else "resume"
+            _rank.refuse(f"the Trainer would {action} from a checkpoint "
                          f"that only one host has: add --output {settings.output_dir}, or --mount")
         names_checkpoint = isinstance(resumed, str | os.PathLike) and resumed
         if names_checkpoint and not _rank.is_common(str(resumed), "mounted", "output", "read"):
@@ -126,10 +145,12 @@ def _change_trainer(module: ModuleType) -> None:
 
 
 def _watch_trainer(module: ModuleType) -> None:
-    """A Trainer knows its steps, and logs the same numbers in all ranks."""
+    """Reports a Trainer's steps, loss and evaluations. It logs the same numbers in all ranks."""
     def report(call: Call, given: Given) -> object:
         state, logs = given["state"], given.get("logs") or {}
-        loss = {"loss": logs["loss"]} if isinstance(logs.get("loss"), float) else {}
+        loss = {}
+        if isinstance(logs.get("loss"), float):
+            loss["loss"] = logs["loss"]
         _reports.pass_on(loss | _reports.pick_evaluations(logs), int(state.global_step), int(state.max_steps))
         return call()
 
@@ -140,7 +161,7 @@ def _watch_trainer(module: ModuleType) -> None:
 # ---- files ----
 
 class _SortedEntries(contextlib.AbstractContextManager["_SortedEntries"]):
-    """As the result of os.scandir."""
+    """A stand-in for the result of os.scandir, which yields the entries by their names."""
 
     def __init__(self, entries: Iterator[os.DirEntry[str]]) -> None:
         self._entries = iter(sorted(entries, key=lambda entry: entry.name))
@@ -159,39 +180,52 @@ class _SortedEntries(contextlib.AbstractContextManager["_SortedEntries"]):
 
 
 def _is_mounted(folder: str | int | None) -> bool:
+    """Tells whether an argument of os.listdir, which may be a descriptor, lies in a mount."""
     if not _rank.folders()["mounted"]:
         return False
-    path = f"/proc/self/fd/{folder}" if isinstance(folder, int) else os.fsdecode(folder or ".")
-    return _rank.is_common(path, "mounted")
+    if isinstance(folder, int):
+        folder = f"/proc/self/fd/{folder}"
+    return _rank.is_common(os.fsdecode(folder or "."), "mounted")
 
 
 def _sort_listings() -> None:
-    """Each disk lists a folder in its own order. Ranks that divide such a list would repeat some files, and miss
-    others. A mount has the starter's order on all hosts."""
+    """Makes os.listdir and os.scandir sort their results outside of mounts.
+
+    Each disk lists a folder in its own order. Ranks that divide such a list would repeat some files, and miss others. A
+    mount has the starter's order on all hosts.
+    """
     def arranged(original: Callable[..., Any], order: Callable[[Any], object]) -> Callable[..., object]:
         def list_folder(path: str | int | None = None) -> object:
             entries = original(path)
             return entries if _is_mounted(path) else order(entries)
         return list_folder
 
-    for name, order in (("listdir", sorted), ("scandir", _SortedEntries)):
-        replace(os, name, arranged(getattr(os, name), order))
-        os.supports_fd.add(getattr(os, name))
+    replace(os, "listdir", arranged(os.listdir, sorted))
+    replace(os, "scandir", arranged(os.scandir, _SortedEntries))
+    os.supports_fd.update([os.listdir, os.scandir])
 
 
 def _watch_missed_files() -> None:
-    """`if os.path.exists("snapshot.pt")` resumes on rank 0 alone, unless that file was sent."""
-    told, top = set[str](), os.getcwd()
+    """Reports the paths below the working folder that the script looks for in vain.
+
+    `if os.path.exists("snapshot.pt")` resumes on rank 0 alone, unless that file was sent.
+    """
+    told: set[str] = set()
+    top = _rank.as_at_starter(os.getcwd())
+
+    def report(path: str | pathlib.Path) -> None:
+        whole = _rank.as_at_starter(os.path.abspath(path))
+        is_hidden = "/." in whole
+        if whole.startswith(top) and not is_hidden and whole not in told:
+            told.add(whole)
+            _rank.ask("missed", path=whole)
 
     def watched(original: Callable[..., bool]) -> Callable[..., bool]:
         def exists(path: object, **named: object) -> bool:
             found = original(path, **named)
             if not found and isinstance(path, str | pathlib.Path) and len(told) < MAX_MISSED:
                 with contextlib.suppress(OSError):
-                    whole = _rank.as_at_starter(os.path.abspath(path))
-                    if whole.startswith(_rank.as_at_starter(top)) and "/." not in whole and whole not in told:
-                        told.add(whole)
-                        _rank.ask("missed", path=whole)
+                    report(path)
             return found
         return exists
 
@@ -205,7 +239,8 @@ def _refuse_variable(name: str) -> None:
 
 
 def install() -> None:
-    if _launchers.SIZE:
+    """Installs the hooks that this process needs. Most take effect when the script imports their module."""
+    if _launchers.SIZE:  # This is the command of `job run`, and no rank.
         _launchers.install()
         return
     steps = Steps()

@@ -10,6 +10,7 @@ Given = dict[str, Any]  # its arguments, by their names
 
 
 def replace(owner: object, name: str, function: Callable[..., object]) -> None:
+    """Puts `function` in the place of a module's or a class's own, whose name and docstring it takes."""
     functools.update_wrapper(function, getattr(owner, name))
     if isinstance(owner, ModuleType):
         function.__module__ = owner.__name__  # pickle looks for it there
@@ -17,7 +18,7 @@ def replace(owner: object, name: str, function: Callable[..., object]) -> None:
 
 
 def intercept(owner: object, name: str, change: Callable[[Call, Given], object]) -> None:
-    """`change` gets the call, and its arguments, which it may alter first."""
+    """Routes a function's calls through `change`, which gets the call and its arguments, and may alter these first."""
     original = getattr(owner, name)
     signature = inspect.signature(original)
 

@@ -7,14 +7,14 @@ Reply = Callable[[object], None]
 
 
 class Keys:
-    """One thread."""
+    """A store's values, and the waits for missing ones. Values travel in base64. Only one thread may use it."""
 
     def __init__(self) -> None:
         self._values: dict[str, bytes] = {}
         self._waiting: list[tuple[list[str], Reply]] = []
 
     def ask(self, question: dict[str, Any], reply: Reply) -> None:
-        """A wait gets its reply once its keys are there."""
+        """Passes a question's answer to `reply`. A wait gets its reply once its keys are there."""
         if question["do"] == "wait":
             self._waiting.append((question["keys"], reply))
         else:
@@ -42,7 +42,7 @@ class Keys:
                 return total
             case "swap":
                 known, expected = self._values.get(key), b64decode(question["expected"])
-                if known == expected or known is None and not expected:
+                if known == expected or (known is None and not expected):
                     self._values[key] = given
                 return b64encode(self._values.get(key, expected)).decode()
             case "has":

@@ -1,7 +1,10 @@
 """Remote calls between the command and a host's agent, in the frames of a warm worker (core/warm_frames.h).
 
-A message is a line of JSON, and then any bytes. Plain handlers run in the order of their messages, and coroutines
-beside each other. A handler's exception ends the line.
+A message is a line of JSON, `[verb, number, fields]`, and then any bytes. The number 0 asks for no answer. An answer
+has an empty verb and its question's number.
+
+Plain handlers run in the order of their messages, and coroutines beside each other. A handler's exception ends the
+line.
 """
 import asyncio
 import inspect
@@ -18,10 +21,12 @@ Handlers = Mapping[str, Callable[..., object]]
 
 
 class LineEnded(Exception):
-    """Its text is the cause."""
+    """The line has ended. The exception's text is the cause."""
 
 
 class Line:
+    """One end of a connection. A handler gets a message's fields as keyword arguments, and its bytes as `data`."""
+
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, handlers: Handlers) -> None:
         self._reader, self._writer, self._handlers = reader, writer, handlers
         self._numbers = itertools.count(1)
@@ -32,17 +37,23 @@ class Line:
         self.spawn(self._read())
 
     def spawn(self, work: Coroutine[None, None, None]) -> None:
-        """Runs it until the line ends."""
+        """Runs a coroutine in the background. The line's end cancels it, and its exception ends the line."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._reap)
 
     def _reap(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
-        if not task.cancelled() and (error := task.exception()):
-            self.close(str(error) if isinstance(error, LineEnded | OSError) else repr(error))
+        if task.cancelled():
+            return
+        error = task.exception()
+        if isinstance(error, LineEnded | OSError):
+            self.close(str(error))
+        elif error:
+            self.close(repr(error))
 
     def close(self, cause: str) -> None:
+        """Ends the line, its tasks and its open questions. `ended` keeps the first cause."""
         if self.ended.done():
             return
         self.ended.set_result(cause)
@@ -58,9 +69,11 @@ class Line:
             self._writer.write(b"".join(frames(json.dumps([verb, number, fields]).encode() + b"\n" + data)))
 
     def tell(self, verb: str, data: bytes = b"", **fields: object) -> None:
+        """Sends a message that gets no answer. After the line's end, it does nothing."""
         self._write(verb, 0, fields, data)
 
     async def ask(self, verb: str, **fields: object) -> dict[str, Any]:
+        """Sends a message, and returns the result of the other end's handler. Raises LineEnded."""
         self._check_open()
         number = next(self._numbers)
         self._open[number] = asyncio.get_running_loop().create_future()
@@ -85,6 +98,7 @@ class Line:
             raise LineEnded(self.ended.result())
 
     async def _read(self) -> None:
+        """Joins the incoming frames into messages, and dispatches each."""
         message = bytearray()
         while True:
             try:
@@ -103,19 +117,25 @@ class Line:
                 message = bytearray()
 
     def _take_notice(self, notice: bytes) -> None:
+        """Raises LineEnded if the peer's notice says that the agent has ended."""
         state, value = STATE.unpack_from(notice)
         if state > STARTED:
             text = notice[STATE.size:].decode(errors="replace").strip()
             raise LineEnded(text or f"its agent ended with exit status {value}")
 
     def _dispatch(self, message: bytearray) -> None:
+        """Hands an answer to its waiting `ask`, and any other message to its handler."""
         head, _, data = message.partition(b"\n")
         verb, number, fields = json.loads(head)
         if not verb:
             if number in self._open and not self._open[number].done():
                 self._open[number].set_result(fields or {})
             return
-        result = self._handlers[verb](**fields, **({"data": data} if data else {}))
+        handler = self._handlers[verb]
+        if data:
+            result = handler(**fields, data=data)
+        else:
+            result = handler(**fields)
         if inspect.isawaitable(result):
             self.spawn(self._answer_later(number, result))
         elif number:

@@ -15,7 +15,7 @@ def _enable(handler: logging.Handler) -> None:
 
 
 def print_steps() -> None:
-    """In the command."""
+    """Turns the command's log on."""
     handler = logging.StreamHandler()
     handler.setFormatter(logging.Formatter("mycel: %(asctime)s.%(msecs)03d %(message)s", "%H:%M:%S"))
     _enable(handler)
@@ -31,5 +31,5 @@ class _Forwarder(logging.Handler):
 
 
 def forward_steps(line: Line) -> None:
-    """In an agent, which must log only from its loop's thread."""
+    """Sends an agent's log to the command. The agent must log only from its loop's thread."""
     _enable(_Forwarder(line))

@@ -24,7 +24,7 @@ MIN_KEPT_BYTES = 4096
 
 @dataclasses.dataclass
 class Surroundings:
-    """All paths are absolute ones of the starter."""
+    """The folders and variables that a lender sets up for its ranks. All paths are absolute ones of the starter."""
 
     working_folder: str
     import_folders: list[str]
@@ -48,37 +48,57 @@ def _is_unchanged(path: str, entry: Entry | None) -> bool:
 
 
 def _is_reusable(path: str, entry: Entry) -> bool:
-    """The last job's ranks may have changed a kept file's bytes or its mode, through its other link."""
+    """Tells whether a kept file matches its entry. The last job's ranks may have changed it through its other link."""
     return _is_unchanged(path, entry) and os.lstat(path).st_mode == stat.S_IFREG | entry.mode
 
 
 def _list_root_files() -> Iterator[str]:
-    """The sandbox's own root is writable, and takes the absolute paths that lead neither to a mount nor the mirror."""
+    """Yields the files on the sandbox's writable root, which takes all paths outside of the mounts and the mirror."""
     if _launch_paths.PRIVATE_ROOT not in os.environ or not os.path.exists("/proc/self/mounts"):
         return
-    points = (row.split()[1] for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines())
-    skipped = {os.fsdecode(point.decode("unicode_escape").encode("latin-1")) for point in points}
-    skipped.add("/var/cache")  # It has no results, and fontconfig fills it for each plot.
+    skipped = {"/var/cache"}  # It has no results, and fontconfig fills it for each plot.
+    for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines():
+        point = row.split()[1].decode("unicode_escape").encode("latin-1")  # Linux writes a space as \040.
+        skipped.add(os.fsdecode(point))
     for folder, folders, leaves in os.walk("/"):
         folders[:] = [name for name in folders if os.path.join(folder, name) not in skipped]
-        yield from (path for leaf in leaves if not os.path.islink(path := os.path.join(folder, leaf)))
+        for leaf in leaves:
+            path = os.path.join(folder, leaf)
+            if not os.path.islink(path):
+                yield path
+
+
+def _resolve_argument(word: str) -> str:
+    """Returns the real path of an argument such as /PATH or --flag=/PATH."""
+    if not word.startswith("/"):
+        word = word.partition("=")[2]
+    return os.path.realpath(word)
 
 
 class Mirror:
+    """A lender's copy of the `entries` that the command offers. Call `reuse_kept`, and then `settle`."""
+
     def __init__(self, surroundings: Surroundings, entries: Entries) -> None:
         self.surroundings, self._entries = surroundings, entries
         self.root, self._kept = os.path.abspath("starter"), os.path.abspath("kept")
         self._root_files: set[str] = set()  # before the ranks began
 
     def _kept_path(self, name: str) -> str:
-        return f"{self._kept}/{hashlib.sha256(json.dumps([name, self._entries[name]]).encode()).hexdigest()}"
+        """Returns the path under which this version of a file is kept."""
+        version = json.dumps([name, self._entries[name]])
+        return f"{self._kept}/{hashlib.sha256(version.encode()).hexdigest()}"
 
     def reuse_kept(self) -> list[str]:
-        """Returns the names that have to be sent."""
+        """Links the kept files that still match into the mirror, and deletes the others.
+
+        Returns the names that have to be sent.
+        """
         os.makedirs(self._kept, exist_ok=True)
-        unused, missing = {entry.path for entry in os.scandir(self._kept)}, []
+        unused = {entry.path for entry in os.scandir(self._kept)}
+        missing = []
         for name, entry in self._entries.items():
-            if not _is_reusable(kept := self._kept_path(name), entry):
+            kept = self._kept_path(name)
+            if not _is_reusable(kept, entry):
                 missing.append(name)
                 continue
             os.makedirs(os.path.dirname(f"{self.root}/{name}"), exist_ok=True)
@@ -90,16 +110,19 @@ class Mirror:
         return missing
 
     def _link_lent(self, path: str) -> None:
-        """A copy of --output inside of a lent folder covers the lender's own."""
+        """Links a lent folder into the mirror. A copy of --output inside of it covers the lender's own."""
         place, outputs = pathlib.Path(self.root + path), self.surroundings.outputs
         if not os.path.lexists(place):
             place.parent.mkdir(parents=True, exist_ok=True)
             place.symlink_to(path)
-        elif path not in outputs and any(is_within(output, path) for output in outputs) and os.path.isdir(path):
+            return
+        is_above_output = path not in outputs and any(is_within(output, path) for output in outputs)
+        if is_above_output and os.path.isdir(path):
             for name in os.listdir(path):
                 self._link_lent(f"{path}/{name}")
 
     def _link_mount(self, path: str, real: str) -> None:
+        """Links a mount into the mirror, unless an earlier link already leads that path out of the mirror."""
         place = pathlib.Path(self.root + path)
         if not os.path.lexists(place) and place.parent.resolve().is_relative_to(self.root):
             place.parent.mkdir(parents=True, exist_ok=True)
@@ -126,7 +149,10 @@ class Mirror:
         self._root_files = set(_list_root_files())
 
     def make_replicas(self) -> dict[str, Replica]:
-        """By the folders of --output. One lies inside another only if a link leads to it at the starter."""
+        """Returns a replica for each folder of --output.
+
+        Each leaves out the others, which lie inside of it only if a link leads to them at the starter.
+        """
         roots = {folder: os.path.realpath(self.root + folder) for folder in self.surroundings.outputs}
         return {folder: Replica(root, lambda path: path in roots.values()) for folder, root in roots.items()}
 
@@ -135,21 +161,27 @@ class Mirror:
         return not os.path.isdir(self.root)
 
     def locate(self, word: str) -> str:
-        """An argument that is an absolute path leads into the mirror. It stays as it is if it does so already, since
-        ranks compare their arguments and save them."""
+        """Returns an argument with its absolute path, if it has one, redirected into the mirror.
+
+        It stays as it is if it leads there already, since ranks compare their arguments and save them.
+        """
         located = _launch_member._locate_argument(self.root, word)
-        path, place = (text if text.startswith("/") else text.partition("=")[2] for text in (word, located))
-        return word if os.path.realpath(path) == os.path.realpath(place) else located
+        if _resolve_argument(word) == _resolve_argument(located):
+            return word
+        return located
 
     def variables(self) -> dict[str, str]:
+        """Returns the variables for this host's processes. Those from the starter win."""
         around = self.surroundings
-        offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
         paths = {name: self.locate(path) for name, path in around.path_variables.items()}
         own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
                "PWD": self.locate(around.working_folder), "TMPDIR": os.environ.get("TMPDIR", "/tmp")}
         if around.mounts:  # All hosts would write the same files, each after a round trip.
             own["PYTHONDONTWRITEBYTECODE"] = "1"
-        without_network = {} if around.has_network else offline | around.stand_ins | {"WANDB_MODE": "offline"}
+        without_network = {}
+        if not around.has_network:
+            offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
+            without_network = offline | around.stand_ins | {"WANDB_MODE": "offline"}
         return without_network | paths | own | around.variables
 
     def find_strays(self) -> Entries:
@@ -157,20 +189,27 @@ class Mirror:
         for path in set(_list_root_files()) - self._root_files:
             os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
             shutil.move(path, self.root + path)
-        around, found = self.surroundings, {}
+        around = self.surroundings
         caches = dict(around.path_variables)
-        hidden = f"{self.root}{caches.pop('HOME')}/."  # such as ~/.triton
+        home = self.root + caches.pop("HOME")
         outputs = {self.root + path for path in around.outputs}
         skipped = {self.root + path for path in [*around.outputs, *caches.values()]}
 
         def is_searched(path: str) -> bool:
-            is_cache = path in skipped or path.rpartition("/")[0] + "/" + os.path.basename(path)[0] == hidden
+            if path.endswith("__pycache__") or not os.access(path, os.X_OK):
+                return False
+            parent, _, leaf = path.rpartition("/")
+            is_cache = path in skipped or (parent == home and leaf.startswith("."))  # such as ~/.triton
             holds_script = is_within(self.root + around.working_folder, path) and path not in outputs
-            return (holds_script or not is_cache) and not path.endswith("__pycache__") and os.access(path, os.X_OK)
+            return holds_script or not is_cache
 
+        found = {}
         for folder, folders, leaves in os.walk(self.root):
             folders[:] = [name for name in folders if is_searched(f"{folder}/{name}")]
-            for path in (f"{folder}/{leaf}" for leaf in leaves if not leaf.endswith(".lock")):
+            for leaf in leaves:
+                if leaf.endswith(".lock"):
+                    continue
+                path = f"{folder}/{leaf}"
                 name, state = os.path.relpath(path, self.root), os.lstat(path)
                 if stat.S_ISREG(state.st_mode) and not _is_unchanged(path, self._entries.get(name)):
                     found[name] = _transfer.file_entry(state)

@@ -22,7 +22,10 @@ SEND_BUFFER_BYTES = 4 << 20
 
 
 class Kind(enum.IntEnum):
-    """As enum folder_notice in folder/wire.h."""
+    """The kinds of notices, as enum folder_notice in folder/wire.h.
+
+    Those before CONFLICT are hints, and those from NOT_SAVED on end the job.
+    """
 
     OUTWARD_LINK = 0
     STILL_OPEN = 1
@@ -35,12 +38,16 @@ class Kind(enum.IntEnum):
 
 
 class Client(NamedTuple):
+    """A lender that mounts the folders."""
+
     member: str
     ranks: int
     channel: socket.socket
 
 
 class Notice(NamedTuple):
+    """A line of the server's output. `error` is a value of errno."""
+
     kind: Kind
     member: str
     error: int
@@ -85,14 +92,17 @@ def _describe(notice: Notice) -> str:
 
 
 class MountServer:
-    """`lacks` tells whether only this machine has a path. `fail` gets the cause if the server ends the job."""
+    """The server's process.
+
+    `lacks` tells whether only this machine has a path. `fail` gets the cause if the server ends the job.
+    """
 
     def __init__(self, clients: list[Client], lacks: Callable[[str], bool], fail: Callable[[str], None]) -> None:
         self._clients, self._lacks, self._fail = clients, lacks, fail
         self._told: dict[Kind, set[str]] = collections.defaultdict(set)
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
-        """This machine's ranks find its socket in `home`."""
+        """Starts the server with the lenders' channels. This machine's ranks find its socket in `home`."""
         hosts = []
         for client in self._clients:
             client.channel.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
@@ -111,12 +121,13 @@ class MountServer:
         self._reader = asyncio.create_task(self._read_notices())
 
     async def stop(self) -> None:
-        """Returns when it has put the unpublished files aside."""
+        """Ends the server, and returns when it has put the unpublished files aside."""
         assert self._process.stdin
         self._process.stdin.close()
         await self._reader
 
     def _tell(self, notice: Notice) -> None:
+        """Prints a notice, unless it is a repetition, or one hint too many."""
         if notice.kind == Kind.OUTWARD_LINK and not self._lacks(os.path.realpath(notice.path)):
             return
         text, told = plain(_describe(notice)), self._told[notice.kind]
@@ -126,6 +137,7 @@ class MountServer:
             say(text)
 
     async def _read_notices(self) -> None:
+        """Handles the server's output until it ends. A line has a kind, a host, an error and two paths in hex."""
         assert self._process.stdout
         has_failed = False
         async for line in self._process.stdout:

@@ -23,6 +23,7 @@ def is_system(path: str) -> bool:
 
 
 def _check_folder(named: str, is_writable: bool) -> None:
+    """Raises UsageError for a folder that --mount mustn't name."""
     real = os.path.realpath(named)
     if not os.path.isdir(real):
         raise UsageError(f"--mount names {named}, which is no folder")
@@ -39,7 +40,10 @@ def _check_folder(named: str, is_writable: bool) -> None:
 
 
 class Mounts:
-    """False without any. Folders may lie inside each other, and the innermost then decides about writing."""
+    """A job's mounted folders; false if it has none.
+
+    Folders may lie inside each other, and the innermost then decides about writing.
+    """
 
     def __init__(self, flags: list[str]) -> None:
         self.folders: dict[str, bool] = {}  # whether each is writable, by its real path
@@ -49,9 +53,9 @@ class Mounts:
             is_writable = not flag.endswith(":ro")
             _check_folder(named, is_writable)
             self.add(named, is_writable)
-        self._named = dict(self.folders)
+        self._named = dict(self.folders)  # those that the plan lists: all but Hugging Face's caches
         self._has_hub = False
-        self._environment: set[str] = set()
+        self._environment: set[str] = set()  # those that a host with its own Python doesn't need
         if flags:
             self._add_hub_caches()
 
@@ -63,11 +67,13 @@ class Mounts:
         return bool(self.folders)
 
     def add(self, path: str, is_writable: bool) -> None:
+        """Adds a folder. If it is added twice, read-only wins."""
         real = os.path.realpath(path)
         self.folders[real] = is_writable and self.folders.get(real, True)
         self._add_aliases(path)
 
     def _add_aliases(self, path: str) -> None:
+        """Notes the paths with links by which the user reaches this folder."""
         real = os.path.realpath(path)
         as_in_shell = os.path.normpath(os.path.join(os.environ.get("PWD", ""), path))
         for alias in {os.path.abspath(path), os.path.abspath(as_in_shell)} - {real}:
@@ -82,19 +88,24 @@ class Mounts:
             self.folders[os.path.realpath(path)] = self._named[os.path.realpath(path)] = False
 
     def add_environment(self, path: str) -> None:
-        """It is read-only also within the project, unless it is the project."""
+        """Adds a folder of the user's Python. It is read-only also within the project, unless it is the project."""
         real = os.path.realpath(path)
         self._add_aliases(path)
         if real not in self.folders:
-            if not any(is_within(folder, real) for folder in self.folders.keys() - self._environment):
+            holds_other_mount = any(is_within(folder, real) for folder in self.folders.keys() - self._environment)
+            if not holds_other_mount:
                 self._environment.add(real)
             self.folders[real] = self._named[real] = False
 
     def _add_hub_caches(self) -> None:
-        """The folder above them has the tokens, and stays here."""
+        """Adds Hugging Face's caches, with their present models read-only.
+
+        The folder above them has the tokens, and isn't mounted.
+        """
         variables = _launch_hub.variables()
         is_used = os.path.isdir(variables["HF_HOME"]) or importlib.util.find_spec("huggingface_hub")
-        for cache in (variables[name] for name in HUB_CACHES):
+        for name in HUB_CACHES:
+            cache = variables[name]
             if is_used:
                 with contextlib.suppress(OSError):
                     os.makedirs(cache, exist_ok=True)
@@ -114,14 +125,14 @@ class Mounts:
         for folder in sorted(self.folders):
             if not any(is_within(folder, point) for point in points):
                 points.append(folder)
-        return sorted(points, key=self._environment.__contains__)
+        return sorted(points, key=lambda point: point in self._environment)  # The environment comes last.
 
     def select_points(self, with_environment: bool) -> list[str]:
-        """A host with an environment of its own mounts only the first points."""
+        """Returns the points that a host mounts. With an environment of its own, it leaves out the last ones."""
         return [point for point in self.points if with_environment or point not in self._environment]
 
     def list_rules(self) -> list[tuple[str, bool]]:
-        """Each folder comes after those that hold it."""
+        """Returns each folder and whether it is writable, for the server. A folder comes after those that hold it."""
         return [(folder, self.folders[folder]) for folder in dict.fromkeys([*self.points, *sorted(self.folders)])]
 
     def _find_innermost(self, path: str) -> str:
@@ -136,13 +147,15 @@ class Mounts:
 
     @property
     def takes_results(self) -> bool:
+        """Tells whether ranks can write to any mount besides the caches."""
         return any(self._named.values())
 
     def describe(self) -> Iterator[str]:
         """The plan's lines about what the job's hosts can read and change."""
         rights = []
         for verb, is_writable in (("read, change and delete", True), ("read", False)):
-            if paths := [path for path in self._named if self._named[path] == is_writable]:
+            paths = [path for path in self._named if self._named[path] == is_writable]
+            if paths:
                 rights.append(f"{verb} all in {', '.join(paths)}")
         yield f"mounted: while they hold their places, these hosts can {', and '.join(rights)}, except secret files"
         if self._has_hub:

@@ -8,6 +8,7 @@ MAX_NAMES = 4096
 
 
 def _expand_numbers(text: str) -> Iterator[str]:
+    """Yields the numbers of a text such as `01-04,7`, with their leading zeros."""
     for span in text.split(","):
         found = re.fullmatch(r"([0-9]+)(?:-([0-9]+))?", span)
         if not found or int(found[1]) > int(found[2] or found[1]):
@@ -27,6 +28,7 @@ def _expand_name(name: str) -> Iterator[str]:
 
 
 def expand(lists: list[str]) -> list[str]:
+    """Returns all names of these lists. Raises UsageError for an invalid or too large range."""
     names = []
     for listed in lists:
         for word in re.split(r",(?![0-9,-]*\])", listed):  # at the commas outside of brackets

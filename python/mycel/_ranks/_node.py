@@ -6,20 +6,18 @@ import socket
 import subprocess
 import sys
 import tempfile
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from mycel._base._errors import Error
 from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer
 from mycel._ranks._console import STDERR, STDOUT, plain
+from mycel._ranks._job import Job
 from mycel._ranks._line import Handlers, Line
 from mycel._ranks._log import log
 from mycel._ranks._paths import name_member_folder, shorten
-from mycel._ranks._plan import MAX_NAMED, counted
+from mycel._ranks._wording import MAX_NAMED, counted
 from mycel._scripts._launch import amount, say
 from mycel._workers._world import is_within
-
-if TYPE_CHECKING:
-    from mycel._ranks._attempt import Job
 
 WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
 MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
@@ -27,27 +25,38 @@ ANY_PYTHON = "-"
 
 
 class Unfit(Exception):
-    """Its text continues a sentence that begins with the member's name."""
+    """A host can't take part. Its text continues a sentence that begins with the member's name."""
 
 
 class Node:
+    """The host with this `number` in an attempt, which runs the global `ranks` on its `cards`.
+
+    Call `open`, for a lender `prepare`, then a method that starts processes, and at last `close`.
+    """
+
     line: Line
 
-    def __init__(self, job: "Job", host: _survey.Host, number: int, ranks: range, cards: list[_survey.Card]) -> None:
+    def __init__(self, job: Job, host: _survey.Host, number: int, ranks: range, cards: list[_survey.Card]) -> None:
         self.host, self.number, self.ranks = host, number, ranks
         self.activity = "is still starting its Python; it may be busy, or fetching packages"  # empty: it is ready
         self._job, self._options, self._cards = job, job.options, cards
-        self._inbox = _transfer.Inbox(_output.inbox_parent(job.options.outputs[0]) if job.options.outputs else ".")
+        self._inbox = _transfer.Inbox(".")
+        if job.options.outputs:
+            self._inbox.parent = _output.inbox_parent(job.options.outputs[0])
         self._cleanup = contextlib.ExitStack()
 
     async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers) -> None:
+        """Starts the host's agent, and opens the line to it. A lender first fetches the `stored` folders."""
         log.debug("starting the agent on %s, for ranks %d to %d", self.host.name, self.ranks[0], self.ranks[-1])
         ours, theirs = socket.socketpair()
         with theirs:
             if self.host.is_local:
                 words = [sys.executable, _start.__file__, "agent", str(theirs.fileno()), home]
-                before, variables = _own_gpus.confine(home) if self._options.runs_once else ([], None)
-                self._cleanup.enter_context(subprocess.Popen(before + words, env=variables, pass_fds=[theirs.fileno()],
+                variables = None
+                if self._options.runs_once:
+                    sandbox, variables = _own_gpus.confine(home)
+                    words = sandbox + words
+                self._cleanup.enter_context(subprocess.Popen(words, env=variables, pass_fds=[theirs.fileno()],
                                                              start_new_session=True))
             else:
                 self._job.mesh.command("worker_open", file=theirs.fileno(), member=self.host.id, connection=job_id,
@@ -60,10 +69,13 @@ class Node:
             self.line.tell("verbose")
 
     def _worker_words(self) -> list[str]:
-        words = [WORKER_WORD, _survey.reach_of(self._options)]
+        """Returns the words that tell a lender's peer which sandbox and which Python the agent needs."""
+        reach = _survey.reach_of(self._options)
         if self._options.mounts:
-            points = self._options.mounts.select_points(not self.host.lent_cause)
-            words = [MOUNTED_WORKER_WORD, words[1], "\n".join(points)]
+            points = self._options.mounts.select_points(with_environment=not self.host.lent_cause)
+            words = [MOUNTED_WORKER_WORD, reach, "\n".join(points)]
+        else:
+            words = [WORKER_WORD, reach]
         if self._options.runs_once and not self.host.lent_cause:
             words.append(ANY_PYTHON)
         elif self._job.mesh._roster.is_own_machine():
@@ -71,7 +83,7 @@ class Node:
         return words
 
     def open_folder_channel(self, job_id: str) -> socket.socket:
-        """For the server of the mounted folders. `close` cuts it here, even if the lender can't be reached."""
+        """Opens the lender's channel to the mounts' server. `close` cuts it, even if the lender can't be reached."""
         ours, theirs = socket.socketpair()
         self._cleanup.callback(self._hang_up, ours)
         with theirs:
@@ -91,6 +103,7 @@ class Node:
     # ---- a lender, before the start ----
 
     def _judge(self, found: dict[str, Any]) -> None:
+        """Takes the PyTorch and the GPUs that the agent has found, or raises Unfit and tells the next plan why."""
         why = plain(found["why"]) or _survey.judge_torch(found["torch"], self._options)
         seen = [_survey.Card(**card) for card in found["cards"]]
         if not why and len(seen) < len(self._cards):
@@ -106,6 +119,7 @@ class Node:
         self.host.versions = self.host.versions | {"torch": plain(found["torch"])}
 
     async def _shares_disk(self, folder: str) -> bool:
+        """Tells whether the lender writes to this very folder, as on a network disk, and so needs no copy."""
         if not any(is_within(folder, lent) and is_writable for lent, is_writable in self._options.reach.folders):
             return False
         with tempfile.NamedTemporaryFile(prefix=_transfer.INBOX_PREFIX, dir=folder) as mark:
@@ -120,11 +134,14 @@ class Node:
         assert self._job.payload
         if not self._options.runs_once:
             self._judge(await self.line.ask("probe", has_cards=bool(self._cards)))
-        entries, copied = self._job.payload.entries(), []
-        for folder in output.folders if output else []:
+        entries = self._job.payload.entries()
+        copied = []  # the folders of --output of which it gets a copy
+        folders = output.folders if output else []
+        for folder in folders:
             if not await self._shares_disk(folder.path):
                 copied.append(folder.path)
-                entries |= {f"{folder.path[1:]}/{name}": entry for name, entry in folder.replica.known.items()}
+                for name, entry in folder.replica.known.items():
+                    entries[f"{folder.path[1:]}/{name}"] = entry
                 folder.copies[self.number] = _output.Copy(self.host.name, self.line, self._inbox)
         surroundings = self._job.payload.surroundings(with_environment=not self.host.lent_cause)
         surroundings |= {"outputs": copied, "umask": _transfer.read_umask()}
@@ -132,7 +149,8 @@ class Node:
         wanted = {name: entries[name] for name in names}
         self.activity = f"gets {amount(sum(entry.size for entry in wanted.values()))} of files"
         log.debug("%s %s: %d of %d paths", self.host.name, self.activity, len(wanted), len(entries))
-        for name in wanted.keys() - await _transfer.send(self.line, "/", wanted):
+        sent = await _transfer.send(self.line, "/", wanted)
+        for name in wanted.keys() - sent:
             if not any(is_within(f"/{name}", path) for path in copied):  # a later round brings those
                 raise Error(f"/{name} has changed while it was being sent")
             del wanted[name]
@@ -142,24 +160,37 @@ class Node:
         self.activity = ""
 
     async def _try_environment(self) -> None:
+        """Raises Unfit if the user's mounted environment doesn't run on the lender."""
         found = await self.line.ask("try_environment", needs=_environment.describe_needs())
-        if cause := plain(found["why"] or _environment.judge_libc(found["libc"])):
+        cause = plain(found["why"] or _environment.judge_libc(found["libc"]))
+        if cause:
             self._job.unsuited[self.host.id] = cause
             raise Unfit(f"can't run your environment, since {cause}")
 
     # ---- its ranks ----
 
     def describe_ranks(self) -> list[_figures.Rank]:
-        cards = [plain(card.name) for card in self._cards] or [counted(self.host.cpus, "processor")] * len(self.ranks)
-        return [_figures.Rank(self.host.id, card) for card in cards[:len(self.ranks)]]
+        if not self._cards:
+            return [_figures.Rank(self.host.id, counted(self.host.cpus, "processor")) for _ in self.ranks]
+        return [_figures.Rank(self.host.id, plain(card.name)) for card in self._cards[:len(self.ranks)]]
 
     def _command(self) -> list[str]:
-        """The agent puts its Python in the place of an empty first word."""
+        """Returns the command line. The agent puts its Python in the place of an empty first word."""
         options, payload = self._options, self._job.payload
-        arguments = payload.arguments if payload and not self.host.is_local else options.arguments
-        return [*["", "-u"] * (not options.no_python), *["-m"] * options.module, options.script, *arguments]
+        words = []
+        if not options.no_python:
+            words += ["", "-u"]
+        if options.module:
+            words.append("-m")
+        words.append(options.script)
+        if payload and not self.host.is_local:
+            words += payload.arguments  # without secrets
+        else:
+            words += options.arguments
+        return words
 
     def _variables(self, job_id: str, nodes: list["Node"]) -> dict[str, str]:
+        """Returns the variables that all ranks of this host share: torchrun's, and ours."""
         options, size = self._options, nodes[-1].ranks.stop
         variables = {"WORLD_SIZE": size, "ROLE_WORLD_SIZE": size, "LOCAL_WORLD_SIZE": len(self.ranks),
                      "GROUP_RANK": self.number, "GROUP_WORLD_SIZE": len(nodes), "ROLE_NAME": options.role,
@@ -169,7 +200,7 @@ class Node:
                      "TORCH_NCCL_ASYNC_ERROR_HANDLING": os.environ.get("TORCH_NCCL_ASYNC_ERROR_HANDLING", 1)}
         if len(self.ranks) > 1:
             variables["OMP_NUM_THREADS"] = os.environ.get("OMP_NUM_THREADS", 1)
-        spans_mesh = not nodes[-1].host.is_local
+        spans_mesh = not nodes[-1].host.is_local  # This machine comes first, if it takes part.
         if spans_mesh or os.environ.get("MYCEL_RANKS_BACKEND") == "mesh":
             variables["MYCEL_RANKS_JOB"] = job_id
         if not self._cards and (spans_mesh or not self.host.cards):
@@ -177,16 +208,22 @@ class Node:
             variables |= {"CUDA_VISIBLE_DEVICES": "", "ACCELERATE_USE_CPU": "true"}
         return {name: str(value) for name, value in variables.items()}
 
+    def _choose_relayed(self, local_rank: int) -> int:
+        """Returns the bits of the streams that pass through the command. The others go straight to the terminal."""
+        if self.host.is_local and not _console.is_filtered(self._options, local_rank):
+            return _console.logged_streams(self._options, local_rank)
+        return STDOUT | STDERR
+
     def start(self, job_id: str, nodes: list["Node"]) -> None:
-        options, rows = self._options, []
-        for local_rank, rank in enumerate(self.ranks):
-            has_terminal = self.host.is_local and not _console.is_filtered(options, local_rank)
-            rows.append((rank, _console.logged_streams(options, local_rank) if has_terminal else STDOUT | STDERR))
+        """Has the agent start the ranks of `mycel torchrun`. `nodes` are all hosts of the attempt."""
+        options = self._options
+        rows = [(rank, self._choose_relayed(local_rank)) for local_rank, rank in enumerate(self.ranks)]
         self.line.tell("start", words=self._command(), variables=self._variables(job_id, nodes), ranks=rows,
                        cards=[(card.index, card.pci) for card in self._cards], is_virtual=options.virtual_local_rank,
                        folders=self._common_folders(nodes))
 
     def _common_folders(self, nodes: list["Node"]) -> dict[str, list[str]]:
+        """Returns the paths that all hosts have, for `folders` in _rank.py."""
         options = self._options
         sent = [os.path.abspath(os.path.expanduser(path)) for path in options.send]
         return {"output": _output.find_outermost(options.outputs),
@@ -195,19 +232,19 @@ class Node:
                 "read": sent + [folder for folder, _ in options.reach.folders]}
 
     def start_command(self, variables: dict[str, str]) -> None:
-        """For `job run`. Its launchers get their hooks if there are any `variables`."""
+        """Has the agent start the command of `job run`. Its launchers get our hooks if there are any `variables`."""
         relayed = _console.logged_streams(self._options, 0) if self.host.is_local else STDOUT | STDERR
         self.line.tell("start_command", words=self._command(), variables=variables, relayed=relayed)
 
     def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int,
                        launch: dict[str, Any]) -> None:
-        """The ranks of a command's launcher. The agent sees only the job's GPUs."""
+        """Has the agent start a launcher's ranks. It sees only the job's GPUs, so their indexes begin at 0."""
         variables = self._variables(job_id, nodes)
         variables["MYCEL_RANKS_LAUNCHED"] = "1"
         variables.pop("OMP_NUM_THREADS", None)  # The launcher has set it.
         variables["TORCHELASTIC_RESTART_COUNT"] = str(self._job.restarts + restart)
-        for_deepspeed = {"LOCAL_SIZE": len(self.ranks), "CROSS_RANK": self.number, "CROSS_SIZE": len(nodes)}
-        variables |= {name: str(value) for name, value in for_deepspeed.items()}
+        # DeepSpeed's own launcher would set these.
+        variables.update(LOCAL_SIZE=str(len(self.ranks)), CROSS_RANK=str(self.number), CROSS_SIZE=str(len(nodes)))
         self.line.tell("start", words=words, variables=variables,
                        ranks=[(rank, STDOUT | STDERR) for rank in self.ranks],
                        cards=[(index, card.pci) for index, card in enumerate(self._cards)],
@@ -219,7 +256,10 @@ class Node:
             return os.path.exists(f"/{name}") and os.stat(f"/{name}").st_ctime >= since
 
         listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
-        wanted = {name: one for name, one in listed.items() if one.kind == _transfer.FILE and not is_written_here(name)}
+        wanted = {}
+        for name, entry in listed.items():
+            if entry.kind == _transfer.FILE and not is_written_here(name):
+                wanted[name] = entry
         await self.line.ask("fetch", rows=wanted)
         for name in sorted(wanted.keys() - self._inbox.paths.keys()):
             _output.warn_of_unreadable(f"/{name}", self.host.name)
@@ -230,7 +270,9 @@ class Node:
         names = {name: shorten(f"/{name}") for name in wanted}
         for name, entry in wanted.items():
             self._inbox.place(name, entry, os.path.join(top, names[name].lstrip("/")))
-        shown = ", ".join(sorted(names.values())[:MAX_NAMED]) + ", ..." * (len(names) > MAX_NAMED)
+        shown = ", ".join(sorted(names.values())[:MAX_NAMED])
+        if len(names) > MAX_NAMED:
+            shown += ", ..."
         shared = "the mounted folders" if self._options.mounts else "--output"
         say(f"only ranks on {self.host.name} wrote {plain(shown)}, outside of {shared}. "
             f"{top} has {counted(len(names), 'file')}")

@@ -49,14 +49,23 @@ def find_outermost(folders: list[str]) -> list[str]:
         is_really_inside = is_within(os.path.realpath(inner), os.path.realpath(outer))
         return outer != inner and is_within(inner, outer) and is_really_inside
 
-    return [inner for inner in dict.fromkeys(folders) if not any(holds(outer, inner) for outer in folders)]
+    outermost = []
+    for folder in dict.fromkeys(folders):
+        if not any(holds(outer, folder) for outer in folders):
+            outermost.append(folder)
+    return outermost
 
 
 def inbox_parent(folder: str) -> str:
-    """Outside of the folder if a rename gets from there into it, since scripts list the folder."""
+    """Returns the place for a folder's incoming files.
+
+    It lies outside of the folder, which scripts may list, provided that a rename gets from there into it.
+    """
     folder = os.path.realpath(folder)
     parent = os.path.dirname(folder)
-    return parent if os.access(parent, os.W_OK) and not os.path.ismount(folder) else folder
+    if os.access(parent, os.W_OK) and not os.path.ismount(folder):
+        return parent
+    return folder
 
 
 @dataclasses.dataclass
@@ -66,7 +75,7 @@ class Copy:
     member: str
     line: Line
     inbox: _transfer.Inbox
-    outdated: set[str] = dataclasses.field(default_factory=set)
+    outdated: set[str] = dataclasses.field(default_factory=set)  # the names that the next push sends
 
 
 class Folder:
@@ -88,21 +97,31 @@ class Folder:
             warn_of_unreadable(os.path.join(self.path, name), host)
 
     def _record(self, names: set[str], writer: int) -> None:
+        """Notes that a host has changed these paths in this round, so that all other copies lack them."""
         self._writes.update(dict.fromkeys(names, (self._round, writer)))
         for host, copy in self.copies.items():
-            copy.outdated = copy.outdated - names if host == writer else copy.outdated | names
+            if host == writer:
+                copy.outdated -= names
+            else:
+                copy.outdated |= names
 
     def _warn_of_conflict(self, name: str, entry: _transfer.Entry, copy: Copy, winner: str = "the lowest rank") -> None:
         if name in self._conflicts or not self.replica.differs(name, entry, copy.inbox):
             return
-        advice = "" if self._conflicts else ". With --mount, hosts share one folder, where appends and locks work"
+        advice = ""
+        if not self._conflicts:
+            advice = ". With --mount, hosts share one folder, where appends and locks work"
         self._conflicts.add(name)
         _launch.say(f"several hosts have written {plain(os.path.join(self.replica.root, name))}, with no barrier "
                     f"between them. Only {winner}'s version stays{advice}")
 
     def _merge(self, host: int, changes: _transfer.Entries, settled_round: int, missed: set[str]) -> None:
-        """The host never got the latest version of the `missed` paths, since its ranks had these open."""
-        copy, accepted = self.copies[host], {}
+        """Applies those of a host's changes to the primary copy that invariants 3 and 4 allow.
+
+        The host never got the latest version of the `missed` paths, since its ranks had these open.
+        """
+        copy = self.copies[host]
+        accepted = {}
         for name, entry in changes.items():
             written_round, writer = self._writes.get(name, (0, host))
             is_merely_opened = name in missed and entry.kind == _transfer.FILE and not entry.size
@@ -125,6 +144,7 @@ class Folder:
         self._record(applied, host)
 
     async def pull(self, host: int, round_number: int) -> None:
+        """Brings the primary copy up to date with this machine's changes, and with those of `host`."""
         self._round = round_number
         copy = self.copies.get(host)
         if copy:
@@ -147,10 +167,13 @@ class Folder:
         copy.outdated = set()
 
     async def push(self) -> None:
+        """Sends each copy the paths that it lacks."""
         await asyncio.gather(*(self._push_to(copy) for copy in self.copies.values() if copy.outdated))
 
 
 class Output:
+    """All folders of --output, and the count of their rounds."""
+
     def __init__(self, paths: list[str], job_id: str = "") -> None:
         self.folders = [Folder(path, job_id) for path in find_outermost(paths)]
         self.lock = asyncio.Lock()

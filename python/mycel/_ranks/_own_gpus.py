@@ -11,7 +11,9 @@ VISIBILITY = ("CUDA_VISIBLE_DEVICES", "HIP_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVIC
 
 
 def _hide(nodes: list[str]) -> list[str]:
-    """The words that run a program without these device files. Empty: the system allows no sandbox."""
+    """Returns the words that run a program without these device files. Empty: no sandbox is needed, or allowed."""
+    if not nodes:
+        return []
     words = ["bwrap", "--dev-bind", "/", "/"]
     for node in nodes:
         words += ["--ro-bind", os.devnull, node]  # mounted without devices, so opening it fails
@@ -22,13 +24,14 @@ def _hide(nodes: list[str]) -> list[str]:
 
 
 def confine(home: str) -> tuple[list[str], dict[str, str]]:
-    """The words before the agent's own, and its variables. `home` has the job's socket of the peer."""
+    """Returns the words to put before the agent's own, and its variables. `home` has the job's socket of the peer."""
     with Mesh(home) as mesh:
         gpus = mesh.command("ranks_bind", describe=True)["gpus"]
-    words = _hide(gpus["other_nodes"]) if gpus["other_nodes"] else []
+    words = _hide(gpus["other_nodes"])
     variables = {name: value for name, value in os.environ.items() if name not in VISIBILITY}
     # Drivers number only the GPUs that they can open.
-    for setting in gpus["with_nodes_hidden" if words else "with_all_nodes"]:
+    settings = gpus["with_nodes_hidden"] if words else gpus["with_all_nodes"]
+    for setting in settings:
         name, _, value = setting.partition("=")
         if name in VISIBILITY:
             variables[name] = value

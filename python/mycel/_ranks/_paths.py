@@ -6,6 +6,7 @@ KEPT_PREFIX = "mycel-kept-"
 
 
 def shorten(path: str) -> str:
+    """Returns a relative path if it lies in the working folder, and otherwise an absolute one."""
     relative = os.path.relpath(path)
     return os.path.abspath(path) if relative.startswith("..") else relative
 
@@ -15,4 +16,5 @@ def name_kept_folder(job_id: str) -> str:
 
 
 def name_member_folder(member: str) -> str:
+    """Returns a member's name in a form that is safe as a folder's name."""
     return re.sub(r"[^\w-]", "_", member)

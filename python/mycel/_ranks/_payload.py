@@ -4,6 +4,7 @@ import ast
 import compileall
 import contextlib
 import functools
+import itertools
 import os
 import pathlib
 import re
@@ -46,6 +47,7 @@ def _is_shared(variable: str) -> bool:
 
 
 def _check_readable(path: pathlib.Path) -> bool:
+    """Tells whether a path can be read, and warns if it exists and can't."""
     is_readable = _transfer.is_readable(path)
     if not is_readable and os.path.exists(path):
         warn_of_unreadable(str(path))
@@ -53,14 +55,17 @@ def _check_readable(path: pathlib.Path) -> bool:
 
 
 def _python_files(top: str) -> Iterator[pathlib.Path]:
+    """Yields the readable Python files below a folder, without hidden folders and installed packages."""
     def is_searched(folder: str, name: str) -> bool:
         is_environment = any(os.path.exists(os.path.join(folder, name, mark)) for mark in ENVIRONMENT_MARKS)
         return not is_environment and not name.startswith((".", KEPT_PREFIX)) and name not in _packages.INSTALLED
 
     for folder, folders, names in os.walk(top):
         folders[:] = [name for name in folders if is_searched(folder, name)]
-        paths = (pathlib.Path(folder, name) for name in names if name.endswith(".py"))
-        yield from (path for path in paths if os.path.isfile(path) and os.access(path, os.R_OK))
+        for name in names:
+            path = os.path.join(folder, name)
+            if name.endswith(".py") and os.path.isfile(path) and os.access(path, os.R_OK):
+                yield pathlib.Path(path)
 
 
 def _parse(paths: list[pathlib.Path]) -> Iterator[ast.AST]:
@@ -69,49 +74,101 @@ def _parse(paths: list[pathlib.Path]) -> Iterator[ast.AST]:
             yield ast.parse(path.read_bytes())
 
 
+def _find_texts(paths: list[pathlib.Path]) -> set[str]:
+    """Returns the string literals of these Python files."""
+    texts = set()
+    for tree in _parse(paths):
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Constant) and isinstance(node.value, str):
+                texts.add(node.value)
+    return texts
+
+
+def _find_entry_points(options: Options) -> list[pathlib.Path]:
+    """Returns the script, and the Python files among its arguments."""
+    script = _launch._absolute(options.script)
+    paths = [script]
+    for path in map(_launch._absolute, options.arguments):
+        if path.suffix == ".py":
+            paths.append(path)
+    return list(filter(os.path.isfile, paths))
+
+
 class Payload:
+    """The files, packages and variables that the lenders of a `mycel torchrun` get.
+
+    `groups` has the files, by the labels under which the plan lists them.
+    """
+
     def __init__(self, options: Options) -> None:
         self._options, self.mounts = options, options.mounts
         self.arguments = _launch_secrets.withhold(options.arguments)
         os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))  # so that sets have one order in all ranks
-        self._search = _imports.Search({"torch", *[options.script] * options.module})
-        code = self._find_code()
+        imported = {"torch"}
+        if options.module:
+            imported.add(options.script)
+        self._search = _imports.Search(imported)
+        self._import_folders: list[str] = []  # for the ranks' PYTHONPATH
+        code, texts = self._find_code()
         named = _launch._named_paths(options.send, _check_readable)
-        searched = [path for files in [*code.values(), *named.values()] for path in files
-                    if path.is_file() and not self.mounts.holds(str(path))]
-        self.warnings = _launch_secrets.search(self.arguments, searched)
-        # The libraries prefer a local folder to the hub's repository of that name.
-        cached = [group for group in _launch_hub.named_files(self._texts).items() if not os.path.isdir(group[0])]
-        self.groups: _launch.Groups = {}
-        for name, paths in [*code.items(), *named.items(), *cached]:
-            if kept := list(filter(self._travels, paths)):
-                self.groups[name] = list(dict.fromkeys(self.groups.get(name, []) + kept))
 
-    def _find_code(self) -> _launch.Groups:
-        """The Python files below the script's folder, and all files of your packages that it imports."""
+        searched = []
+        for path in itertools.chain(*code.values(), *named.values()):
+            if path.is_file() and not self.mounts.holds(str(path)):
+                searched.append(path)
+        self.warnings = _launch_secrets.search(self.arguments, searched)
+
+        self.groups: _launch.Groups = {}
+        for label, paths in [*code.items(), *named.items()]:
+            self._add_group(label, paths)
+        # The script hasn't run yet, so any of its texts may name a model or a data set in the hub's cache.
+        texts |= {word.rpartition("=")[2] for word in options.arguments}
+        for repository, paths in _launch_hub.named_files(texts).items():
+            if not os.path.isdir(repository):  # The libraries prefer a local folder of that name.
+                self._add_group(repository, paths)
+
+    def _add_group(self, label: str, paths: list[pathlib.Path]) -> None:
+        travelling = list(filter(self._travels, paths))
+        if travelling:
+            self.groups[label] = list(dict.fromkeys(self.groups.get(label, []) + travelling))
+
+    def _find_code(self) -> tuple[_launch.Groups, set[str]]:
+        """Returns the user's code, and the string literals of the part that the script uses.
+
+        The code is the Python files below the script's folder, and all files of the user's packages that it imports.
+        """
         options = self._options
         top = os.getcwd() if options.module else os.path.dirname(os.path.abspath(options.script))
         sys.path.insert(0, top)  # as in a rank
-        starts_anywhere = options.no_python or options.module
-        below = [] if self.mounts.holds(top) and not starts_anywhere else list(_python_files(top))
-        named = [_launch._absolute(word) for word in [options.script, *options.arguments]]
-        entries = [path for path in named if os.path.isfile(path) and (path.suffix == ".py" or path == named[0])]
-        for tree in _parse(below if starts_anywhere else entries):
+        starts_anywhere = options.no_python or options.module  # so any file below may be the first to run
+        below = []
+        if starts_anywhere or not self.mounts.holds(top):
+            below = list(_python_files(top))
+        entry_points = _find_entry_points(options)
+        for tree in _parse(below if starts_anywhere else entry_points):
             self._search.add(_imports._of_statement(tree, ""))
-        own = {name: _packages._locate(name) for name in _packages.own(self._search)}
-        modules = {name: list(filter(_check_readable, _launch._module_files(tops))) for name, tops in own.items()
-                   if not all(self.mounts.holds(str(one)) for one in tops)}
-        # The script hasn't run yet, so any of its texts may name a model or a data set.
-        used = [*entries, *(path for files in modules.values() for path in files if path.suffix == ".py")]
-        nodes = (node for tree in _parse(used) for node in ast.walk(tree))
-        self._texts = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
-        self._texts |= {word.rpartition("=")[2] for word in options.arguments}
-        listed = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
-        parents = (str(one.parent) for tops in own.values() for one in tops)
-        self._import_folders = [os.path.abspath(path) for path in dict.fromkeys([*listed, *parents]) if path != top]
-        further = {name: sorted(set(files) - set(below)) for name, files in modules.items()}
-        label = os.path.normpath(os.path.join(min(os.path.relpath(top), top, key=len), "**/*.py"))
-        return {label: [path for path in dict.fromkeys([*entries, *below]) if not is_secret(str(path))]} | further
+        modules = self._find_own_modules(top)
+
+        shown_top = min(os.path.relpath(top), top, key=len)
+        label = os.path.normpath(os.path.join(shown_top, "**/*.py"))
+        code = {label: [path for path in dict.fromkeys(entry_points + below) if not is_secret(str(path))]}
+        used = list(entry_points)
+        for name, files in modules.items():
+            code[name] = sorted(set(files) - set(below))
+            used += [path for path in files if path.suffix == ".py"]
+        return code, _find_texts(used)
+
+    def _find_own_modules(self, top: str) -> _launch.Groups:
+        """Returns the files of the imported modules that are neither installed nor mounted. Sets `_import_folders`."""
+        modules = {}
+        folders = list(filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep)))
+        for name in _packages.own(self._search):
+            places = _packages._locate(name)
+            folders += [str(place.parent) for place in places]
+            if not all(self.mounts.holds(str(place)) for place in places):
+                modules[name] = list(filter(_check_readable, _launch._module_files(places)))
+        self._import_folders = [os.path.abspath(folder) for folder in dict.fromkeys(folders) if folder != top]
+        return modules
 
     def _travels(self, path: pathlib.Path) -> bool:
         return not any(is_within(str(path), folder) for folder in self.common_folders)
@@ -124,8 +181,12 @@ class Payload:
 
     @functools.cached_property
     def _present(self) -> set[pathlib.Path]:
-        paths = {*map(pathlib.Path, self.common_folders), *(path for paths in self.groups.values() for path in paths)}
-        return paths | {above for path in paths for above in path.parents}
+        """The paths that exist on the other hosts, with all folders above them."""
+        present = set()
+        for path in itertools.chain(map(pathlib.Path, self.common_folders), *self.groups.values()):
+            present.add(path)
+            present.update(path.parents)
+        return present
 
     def lacks(self, path: str) -> bool:
         """Whether this machine has the path, and the other hosts don't."""
@@ -135,12 +196,18 @@ class Payload:
         return os.path.exists(whole) and not is_system and self._travels(whole) and whole not in self._present
 
     def entries(self) -> _transfer.Entries:
-        """By their paths from the root."""
-        return {str(path)[1:]: _transfer.Entry(_transfer.FOLDER) if path.is_dir() else _transfer.file_entry(path.stat())
-                for paths in self.groups.values() for path in paths if path.exists()}
+        """Returns the present state of the files and folders to send, by their paths from the root."""
+        entries = {}
+        for path in itertools.chain(*self.groups.values()):
+            name = str(path).removeprefix("/")
+            if path.is_dir():
+                entries[name] = _transfer.Entry(_transfer.FOLDER)
+            elif path.exists():
+                entries[name] = _transfer.file_entry(path.stat())
+        return entries
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
-        """The fields of mycel/_ranks/_mirror.py."""
+        """Returns fields of `Surroundings` in _mirror.py, for a host that does or doesn't mount the environment."""
         shared = {name: value for name, value in os.environ.items() if _is_shared(name)}
         reach, points = self._options.reach, self.mounts.select_points(with_environment)
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
@@ -151,18 +218,18 @@ class Payload:
 
     @functools.cached_property
     def packages(self) -> _launch_modules.Packages:
-        """The installed ones, for hosts that lend no Python."""
+        """The installed packages that the script needs, for hosts that lend no Python."""
         needed = _packages.needed(packages=_packages.installed(_launch_modules._located(self._search.modules)))
         return {name: needed[name] for name in _packages.installed(needed) if name != "mycel"}
 
     def store_packages(self, mesh: Mesh, has_cards: bool) -> list[str]:
-        """The hashes of Python's folder and of theirs."""
+        """Puts this Python and `packages` into the store, and returns their folders' hashes."""
         folders = _launch_modules.store_folders(mesh, self.packages, self._search.modules)
         return [found for name, found in folders.items() if has_cards or not name.startswith("gpu-")]
 
 
 class CommandPayload(Payload):
-    """For `job run`, whose code is mounted. It sends only what --send names outside of the mounts."""
+    """The payload of `job run`, whose code is mounted. It has only what --send names outside of the mounts."""
 
     def __init__(self, options: Options) -> None:
         self._options, self.mounts, self.arguments = options, options.mounts, options.arguments
@@ -174,7 +241,9 @@ class CommandPayload(Payload):
         if not self.mounts.holds("."):
             self.warnings.append(f"warning: other hosts don't see {os.getcwd()}, since your home and the system's "
                                  "folders aren't mounted unasked. Start the job in a project's folder, or add --mount")
-        if withheld := [name for name in _environment.list_secret_variables() if name not in dict(options.reach.env)]:
+        passed = dict(options.reach.env)
+        withheld = [name for name in _environment.list_secret_variables() if name not in passed]
+        if withheld:
             self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret")
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
@@ -184,9 +253,12 @@ class CommandPayload(Payload):
 
 
 def _library_path() -> pathlib.Path:
-    """The system's loader may have found it."""
+    """Returns the path of the loaded libmycel."""
+    if "/" in library._name:
+        return pathlib.Path(library._name)
+    # The system's loader has found it by its name.
     mapped = re.findall(r"/.*/libmycel\.so.*", pathlib.Path("/proc/self/maps").read_text())
-    return pathlib.Path(library._name if "/" in library._name else mapped[0])
+    return pathlib.Path(mapped[0])
 
 
 def store_program(mesh: Mesh) -> str:

@@ -14,7 +14,10 @@ from mycel._mesh import Mesh
 
 
 class Placement:
-    """`hear` gets each answer of the verb in the loop's thread, and at last one with the state "ended"."""
+    """An open request for places, which a thread follows.
+
+    `hear` gets each answer of the verb in the loop's thread, and at last one with the state "ended".
+    """
 
     def __init__(self, mesh: Mesh, request: dict[str, Any], hear: Callable[[dict[str, Any]], None]) -> None:
         self.request = request
@@ -37,6 +40,7 @@ class Placement:
             self._pass_on({"state": "ended", "error": error})
 
     def close(self) -> None:
+        """Cancels the request, which frees the places."""
         while self._thread.is_alive():
             library.mycel_cancel(self._mesh._handle)
             self._thread.join(0.05)

@@ -13,6 +13,7 @@ from types import ModuleType
 
 
 def _read_build() -> dict[str, object]:
+    """Returns the names in torch/version.py, without importing PyTorch."""
     spec = importlib.util.find_spec("torch")
     names: dict[str, object] = {}
     if spec and spec.origin:
@@ -21,18 +22,22 @@ def _read_build() -> dict[str, object]:
 
 
 def find_version() -> str:
-    """Empty: there is no PyTorch."""
+    """Returns PyTorch's version, or an empty text if there is no PyTorch."""
     return str(_read_build().get("__version__", ""))
 
 
 def find_vendor() -> str:
-    """Of the cards that it is built for, as in a device's name. Empty: it is built for none."""
+    """Returns the vendor whose GPUs PyTorch is built for, as in a device's name, or an empty text."""
     build = _read_build()
-    return "amd" if build.get("hip") else "nvidia" * bool(build.get("cuda"))
+    if build.get("hip"):
+        return "amd"
+    if build.get("cuda"):
+        return "nvidia"
+    return ""
 
 
 def find_cuda_version() -> int:
-    """The major version that it is built for, or 0."""
+    """Returns the major version of CUDA that PyTorch is built for, or 0."""
     return int(str(_read_build().get("cuda") or 0).partition(".")[0])
 
 
@@ -73,16 +78,28 @@ def _find_address(torch: ModuleType, index: int) -> str:
 
 def _list_cards() -> list[dict[str, object]]:
     torch = importlib.import_module("torch")
-    cards = map(torch.cuda.get_device_properties, range(torch.cuda.device_count() if torch.cuda.is_available() else 0))
-    return [{"name": card.name, "memory_bytes": card.total_memory, "index": index, "pci": _find_address(torch, index)}
-            for index, card in enumerate(cards)]
+    if not torch.cuda.is_available():
+        return []
+    cards = []
+    for index in range(torch.cuda.device_count()):
+        card = torch.cuda.get_device_properties(index)
+        cards.append({"name": card.name, "memory_bytes": card.total_memory, "index": index,
+                      "pci": _find_address(torch, index)})
+    return cards
+
+
+def _describe_cards() -> dict[str, object]:
+    """Returns the GPUs. If a lender's PyTorch sees none of the lent ones, "why" may have the cause."""
+    if not find_version():
+        return {"cards": []}
+    cards = _list_cards()
+    if not cards and "MYCEL_CARDS" in os.environ:
+        cause = importlib.import_module("mycel._scripts._launch_cards").explain_unusable()
+        if cause:
+            return {"cards": [], "why": f"can't use its cards, since {cause}"}
+    return {"cards": cards}
 
 
 if __name__ == "__main__":
-    version = find_version()
-    found: dict[str, object] = {"cards": _list_cards() if version else []}
-    if version and not found["cards"] and "MYCEL_CARDS" in os.environ:  # on a lender
-        cause = importlib.import_module("mycel._scripts._launch_cards").explain_unusable()
-        found["why"] = f"can't use its cards, since {cause}" if cause else ""
-    print(json.dumps(found), flush=True)
+    print(json.dumps(_describe_cards()), flush=True)
     os._exit(0)  # PyTorch's own end takes half a second

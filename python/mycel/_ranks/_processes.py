@@ -9,6 +9,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
+from typing import IO
 
 from mycel._mesh import Mesh
 from mycel._ranks._console import STDERR, STDOUT
@@ -25,17 +26,24 @@ CHILDREN_SECONDS, LOOK_SECONDS = 30, 0.1  # for the processes that a command lea
 
 
 def show_cards(indexes: list[int]) -> dict[str, str]:
-    """Variables that leave these of the cards that PyTorch sees now. ROCm reads both, and prefers its own."""
-    names = [name for name in ("HIP_VISIBLE_DEVICES", "CUDA_VISIBLE_DEVICES")
-             if os.environ.get(name, "") not in ("", "-1")]
-    visible = os.environ[names[0]].split(",") if names else list(map(str, range(max(indexes) + 1)))
-    return dict.fromkeys(names or ["CUDA_VISIBLE_DEVICES"], ",".join(visible[index] for index in indexes))
+    """Returns the variables that show a child only these of the GPUs that PyTorch sees now."""
+    names = []
+    for name in ("HIP_VISIBLE_DEVICES", "CUDA_VISIBLE_DEVICES"):  # ROCm reads both, and prefers its own.
+        if os.environ.get(name, "") not in ("", "-1"):
+            names.append(name)
+    if not names:
+        return {"CUDA_VISIBLE_DEVICES": ",".join(map(str, indexes))}
+    visible = os.environ[names[0]].split(",")
+    return dict.fromkeys(names, ",".join(visible[index] for index in indexes))
 
 
 @contextlib.contextmanager
 def bound_near(home: str, pci: str) -> Iterator[list[int]]:
-    """Children that start within it inherit the cores near that card, and so get their memory from there. The peer
-    binds this process, since a sandbox ignores sched_setaffinity. Yields the cores."""
+    """Binds this process to the cores near a GPU for a while, and yields those cores.
+
+    Children that start meanwhile inherit them, and so get their memory from there. The peer does the binding, since a
+    sandbox ignores sched_setaffinity.
+    """
     with Mesh(home) as mesh:
         before = os.sched_getaffinity(0)
         cpus = mesh.command("ranks_bind", pci=pci)["cpus"]
@@ -46,6 +54,7 @@ def bound_near(home: str, pci: str) -> Iterator[list[int]]:
 
 
 def _prepare_child(is_lent: bool) -> None:
+    """Runs in a child before its program, and has it killed when the agent ends."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     if is_lent:  # A lender's peer ignores these if a shell has started it in the background.
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
@@ -71,23 +80,37 @@ def _name_living(group: int) -> list[str]:
 
 
 def _echo(prefix: str, lines: list[bytes]) -> None:
-    """A lender's peer keeps the end of its agent's output (node/task/scripts/script_output.c), which is a file."""
+    """Copies a child's lines to the agent's own output, for the lender's owner.
+
+    A lender's peer keeps the end of its agent's output (node/task/scripts/script_output.c), which is a file.
+    """
     with contextlib.suppress(OSError):
         if os.fstat(STDOUT).st_size > MAX_ECHOED_BYTES:
             os.ftruncate(STDOUT, os.lseek(STDOUT, 0, os.SEEK_SET))
-        os.write(STDOUT, b"".join(prefix.encode() + line.rstrip(b"\r").rpartition(b"\r")[2] + b"\n" for line in lines))
+        text = bytearray()
+        for line in lines:
+            last_state = line.rstrip(b"\r").rpartition(b"\r")[2]  # of a progress bar
+            text += prefix.encode() + last_state + b"\n"
+        os.write(STDOUT, text)
 
 
 class RankProcess:
-    """`relayed` has the streams that go to the command, and with a `prefix` also to this machine's owner. Like
-    torchrun's workers, it leads a session."""
+    """A running rank, or the command of `job run`.
+
+    `relayed` has the streams that go to the command, and with a `prefix` also to this machine's owner. Like torchrun's
+    workers, it leads a session.
+    """
 
     def __init__(self, line: Line, local_rank: int, words: list[str], variables: dict[str, str], relayed: int,
                  prefix: str, folder: str | None = None) -> None:
         self._line, self._local_rank, self._prefix = line, local_rank, prefix
         self._rank, self._error_path = variables.get("RANK", "-"), variables.get(ERROR_FILE, "")
-        self.ended = asyncio.Event()
-        output, errors = (subprocess.PIPE if relayed & stream else None for stream in (STDOUT, STDERR))
+        self.ended = asyncio.Event()  # It has exited, and its output and status have gone to the command.
+        output = errors = None
+        if relayed & STDOUT:
+            output = subprocess.PIPE
+        if relayed & STDERR:
+            errors = subprocess.PIPE
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
                                          stdin=subprocess.DEVNULL if local_rank == COMMAND else None, cwd=folder,
                                          preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
@@ -98,11 +121,11 @@ class RankProcess:
 
     @property
     def status(self) -> int:
-        """Negative after a signal, and 0 while it runs."""
+        """The exit status: negative after a signal, and 0 while the process runs."""
         return self._process.returncode or 0
 
     def poll(self) -> bool:
-        """Call it at each SIGCHLD. True: it has ended since the last call."""
+        """Tells whether the process has exited since the last call. Call it at each SIGCHLD."""
         if self._exited.is_set() or self._process.poll() is None:
             return False
         if self._local_rank != COMMAND:
@@ -111,33 +134,43 @@ class RankProcess:
         return True
 
     def send_signal(self, number: int) -> None:
+        """Signals the whole process group. After SIGKILL it does nothing, since the group's ID may be reused."""
         if not self._is_killed:
             self._is_killed = number == signal.SIGKILL
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(self._process.pid, number)
 
-    async def _relay(self, stream: int) -> None:
-        if pipe := self._process.stdout if stream == STDOUT else self._process.stderr:
-            reader = asyncio.StreamReader()
-            protocol = functools.partial(asyncio.StreamReaderProtocol, reader)
-            await asyncio.get_running_loop().connect_read_pipe(protocol, pipe)
-            unfinished = b""
-            while data := await reader.read(READ_BYTES):
-                if self._prefix:
-                    *lines, unfinished = (unfinished[-READ_BYTES:] + data).split(b"\n")
-                    _echo(self._prefix, lines)
-                self._line.tell("output", data, local_rank=self._local_rank, stream=stream)
-                await self._line.drain()
+    async def _relay(self, stream: int, pipe: IO[bytes] | None) -> None:
+        """Sends a stream's output to the command until its pipe ends."""
+        if pipe is None:
+            return
+        reader = asyncio.StreamReader()
+        protocol = functools.partial(asyncio.StreamReaderProtocol, reader)
+        await asyncio.get_running_loop().connect_read_pipe(protocol, pipe)
+        unfinished = b""
+        while data := await reader.read(READ_BYTES):
+            if self._prefix:
+                *lines, unfinished = (unfinished[-READ_BYTES:] + data).split(b"\n")
+                _echo(self._prefix, lines)
+            self._line.tell("output", data, local_rank=self._local_rank, stream=stream)
+            await self._line.drain()
 
     def _send_error_file(self) -> None:
         with contextlib.suppress(OSError), open(self._error_path, "rb") as file:
-            if data := file.read(MAX_ERROR_BYTES):
+            data = file.read(MAX_ERROR_BYTES)
+            if data:
                 self._line.tell("error_file", data, local_rank=self._local_rank)
 
     async def _await_children(self) -> None:
-        """They may still be writing the command's results, as after `exec > >(tee log)`."""
+        """Gives the processes that a command leaves behind some time, and then kills them.
+
+        They may still be writing the command's results, as after `exec > >(tee log)`.
+        """
         end = time.monotonic() + CHILDREN_SECONDS
-        while not self._is_killed and (names := _name_living(self._process.pid)):
+        while not self._is_killed:
+            names = _name_living(self._process.pid)
+            if not names:
+                break
             if time.monotonic() > end:
                 self._line.tell("warn", local_rank=self._local_rank,
                                 text=f"killing {', '.join(names)}, {CHILDREN_SECONDS} s after the command's end, so "
@@ -147,12 +180,16 @@ class RankProcess:
         self.send_signal(signal.SIGKILL)
 
     async def _follow(self) -> None:
-        relays = asyncio.gather(self._relay(STDOUT), self._relay(STDERR), return_exceptions=True)
+        """Relays the output until the process ends, and then reports its status."""
+        relays = asyncio.gather(self._relay(STDOUT, self._process.stdout), self._relay(STDERR, self._process.stderr),
+                                return_exceptions=True)
         await self._exited.wait()
         await self._await_children()
         await asyncio.wait([relays], timeout=LAST_OUTPUT_SECONDS)
         status = self._process.returncode
         log.debug("rank %s has ended with status %d", self._rank, status)
         self._send_error_file()
-        self._line.tell("exited", local_rank=self._local_rank, status=128 - status if status < 0 else status)
+        if status < 0:
+            status = 128 - status  # as a shell reports a signal
+        self._line.tell("exited", local_rank=self._local_rank, status=status)
         self.ended.set()

@@ -1,17 +1,22 @@
 """Diagnosis of slow jobs from the ranks' reports: late ranks, a slow network, a slow card. Pure."""
 import dataclasses
+import statistics
 from collections.abc import Iterator
 from typing import NamedTuple
+
+from mycel._ranks._wording import list_some
 
 LONG_WAIT_SECONDS = 30
 WINDOW_SECONDS, WINDOW_COLLECTIVES = 10, 5  # a window has at least so many
 WINDOWS = 3  # in a row must agree, so that a start or an evaluation on rank 0 doesn't count
-MOSTLY = 0.5
+MOSTLY = 0.5  # a share of the time
 MAX_NAMED = 4
-NETWORK = -1
+NETWORK = -1  # as a cause, in place of a rank
 
 
 class GroupState(NamedTuple):
+    """One rank's position in the collectives of one process group."""
+
     ranks: list[int]
     calls: int  # of collectives, by this rank; joining the group is the first
     open_number: int  # of its oldest unfinished one; 0: there is none
@@ -31,7 +36,7 @@ class Report:
 
 
 class Progress:
-    """`names` has a text such as "rank 1 on ben" for each rank."""
+    """The ranks' latest reports. `names` has a text such as "rank 1 on ben" for each rank."""
 
     def __init__(self, names: list[str]) -> None:
         self._names = names
@@ -46,7 +51,7 @@ class Progress:
         return state.calls if state else 0
 
     def find_long_waits(self) -> Iterator[str]:
-        """Each wait is found once."""
+        """Yields a notice for each long wait in a collective, once, with the ranks that haven't called it."""
         for rank, report in enumerate(self.reports):
             for group, state in report.groups.items():
                 if state.open_seconds < LONG_WAIT_SECONDS or self._told_waits.get(group) == state.open_number:
@@ -54,27 +59,33 @@ class Progress:
                 late = [self._names[other] for other in state.ranks if self._calls(other, group) < state.open_number]
                 if late:
                     self._told_waits[group] = state.open_number
-                    more = f" and {len(late) - MAX_NAMED} more" if len(late) > MAX_NAMED else ""
                     yield (f"{self._names[rank]} has waited {state.open_seconds:.0f} s in {state.open_name} "
-                           f"for {', '.join(late[:MAX_NAMED])}{more}")
+                           f"for {list_some(late, MAX_NAMED)}")
 
     def note_drop(self) -> None:
-        """Waits in network drops say nothing about the network's speed."""
+        """Forgets the latest windows, since waits in a network drop say nothing about the network's speed."""
         self._causes.clear()
 
     def find_bottleneck(self) -> str:
-        """The advice, once in a job; else an empty text."""
-        spans = list(zip(self._window_start, self.reports, strict=True))
-        is_complete = all(new.seconds - old.seconds >= WINDOW_SECONDS
-                          and new.collectives - old.collectives >= WINDOW_COLLECTIVES for old, new in spans)
-        if self._has_advised or not is_complete:
+        """Returns advice, once, if one rank or the network has held the job up for long; else an empty text."""
+        if self._has_advised:
             return ""
-        shares = [(new.waited_seconds - old.waited_seconds) / (new.seconds - old.seconds) for old, new in spans]
-        least, usual = min(shares), sorted(shares)[len(shares) // 2]
-        cause = shares.index(least) if usual - least > MOSTLY else None
+        spans = list(zip(self._window_start, self.reports, strict=True))
+        shares = []  # of each rank's time in this window that it has waited
+        for old, new in spans:
+            seconds = new.seconds - old.seconds
+            is_complete = seconds >= WINDOW_SECONDS and new.collectives - old.collectives >= WINDOW_COLLECTIVES
+            if not is_complete:
+                return ""
+            shares.append((new.waited_seconds - old.waited_seconds) / seconds)
+        least, usual = min(shares), statistics.median_high(shares)
+        cause = None
         if least > MOSTLY:  # the slowest rank waits for no other one
             cause = NETWORK
-        self._window_start, self._causes = list(self.reports), [*self._causes, cause][-WINDOWS:]
+        elif usual - least > MOSTLY:
+            cause = shares.index(least)
+        self._window_start = list(self.reports)
+        self._causes = [*self._causes, cause][-WINDOWS:]
         if cause is None or self._causes != [cause] * WINDOWS:
             return ""
         self._has_advised = True

@@ -14,10 +14,18 @@ from typing import NoReturn, cast
 from mycel._ranks import _fences
 from mycel._workers._world import is_within
 
-# Scripts may change their variables.
-AGENT, HOME, JOB, MIRROR, FOLDERS, LOCAL_RANK = (os.environ.get(f"MYCEL_RANKS_{name}", "")
-                                                 for name in ("AGENT", "HOME", "JOB", "MIRROR", "FOLDERS", "LOCAL"))
-RANK, SIZE, HOSTS = (int(os.environ.get(name, 0)) if JOB else 0 for name in ("RANK", "WORLD_SIZE", "GROUP_WORLD_SIZE"))
+# These are read once, since scripts may change their variables.
+AGENT = os.environ.get("MYCEL_RANKS_AGENT", "")  # the path of the agent's socket
+HOME = os.environ.get("MYCEL_RANKS_HOME", "")  # the folder with the job's socket of the peer
+JOB = os.environ.get("MYCEL_RANKS_JOB", "")  # the attempt's id; empty: the ranks use PyTorch's own backends
+MIRROR = os.environ.get("MYCEL_RANKS_MIRROR", "")  # the root of the sent files; empty on the starter's machine
+FOLDERS = os.environ.get("MYCEL_RANKS_FOLDERS", "")  # `folders`, as JSON
+LOCAL_RANK = os.environ.get("MYCEL_RANKS_LOCAL", "")  # the real one, also with --virtual-local-rank
+RANK = SIZE = HOSTS = 0
+if JOB:
+    RANK = int(os.environ.get("RANK", 0))
+    SIZE = int(os.environ.get("WORLD_SIZE", 0))
+    HOSTS = int(os.environ.get("GROUP_WORLD_SIZE", 0))
 IS_VERBOSE = "MYCEL_RANKS_VERBOSE" in os.environ
 MAX_ADDRESS_BYTES = 107
 _publications: collections.deque[list[float]] = collections.deque(maxlen=1024)  # the start and end of the latest ones
@@ -28,14 +36,17 @@ def short_address(path: str) -> Iterator[str]:
     """An address for a socket's path, which may be too long for one."""
     folder = os.open(os.path.dirname(path), os.O_PATH)
     try:
-        fits = len(os.fsencode(path)) <= MAX_ADDRESS_BYTES
-        yield path if fits else f"/proc/self/fd/{folder}/{os.path.basename(path)}"
+        if len(os.fsencode(path)) <= MAX_ADDRESS_BYTES:
+            yield path
+        else:
+            yield f"/proc/self/fd/{folder}/{os.path.basename(path)}"
     finally:
         os.close(folder)
 
 
 @contextlib.contextmanager
 def call(verb: str, timeout: float | None, fields: dict[str, object]) -> Iterator[socket.socket]:
+    """Sends the agent a message, and yields the connection on which its answers come."""
     with socket.socket(socket.AF_UNIX) as line, short_address(AGENT) as address:
         line.connect(address)
         line.settimeout(timeout)
@@ -44,21 +55,22 @@ def call(verb: str, timeout: float | None, fields: dict[str, object]) -> Iterato
 
 
 def tell(verb: str, **fields: object) -> None:
-    """As `ask`, but it waits for no answer."""
+    """Sends the agent a message, and waits for no answer."""
     with call(verb, None, fields):
         pass
 
 
 def ask(verb: str, timeout: float | None = None, **fields: object) -> object:
-    """OSError: the job has ended, or the time is over."""
+    """Sends the agent a message, and returns its answer. OSError: the job has ended, or the time is over."""
     with call(verb, timeout, fields) as line, line.makefile("rb") as answers:
-        if answer := answers.readline():
+        answer = answers.readline()
+        if answer:
             return json.loads(answer)
     raise ConnectionError("the job of mycel torchrun has ended")
 
 
 def warn(text: str) -> None:
-    """The command shows it once for all ranks."""
+    """Has the command show a warning, once for all ranks."""
     ask("warn", text=text)
 
 
@@ -76,6 +88,7 @@ def folders() -> dict[str, list[str]]:
 
 
 def is_common(path: str, *kinds: str) -> bool:
+    """Tells whether a path lies in one of these kinds of `folders`."""
     return any(is_within(os.path.realpath(path), folder) for kind in kinds for folder in folders()[kind])
 
 
@@ -92,13 +105,14 @@ def publish() -> int:
 
 
 def pass_fence(is_for_all_ranks: bool = False) -> None:
-    """Before this rank tells another anything. All hosts then see the mounted files that it has closed."""
+    """Makes all hosts see the mounted files that this rank has closed. Call it before telling a rank anything."""
     if HOSTS < 2 or not folders()["mounted"]:
         return
     span = [time.monotonic(), math.inf]
     _publications.append(span)
     try:
-        _fences.pass_fence(HOME, _fences.ALL_RANKS if is_for_all_ranks else _fences.SOME_RANKS, int(LOCAL_RANK))
+        kind = _fences.ALL_RANKS if is_for_all_ranks else _fences.SOME_RANKS
+        _fences.pass_fence(HOME, kind, int(LOCAL_RANK))
     finally:
         span[1] = time.monotonic()
 
@@ -106,21 +120,26 @@ def pass_fence(is_for_all_ranks: bool = False) -> None:
 def count_publishing_seconds(last_seconds: float) -> float:
     """The time in `publish` and at fences within so many seconds before now. Any thread."""
     now = time.monotonic()
-    return sum(max(min(end, now) - max(start, now - last_seconds), 0) for start, end in _publications.copy())
+    seconds = 0.0
+    for start, end in _publications.copy():
+        overlap = min(end, now) - max(start, now - last_seconds)
+        seconds += max(overlap, 0)
+    return seconds
 
 
 def pass_barrier(number: int) -> None:
-    """`number` is the highest that `publish` has given to a rank of the barrier."""
+    """Tells a lender's agent of a passed barrier. `number` is the highest that `publish` has given to its ranks."""
     if number and MIRROR:
         ask("passed", number=number)
 
 
 def as_at_starter(text: str) -> str:
-    return text.replace(MIRROR, "") if MIRROR else text
+    """Rewrites the mirror's paths in a text to the starter's own."""
+    return text.replace(MIRROR, "")
 
 
 def refuse(text: str) -> NoReturn:
-    """Ends the job, without a restart. An exception might be caught."""
+    """Ends the job with this message, and without a restart. It raises nothing, since the script might catch that."""
     sys.stdout.flush()
     ask("raised", text=as_at_starter(text), is_refusal=True)
     os._exit(2)

@@ -22,6 +22,7 @@ INTERPRETER = re.compile(r"python[\d.]*|(ba|z)?sh|torchrun|accelerate|deepspeed|
 
 
 def _send(**note: object) -> None:
+    """Sends the supervisor a note, if the job has one."""
     if NOTES not in os.environ:
         return
     line = json.dumps(note, ensure_ascii=False).encode(errors="replace") + b"\n"
@@ -35,17 +36,27 @@ def _ask(**note: object) -> dict[str, str]:
         return dict(json.loads(notes.readline()))
 
 
+def _find_script(arguments: list[str]) -> str:
+    """Returns the script among an interpreter's arguments. Empty: there is none, as with a module or a text to run."""
+    for word in arguments:
+        if word in ("-m", "-c"):
+            break
+        if word.endswith((".py", ".sh")) and os.path.isfile(word):
+            return word
+    return ""
+
+
 def title_of(options: Options) -> str:
-    """Other members see it, so it has no argument but an interpreter's script."""
+    """Returns the job's title. Other members see it, so it has no argument but an interpreter's script."""
     title = os.path.basename(options.script)
     if options.name:
         title = options.name
     elif not options.runs_once:
         title = f"torchrun {title}"
     elif INTERPRETER.fullmatch(title):
-        scripts = [word for word in options.arguments if word.endswith((".py", ".sh")) and os.path.isfile(word)]
-        if scripts and not {"-m", "-c"} & set(options.arguments[:options.arguments.index(scripts[0])]):
-            title += f" {os.path.basename(scripts[0])}"
+        script = _find_script(options.arguments)
+        if script:
+            title += f" {os.path.basename(script)}"
     printable = "".join(letter if letter.isprintable() else "?" for letter in title)
     return printable.encode()[:MAX_TITLE_BYTES].decode(errors="ignore")
 
@@ -56,10 +67,12 @@ def describe_job(options: Options) -> dict[str, object]:
 
 
 def shown_id(attempt_id: str) -> str:
+    """Returns the short ID that users type: the job's, or without a record the attempt's."""
     return (os.environ.get(ID) or attempt_id)[:8]
 
 
 def _detach(options: Options) -> None:
+    """Has the supervisor leave the terminal, so that the job runs on in the background."""
     if not options.quiet:
         say("the job outlives this login, but this machine and its peer must stay on")
         say("it reads your files when it starts and while it runs, so it sees later edits")
@@ -86,7 +99,7 @@ def submit(options: Options, created: float, gpus: int) -> None:
 
 
 def note_wait(why: str) -> None:
-    """For a wait between two attempts. The peer knows the reasons of the others."""
+    """Records why the job waits between two attempts. The peer knows the reasons of its other waits."""
     _send(why=why)
 
 
@@ -99,13 +112,13 @@ def note_figures(figures: dict[str, object], curves: list[dict[str, object]]) ->
 
 
 def note_hidden_output(text: str) -> None:
-    """For output that the terminal doesn't get, as with --redirects."""
+    """Records output that the terminal doesn't get, as with --redirects."""
     if text:
         _send(output=text)
 
 
 def note_cause(text: str) -> None:
-    """A long traceback loses its middle."""
+    """Records why the job has ended. A long traceback loses its middle."""
     if len(text) > MAX_CAUSE:
         text = f"{text[:MAX_CAUSE // 4]}\n...\n{text[-3 * MAX_CAUSE // 4:]}"
     _send(cause=text or None)

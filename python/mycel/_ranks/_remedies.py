@@ -30,15 +30,18 @@ def explain_loss(cause: str) -> str:
 
 
 def find(text: str, member: str, payload: Payload) -> Iterator[str]:
+    """Yields at most one remedy for a failure on `member`, whose output has ended with `text`."""
     lines = [re.sub(r"^\[rank\d+\]: ", "", line) for line in text.splitlines()[-LAST_LINES:]]
     message = "\n".join(line for line in lines if not line.startswith(" "))  # without the traceback's frames
-    words = [*re.findall(r"""['"]([^'"\n]+)['"]""", message), *re.findall(r"[\w~.-]*[/.][\w./-]*\w", message)]
-    if module := re.search(r"No module named '([\w.]+)'", message):
+    quoted = re.findall(r"""['"]([^'"\n]+)['"]""", message)
+    path_like = re.findall(r"[\w~.-]*[/.][\w./-]*\w", message)
+    module = re.search(r"No module named '([\w.]+)'", message)
+    if module:
         yield (f"{member} lacks the module {module[1]}. If it is yours, add --send or --mount with its folder; "
                "else its owner must install it in the environment of --lend-python")
     elif payload.mounts and re.search(r"not a git repository|InvalidGitRepositoryError|Command '\['git'", message):
         yield f"{member} doesn't see your Git repository. --mount .git:ro shows it, with its history and settings"
-    elif path := next(filter(payload.lacks, words), None):
+    elif path := next(filter(payload.lacks, quoted + path_like), None):
         yield f"{member} lacks {shorten(path)}: add {name_flags(shorten(path))}"
     elif OFFLINE.search(text):
         yield (f"ranks on {member} have no network. Download the files here first: the hub's cached ones are sent, "

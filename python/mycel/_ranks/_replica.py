@@ -16,7 +16,10 @@ MISSING = Entry(ABSENT)
 
 
 def _may_have_writer(path: str) -> bool:
-    """Linux grants a read lease only while nobody has the file open for writing. Network disks grant none."""
+    """Tells cheaply whether a file may be open for writing.
+
+    Linux grants a read lease only while nobody has the file open for writing. Network disks grant none.
+    """
     try:
         with open(path, "rb") as file:
             fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # a writer's arrival would send SIGIO, which kills
@@ -27,6 +30,7 @@ def _may_have_writer(path: str) -> bool:
 
 
 def _written_inodes() -> Iterator[tuple[int, int]]:
+    """Yields the device and inode of each file that a visible process has open for writing."""
     for link in glob.iglob("/proc/[0-9]*/fd/*"):
         with contextlib.suppress(OSError):
             if os.lstat(link).st_mode & stat.S_IWUSR:
@@ -35,7 +39,10 @@ def _written_inodes() -> Iterator[tuple[int, int]]:
 
 
 class Replica:
-    """`is_private` tells the paths that stay on this host. `discard` takes a file that another host has deleted."""
+    """A folder, and its state as of the last round. Names are paths relative to `root`.
+
+    `is_private` tells the paths that stay on this host. `discard` takes a file that another host has deleted.
+    """
 
     def __init__(self, root: str, is_private: Callable[[str], bool] = lambda _: False,
                  discard: Callable[[str], None] = os.remove) -> None:
@@ -47,6 +54,7 @@ class Replica:
         self.known.update(self._walk(""))
 
     def _look(self, name: str) -> Entry:
+        """Returns a path's present state. Special files, and links that lead out of the folder, count as missing."""
         path = os.path.join(self.root, name)
         try:
             state = os.lstat(path)
@@ -58,8 +66,10 @@ class Replica:
             return file_entry(state)
         if stat.S_ISDIR(state.st_mode):
             return Entry(FOLDER, mode=state.st_mode & _transfer.PERMISSIONS)
-        if stat.S_ISLNK(state.st_mode) and is_within(real := os.path.realpath(path), self.root):
-            return Entry(LINK, target=os.path.relpath(real, os.path.dirname(path)))
+        if stat.S_ISLNK(state.st_mode):
+            real = os.path.realpath(path)
+            if is_within(real, self.root):
+                return Entry(LINK, target=os.path.relpath(real, os.path.dirname(path)))
         return MISSING
 
     def _is_unreadable(self, name: str, entry: Entry) -> bool:
@@ -69,6 +79,7 @@ class Replica:
         return not _transfer.is_readable(path) and os.path.lexists(path)
 
     def _walk(self, folder: str) -> Iterator[tuple[str, Entry]]:
+        """Yields the entries below `folder` that may travel, and notes the outward links and unreadable ones."""
         with contextlib.suppress(FileNotFoundError, NotADirectoryError, PermissionError):
             for leaf in os.listdir(os.path.join(self.root, folder)):
                 name = folder + leaf
@@ -86,8 +97,11 @@ class Replica:
                         yield from self._walk(name + "/")
 
     def _find_open(self, entries: Entries) -> set[str]:
-        found = {name for name, entry in entries.items()
-                 if entry.kind == FILE and _may_have_writer(os.path.join(self.root, name))}
+        """Returns those of these files that are open for writing. It searches /proc only if a lease is refused."""
+        found = set()
+        for name, entry in entries.items():
+            if entry.kind == FILE and _may_have_writer(os.path.join(self.root, name)):
+                found.add(name)
         if not found or not os.path.exists("/proc/self"):
             return found
         written = set(_written_inodes())
@@ -105,7 +119,8 @@ class Replica:
         changes = {name: entry for name, entry in present.items() if self.known.get(name) != entry}
         for name in self._find_open(changes):
             del changes[name]
-        for name in [name for name, entry in changes.items() if entry == MISSING]:
+        vanished = [name for name, entry in changes.items() if entry == MISSING]
+        for name in vanished:
             if self._look(name) != MISSING and self.stays_inside(name, MISSING):  # private or unreadable
                 del changes[name]
         return changes
@@ -125,6 +140,7 @@ class Replica:
         return FILE in (present.kind, entry.kind) or present.target != entry.target
 
     def note(self, changes: Entries) -> None:
+        """Adds changes to `known`, so that they aren't found again."""
         self.missed.difference_update(changes)
         for name, entry in changes.items():
             if entry == MISSING:
@@ -133,28 +149,38 @@ class Replica:
                 self.known[name] = entry
 
     def stays_inside(self, name: str, entry: Entry) -> bool:
+        """Tells whether a path has no link above it, and neither it nor the entry's target leads out of the folder."""
         folder = os.path.dirname(os.path.join(self.root, name))
         is_direct = os.path.realpath(folder) == folder and is_within(os.path.realpath(f"{self.root}/{name}"), self.root)
         return is_direct and is_within(os.path.realpath(os.path.join(folder, entry.target)), self.root)
 
     def _remove(self, name: str) -> bool:
-        """A folder stays if this host has written something into it."""
+        """Removes a path. False: it is a folder that stays, since this host has written something into it."""
         path = os.path.join(self.root, name)
         if self._look(name).kind == FOLDER and (not _transfer.is_readable(path) or os.listdir(path)):
             return False
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            (os.rmdir if self._look(name).kind == FOLDER else self._discard)(path)
+            if self._look(name).kind == FOLDER:
+                os.rmdir(path)
+            else:
+                self._discard(path)
         self.known.pop(name, None)
         return True
 
     def apply(self, changes: Entries, inbox: Inbox) -> set[str]:
-        """Returns the names that it has changed. A path that a rank of this host has changed meanwhile stays."""
+        """Applies other hosts' changes, and returns the names that it has changed.
+
+        A path stays as it is if a rank of this host has changed it meanwhile, or is writing it.
+        """
         present = {name: self._look(name) for name in changes}
-        names = {name for name in changes if present[name] == self.known.get(name, MISSING)} - self._find_open(present)
+        names = {name for name in changes if present[name] == self.known.get(name, MISSING)}
+        names -= self._find_open(present)
+        # Removals come first, each folder after its content. A path that changes its kind is removed, too.
         for name in sorted(names, reverse=True):
             makes_way = present[name] != MISSING and present[name].kind != changes[name].kind
             if makes_way and not (self.stays_inside(name, MISSING) and self._remove(name)):
                 names.remove(name)
+        # Files then appear in the order in which they were written, and links after them.
         for name in sorted(names, key=lambda name: (changes[name].kind == LINK, changes[name].modified_ns, name)):
             if not self.stays_inside(name, changes[name]):
                 names.remove(name)

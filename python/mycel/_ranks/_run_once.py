@@ -19,15 +19,16 @@ from typing import Any
 
 from mycel._ranks import _plan, _recorder
 from mycel._ranks._arguments import MAX_HOST_RANKS
-from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Job, Outcome
+from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Outcome
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._exports import Exports
+from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers
 from mycel._ranks._node import Node
-from mycel._ranks._plan import counted
 from mycel._ranks._processes import COMMAND
 from mycel._ranks._survey import Host
+from mycel._ranks._wording import counted
 from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
@@ -43,26 +44,31 @@ def divide_ranks(count: int, limits: list[int]) -> list[int]:
     for host in itertools.cycle(range(len(limits))):
         if sum(shares) == count:
             break
-        shares[host] += shares[host] < limits[host]
+        if shares[host] < limits[host]:
+            shares[host] += 1
     return shares
 
 
 class CommandAttempt(Attempt):
+    """An attempt whose first process is the user's command. Messages about that have the local rank COMMAND."""
+
     def __init__(self, job: Job, plan: _plan.Plan) -> None:
         super().__init__(job, plan)
         self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
         self._failed_node: Node | None = None  # where a rank has ended that launch
         self._has_launched = False
+        # By rank and stream, since a piece of output may end within a character.
         self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
             functools.partial(codecs.getincrementaldecoder("utf-8"), "replace"))
 
     # ---- the command ----
 
     def _choose_hosts(self, cards: dict[str, int]) -> list[Host]:
+        """Returns the hosts that have got a place, each with only its granted GPUs."""
         hosts = []
         for host in self._plan.candidates:
             if host.id in cards:
-                given = [card for card in host.cards if card.bit & cards[host.id]]
+                given = host.select_cards(cards[host.id])
                 hosts.append(dataclasses.replace(host, cards=given, ranks=len(given) or 1))
                 say(f"starting on {_plan.describe_place(hosts[-1])}")
         return hosts
@@ -70,7 +76,7 @@ class CommandAttempt(Attempt):
     def _start_processes(self) -> None:
         variables = {}
         if len(self._nodes) > 1:
-            size = str(self._nodes[-1].ranks.stop)
+            size = str(self._world_size)
             # LLaMA-Factory and ms-swift skip their launcher on a host with one GPU.
             variables = {"MYCEL_RANKS_LAUNCH_SIZE": size, "NPROC_PER_NODE": size, "FORCE_TORCHRUN": "1"}
             asyncio.get_running_loop().call_later(UNLAUNCHED_SECONDS, self._warn_of_no_launch)
@@ -82,6 +88,7 @@ class CommandAttempt(Attempt):
             say("warning: " + NO_LAUNCH.format("hasn't yet called", len(self._nodes)))
 
     def _end_command(self, node: Node, status: int) -> None:
+        """Ends the attempt when the user's command has exited."""
         if status:
             explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
             self._end(Outcome(status, f"the command on {node.host.name} {ending(status)}{explanation}"))
@@ -93,7 +100,9 @@ class CommandAttempt(Attempt):
             self._end(Outcome(0, is_final=True))
 
     def _describe_unjoined(self, verb: str) -> str:
-        text = super()._describe_unjoined(verb) if self._launch_status else ""
+        if not self._launch_status:
+            return ""
+        text = super()._describe_unjoined(verb)
         if text and self._plan.has_cards:
             text += ". If it has found too few GPUs: torch.cuda.device_count() counts only those of its own host"
         return text
@@ -103,10 +112,12 @@ class CommandAttempt(Attempt):
     def _handlers(self, node: Node) -> Handlers:
         handlers = dict(super()._handlers(node))
         if node is self._nodes[0]:
-            handlers["launch"], handlers["launcher_gone"] = self._on_launch, self._end_launch
+            handlers["launch"] = self._on_launch
+            handlers["launcher_gone"] = self._end_launch
         return handlers
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
+        """Shows the command's output. A rank's goes to its launcher, and so becomes part of the command's."""
         if local_rank == COMMAND:
             self._streams[0, stream].write(data)
             return
@@ -145,6 +156,7 @@ class CommandAttempt(Attempt):
         self._nodes[0].line.tell("launch_output", stream=stream, text=text)
 
     def _end_launch(self, status: int = 1, text: str = "", failed: Node | None = None) -> None:
+        """Decides the status of the running launch, unless an earlier cause has."""
         if self._launch_status and not self._launch_status.done():
             self._launch_status.set_result(status)
             self._failed_node = failed
@@ -152,6 +164,7 @@ class CommandAttempt(Attempt):
                 say(text)
 
     def _find_obstacle(self, count: int, limits: list[int], other_python: str) -> str:
+        """Returns the reason why this launch can't run, or an empty text."""
         if self._launch_status:
             return "the command starts two launchers at once, and a job on several hosts runs one at a time"
         if not 0 < count <= sum(limits):
@@ -163,21 +176,19 @@ class CommandAttempt(Attempt):
                     "environment before you start the job")
         return ""
 
-    async def _ask_all(self, verb: str, **fields: object) -> None:
-        """A host that doesn't answer is lost, which ends the attempt."""
-        await asyncio.gather(*(node.line.ask(verb, **fields) for node in self._nodes), return_exceptions=True)
+    async def _stop_ranks(self) -> None:
+        """Stops the launch's ranks, but not the command. A host that doesn't answer is lost, which ends the attempt."""
+        asks = [node.line.ask("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+                for node in self._nodes]
+        await asyncio.gather(*asks, return_exceptions=True)
 
     async def _begin_epoch(self) -> None:
-        """All hosts then see what was closed before, and count their collectives anew."""
+        """Passes a fence on all hosts, which then see each other's closed files, and count their collectives anew."""
         asks = [node.line.ask("launch_fence", ranks=len(node.ranks)) for node in self._nodes]
         await asyncio.gather(*asks, return_exceptions=True)
 
-    async def _on_launch(self, count: int, words: list[str], folder: str, exports: Exports, other_python: str,
-                         is_virtual: bool = False, restart: int = 0) -> dict[str, Any]:
-        limits = [len(node.host.cards) or MAX_HOST_RANKS for node in self._nodes]
-        if obstacle := self._find_obstacle(count, limits, other_python):
-            self._end(Outcome(2, obstacle, is_final=True))
-            return {"status": 1}
+    def _assign_ranks(self, count: int, limits: list[int]) -> list[Node]:
+        """Divides a launch's ranks among the hosts, and returns the hosts that get any."""
         size = sum(node.host.ranks for node in self._nodes)
         if count < size:
             say(f"warning: the launcher asks for {counted(count, 'rank')}, and the job has places for {size}")
@@ -188,9 +199,22 @@ class CommandAttempt(Attempt):
         working = [node for node in self._nodes if node.ranks]
         shares = ", ".join(f"{len(node.ranks)} on {node.host.name}" for node in working)
         say(f"launching {counted(count, 'rank')}: {shares}")
+        return working
+
+    async def _on_launch(self, count: int, words: list[str], folder: str, exports: Exports, other_python: str,
+                         is_virtual: bool = False, restart: int = 0) -> dict[str, Any]:
+        """Runs one launch of `count` ranks, and answers with its status once all have ended."""
+        limits = [len(node.host.cards) or MAX_HOST_RANKS for node in self._nodes]
+        obstacle = self._find_obstacle(count, limits, other_python)
+        if obstacle:
+            self._end(Outcome(2, obstacle, is_final=True))
+            return {"status": 1}
+        working = self._assign_ranks(count, limits)
 
         self._launch_status = asyncio.get_running_loop().create_future()
-        self._has_launched, self._has_joined, self._keys = True, False, Keys()
+        self._has_launched = True
+        self._has_joined = False
+        self._keys = Keys()
         self._failed_collectives.clear()
         self._begin_ranks()
         await self._begin_epoch()
@@ -203,7 +227,7 @@ class CommandAttempt(Attempt):
         if self._failed_node and not self._outcome.done():
             await self._let_others_run_on(self._failed_node)
         if not self._outcome.done():
-            await self._ask_all("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+            await self._stop_ranks()
             await self._begin_epoch()
         self._launch_status = None
         return {"status": status}

@@ -7,6 +7,7 @@ import traceback
 
 
 def _start() -> None:
+    """Installs the hooks, and then runs the environment's own sitecustomize, if it has one."""
     try:
         importlib.import_module("mycel._ranks._hooks").install()
     except Exception:  # `site` would go on, and the rank would wait for others at a port

@@ -10,7 +10,10 @@ import sys
 
 
 def _import_package() -> None:
-    """The folder above it may have another Python's packages, so it stays off the path."""
+    """Imports the mycel that holds this file.
+
+    The folder above it may have another Python's packages, so it stays off the path.
+    """
     spec = importlib.machinery.PathFinder.find_spec("mycel", [str(pathlib.Path(__file__).resolve().parents[2])])
     assert spec and spec.loader
     sys.modules["mycel"] = importlib.util.module_from_spec(spec)

@@ -31,6 +31,8 @@ STARTING_SECONDS, RETRY_SECONDS = 30, 0.1
 
 @dataclasses.dataclass
 class Card:
+    """One GPU of a host."""
+
     name: str
     pci: str
     memory_bytes: int
@@ -41,29 +43,39 @@ class Card:
 
 @dataclasses.dataclass
 class Host:
+    """A member as a host of this job. The survey fills in its offer, and the plan its `ranks`."""
+
     id: str
     name: str
     site: str
     is_local: bool
     shares_machine: bool = False  # it is another peer on this machine
     lacks_trust: bool = False
-    why: str = ""  # it is left out; continues a sentence that begins with its name
+    why: str = ""  # the reason why it is left out, if it is; continues a sentence that begins with its name
     may_return: bool = False  # that reason may pass by itself
     cards: list[Card] = dataclasses.field(default_factory=list)
     no_card: str = ""  # the reason why it lends none of its cards
     cpus: int = 0
     memory_bytes: int = 0
     versions: dict[str, str] = dataclasses.field(default_factory=dict)
-    needs_packages: bool = False
+    needs_packages: bool = False  # it gets the user's Python and packages through the store
     lends_python: bool = False
     lent_cause: str = ""  # the reason why `job run` takes that in place of the user's environment
-    may_rest: bool = False
+    may_rest: bool = False  # it stops lending while its owner needs the machine
     bits_per_second: float = 0
     ranks: int = 0
 
+    def select_cards(self, bits: int) -> list[Card]:
+        """Returns its GPUs that are in a peer's set."""
+        return [card for card in self.cards if card.bit & bits]
+
+    def drop_cards(self, addresses: set[str]) -> None:
+        """Removes its GPUs with these PCI addresses."""
+        self.cards = [card for card in self.cards if card.pci not in addresses]
+
     @property
     def remedy(self) -> str:
-        """For `why`."""
+        """The advice that goes with `why`."""
         if self.lacks_trust:
             return f"if you trust it, start the job with --trust {self.name}"
         return "start the job again once that has changed"
@@ -91,7 +103,7 @@ def _own_versions() -> dict[str, str]:
 
 @functools.cache
 def _own_cards() -> list[Card]:
-    """PyTorch knows which cards it can use, and which the user's variables hide."""
+    """Returns this machine's GPUs as PyTorch sees them, without those that the user's variables hide."""
     done = subprocess.run([sys.executable, _probe.__file__], stdout=subprocess.PIPE, check=False)
     if done.returncode:
         raise Error("PyTorch failed while it listed this machine's cards")
@@ -99,6 +111,7 @@ def _own_cards() -> list[Card]:
 
 
 def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
+    """Fills in this machine's GPUs for `torchrun`: PyTorch lists them, and the peer adds what it knows of each."""
     bits = {card["pci"].lower(): card["bit"] for card in offer["cards"]}
     if bits or any(map(os.path.exists, DRIVER_FILES)):
         host.cards = [dataclasses.replace(card, bit=bits.get(card.pci, 0)) for card in _own_cards()]
@@ -109,11 +122,15 @@ def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
 
 
 def _read_cards(rows: list[dict[str, Any]]) -> list[Card]:
-    return [Card(plain(row["name"]), plain(row["pci"]).lower(), int(row["memory_bytes"]), int(row["bit"]),
-                 capacity_bytes=int(row.get("capacity_bytes", 0))) for row in rows]
+    cards = []
+    for row in rows:
+        cards.append(Card(name=plain(row["name"]), pci=plain(row["pci"]).lower(), memory_bytes=int(row["memory_bytes"]),
+                          bit=int(row["bit"]), capacity_bytes=int(row.get("capacity_bytes", 0))))
+    return cards
 
 
 def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own_machine: bool) -> None:
+    """Fills in a host from another member's offer, which may be malformed."""
     if offer["why"]:
         host.why, host.may_return = plain(offer["why"]), bool(offer["may_return"])
         return
@@ -126,8 +143,9 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
         _describe_for_command(host, offer, options)
         return
     cards = offer["cards"]
-    if offer["python"] is None:
-        host.versions, host.needs_packages = _own_versions(), not is_own_machine
+    if offer["python"] is None:  # It lends no Python, so it will run the user's.
+        host.versions = _own_versions()
+        host.needs_packages = not is_own_machine
         vendor = _probe.find_vendor()
         cards = [card for card in cards if card["device"].partition(":")[0] == vendor]
         if cards != offer["cards"]:
@@ -143,6 +161,7 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
 
 
 def give_up_environment(host: Host, cause: str) -> None:
+    """Has a host that can't run the user's environment take its lent one, or else leaves it out."""
     if host.lends_python:
         host.lent_cause = cause
     else:
@@ -150,7 +169,10 @@ def give_up_environment(host: Host, cause: str) -> None:
 
 
 def _describe_for_command(host: Host, offer: dict[str, Any], options: Options) -> None:
-    """`job run` takes the peers' word for their GPUs, since its command may not use PyTorch."""
+    """Fills in a host's GPUs and environment for `job run`.
+
+    It takes the peers' word for their GPUs, since the command may not use PyTorch.
+    """
     cards = offer["cards"] if options.gpus else []
     vendor = _probe.find_vendor()
     suited = [card for card in cards if card["device"].startswith(vendor)]
@@ -186,6 +208,7 @@ def _name_reach_flags(mesh: Mesh, options: Options, host: Host) -> None:
 
 
 def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None:
+    """Fetches a member's offer, and fills in its host. It runs in a thread of a pool."""
     if host.is_local:
         offer = mesh.command("ranks_survey", member=host.id)["offer"]
         host.cpus = len(os.sched_getaffinity(0))
@@ -208,25 +231,35 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
 
 
 def _name_novelty(options: Options) -> str:
-    """A wish of the job that members of 1.6 don't know; else an empty text."""
+    """Names a feature of the job that members of 1.6 lack, or returns an empty text."""
     if options.runs_once:
         return "job run"
     if options.gpu_memory:
         return "--gpu-memory"
-    return "--mount" if options.mounts else ""
+    if options.mounts:
+        return "--mount"
+    return ""
 
 
 def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> list[Host]:
-    """This machine first, then its site, then the other sites. Members in `lost` aren't waited for."""
-    answer, hosts = mesh.command("peers"), []
+    """Returns the members as hosts: this machine first, then its site, then the other sites.
+
+    `trusted` has the ids of --trust; without any, the members that the peer trusts are wanted. Members in `lost` count
+    as offline unless they are known to be alive.
+    """
+    answer = mesh.command("peers")
     if answer["peers"][0]["level"] < LEVEL:
         raise Error("this machine's peer runs mycel 1.5 or older: restart it with 'mycel down' and 'mycel up --detach'")
     novelty = _name_novelty(options)
     if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
         raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
     named = {mesh.member(name).key.hex() for name in options.host}
+    hosts = []
     for row in answer["peers"]:
-        is_wanted = row["self"] or (row["id"] in trusted if trusted else row["trusted"])
+        if trusted:
+            is_wanted = row["self"] or row["id"] in trusted
+        else:
+            is_wanted = row["self"] or row["trusted"]
         if row["state"] == "left" or (options.standalone and not is_wanted):
             continue
         host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"])
@@ -254,7 +287,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
 
 
 def measure_bandwidth(mesh: Mesh, hosts: list[Host], has_time: bool) -> None:
-    """One after the other, since they share this machine's connection."""
+    """Measures the path to each lender, one after the other, since they share this machine's connection."""
     end = time.monotonic() + MEASURE_SECONDS
     for host in hosts:
         if not host.is_local and (has_time or time.monotonic() < end):

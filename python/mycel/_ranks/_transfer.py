@@ -19,6 +19,8 @@ FILE, FOLDER, LINK, ABSENT = "file", "folder", "link", "absent"
 
 
 class Entry(NamedTuple):
+    """The state of a path. Two equal entries of one host mean that it hasn't changed."""
+
     kind: str
     size: int = 0
     modified_ns: int = 0
@@ -38,7 +40,9 @@ def file_entry(state: os.stat_result) -> Entry:
 
 
 def is_readable(path: str | os.PathLike[str]) -> bool:
-    return os.access(path, os.R_OK | os.X_OK if os.path.isdir(path) else os.R_OK)
+    if os.path.isdir(path):
+        return os.access(path, os.R_OK | os.X_OK)
+    return os.access(path, os.R_OK)
 
 
 def read_umask() -> int:
@@ -48,7 +52,7 @@ def read_umask() -> int:
 
 
 def read_entries(rows: Rows) -> Entries:
-    """ValueError: a path would leave its folder."""
+    """Decodes the entries of a message. ValueError: a path would leave its folder."""
     for name in rows:
         if {"", ".", ".."} & set(name.split("/")):
             raise ValueError(f"invalid path {name!r}")
@@ -56,6 +60,7 @@ def read_entries(rows: Rows) -> Entries:
 
 
 async def _send_file(line: Line, name: str, path: str, entry: Entry) -> bool:
+    """Sends a file in pieces. False: it can't be read, or no longer matches its entry."""
     if abs(time.time() - entry.modified_ns / 1e9) < CLOCK_TICK_SECONDS:
         await asyncio.sleep(CLOCK_TICK_SECONDS)
     try:
@@ -71,8 +76,11 @@ async def _send_file(line: Line, name: str, path: str, entry: Entry) -> bool:
 
 async def send(line: Line, root: str, entries: Mapping[str, Entry]) -> Entries:
     """Sends the files among the entries. Returns the entries, less the files that have changed or can't be read."""
-    return {name: entry for name, entry in entries.items()
-            if entry.kind != FILE or await _send_file(line, name, os.path.join(root, name), entry)}
+    sent = {}
+    for name, entry in entries.items():
+        if entry.kind != FILE or await _send_file(line, name, os.path.join(root, name), entry):
+            sent[name] = entry
+    return sent
 
 
 class Inbox:
@@ -84,6 +92,7 @@ class Inbox:
         self._folder = ""
 
     def add_piece(self, name: str, is_first: bool, data: bytes = b"") -> None:
+        """Handles the message "piece". The file gets a number as its name until `place` moves it."""
         self._folder = self._folder or tempfile.mkdtemp(prefix=INBOX_PREFIX, dir=self.parent)
         path = self.paths.setdefault(name, f"{self._folder}/{len(self.paths)}")
         with open(path, "wb" if is_first else "ab") as file:

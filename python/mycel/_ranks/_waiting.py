@@ -5,7 +5,7 @@ import os
 import sys
 from typing import Any, NoReturn
 
-from mycel._ranks._attempt import Job
+from mycel._ranks._job import Job
 from mycel._ranks._plan import Plan
 from mycel._ranks._survey import Host
 
@@ -26,7 +26,7 @@ class History:
 
 
 class Waiting:
-    """It restores the job's state if the waiter has started this command."""
+    """A job's way into the queue and back. Making one restores the job's state if the waiter has started us."""
 
     def __init__(self, job: Job) -> None:
         self._job = job
@@ -40,20 +40,29 @@ class Waiting:
         job.unusable_cards |= {(member, address) for member, address in self.history.unusable_cards}
 
     def _is_unfit(self, host: Host) -> bool:
-        """The peer sees by itself when a member is trusted, or begins to lend tasks or GPUs."""
+        """Tells whether a left-out host mustn't wake the waiting job.
+
+        The peer sees by itself when a member is trusted, or begins to lend tasks or GPUs.
+        """
         if host.is_local or host.may_return or host.lacks_trust:
             return False
         has_waited = bool(self.history.fields)  # Then this host may have woken the job in vain.
-        return has_waited or not (host.why.startswith("lends no tasks") or host.why == host.no_card)
+        may_begin_to_lend = host.why.startswith("lends no tasks") or host.why == host.no_card
+        return has_waited or not may_begin_to_lend
 
     def describe_later_hosts(self, plan: Plan, trusted: set[str]) -> dict[str, object]:
         """The fields of ranks_place that name the members which the job may try once they have room."""
-        later = sorted(trusted) or True
+        later: list[str] | bool
         if self._job.options.host:
             later = sorted(host.id for host in plan.candidates + plan.left_out if not host.lacks_trust)
+        elif trusted:
+            later = sorted(trusted)
+        else:
+            later = True  # any member that the peer trusts
         return {"later": later, "unfit": sorted(host.id for host in plan.left_out if self._is_unfit(host))}
 
     def become_waiter(self, request: dict[str, Any], trusted: set[str], lost: list[str]) -> NoReturn:
+        """Replaces this process by the waiter, which repeats `request`. The job's state goes along in variables."""
         job = self._job
         history = History(sorted(trusted), lost, {name: getattr(job, name) for name in LASTING_FIELDS},
                           sorted(job.unusable_cards), self.history.has_told_payload or bool(job.payload))
