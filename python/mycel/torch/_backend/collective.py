@@ -34,6 +34,7 @@ class Collective(ctypes.Structure):
 
     def __init__(self, kind: Kind, sent: Sequence[Piece], received: Sequence[Piece], form: tuple[int, int] = (0, 0),
                  root: int = 0) -> None:
+        # One array has the sent pieces and then the received ones, with two numbers for each.
         numbers = [number for piece in (*sent, *received) for number in piece]
         self._pieces = (U64 * len(numbers))(*numbers)
         address = ctypes.addressof(self._pieces)
@@ -45,8 +46,10 @@ class Collective(ctypes.Structure):
             return False
         last = self
         for later in following:
-            last.next, last = ctypes.addressof(later), later
-        last.next, self.patience_ms = None, 0
+            last.next = ctypes.addressof(later)
+            last = later
+        last.next = None
+        self.patience_ms = 0
         group._operate("mycel_collective", ctypes.byref(self))
         return bool(self.done)
 

@@ -14,6 +14,7 @@ from . import order
 
 
 def _note_callbacks(name: str) -> None:
+    """Makes this method of futures give each callback its position."""
     original = getattr(torch._C.Future, name)
 
     def attach(future: torch._C.Future, callback: Callable[[torch._C.Future], object]) -> object:
@@ -24,6 +25,7 @@ def _note_callbacks(name: str) -> None:
 
 @functools.cache
 def install() -> None:
+    """Changes the futures' `wait`, `then` and `add_done_callback`, once in a process."""
     original = torch._C.Future.wait
 
     def wait(future: torch._C.Future) -> object:

@@ -77,13 +77,14 @@ class _Inbox:
     """Messages that came from other ranks and weren't received yet, in their order."""
 
     def __init__(self) -> None:
-        self.whole: dict[tuple[int, int], deque[bytes]] = {}
-        self.parts: dict[tuple[int, int], list[bytes]] = {}
+        self.whole: dict[tuple[int, int], deque[bytes]] = {}  # by the sender's rank and the tag
+        self.parts: dict[tuple[int, int], list[bytes]] = {}  # the pieces of unfinished messages, likewise
         self.size = 0
         self.held: list[Message] = []  # answered once there is room
         self.changed = threading.Condition()
 
     def add(self, message: Message) -> None:
+        """Takes one piece of a message. Its sender waits for the reply, which is held back while the inbox is full."""
         source, tag, more = _HEAD.unpack_from(message.data)
         key, data = (source, tag), message.data[_HEAD.size :]
         with self.changed:
@@ -98,6 +99,7 @@ class _Inbox:
             self.changed.notify_all()
 
     def take(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]:
+        """Waits for a whole message with this tag from `rank`, or from any for None. Returns its sender and bytes."""
         end = time.monotonic() + timeout
         with self.changed:
             while not (key := self._first(rank, tag)):
@@ -113,9 +115,10 @@ class _Inbox:
             return key[0], data
 
     def _first(self, rank: int | None, tag: int) -> tuple[int, int] | None:
-        for key, messages in self.whole.items():
-            if messages and key[1] == tag and rank in (None, key[0]):
-                return key
+        """Returns the key of a waiting message that suits this receive."""
+        for (source, its_tag), messages in self.whole.items():
+            if messages and its_tag == tag and rank in (None, source):
+                return source, tag
         return None
 
 
@@ -135,10 +138,14 @@ class MeshLink:
         threading.Thread(target=self._read, name="mycel messages", daemon=True).start()
 
     def _read(self) -> None:
+        """Serves the other ranks' requests, in a thread: questions about the time limit, and pieces of messages."""
         for message in self._messages:
-            if message.is_request and len(message.data) == _QUESTION.size and message._sender in self._members:
-                _reply(message, _STATUS.pack(*self._find_status(*_QUESTION.unpack(message.data))))
-            if not message.is_request or len(message.data) < _HEAD.size:
+            if not message.is_request:
+                continue
+            if len(message.data) == _QUESTION.size and message._sender in self._members:
+                (waited,) = _QUESTION.unpack(message.data)
+                _reply(message, _STATUS.pack(*self._find_status(waited)))
+            if len(message.data) < _HEAD.size:
                 continue
             source = _HEAD.unpack_from(message.data)[0]
             if source < self.size and self._members[source] == message._sender:  # recv_object_list unpickles what it gets
@@ -148,7 +155,7 @@ class MeshLink:
         return Status(self.limit.begun, self._excuse(waited) if self._excuse else 0)
 
     def _ask_ranks(self, waited: float) -> dict[int, Status]:
-        """It ends at the first silent rank."""
+        """Asks each rank how many operations it has begun. It stops at the first silent rank."""
         answers = {self.rank: self._find_status(waited)}
         for rank, member in enumerate(self._members):
             if rank == self.rank:
@@ -174,7 +181,10 @@ class MeshLink:
         return self.limit.run(lambda: self._group._exchange_on_host(sent, received))
 
     def collective(self, collective: Collective, following: Sequence[Collective] = ()) -> bool:
-        """False for all ranks: nothing was received, and they must go on with `all_reduce` or `all_gather`."""
+        """Runs a collective, and begins the `following` ones.
+
+        False for all ranks: nothing was received, and they must go on with `all_reduce` or `all_gather`.
+        """
         return self.is_uniform and self.limit.run(lambda: collective.run(self._group, following))
 
     def try_briefly(self, collective: Collective) -> bool:
@@ -187,6 +197,7 @@ class MeshLink:
             self._mesh.request(self._members[rank], f"{self._topic}/{rank}", head + bytes(piece), timeout=None)
 
     def receive(self, rank: int | None, tag: int, timeout: float) -> tuple[int, bytes]:
+        """Returns the next message's sender and bytes. The ranks' excused time doesn't count against `timeout`."""
         since, left = time.monotonic(), timeout
         while True:
             try:
@@ -199,7 +210,7 @@ class MeshLink:
                 left = max(left, _LOOK_S)
 
     def receive_until(self, rank: int | None, tag: int, ends: threading.Event) -> tuple[int, bytes] | None:
-        """Without a time limit. None: the event or the link's end came first."""
+        """Receives without a time limit. None: the event `ends`, or the link's end, came first."""
         while not ends.is_set() and not self.limit.is_closed:
             with contextlib.suppress(TimedOut):
                 return self._inbox.take(rank, tag, _LOOK_S)
@@ -243,7 +254,10 @@ def _open_group(mesh: Mesh, name: str, size: int, rank: int | None, timeout: flo
 
 
 def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Group:
-    """The store may outlive its ranks, and then has the name of their last group until rank 0 is back."""
+    """Joins the group whose name rank 0 puts into the store.
+
+    The store may outlive its ranks, and then has the name of their last group until rank 0 is back.
+    """
     end, pause = time.monotonic() + timeout, _FIRST_LOOK_S
     # Ranks keep their limit themselves. A group without one has little patience with deciders that it can't reach.
     group_timeout = _GROUP_LIMIT_S if timeout <= _GROUP_LIMIT_S else None
@@ -258,7 +272,8 @@ def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Gro
             return time.monotonic() > end or store.get("group") != name
 
         try:
-            if group := _open_group(mesh, name.decode(), size, rank, group_timeout, is_over):
+            group = _open_group(mesh, name.decode(), size, rank, group_timeout, is_over)
+            if group:
                 return group
         except (mycel.MemberLost, mycel.Refused):  # the last group, as it ends
             if rank == 0:
@@ -278,6 +293,7 @@ def open_link(store: Store, rank: int, size: int, timeout: float, home: str | No
     with contextlib.suppress(mycel.Unsupported):  # the libmycel of 1.0 can't ask
         if not group.exact:
             log.warning("a peer of this group runs mycel 1.0: until it is upgraded, all_reduce loses small floats beside large ones")
+    # Each rank announces what its package can do, since others may have an older one.
     store.set(f"{group.name}-meets-{rank}", "1")
     store.set(f"{group.name}-cuts-{rank}", "1")
     store.check([f"{group.name}-cuts-{rank}"])  # A TCPStore's `set` doesn't wait, but it is served before this.
@@ -302,7 +318,9 @@ def open_rendezvous(url: str, timeout: float = math.inf) -> Group:
     if not -1 <= rank < ranks:
         raise ValueError(f"invalid rank {rank}: {ranks} ranks count from 0 to {ranks - 1}")
     end = time.monotonic() + bounded(timeout)
-    group = _open_group(mycel.connect(), parts.netloc, ranks, None if rank < 0 else rank, None, lambda: time.monotonic() > end)
+    wanted_rank = None if rank < 0 else rank
+    group = _open_group(mycel.connect(), parts.netloc, ranks, wanted_rank, timeout=None,
+                        gives_up=lambda: time.monotonic() > end)
     if not group:
         raise mycel.TimedOut(f"timed out: not all {ranks} ranks of {parts.netloc} came within {timeout:g} s")
     if rank >= 0 and group.rank != rank:

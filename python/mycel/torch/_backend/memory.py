@@ -27,8 +27,10 @@ def bytes_of(tensor: Tensor) -> memoryview:
 
 
 def piece_of(tensor: Tensor | None) -> Piece:
-    """The same as an address and a size. An empty tensor needs any address but 0."""
-    return (0, 0) if tensor is None else (tensor.data_ptr() or 1, tensor.nbytes)
+    """The memory of a contiguous tensor on the processor, as an address and a size."""
+    if tensor is None:
+        return 0, 0
+    return tensor.data_ptr() or 1, tensor.nbytes  # An empty tensor needs any address but 0.
 
 
 def room_for(tensor: Tensor) -> Tensor:
@@ -48,22 +50,25 @@ def flattened(tensor: Tensor) -> Tensor:
 
 
 def write_back(tensor: Tensor, flat: Tensor) -> None:
+    """Copies the result of `flattened` into its tensor, unless it is a view of that."""
     if flat.data_ptr() != tensor.data_ptr():
         untracked(tensor).copy_(flat.view(tensor.shape))
 
 
 def on_cpu(tensor: Tensor) -> Tensor:
+    """Returns the values as a contiguous tensor on the processor, which shares the memory if it can."""
     if tensor.is_cuda:
         return room_for(tensor).copy_(tensor.detach())
     return tensor.detach().cpu().resolve_conj().resolve_neg().contiguous()
 
 
 def is_its_bytes(tensor: Tensor) -> bool:
+    """Tells whether a link can read and write the tensor's values right in its memory."""
     return tensor.device.type == "cpu" and tensor.is_contiguous() and not tensor.is_conj() and not tensor.is_neg()
 
 
 def overlap(a: Tensor, b: Tensor) -> bool:
-    """Of contiguous tensors."""
+    """Tells whether two contiguous tensors share any memory."""
     return bool(a.data_ptr() < b.data_ptr() + b.nbytes and b.data_ptr() < a.data_ptr() + a.nbytes)
 
 
@@ -72,6 +77,7 @@ def storage_of(tensor: Tensor) -> int:
 
 
 def tensor_from(data: bytes | memoryview, like: Tensor) -> Tensor:
+    """Copies bytes into a new tensor on the processor, with the shape and type of `like`."""
     out = torch.empty(like.shape, dtype=like.dtype, device="cpu")
     view = bytes_of(out)
     if len(data) != len(view):

@@ -44,6 +44,7 @@ _last_attached: Position = ()
 
 
 def next_position() -> Position:
+    """Returns a new position, within the callback that this thread is running, if any."""
     return (*_thread.callback, next(_numbers))
 
 
@@ -65,14 +66,17 @@ def attach(callback: Callable[[Argument], Result]) -> Callable[[Argument], Resul
 
 
 def serve_until(is_done: Callable[[], bool]) -> None:
-    """Call it before any wait, since a callback in a group's thread would wait for itself."""
+    """Runs queued calls until `is_done`, if the caller is a callback in a group's thread.
+
+    Call it before any wait, since such a callback would wait for itself.
+    """
     while _thread.queue and _thread.callback and not is_done():
         if not _thread.queue.run_next(before=(*_thread.callback, math.inf, math.inf)):  # 2
             return
 
 
 def complete_in_turn(position: Position, complete: Callable[[], None]) -> None:
-    """`complete` tells the waiters of the call at `position`, which has just ended."""
+    """Calls `complete`, which tells the waiters of the ended call at `position`, now or when invariant 3 allows."""
     if _thread.queue and position < _thread.callback:
         _thread.queue.add(complete, (*_thread.callback, math.inf, next(_numbers)))  # 3
     else:
@@ -88,7 +92,10 @@ class _Call(Generic[Early]):
 
 
 class CallQueue(Generic[Early]):
-    """It has no lock, since a signal's handler may wait for a collective at any point of the script."""
+    """One group's calls that haven't run yet.
+
+    It has no lock, since a signal's handler may wait for a collective at any point of the script.
+    """
 
     def __init__(self, workers: Workers) -> None:
         self._workers = workers
@@ -105,7 +112,7 @@ class CallQueue(Generic[Early]):
         return not self._added and not self._is_serving
 
     def add(self, run: Callable[[], None], position: Position, early: Early | None = None) -> None:
-        """`run` must raise nothing."""
+        """Queues a call for the group's thread. `run` must raise nothing."""
         if _thread.queue is self:
             self._added.append(_Call(position, run, None, None))
             return
@@ -126,7 +133,7 @@ class CallQueue(Generic[Early]):
             bisect.insort(self._sorted, self._added.popleft(), lo=self._begun, key=lambda call: call.position)  # 1
 
     def run_next(self, before: Position) -> bool:
-        """False: no call stands before that position."""
+        """Runs the first queued call. False: no call stands before that position."""
         self._sort_added()
         if not self._sorted or (not self._begun and self._sorted[0].position > before):
             return False

@@ -17,6 +17,7 @@ from . import versions
 
 
 def _prefetch(call: Call, given: Given) -> object:
+    """Runs FSDP2's prefetch, as an asynchronous one if it is for a backward pass on a GPU with our backend."""
     layer = given.get("target_fsdp_param_group")
     if layer is None or given.get("pass_type") != "backward" or layer.device.type != "cuda":
         return call()
@@ -32,6 +33,7 @@ def _prefetch(call: Call, given: Given) -> object:
 
 
 def _change_fsdp(module: ModuleType) -> None:
+    """Routes FSDP2's prefetches through `_prefetch`, if this PyTorch has the private method for them."""
     layers = getattr(module, "FSDPParamGroup", None)
     if layers is None or not hasattr(layers, "_prefetch_unshard"):
         return

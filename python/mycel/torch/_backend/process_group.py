@@ -52,6 +52,7 @@ class Work(dist.Work):  # type: ignore[misc, unused-ignore]
         self._exported: Future[Any] | None = None
 
     def run(self, call: Callable[[], None]) -> None:
+        """Runs the operation in the calling thread, and completes the work with its result or its error."""
         try:
             with torch.no_grad(), self.streams.entered():
                 self.streams.run(call)
@@ -86,7 +87,7 @@ class Work(dist.Work):  # type: ignore[misc, unused-ignore]
         return True
 
     def synchronize(self) -> None:
-        """Later work on the caller's stream must see the result, and no stream can wait for a thread."""
+        """Blocks the caller: later work on its stream must see the result, and no stream can wait for a thread."""
         self.wait()
 
     block_current_stream = synchronize
@@ -137,7 +138,8 @@ class ProcessGroup(versions.Backend):
         self._workers = Workers(link.cancel)
         self._queue: order.CallQueue[sums.DirectSum] = order.CallQueue(self._workers)
         self._order = threading.RLock()  # of callers; the collectives' thread waits for it only in callbacks
-        self._tried: tuple[Collective, Callable[[], Work]] | None = None  # by its caller, and the way to queue it
+        # The small sum that its caller's thread is trying itself, and the function that queues it instead.
+        self._tried: tuple[Collective, Callable[[], Work]] | None = None
         # `done` and `awaited` of the last receive, by rank and tag
         self._received: dict[tuple[int | None, int], tuple[threading.Event, threading.Event]] = {}
         self._coalesced: list[Work] | None = None  # since start_coalescing
@@ -175,6 +177,7 @@ class ProcessGroup(versions.Backend):
 
     def _start(self, result: Tensors, call: Callable[[], None], inputs: Tensors = (),
                direct: sums.DirectSum | None = None) -> Work:
+        """Queues `call` for the group's thread, and returns its work. With `direct`, it may begin before its turn."""
         with self._order:
             self._queue_tried()
             work = self._make_work(result, inputs)
@@ -184,14 +187,19 @@ class ProcessGroup(versions.Backend):
         return work
 
     def _queue_tried(self) -> None:
-        """A signal's handler may run, or raise, between a try and its queueing. A begun collective stays the first."""
+        """Queues a sum that its caller has begun and not finished, so that it stays the first collective.
+
+        A signal's handler may run, or raise, between a try and its queueing.
+        """
         with self._order:
             tried, self._tried = self._tried, None
-            if tried and tried[0].has_begun and not tried[0].done:
-                tried[1]()
+            if tried:
+                collective, queue = tried
+                if collective.has_begun and not collective.done:
+                    queue()
 
     def start_coalescing(self) -> None:
-        """The calls until `end_coalescing` begin at once, since none of them blocks its caller."""
+        """Collects the works until `end_coalescing`. Their calls begin at once, since none blocks its caller."""
         self._coalesced = []
 
     def end_coalescing(self) -> Work:
@@ -206,7 +214,7 @@ class ProcessGroup(versions.Backend):
 
     def split(self, store: dist.Store, ranks: list[int],
               opts: torch._C._distributed_c10d.Backend.Options) -> ProcessGroup | None:
-        """`ranks` are this group's numbers of the new one's ranks."""
+        """Makes a subgroup of `ranks`, which are numbered as in this group. None: this rank isn't among them."""
         if self.rank() not in ranks:
             return None
         # Only the members agree on a count, since PyTorch doesn't ask the other ranks equally often.
@@ -243,6 +251,7 @@ class ProcessGroup(versions.Backend):
         return following
 
     def allreduce(self, tensors: list[Tensor], opts: Any) -> Work:
+        """Reduces the tensors in place. A small blocking sum on the processor may end in the caller's own thread."""
         op = opts.reduceOp
         # They keep their memory, also if the caller assigns to `data`. A sparse result needs other memory.
         held = [t if t.is_sparse else t.detach() for t in tensors]
@@ -272,7 +281,9 @@ class ProcessGroup(versions.Backend):
             self._tried = direct.prepare(), queue
             has_ended = self._link.try_briefly(direct.prepare())
             self._tried = None
-            return JoinedWork([], tensors) if has_ended else queue()
+            if has_ended:
+                return JoinedWork([], tensors)
+            return queue()
 
     def allreduce_coalesced(self, tensors: list[Tensor], opts: Any) -> Work:
         return self.allreduce(tensors, opts)
@@ -385,7 +396,7 @@ class ProcessGroup(versions.Backend):
         return self._start_barrier(_limit_of(opts))
 
     def monitored_barrier(self, opts: dist.BarrierOptions | None = None, _wait_all_ranks: bool = False) -> None:
-        """As with Gloo, rank 0 keeps this barrier's limit, and the others wait for at least the group's."""
+        """Waits in a barrier. As with Gloo, rank 0 keeps its limit, and the others wait for at least the group's."""
         limit = _limit_of(opts)
         if limit and self.rank() != 0:
             limit = max(limit, self._link.limit.seconds)
@@ -394,6 +405,7 @@ class ProcessGroup(versions.Backend):
     # ---- from one rank to another ----
 
     def send(self, tensors: list[Tensor], rank: int, tag: int) -> Work:
+        """Sends copies of the tensors. Each receiving rank has a thread, so that a slow one holds up no other."""
         copies = [on_cpu(t).clone() for t in tensors]
         work = self._make_work(tensors)
 
@@ -411,6 +423,7 @@ class ProcessGroup(versions.Backend):
         return self._receive(tensors, None, tag)
 
     def _receive(self, tensors: list[Tensor], rank: int | None, tag: int) -> Work:
+        """Receives from `rank`, or from any for None, in a new thread. The time limit counts from the first wait."""
         work = self._make_work(tensors)
         awaited = work.awaited = threading.Event()
         before = self._received.get((rank, tag))

@@ -44,7 +44,9 @@ COLLECTIVES = {  # The group's other collectives pass their calls on to these me
     "all_to_all": ("alltoall", "all_to_all_single"),
     "gather": ("gather", "gather_single"),
     "barrier": ("_start_barrier",),
-    **{name: (name,) for name in ("reduce", "broadcast", "scatter")},
+    "reduce": ("reduce",),
+    "broadcast": ("broadcast",),
+    "scatter": ("scatter",),
 }
 
 _stores: list[dist.Store] = []  # torch keeps only their C++ halves
@@ -53,24 +55,31 @@ _meetings = itertools.count()
 
 @functools.cache
 def _report_error(code: int) -> None:
-    """The command explains a failure by it. On its way through PyTorch's C++, an error loses its class."""
+    """Tells the command an error's code, once, since an error loses its class on its way through PyTorch's C++."""
     with contextlib.suppress(OSError):  # the job has ended
         _rank.ask("collective_failed", code=code)
 
 
 @functools.cache
 def _hold_echo() -> None:
-    """If another rank has failed, the command ends this one meanwhile."""
+    """Delays the first error that may only echo another rank's failure.
+
+    If another rank has failed, the command ends this one meanwhile.
+    """
     with _halt.waiting():
         time.sleep(ECHO_SECONDS)
 
 
 class _QuietLink:
+    """A proxy for a link. Each call counts as a wait for a halt, reports its error, and holds an echo back."""
+
     def __init__(self, link: Link) -> None:
         self._link = link
 
     def __getattr__(self, name: str) -> object:
         found = getattr(self._link, name)
+        if not callable(found):
+            return found
 
         def call(*arguments: object, **named: object) -> object:
             try:
@@ -83,7 +92,7 @@ class _QuietLink:
                 if isinstance(error, ECHOES) and getattr(error, "is_echo", True):
                     _hold_echo()
                 raise
-        return call if callable(found) else found
+        return call
 
 
 def _size_of(tensors: object) -> int:
@@ -95,7 +104,10 @@ def _size_of(tensors: object) -> int:
 
 
 class RankGroup(ProcessGroup):
-    """Making one waits for its other ranks. `maker` names PyTorch's function, for the notice of a long wait."""
+    """A process group of a job, which also keeps the hosts' files in step.
+
+    Making one waits for its other ranks. `maker` names PyTorch's function, for the notice of a long wait.
+    """
 
     def __init__(self, store: dist.Store, rank: int, timeout: timedelta, calls: Calls, maker: str,
                  is_nccl: bool) -> None:
@@ -131,7 +143,10 @@ class RankGroup(ProcessGroup):
         return self._start([], call, torch.empty(0, device=gpu))  # so that the GPU's synchronize covers it
 
     def _enter_barrier(self) -> Callable[[], object]:
-        """No rank has the maximum of the rounds before all have entered."""
+        """Spreads this host's --output, and returns a barrier that also finds the ranks' latest round of that.
+
+        It is an all-reduce, since no rank has the maximum before all have entered.
+        """
         latest = array("q", [_rank.publish()])
 
         def operation() -> None:
@@ -141,7 +156,10 @@ class RankGroup(ProcessGroup):
         return operation
 
     def broadcast(self, tensors: list[torch.Tensor], opts: dist.BroadcastOptions) -> Work:
-        """Objects and texts travel as bytes. Frameworks broadcast a path that they have made, and use no barrier."""
+        """Spreads the root's --output before a broadcast of bytes.
+
+        Objects and texts travel as bytes. Frameworks broadcast a path that they have made, and use no barrier.
+        """
         if tensors[0].dtype == torch.uint8 and opts.rootRank == self._link.rank:
             _rank.publish()
         return super().broadcast(tensors, opts)
@@ -157,6 +175,7 @@ class RankGroup(ProcessGroup):
 
 
 def _watched(name: str, method: Callable[..., Work]) -> Callable[..., Work]:
+    """Wraps a collective's method, so that it obeys a halt, passes a fence, and counts in the rank's reports."""
     @functools.wraps(method)
     def collective(group: RankGroup, tensors: object, *arguments: object, **named: object) -> Work:
         _halt.stand_if_asked()
@@ -174,13 +193,14 @@ for _name, _methods in COLLECTIVES.items():
 
 
 def _make(given: torch._C._distributed_c10d._DistributedBackendOptions, is_nccl: bool) -> object:
+    """Makes a group's backend for PyTorch. `_make_group` passes `is_nccl` in the place of the backend's options."""
     calls = Calls(given.group_id, list(given.global_ranks_in_group or range(given.group_size)))
     maker = "new_group" if given.global_ranks_in_group else "init_process_group"
     return versions.adapt(RankGroup(given.store, given.group_rank, given.timeout, calls, maker, is_nccl))
 
 
 def _is_about_another_group(record: logging.LogRecord) -> bool:
-    """The command reports a long wait once for all ranks, and names the late one."""
+    """Filters the job's groups out of the log, since the command reports a long wait once for all ranks."""
     return not any(str(argument).startswith(FAMILY) for argument in record.args or ())
 
 
@@ -191,7 +211,10 @@ if torch.backends.cuda.is_built():  # Asking for a GPU would start the driver, w
 
 
 def _make_group(call: Call, given: Given) -> object:
-    """Libraries choose their tensors' device by get_backend(), so the group keeps the name that the script gave."""
+    """Makes a process group with our backend, whichever the script has named.
+
+    Libraries choose their tensors' device by get_backend(), so the group keeps the name that the script gave.
+    """
     named = str(given["backend"])
     if named == "fake":
         return call()
@@ -199,14 +222,19 @@ def _make_group(call: Call, given: Given) -> object:
     given.update({"backend": BACKEND, versions.OPTIONS_PARAMETER: as_nccl.is_named(named)})
     group, store = call()
     if store is not None:
-        shown = "gloo" if named == "nccl" and not torch.cuda.is_available() else named
+        shown = named
+        if named == "nccl" and not torch.cuda.is_available():
+            shown = "gloo"
         dist.distributed_c10d._world.pg_map[group] = shown, store
         dist.distributed_c10d._world.pg_backend_config[group] = str(dist.BackendConfig(shown))
     return group, store
 
 
 def _join_batch(call: Call, given: Given) -> object:
-    """NCCL returns one Work for all messages of a batch, so a script may wait for only one of ours."""
+    """Makes each Work of a batch_isend_irecv stand for the whole batch, if the script has named NCCL.
+
+    NCCL returns one Work for all messages of a batch, so a script may wait for only one of ours.
+    """
     messages = given["p2p_op_list"]
     if not messages or not messages[0].tensor.is_cuda:
         return call()
@@ -223,14 +251,19 @@ def _join_batch(call: Call, given: Given) -> object:
 
 
 def _skip_debug_wrapper(_call: Call, given: Given) -> object:
-    """TORCH_DISTRIBUTED_DEBUG=DETAIL compares the ranks' calls over Gloo, which reaches no other host. The mesh always
-    compares them."""
+    """Returns the group without PyTorch's wrapper for debugging.
+
+    TORCH_DISTRIBUTED_DEBUG=DETAIL compares the ranks' calls over Gloo, which reaches no other host. The mesh always
+    compares them.
+    """
     return given["wrapped_pg"]
 
 
 class _JobStore(AskingStore):
+    """The store of a job's ranks, whose keys the command has."""
+
     def append(self, key: str, value: str | bytes) -> None:
-        """PyTorch's fallback by compare_set loses one of two equal values."""
+        """Appends in one request. PyTorch's fallback by compare_set loses one of two equal values."""
         self._ask("append", key=key, value=_text(value))
 
     def _request(self, question: dict[str, Any], seconds: float | None) -> object:
@@ -242,7 +275,7 @@ class _JobStore(AskingStore):
 
 
 def _meet(call: Call, given: Given) -> object:
-    """The rendezvous, whichever address or file the script names."""
+    """Stands in for PyTorch's rendezvous, whichever address or file the script names, and gives it the job's store."""
     rank, size = given["rank"], given["world_size"]
     if size == 1 and _rank.SIZE > 1:
         return call()

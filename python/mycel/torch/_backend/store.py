@@ -70,10 +70,11 @@ class AskingStore(dist.Store):  # type: ignore[misc, unused-ignore]
 
     def _ask(self, do: str, timeout: timedelta | None = None, **fields: Any) -> Any:
         limit = timeout or self._timeout
-        return self._request({"do": do, **fields}, limit.total_seconds() if limit <= _LONGEST else None)
+        seconds = limit.total_seconds() if limit <= _LONGEST else None
+        return self._request({"do": do, **fields}, seconds)
 
     def clone(self) -> AskingStore:
-        """For split_group. Any thread may use this one."""
+        """Returns this same store for split_group, since any thread may use it."""
         return self
 
     def set(self, key: str, value: str | bytes) -> None:
@@ -127,17 +128,23 @@ class MeshStore(AskingStore):
 
 
 def _text(value: str | bytes) -> str:
-    return b64encode(value.encode() if isinstance(value, str) else value).decode()
+    """Encodes a value for JSON."""
+    if isinstance(value, str):
+        value = value.encode()
+    return b64encode(value).decode()
 
 
 def rendezvous(url: str, timeout: timedelta = _WAIT, **_: Any) -> Iterator[tuple[dist.Store, int, int]]:
     """Handler of mycel://NAME?ranks=N for torch.distributed."""
-    if before := _opened.pop(urlparse(url).netloc, None):  # after destroy_process_group, which tells no store
+    before = _opened.pop(urlparse(url).netloc, None)
+    if before:  # after destroy_process_group, which tells no store
         before.close()
     group = open_rendezvous(url, timeout.total_seconds())
     mesh, rank, ranks = group.mesh, group.rank, group.size
     topic = f"torch/{group.name}/store"
-    keys = _Keys(mesh, topic, {member.key for member in group.members}) if rank == 0 else None
+    keys = None
+    if rank == 0:
+        keys = _Keys(mesh, topic, {member.key for member in group.members})
     owner = group.all_gather(mesh.members()[0].key)[0]
     store = MeshStore(mesh, owner, topic, keys, group)
     _opened[group.name] = store

@@ -37,7 +37,10 @@ class SideStreams:
         return all(event.query() for event in self._events)
 
     def is_caller_computing(self) -> bool:
-        """Any thread. FSDP calls from streams of its own, and computes on the default ones."""
+        """Tells whether the GPUs still have work of the script's. Any thread.
+
+        It also looks at the default streams, since FSDP calls from streams of its own, and computes on those.
+        """
         streams = [*self._callers, *map(torch.cuda.default_stream, self.devices)]
         return not all(stream.query() for stream in streams)
 

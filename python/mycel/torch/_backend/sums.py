@@ -40,7 +40,9 @@ _FLOATS = {getattr(torch, name): TYPES[kind] for name, kind in KINDS.items() if 
 def _form_of(tensor: Tensor, op: ReduceOp) -> tuple[int, int] | None:
     """The type and op of a `Collective`; None if it takes no such reduction."""
     name = _OPS.get(getattr(op, "op", op))
-    return (_FLOATS[tensor.dtype], OPERATIONS[name]) if tensor.dtype in _FLOATS and name in ("sum", "mean") else None
+    if tensor.dtype not in _FLOATS or name not in ("sum", "mean"):
+        return None
+    return _FLOATS[tensor.dtype], OPERATIONS[name]
 
 
 def _addends(tensors: Sequence[Tensor], op: ReduceOp) -> tuple[list[Tensor], ReduceOp]:
@@ -55,11 +57,12 @@ def _addends(tensors: Sequence[Tensor], op: ReduceOp) -> tuple[list[Tensor], Red
 
 def _total_of(link: Link, own: Tensor, op: ReduceOp) -> Tensor:
     """The reduction of all ranks' tensors, which may be written to `own`."""
-    kind = op.op if hasattr(op, "op") else op
+    kind = getattr(op, "op", op)  # `op` is a kind such as ReduceOp.SUM, or an object that holds one.
     if own.is_complex() and kind in (ReduceOp.SUM, ReduceOp.AVG):
         return torch.view_as_complex(_total_of(link, torch.view_as_real(own), op))
-    if kind in _OPS and (own.dtype in _SUMMED or own.dtype in _SMALL and kind != ReduceOp.AVG):
-        out = own.to(torch.int32) if own.dtype in _SMALL else own
+    is_widened = own.dtype in _SMALL and kind != ReduceOp.AVG
+    if kind in _OPS and (own.dtype in _SUMMED or is_widened):
+        out = own.to(torch.int32) if is_widened else own
         link.all_reduce(bytes_of(out), str(out.dtype).removeprefix("torch."), _OPS[kind])
         return out.to(own.dtype)
     given = [memory.tensor_from(data, own) for data in link.all_gather(bytes_of(own))]
@@ -72,13 +75,16 @@ def _total_of(link: Link, own: Tensor, op: ReduceOp) -> Tensor:
 
 
 def _assign(target: Tensor, source: Tensor) -> None:
-    """PyTorch copies nothing onto itself."""
+    """Writes a result to its tensor. That costs nothing if both are the same memory."""
     memory.untracked(target).copy_(source)
 
 
 def _slices_of(link: Link, flat: Tensor, op: ReduceOp, parts: int = 1) -> list[slice]:
-    copies = link.size if getattr(op, "op", op) in _FOLDS else 1
-    return agreed_slices(link, len(flat), flat.element_size() * parts * copies)
+    """Cuts a reduction into slices of bounded memory. A slice is taken from `parts` such tensors at once."""
+    width = flat.element_size() * parts
+    if getattr(op, "op", op) in _FOLDS:  # A fold holds a copy from each rank.
+        width *= link.size
+    return agreed_slices(link, len(flat), width)
 
 
 def _check_dense(tensor: Tensor) -> None:
@@ -96,6 +102,7 @@ class DirectSum:
         self._collective: Collective | None = None
 
     def prepare(self) -> Collective:
+        """Returns the collective. The first call makes it, and copies a GPU's tensor to the processor."""
         if self._collective is None:
             if self.tensor.is_cuda:
                 self._own = on_cpu(self.tensor)
@@ -103,7 +110,7 @@ class DirectSum:
         return self._collective
 
     def prepare_early(self) -> Collective | None:
-        """None: its GPU is still computing it, for which the running collective must not wait."""
+        """Prepares it before its turn. None: its GPU is still computing, and the running collective mustn't wait."""
         if self._collective is None and self.streams and self.tensor.is_cuda:
             if not self.streams.has_inputs():
                 return None
@@ -112,6 +119,7 @@ class DirectSum:
         return self.prepare()
 
     def run(self, link: Link, find_following: Callable[[Tensor], list[Collective]]) -> None:
+        """Runs the sum in its turn, and begins those that `find_following` returns."""
         if not link.collective(self.prepare(), find_following(self.tensor)):
             all_reduce(link, self._own, self._op)
         if self.tensor.is_cuda:
@@ -119,7 +127,7 @@ class DirectSum:
 
 
 def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> DirectSum | None:
-    """None: the all-reduce can't be one collective."""
+    """Returns the all-reduce as one collective, or None if the op or the tensor's type, size or layout forbids it."""
     form = _form_of(tensor, op)
     if not form or tensor.layout != torch.strided or not 0 < tensor.nbytes <= memory.SLICE_BYTES:
         return None
@@ -129,6 +137,7 @@ def direct_all_reduce(tensor: Tensor, op: ReduceOp) -> DirectSum | None:
 
 
 def all_reduce(link: Link, tensor: Tensor, op: ReduceOp) -> None:
+    """Reduces any tensor in place, slice by slice."""
     if tensor.is_sparse:
         _all_reduce_sparse(link, tensor, op)
         return
@@ -158,27 +167,32 @@ def _all_reduce_sparse(link: Link, tensor: Tensor, op: ReduceOp) -> None:
 def reduce(link: Link, tensor: Tensor, op: ReduceOp, root: int) -> None:
     _check_dense(tensor)
     flat = flattened(tensor)
-    _reduce_into(link, flat if link.rank == root else None, flat, op, root)
+    _reduce_into(link, flat, flat, op, root)
     if link.rank == root:
         write_back(tensor, flat)
 
 
-def _reduce_into(link: Link, output: Tensor | None, source: Tensor, op: ReduceOp, root: int) -> None:
+def _reduce_into(link: Link, output: Tensor, source: Tensor, op: ReduceOp, root: int) -> None:
+    """Reduces the ranks' flat sources into the root's output. The other ranks' outputs stay as they are."""
+    is_root = link.rank == root
     for part in _slices_of(link, source, op):
         (own,), left = _addends([source[part]], op)
         form, total = _form_of(own, left), torch.empty_like(own)
-        taken = (0, own.nbytes) if output is None else piece_of(total)
+        taken = piece_of(total) if is_root else (0, own.nbytes)
         if not form or not link.collective(Collective(Kind.REDUCE, [piece_of(own)], [taken], form, root)):
             total = _total_of(link, total.copy_(own), left)
-        if output is not None:
+        if is_root:
             _assign(output[part], total)
 
 
 def _scatter_slice(link: Link, output: Tensor, sources: Sequence[Tensor], op: ReduceOp) -> None:
+    """Runs one slice of a reduce-scatter. If the link declines it, an all-reduce of all parts takes its place."""
     own, left = _addends(sources, op)
     form, sizes = _form_of(own[0], left), [len(part) for part in own]
-    is_place = output.is_cpu and output.dtype == own[0].dtype
-    total = output if is_place else torch.empty_like(own[link.rank], pin_memory=output.is_cuda)
+    if output.is_cpu and output.dtype == own[0].dtype:
+        total = output
+    else:
+        total = torch.empty_like(own[link.rank], pin_memory=output.is_cuda)
     if not form or not link.collective(Collective(Kind.REDUCE_SCATTER, [*map(piece_of, own)], [piece_of(total)], form)):
         total = _total_of(link, torch.cat(own), left).split(sizes)[link.rank]
     _assign(output, total)
@@ -190,12 +204,16 @@ def reduce_scatter(link: Link, output: Tensor, sources: Sequence[Tensor], op: Re
         raise ValueError(f"reduce_scatter needs a part for each of {link.size} ranks, and an output of its part's size")
     parts, flat = [flattened(source) for source in sources], flattened(output)
     is_even = all(len(part) == len(flat) for part in parts)
-    if any(memory.overlap(part, flat) and not (is_even and part.data_ptr() == flat.data_ptr()) for part in parts):
-        flat = torch.empty_like(flat)
+    for part in parts:
+        if memory.overlap(part, flat):
+            is_in_place = is_even and part.data_ptr() == flat.data_ptr()
+            if not is_in_place:  # The result would overwrite addends that are still needed.
+                flat = torch.empty_like(flat)
+                break
     if is_even or not link.is_uniform:
         for cut in _slices_of(link, parts[link.rank], op, link.size):
             _scatter_slice(link, flat[cut], [part[cut] for part in parts], op)
     else:
         for rank, part in enumerate(parts):
-            _reduce_into(link, flat if rank == link.rank else None, part, op, rank)
+            _reduce_into(link, flat, part, op, rank)
     write_back(output, flat)

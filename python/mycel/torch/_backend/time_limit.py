@@ -27,13 +27,13 @@ Result = TypeVar("Result")
 
 
 class MemberLost(mycel.MemberLost, RuntimeError):
-    """Scripts for Gloo and NCCL catch a RuntimeError."""
+    """A rank is lost or late. It is also a RuntimeError, which scripts for Gloo and NCCL catch."""
 
     is_echo = True  # Another rank has ended the group, and knows why.
 
 
 class TimedOut(mycel.TimedOut, RuntimeError):
-    """The same for a message that hasn't come."""
+    """A rank or a message hasn't come in time. It is a RuntimeError for the same reason."""
 
 
 class Status(NamedTuple):
@@ -49,7 +49,10 @@ def bounded(seconds: float) -> float:
 
 
 class TimeLimit:
-    """`ask` gets the seconds of a wait, and returns the ranks' answers. `cancel` ends the running operation."""
+    """One link's limit, which a thread watches.
+
+    `ask` gets the seconds of a wait, and returns the ranks' answers. `cancel` ends the running operation.
+    """
 
     def __init__(self, seconds: float, ask: Callable[[float], dict[int, Status]], cancel: Callable[[], None]) -> None:
         self.seconds = seconds
@@ -74,7 +77,10 @@ class TimeLimit:
             self._special_seconds = None
 
     def run(self, operation: Callable[[], Result]) -> Result:
-        """One thread at a time. An operation that returns False was declined, and the one in its place counts."""
+        """Runs an operation under the limit.
+
+        One thread at a time. An operation that returns False was declined, and the one in its place counts.
+        """
         self.begun += 1
         self._since = time.monotonic()
         try:
@@ -108,14 +114,16 @@ class TimeLimit:
                 self._cancel()
 
     def _are_all_in_time(self, since: float, limit: float) -> bool:
-        """If not, and the late ones have no excuse, it notes the failure."""
+        """Tells whether all ranks have begun this operation. If the late ones have no excuse, it notes the failure."""
         number, waited = self.begun, time.monotonic() - since
         answers = self._ask(waited)
         late = [str(rank) for rank, status in answers.items() if status.begun < number]
         excused = max(status.excused_seconds for status in answers.values())
         still_waits = self._since == since
         if late and still_waits and waited - excused >= limit:
-            names = ", ".join(late[:MAX_NAMED]) + (" and more" if len(late) > MAX_NAMED else "")
+            names = ", ".join(late[:MAX_NAMED])
+            if len(late) > MAX_NAMED:
+                names += " and more"
             self._failure = (f"timed out: a program was late, since rank {names} of this process group didn't call "
                              f"within the timeout of {limit:g} s")
         return not late

@@ -112,13 +112,13 @@ def export_future(future: Future[Any]) -> Future[Any]:
 
 
 def note_asked(work: Work) -> None:
-    """Call it in `get_future`, by which `_forward_to_work` finds the Python Work behind one of C++."""
+    """Tells `_find_work` which Python Work stands behind one of C++. Call it in `get_future`."""
     if hasattr(_asked, "work"):
         _asked.work = work
 
 
 def _find_work(holder: dist.Work) -> Work | None:
-    """None: another backend has made it."""
+    """Returns our Work behind one that C++ has wrapped. None: another backend has made it."""
     _asked.work = None
     with contextlib.suppress(RuntimeError):  # Some works have no future.
         holder.get_future()
@@ -126,7 +126,7 @@ def _find_work(holder: dist.Work) -> Work | None:
 
 
 def _forward_to_work(name: str) -> None:
-    """Without this, `is_completed` would stay false for ever."""
+    """Passes a method of C++'s Work on to ours. Without this, `is_completed` would stay false for ever."""
     original = getattr(dist.Work, name)
 
     def forward(holder: dist.Work) -> object:
@@ -137,7 +137,7 @@ def _forward_to_work(name: str) -> None:
 
 
 def _give_ddp_native_works() -> None:
-    """DDP's `join` hands a Work back to C++, which reads its result."""
+    """Converts the Work that DDP's `join` hands back to C++, which reads its result."""
     original = dist.Reducer._set_forward_pass_work_handle
 
     def set_handle(reducer: dist.Reducer, work: dist.Work, has_static_size: bool) -> None:
@@ -168,6 +168,7 @@ if not HAS_COMPLETE_BINDINGS and HAS_PYTHON_BACKENDS:
 # ---- modules that the script may import later ----
 
 def change_module(name: str, change: Callable[[ModuleType], None]) -> None:
+    """Changes a module now, or when it is imported."""
     if name in sys.modules:
         change(sys.modules[name])
     else:
@@ -175,13 +176,16 @@ def change_module(name: str, change: Callable[[ModuleType], None]) -> None:
 
 
 def _hide_from_compiler(rules: ModuleType) -> None:
-    """torch.compile would trace the backend's locks and counters, with warnings, where a compiled function calls it."""
+    """Keeps torch.compile out of this package, whose locks and counters it would trace, with warnings."""
     if hasattr(rules, "add"):
         rules.add(__package__)
 
 
 def _change_pipelines(stages: ModuleType) -> None:
-    """Stages greet each other with an int64, which they receive in a float32. NCCL doesn't compare sizes."""
+    """Makes a pipeline's stages send their first message as a float.
+
+    Stages greet each other with an int64, which they receive in a float32. NCCL doesn't compare sizes.
+    """
     def greet_in_floats(call: Call, _given: Given) -> object:
         messages = call()
         for message in messages:
@@ -218,6 +222,7 @@ class Backend(_native.Backend if HAS_PYTHON_BACKENDS else object):  # type: igno
 
 
 def _forward_gather_single() -> None:
+    """Passes a group's `gather_single` on to our backend, which C++ doesn't."""
     original = dist.ProcessGroup.gather_single
 
     def gather(group: dist.ProcessGroup, output: Tensor, source: Tensor, opts: dist.GatherOptions) -> dist.Work:
@@ -230,6 +235,7 @@ def _forward_gather_single() -> None:
 
 
 def _keep_outsiders_from_splitting() -> None:
+    """Answers `split_group` for ranks outside of the new group, since C++ would crash on our backend's None."""
     original = dist.ProcessGroup.split_group
 
     def split(group: dist.ProcessGroup, ranks: list[int], *more: object, **named: object) -> dist.ProcessGroup | None:
@@ -268,7 +274,7 @@ _WITH_SHORT_FORMS = ("allreduce", "allgather", "broadcast", "reduce_scatter", "b
 
 
 def _unwrap(argument: object) -> object:
-    """PyTorch's dispatcher would do this. A tensor that wraps another has no memory for a link to read."""
+    """Returns an argument with plain tensors, as PyTorch's dispatcher would. A wrapper has no memory to read."""
     if isinstance(argument, list | tuple):
         return [_unwrap(item) for item in argument]
     if not isinstance(argument, Tensor) or not torch._C._dispatch_keys(argument).has(torch._C.DispatchKey.Python):
@@ -292,6 +298,7 @@ class _Group(dist.ProcessGroup):  # type: ignore[misc, unused-ignore]
         self.rank, self.size = functools.partial(int, backend.rank()), functools.partial(int, backend.size())
 
     def _run(self, name: str, *arguments: object, **named: object) -> dist.Work:
+        """Calls the backend's collective `name`, with default options if the caller has given none."""
         given, options = list(arguments), getattr(_native, _OPTIONS[name])
         if "opts" in named:
             given.append(named.pop("opts"))
@@ -352,7 +359,7 @@ class _Group(dist.ProcessGroup):  # type: ignore[misc, unused-ignore]
 
 
 def _is_called_by_c10d() -> bool:
-    """The functions of distributed_c10d.py call `_run` directly. Any other caller may be C++."""
+    """Tells whether a function of distributed_c10d.py has called `_run`. Any other caller may be C++."""
     caller = sys._getframe(1).f_back
     return caller is not None and caller.f_globals is vars(c10d)
 
@@ -384,7 +391,10 @@ def _set_timeout(call: Call, given: Given) -> None:
 
 
 def _split_group(call: Call, given: Given) -> object:
-    """Only the parent's ranks call it, so the new group's name derives from the parent's."""
+    """Stands in for split_group before 2.14.
+
+    Only the parent's ranks call it, so the new group's name derives from the parent's.
+    """
     parent = given["parent_pg"] or dist.group.WORLD
     if not isinstance(parent, _Group) or not given["split_ranks"]:
         return call()

@@ -22,7 +22,7 @@ SAMPLE_SECONDS, REPORT_SECONDS = 0.05, 2
 
 @dataclasses.dataclass
 class _Call:
-    """It holds no tensor: a daemon thread that frees one while Python ends aborts it."""
+    """An open collective. It holds no tensor: a daemon thread that frees one while Python ends aborts it."""
 
     number: int
     name: str
@@ -35,7 +35,8 @@ class Calls:
     """One process group's collectives in this rank. `ranks` has the global numbers of the group's ranks."""
 
     def __init__(self, name: str, ranks: list[int]) -> None:
-        self.name, self.ranks, self.count, self.tensor_bytes = name, ranks, 0, 0
+        self.name, self.ranks = name, ranks
+        self.count = self.tensor_bytes = 0
         self._open: collections.deque[_Call] = collections.deque()
         self._lock = threading.Lock()
         if not _groups:
@@ -43,19 +44,21 @@ class Calls:
         _groups[name] = self
 
     def add(self, name: str, done: threading.Event, streams: SideStreams) -> None:
-        self.oldest()
+        """Notes a collective that the script has called. `done` is set at its end."""
+        self.oldest()  # forgets the ended ones
         with self._lock:
             self.count += 1
             self._open.append(_Call(self.count, name, done, streams))
 
     def oldest(self) -> _Call | None:
+        """Forgets the ended collectives, and returns the oldest open one."""
         with self._lock:
             while self._open and self._open[0].done.is_set():
                 self._open.popleft()
             return self._open[0] if self._open else None
 
     def state(self) -> list[object]:
-        """As GroupState of mycel/_ranks/_progress.py."""
+        """Returns the fields of a GroupState (mycel/_ranks/_progress.py)."""
         call = self.oldest()
         if not call:
             return [[], self.count, 0, "", 0]
@@ -69,13 +72,18 @@ _groups: dict[str, Calls] = {}
 
 def _find_awaited(groups: list[Calls]) -> list[_Call]:
     """The collectives that this rank waits for now."""
-    calls = [call for group in groups if (call := group.oldest())]
+    calls = []
+    for group in groups:
+        call = group.oldest()
+        if call:
+            calls.append(call)
     if any(call.streams.is_caller_computing() for call in calls):
         return []
     return calls
 
 
 def _report(ends: threading.Event) -> None:
+    """Samples the rank's waits, and reports their totals to the command, until `ends` is set."""
     began = sampled = reported = time.monotonic()
     waited = 0.0
     with contextlib.suppress(OSError, RuntimeError):  # The job has ended, or the GPU has failed, which the script sees.

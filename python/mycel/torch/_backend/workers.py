@@ -26,7 +26,7 @@ class Workers:
         atexit.register(self._exit)
 
     def submit(self, key: str, call: Callable[[], None]) -> None:
-        """`call` must raise nothing."""
+        """Queues a call for this key's thread, which starts at its first call. `call` must raise nothing."""
         if self._runs_in_caller:
             call()
             return
@@ -35,9 +35,11 @@ class Workers:
                 raise RuntimeError("this process group was destroyed")
             if key not in self._threads:
                 calls: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
-                self._threads[key] = threading.Thread(target=self._serve, args=(calls,), name=f"mycel {key}", daemon=True), calls
-                self._threads[key][0].start()
-            self._threads[key][1].put(call)
+                thread = threading.Thread(target=self._serve, args=(calls,), name=f"mycel {key}", daemon=True)
+                self._threads[key] = thread, calls
+                thread.start()
+            _, calls = self._threads[key]
+            calls.put(call)
 
     @staticmethod
     def _serve(calls: queue.SimpleQueue[Callable[[], None] | None]) -> None:
@@ -61,7 +63,9 @@ class Workers:
             threads = [thread for thread, _ in self._threads.values() if thread is not threading.current_thread()]
             for _, calls in self._threads.values():
                 calls.put(None)
-            cancel |= isinstance(sys.exc_info()[1], KeyboardInterrupt) or not all(end.is_set() for end in self._abandoned)
+            is_interrupted = isinstance(sys.exc_info()[1], KeyboardInterrupt)
+            has_abandoned_call = not all(end.is_set() for end in self._abandoned)
+            cancel = cancel or is_interrupted or has_abandoned_call
         atexit.unregister(self._exit)
         for thread in threads:
             while thread.is_alive():  # each call that was submitted begins, and is cancelled
@@ -70,7 +74,7 @@ class Workers:
                 thread.join(0.05)
 
     def _exit(self) -> None:
-        """The script's own handlers may run after this one, and still call collectives."""
+        """Ends the threads at Python's exit. Collectives of the script's later exit handlers run in their caller."""
         has_failed = hasattr(sys, "last_value")  # Python sets it for an exception that nobody caught
         self.close(cancel=has_failed)
         self._runs_in_caller = not has_failed
