@@ -38,7 +38,7 @@ class Calls:
         self.name, self.ranks = name, ranks
         self.count = self.tensor_bytes = 0
         self._open: collections.deque[_Call] = collections.deque()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # A signal's handler may use the group while its thread holds this.
         if not _groups:
             _start_reporting()
         _groups[name] = self

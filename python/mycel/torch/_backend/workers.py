@@ -18,7 +18,7 @@ class Workers:
 
     def __init__(self, cancel: Callable[[], None]) -> None:
         self._cancel = cancel
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # A signal's handler may use the group while its thread holds this.
         self._threads: dict[str, tuple[threading.Thread, queue.SimpleQueue[Callable[[], None] | None]]] = {}
         self._abandoned: set[threading.Event] = set()  # ends of calls whose wait was interrupted or timed out
         self._closed = False
