@@ -253,6 +253,14 @@ static json_t *count_bearers(const json_t *peers)
     return counts;
 }
 
+// True for the host's own name, and for a personal peer's USER-HOST.
+static bool names_host(const char *name, const char *host)
+{
+    if (strlen(name) <= strlen(host)) return strcmp(name, host) == 0;
+    const char *end = name + strlen(name) - strlen(host);
+    return end[-1] == '-' && strcmp(end, host) == 0;
+}
+
 // Tells the peers of one host apart: "sam@lab3" in a mesh of several hosts, and "lab3#4f1c" for namesakes.
 static void write_label(struct row *r, const json_t *bearers, const json_t *hosts, uint32_t width)
 {
@@ -263,7 +271,7 @@ static void write_label(struct row *r, const json_t *bearers, const json_t *host
     atlas_label(of_host, host, width);
     if (field_number(bearers, name, 0) > 1)
         snprintf(r->label, sizeof r->label, "%s#%.4s", own, field_text(r->peer, "id", ""));
-    else if (json_object_size(hosts) > 1 && strcmp(host, name) != 0)
+    else if (json_object_size(hosts) > 1 && !names_host(name, host))
         snprintf(r->label, sizeof r->label, "%s@%s", own, of_host);
     else
         snprintf(r->label, sizeof r->label, "%s", own);

@@ -117,6 +117,7 @@ int top_once(struct call *call, struct top_data *d)
     start_measuring(call, RATES_US);
     top_data_take_load(d, client_ask_quietly(call->home, "load", NULL, LOAD_PATIENCE_MS), NULL);
     answers = (struct top_answers){.status = client_ask_quietly(call->home, "status", NULL, STATUS_PATIENCE_MS)};
+    answers.peers = client_ask_quietly(call->home, "peers", NULL, STATUS_PATIENCE_MS);  // One may be lost by now.
     top_data_take(d, &answers, ANY_TIME_MS);  // with the work that the members have just told
     print_tabs(d, &call->out);
     return 0;
