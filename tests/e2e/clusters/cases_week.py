@@ -74,8 +74,9 @@ class Week:
         self.sweep = self.lab.run("ben", sweep).good().out.strip()
         self.sees("mycel top", f"{self.training[:8]} +running +cleo-n5", f"{first} +running +anna-n1",
                   rf"{self.sweep[:8]} +\w+ +ben-n1")
-        counted = self.lab.run("anna", "mycel kernel run primes.hip --over 1e5 --on gpu count=sum:1").good().out
-        expect(f"count = {PRIMES_BELOW_100_000}\n" in counted, counted)
+        counted = self.lab.run("anna", "mycel kernel run primes.hip --over 1e5 --on gpu count=sum:1").good()
+        expect(f"count = {PRIMES_BELOW_100_000}\n" in counted.out, counted.out)
+        expect("gave up" not in counted.err, f"a vendor's GPU has failed: {counted.err}")
         ranks = [f"^{gpu} .* cleo-n5's job {self.training[:8]}" for gpu in ("n2 +nvidia:1", "n3 +amd:0")]
         self.sees_gpus("3 free, 5 booked", f"anna-n1's job {first}", *ranks)
         self.sees("machines", f"cleo-n5's job {self.training[:8]}", f"anna-n1's job {first}")
@@ -98,7 +99,7 @@ class Week:
 
     def a_cable_is_pulled(self) -> None:
         self.lab.hosts.ip("head", "link set n3 nomaster")
-        self.sees("mycel top", "its host n3 doesn't answer")
+        self.sees("mycel top", "its host n3 doesn't answer", "^n3 +dead")
         self.sees("mycel status --all", "^unhealthy", "n3")
         self.sees("home", "its host n3 doesn't answer")
         self.lab.hosts.ip("head", "link set n3 master switch")
@@ -149,7 +150,8 @@ class Week:
     def a_laptop_goes_home(self) -> None:
         self.lab.hosts.power_off(PEOPLE["cleo"])
         self.sees("mycel status --all", "^healthy, 8 members.* 1 stopped or left")
-        self.sees("mycel top", "no work at present")
+        self.sees("mycel top", "no work at present", "^cleo-n5 +off")
+        self.sees("machines", r"^cleo-n5\s+off")
         self.sees("home", "All is quiet")
 
 

@@ -60,6 +60,8 @@ class GpuLab:
         version = next(pathlib.Path(self.pythons["amd"]).glob("lib/*/site-packages/torch/version.py"))
         version.write_text("__version__, cuda, hip = '2.16.0', None, '7.0'")
         os.mkdir(world.path("ziglang"))
+        for whiteout in glob.glob(world.path("libraries/libjansson*")):  # The fake driver runs ld, which needs it.
+            os.remove(whiteout)
         for number, person in enumerate(PEOPLE, USER + 10):
             self._add_account(person, number)
         # All machines share this one's processors.
