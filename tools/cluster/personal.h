@@ -1,6 +1,6 @@
 // Personal peers (`up --cluster --personal`): a person's own member of a cluster, which starts work and lends nothing.
-// The line `lend = none` in its mycel.conf overrides the cluster's settings at each start. Functions that return an exit
-// status have printed the error if it isn't 0. One thread.
+// The line `lend = none` in its mycel.conf overrides the cluster's settings at each start. Functions that return an
+// exit status have printed the error if it isn't 0. One thread.
 #ifndef TOOLS_CLUSTER_PERSONAL_H
 #define TOOLS_CLUSTER_PERSONAL_H
 

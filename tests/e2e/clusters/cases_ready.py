@@ -91,7 +91,8 @@ def cluster_up_tells_what_jobs_lack(world: World) -> None:
 
         as_root(hosts, "n1", "chmod 666 /dev/fuse")
         again = cluster(hosts, "up", "--for-jobs").good()
-        expect("unchanged" in again.out and re.search(r"^n1 +1 x Emulated.* nothing$", again.err, re.M), again.out + again.err)
+        expect("unchanged" in again.out, again.out)
+        expect(re.search(r"^n1 +1 x Emulated.* nothing$", again.err, re.M), again.err)
         for told in ("use the GPUs", "drive a display", "run any code", "Your own peer trusts no member"):
             expect(told in again.err, f"'{told}' in: {again.err}")
         ssh, name, *command = again.err.splitlines()[-1].split()

@@ -160,7 +160,7 @@ def a_lab_shares_its_gpus_for_a_week(world: World) -> None:
     """Three people run all kinds of work at once, and log out after each command. Their administrator watches."""
     with gpu_lab(world) as lab:
         said = lab.found()
-        equal(re.findall(r"^(n\d) +1 x Emulated.* nothing$", said, re.M), list(lab.machines), f"the ready hosts in\n{said}")
+        equal(re.findall(r"^(n\d) +1 x Emulated.* nothing$", said, re.M), list(lab.machines), f"ready in\n{said}")
         with lab.open_page() as page:
             week = Week(lab, page)
             week.all_start_work()

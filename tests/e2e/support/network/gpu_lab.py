@@ -146,7 +146,8 @@ class GpuLab:
         at_head = self.hosts.inside("head")
         home, = glob.glob(f"{self.world.env['HOME']}/.local/state/mycel-clusters/*/head")
         server = subprocess.Popen([*at_head, self.world.binary, "--home", home, "open", "--no-browser", "--json"],
-                                  env=self.world.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+                                  env=self.world.env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                  stderr=subprocess.DEVNULL, text=True)
         self.world.processes.append(server)
         program = self.world.file("bin/browser", f'#!/bin/sh\nexec {" ".join(at_head)} {browser.find()} "$@"\n')
         os.chmod(program, 0o755)
