@@ -8,6 +8,7 @@
 #include "tools/look/health.h"
 #include "tools/look/plot.h"
 #include "tools/look/top.h"
+#include "tools/look/work_text.h"
 
 enum { GAP = 2, WIDE = 120, WIDER = 180, GRAPH_ROWS = 5 };
 
@@ -53,6 +54,7 @@ static const char *state_of(const json_t *peer)
 {
     const char *state = field_text(peer, "state", "?");
     if (field_true(peer, "stopped")) return "stopped";
+    if (strcmp(state, "dead") == 0 && strcmp(field_text(peer, "health", ""), "absent") == 0) return "off";
     return strcmp(state, "alive") == 0 ? field_text(peer, "health", state) : state;
 }
 
@@ -77,7 +79,7 @@ static bool append_work(char *line, const json_t *load)
     {
         char owner[ATLAS_LABEL_MAX + 1];
         const json_t *next = json_array_get(all, i + 1);
-        top_append(line, "%s", field_text(item, "kind", "?"));
+        top_append(line, "%s", work_text_kind(item));
         if (json_equal(json_object_get(item, "by"), json_object_get(next, "by")))
             top_append(line, ", ");
         else
@@ -252,6 +254,14 @@ static json_t *count_bearers(const json_t *peers)
     return counts;
 }
 
+// True for the host's own name, and for a personal peer's USER-HOST.
+static bool names_host(const char *name, const char *host)
+{
+    if (strlen(name) <= strlen(host)) return strcmp(name, host) == 0;
+    const char *end = name + strlen(name) - strlen(host);
+    return end[-1] == '-' && strcmp(end, host) == 0;
+}
+
 // Tells the peers of one host apart: "sam@lab3" in a mesh of several hosts, and "lab3#4f1c" for namesakes.
 static void write_label(struct row *r, const json_t *bearers, const json_t *hosts, uint32_t width)
 {
@@ -262,7 +272,7 @@ static void write_label(struct row *r, const json_t *bearers, const json_t *host
     atlas_label(of_host, host, width);
     if (field_number(bearers, name, 0) > 1)
         snprintf(r->label, sizeof r->label, "%s#%.4s", own, field_text(r->peer, "id", ""));
-    else if (json_object_size(hosts) > 1 && strcmp(host, name) != 0)
+    else if (json_object_size(hosts) > 1 && !names_host(name, host))
         snprintf(r->label, sizeof r->label, "%s@%s", own, of_host);
     else
         snprintf(r->label, sizeof r->label, "%s", own);

@@ -71,7 +71,7 @@ async function lookAtHome() {
   const names = new Map([...credits.members, ...map.peers].map((p) => [p.id, p.name])), nameOf = (id) => names.get(id) || id.slice(0, 8);
   const all = news(status, runs, credits, nameOf), alone = map.peers.length === 1;
   say($("home-title"), `The mesh ${status.mesh_title}`);
-  $("first-task").hidden = shownWork(status).work.length > 0;
+  $("first-task").hidden = shownWork(status).work.length > 0 || Boolean(status.cluster);  // An administrator shouldn't lend.
   say($("headline"), headline(status, map.peers, runs));
   renew($("news"), all, () => all.map(newsRow));
   $("alone").hidden = !alone;

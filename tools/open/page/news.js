@@ -13,12 +13,12 @@ function newsOfRun(r, self, nameOf) {
 function newsText(w) {
   if (w.kind === "queue") return `has ${queueText(w)}.`;
   const done = progressText(w);
-  if (w.state === "running") return `runs on ${many(w.host_count, "member", "members")}${done && `: ${done} done`}.`;
+  if (w.state === "running" && !w.waiting) return `runs on ${many(w.host_count, "member", "members")}${done && `: ${done} done`}.`;
   return `${w.state === "ready" ? "has ended" : "waits"}: ${w.waiting?.cause}.`;
 }
 
 function newsOfWork(w) {
-  const thing = { calls: "Python program", ranks: "torchrun job" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
+  const thing = { calls: "Python program", ranks: "job" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
   return { icon: "work", room: "work", id: w.id, about, title: w.title, text: newsText(w), done: shareDone(w), all: w.state === "running" && shareDone(w) !== null && 1 };
 }
 
@@ -48,7 +48,7 @@ function headline(status, peers, runs) {
   };
   const learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
   const these = (all, one, more) => all.length > 0 && (all.length === 1 && all[0].name ? `${all[0].name} ${one}` : `${many(all.length, `model ${one}`, `models ${more}`)}`);
-  const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} friends' machines are here with yours`;
+  const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} members are here with you`;
   const what = [inState("running", "run"), inState("waiting", "wait"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
   const text = what.length ? inWords(what) : away && !here.length ? "" : alone ? "This machine is ready" : "All is quiet";
   return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task|program)/, "One ")].filter(Boolean).join(". ")}.`;
