@@ -86,10 +86,11 @@ enum core_err gossip_open(struct gossip **out, const struct gossip_options *opti
     g->ticked_ms = now_ms;
     g->self =
         (struct member_record){.id = *self, .incarnation = o->incarnation, .host = o->host, .watchers = g->watchers};
-    const uint32_t bits =
-        LEVEL_BIT_HIDDEN | LEVEL_BIT_HELPER | LEVEL_BIT_STOPPED | LEVEL_BIT_EPHEMERAL | LEVEL_BIT_DORMANT;
+    const uint32_t bits = LEVEL_BIT_HIDDEN | LEVEL_BIT_HELPER | LEVEL_BIT_STOPPED | LEVEL_BIT_EPHEMERAL |
+                          LEVEL_BIT_DORMANT | LEVEL_BIT_PERSONAL;
     const uint32_t random = ((uint32_t)rng_u64(&g->rng) & ~bits) | (o->helper ? LEVEL_BIT_HELPER : 0) |
-                            (o->ephemeral ? LEVEL_BIT_EPHEMERAL : 0) | (o->dormant ? LEVEL_BIT_DORMANT : 0);
+                            (o->ephemeral ? LEVEL_BIT_EPHEMERAL : 0) | (o->dormant ? LEVEL_BIT_DORMANT : 0) |
+                            (o->personal ? LEVEL_BIT_PERSONAL : 0);
     g->self.session = level_session(self, level_with_line(random, o->line), LEVEL_NOW - o->levels_behind);
     g->self.site = keep(g->site, o->site);
     g->self.name = keep(g->name, o->name);

@@ -86,6 +86,7 @@ struct gossip_options {
     struct core_hash host;
     uint64_t incarnation;  // at least 1 above that of every earlier start (1 if unknown: the mesh corrects it)
     bool helper;           // it only forwards for others, and takes part in no work
+    bool personal;         // as in gossip/level.h
     bool dormant;          // at its start, as in gossip/level.h
     bool ephemeral;        // as gossip/members.h says
     uint32_t line;         // class of this peer's line, as in gossip_line_set
@@ -124,6 +125,7 @@ struct gossip_member {
     bool neighbor;    // in the active view
     bool dialable;    // from any network, as far as it knows
     bool helper;      // as in gossip_options
+    bool personal;    // as in gossip_options
     bool ephemeral;   // as in gossip_options
     bool stopped;     // it announced its stop (gossip_stopped_set)
     bool dormant;     // it needs no share of its host (gossip_dormant_set)

@@ -28,6 +28,7 @@ static void describe(const struct gossip *g, const struct member *member, struct
                                   .coordinates = r->coordinates,
                                   .level = level_of_session(&r->id, r->session),
                                   .helper = level_helper(&r->id, r->session),
+                                  .personal = level_personal(&r->id, r->session),
                                   .dormant = level_dormant(&r->id, r->session),
                                   .ephemeral = level_ephemeral(&r->id, r->session),
                                   .stopped = level_stopped(&r->id, r->session),

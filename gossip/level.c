@@ -58,6 +58,11 @@ bool level_dormant(const struct core_id *id, uint64_t session)
     return session >> 32 & LEVEL_BIT_DORMANT && level_of_session(id, session) >= LEVEL_1_7;
 }
 
+bool level_personal(const struct core_id *id, uint64_t session)
+{
+    return session >> 32 & LEVEL_BIT_PERSONAL && level_of_session(id, session) >= LEVEL_1_7;
+}
+
 uint32_t level_line(const struct core_id *id, uint64_t session)
 {
     const uint32_t told = session >> (32 + LINE_SHIFT) & LINE_MOST;

@@ -10,6 +10,7 @@
 //   1   from 1.0 on: set once the member's owner stops it, or its machine sleeps
 //   1   from 1.1 on: set if the member is ephemeral (gossip/members.h). Version 0.1 refuses records with unknown flags
 //   1   from 1.7 on: set while the member is dormant: it lends nothing and idles, so it needs no share of its host
+//   1   from 1.7 on: set if the member is a personal peer, which its cluster doesn't miss
 //
 // A random session looks like a level once in 2^24 starts. A member is never sent a feature above its level, and each
 // release adds one level. The numbers between those of the releases live on only in descriptions of jobs, which keep
@@ -68,7 +69,7 @@ enum {
 
 // Bits of a session's `random`.
 enum { LEVEL_BIT_HIDDEN = 1, LEVEL_BIT_HELPER = 2, LEVEL_BIT_STOPPED = 64, LEVEL_BIT_EPHEMERAL = 128 };
-enum { LEVEL_BIT_DORMANT = 256 };
+enum { LEVEL_BIT_DORMANT = 256, LEVEL_BIT_PERSONAL = 512 };
 
 uint64_t level_session(const struct core_id *id, uint32_t random, uint32_t level);
 uint32_t level_of_session(const struct core_id *id, uint64_t session);
@@ -77,6 +78,7 @@ bool level_hidden(const struct core_id *id, uint64_t session);
 bool level_helper(const struct core_id *id, uint64_t session);   // it only forwards for others
 bool level_stopped(const struct core_id *id, uint64_t session);  // its owner stopped it, or its machine sleeps
 bool level_ephemeral(const struct core_id *id, uint64_t session);
+bool level_personal(const struct core_id *id, uint64_t session);
 bool level_dormant(const struct core_id *id, uint64_t session);
 // The class of its line, a power of two; 0: unknown.
 uint32_t level_line(const struct core_id *id, uint64_t session);

@@ -1,6 +1,7 @@
 // Start of the protocol's state machine (jobs/peer.h): its options, the callbacks with which it asks the node, and what
 // it restores from the home.
 #include <string.h>
+#include <unistd.h>
 
 #include "mesh/identity/heirs.h"
 #include "node/app_message.h"
@@ -76,6 +77,13 @@ static bool carried(void *context, const struct core_id *id)
     return relays_missed(&n->network, id);  // the traffic will be relayed
 }
 
+static bool is_personal(const struct node *n)
+{
+    char mark[HOME_PATH_SIZE + 16];
+    snprintf(mark, sizeof mark, "%s/personal", n->rt.home.path);
+    return n->self.helper && access(mark, F_OK) == 0;
+}
+
 static bool pinned(void *context, const struct core_id *id)
 {
     const struct links *links = ((const struct node *)context)->network.links;
@@ -115,6 +123,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
     struct peer_options options = {
         .gossip = {.key = n->self.key,
                    .helper = n->self.helper,
+                   .personal = is_personal(n),
                    .dormant = n->self.helper || n->lending.nothing,
                    .ephemeral = n->self.settings.ephemeral,
                    .ephemeral_ms = n->self.day_ms < SELF_DAY_MS ? (uint32_t)n->self.day_ms : 0,

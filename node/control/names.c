@@ -128,7 +128,7 @@ bool member_is_trusted(const struct self *self, const struct gossip_member *m)
 
 bool member_is_optional(const struct self *self, const struct gossip_member *m)
 {
-    return charter_is_cluster(&self->charter) && (m->helper || charter_is_founder(&self->charter, &m->id));
+    return charter_is_cluster(&self->charter) && (m->personal || charter_is_founder(&self->charter, &m->id));
 }
 
 bool member_is_administrator(const struct peer *peer, const struct self *self, const struct core_id *id)

@@ -17,6 +17,7 @@
 //   HOME/heirs            members that admit others if the founder is lost (mesh/identity/heirs.h)
 //   HOME/mine             the other machines of this peer's owner (node/own_machines.h)
 //   HOME/seeds, ..        files of a cluster (node/home/cluster_home.h)
+//   HOME/personal         empty; it marks the home of `up --personal` (tools/cluster/personal.h)
 //   HOME/borrowers        the keys that names in --lend-to are bound to (node/borrowers.h)
 //   HOME/shut-out         members that this founder or sponsor has excluded by itself (node/council/council_shut.c)
 //   HOME/settings         listen address, name, advertised addresses: text, key=value

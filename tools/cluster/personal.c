@@ -54,14 +54,20 @@ int personal_check_home(const struct call *call)
     return core_error_exit(CORE_ERR_EXISTS);
 }
 
-int personal_store_setting(const struct call *call)
+static int append_to_file(const struct call *call, const char *name, const char *text)
 {
     char path[HOME_PATH_SIZE + 16];
-    if (read_lending(call->home) == LENDING_NONE) return 0;
-    snprintf(path, sizeof path, "%s/mycel.conf", call->home);
+    snprintf(path, sizeof path, "%s/%s", call->home, name);
     FILE *file = fopen(path, "ae");
-    const bool is_written = file && fputs("\nlend = none  # by up --personal\n", file) >= 0;
+    const bool is_written = file && fputs(text, file) >= 0;
     if (file && fclose(file) == 0 && is_written) return 0;
     output_error(&call->out, core_error_name(CORE_ERR_IO), "cannot write %s: %s", path, strerror(errno));
     return core_error_exit(CORE_ERR_IO);
+}
+
+int personal_store_setting(const struct call *call)
+{
+    const bool has_line = read_lending(call->home) == LENDING_NONE;
+    const int status = has_line ? 0 : append_to_file(call, "mycel.conf", "\nlend = none  # by up --personal\n");
+    return status ? status : append_to_file(call, "personal", "");
 }

@@ -11,7 +11,7 @@
 const char *personal_name(char out[CHARTER_NAME_MAX + 1]);
 // Refuses a home whose peer isn't a personal one, such as that of a host.
 int personal_check_home(const struct call *call);
-// Adds the line to the mycel.conf of an enrolled home, unless it is there.
+// Adds the line to the mycel.conf of an enrolled home, unless it is there, and marks the home as personal.
 int personal_store_setting(const struct call *call);
 
 #endif

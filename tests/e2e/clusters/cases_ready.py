@@ -71,6 +71,14 @@ def a_personal_peer_lends_nothing_and_may_be_off(world: World) -> None:
     person.up()
     equal([peer.json("lend")["lend"] for peer in (person, desk)], ["none", "tasks"], "what they lend")
 
+    relay = world.peer("relay")
+    relay.up("--cluster", "lab.cluster", "--name", "relay", "--lend", "none", "--listen", f"127.0.0.1:{free_port()}")
+    until(lambda: desk.states().get("relay") == "alive", "the relay has joined")
+    relay.kill()
+    until(lambda: desk.states()["relay"] == "dead", "the relay is missed")
+    health = {member["name"]: member["health"] for member in desk.json("status", "--all", status=None)["members"]}
+    expect(health["relay"] != "absent", "any other peer that lends nothing is still needed")
+
 
 @case
 def cluster_up_tells_what_jobs_lack(world: World) -> None:
