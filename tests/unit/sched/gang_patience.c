@@ -10,7 +10,8 @@
 
 enum { SEEDS = 2000, JOBS = 3, HOSTS_MAX = 4, GPUS = 2, LETTERS_MAX = 4096 };
 enum { STEP_MS = 500, TROUBLE_MS = 60000, DEADLINE_MS = 900000 };
-enum { SHORT_DROP_MS = 120000, LONG_DROP_MS = 200000 };  // TCP's backoff doubles a drop of a minute.
+enum { SHORT_DROP_MS = 120000 };                   // TCP's backoff doubles a drop of a minute.
+enum { LONG_DROP_MS = GANG_PATIENCE_MS + 20000 };  // No job waits so long.
 
 struct letter {
     uint32_t job;
