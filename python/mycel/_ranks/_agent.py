@@ -147,7 +147,8 @@ class Agent:
             self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
                                                    self._echo_prefix("job"))
         except OSError as error:
-            self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {error.strerror}")
+            cause = _processes.explain_failed_start(words[0], own, error)
+            self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {cause}")
 
     def _translate_launch(self, request: dict[str, Any]) -> None:
         """Rewrites a launcher's request, so that it suits all hosts.

@@ -2,9 +2,11 @@
 import asyncio
 import contextlib
 import ctypes
+import errno
 import functools
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import time
@@ -59,6 +61,17 @@ def _prepare_child(is_lent: bool) -> None:
     if is_lent:  # A lender's peer ignores these if a shell has started it in the background.
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
             signal.signal(number, signal.SIG_DFL)
+
+
+def explain_failed_start(program: str, variables: dict[str, str], error: OSError) -> str:
+    """Returns the reason why a program didn't start.
+
+    The search for a missing program ends with "Permission denied" if PATH has a folder that the user may not enter.
+    """
+    is_searched = os.sep not in program
+    if is_searched and not shutil.which(program, os.F_OK, variables.get("PATH", os.defpath)):
+        return os.strerror(errno.ENOENT)
+    return str(error.strerror)
 
 
 def _name_living(group: int) -> list[str]:
