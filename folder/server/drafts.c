@@ -33,6 +33,15 @@ static int reserve_path(struct folder_request *r, struct folder_draft *draft)
     return 0;
 }
 
+// A file that is overwritten at home keeps its group, so colleagues can still open it. Only root can keep its owner.
+static void inherit_rights(const struct folder_spot *at, int fd)
+{
+    struct stat st;
+    if (fstatat(at->folder, at->name, &st, AT_SYMLINK_NOFOLLOW) || !S_ISREG(st.st_mode)) return;
+    if (fchown(fd, st.st_uid, st.st_gid)) (void)!fchown(fd, (uid_t)-1, st.st_gid);
+    (void)fchmod(fd, st.st_mode & ACCESSPERMS);
+}
+
 int folder_draft_begin(struct folder_server *s, struct folder_request *r, const struct folder_entry *found,
                        struct folder_draft *draft, int *fd)
 {
@@ -42,7 +51,7 @@ int folder_draft_begin(struct folder_server *s, struct folder_request *r, const 
     if (found->mode && faccessat(r->spot.folder, r->spot.name, W_OK, 0) && errno != ENOENT) return errno;
     *fd = open_unnamed(r->spot.folder, m->mode & ACCESSPERMS);
     if (*fd < 0) return errno;
-    if (found->mode) (void)fchmod(*fd, found->mode & ACCESSPERMS);
+    if (found->mode) inherit_rights(&r->spot, *fd);
     draft->is_private = draft->is_wanted = true;
     draft->epoch = m->epoch;
     draft->known = m->flags & OPEN_INFORMED ? s->serial : r->host->known;
@@ -59,8 +68,9 @@ static const struct folder_change *find_concurrent(const struct folder_server *s
     const struct folder_draft *draft = &r->handle->draft;
     if (!change || !change->serial || change->host == r->host->number) return NULL;
     if (change->host == STARTER && !s->options.own_ranks) return NULL;
-    const bool was_told = change->serial <= draft->known && !change->is_open;
-    return change->epoch < draft->epoch || was_told ? NULL : change;
+    const bool is_known = change->serial <= draft->known || change->readers & folder_host_bit(r->host);
+    const bool follows_change = is_known && !change->is_open;
+    return change->epoch < draft->epoch || follows_change ? NULL : change;
 }
 
 static void forget_stand_in(struct folder_draft *draft)

@@ -69,6 +69,8 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     if (error) return error;
     error = wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(r, &found, wanted, &fd);
     if (error) return error;
+    struct folder_change *change = folder_change_find(&r->spot);
+    if (change && !wanted) change->readers |= folder_host_bit(r->host);
     if (h) {
         r->events |= h->is_writable ? IN_CLOSE_WRITE : 0;
         close(h->fd);

@@ -60,13 +60,13 @@ int folder_file_place(int fd, int folder, const char *name)
 }
 
 // Hosts may write there, too, so it follows no link.
-static int place_below(const char *base, const char *path, int fd)
+static int place_below(const struct folder_server_options *o, const char *path, int fd)
 {
     char name[NAME_MAX + 1];
-    int folder = open(base, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int folder = open(o->base, O_PATH | O_DIRECTORY | O_CLOEXEC);
     for (const char *slash; folder >= 0 && (slash = strchr(path, '/')); path = slash + 1) {
         snprintf(name, sizeof name, "%.*s", (int)(slash - path), path);
-        const bool is_there = mkdirat(folder, name, ACCESSPERMS) == 0 || errno == EEXIST;
+        const bool is_there = mkdirat(folder, name, ACCESSPERMS & ~o->kept_umask) == 0 || errno == EEXIST;
         const int inner = is_there ? openat(folder, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
         close(folder);
         folder = inner;
@@ -87,7 +87,7 @@ void folder_file_keep(struct folder_server *s, const struct folder_host *host, e
     snprintf(kept, sizeof kept, "%s/%s%s", o->kept, host->name, is_below_base ? path + strlen(o->base) : path);
     int error = folder_entry_stat(fd, "", &own);
     if (s->kept_files == FOLDER_KEPT_FILES || own.size > FOLDER_KEPT_BYTES - s->kept_bytes) error = EFBIG;
-    if (!error) error = place_below(o->base, kept, fd);
+    if (!error) error = place_below(o, kept, fd);
     if (!error) {
         s->kept_files++;
         s->kept_bytes += own.size;

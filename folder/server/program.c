@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "folder/memory.h"
@@ -103,6 +104,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
     options.own_ranks = (uint32_t)ranks;
     options.is_alone = !ranks && json_array_size(hosts) == 1;
+    options.kept_umask = umask(0);
     p->server = folder_server_open(&options);
     if (!p->server && errno == EMFILE) return "Linux allows no further watcher: raise fs.inotify.max_user_instances";
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);

@@ -21,10 +21,11 @@ enum { FOLDER_KEPT_FILES = 1000 };
 struct folder_server;
 
 struct folder_server_options {
-    uint32_t own_ranks;  // on this machine; they go before all hosts
-    bool is_alone;       // the job has one host
-    const char *base;    // the working folder
-    const char *kept;    // a name in it, for the folder of unpublished files
+    uint32_t own_ranks;   // on this machine; they go before all hosts
+    bool is_alone;        // the job has one host
+    const char *base;     // the working folder
+    const char *kept;     // a name in it, for the folder of unpublished files
+    uint32_t kept_umask;  // for the folders in there; the process has none, since a host applies its own
     void *context;
     // `kept` is the path of the file's copy below `base`, or NULL.
     void (*notify)(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,

@@ -29,6 +29,7 @@ struct folder_change {
     uint64_t epoch, serial;  // serial 0: only its attributes have changed
     bool is_open;            // its writer hasn't closed it
     uint64_t revoked;        // a bit for each host that needs no further update
+    uint64_t readers;        // a bit for each host that has opened this version, and so knows it
 };
 
 struct folder_watch {

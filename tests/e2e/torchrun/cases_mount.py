@@ -69,6 +69,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
         Path(f"out/{rank}").write_text(f"of {rank}")
         barrier()
         print("has", Path(f"out/{1 - rank}").read_text())
+        os.umask(0o002)
         Path(f"last-{rank}").write_text("end")
         """))
     job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None",
@@ -76,6 +77,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
              "has of 1", "unpatched builtin_function_or_method", "can read, change and delete all in", "without tokens",
              f"add --mount {world.path('elsewhere')}", "ben may not open .env")
     equal(read(world, "last-1"), "end", "the file that came at the end")
+    equal(oct(os.stat(world.path("project/last-1")).st_mode), "0o100664", "its mode under the rank's umask")
     expect("copies" not in job.text and "mycel-kept" not in job.text, job.text)
     for flags, words in ((("--mount", "absent"), "is no folder"), (("--mount", "/usr"), "has its own files"),
                          (("--mount", "~/.ssh"), "ssh's keys"),
@@ -112,6 +114,12 @@ def mounted_appends_and_locks_span_hosts(world: World) -> None:
                 with open("lock", "w") as lock:
                     take(lock, fcntl.LOCK_EX)
                     Path("count").write_text(str(int(Path("count").read_text()) + 1))
+        barrier()
+        for _ in range(20):
+            while os.system("mkdir turn 2>/dev/null"):
+                pass
+            Path("count").write_text(str(int(Path("count").read_text()) + 1))
+            os.rmdir("turn")
         base = sqlite3.connect("base", timeout=100, isolation_level=None)
         base.execute("pragma synchronous = off")
         base.execute("create table if not exists rows (rank)")
@@ -127,7 +135,7 @@ def mounted_appends_and_locks_span_hosts(world: World) -> None:
         """)).says("rows 60", 3).says("refused No such device", 2).ends(0)
     wanted = [f"{rank} {line} {'x' * 3000}" for rank in range(3) for line in range(200)]
     expect(sorted(read(world, "log").splitlines()) == sorted(wanted), "the log has other lines")
-    equal(read(world, "count"), "120", "the count")
+    equal(read(world, "count"), "180", "the count")
 
 
 @case

@@ -91,6 +91,43 @@ static void a_lock_excludes_all_hosts_and_hands_files_over(void **state)
     expect(flock(own, LOCK_EX | LOCK_NB) == 0 && close(own) == 0);
 }
 
+// As under a lock that is a folder, which the server can't tell from any other.
+static void a_host_that_has_read_a_version_replaces_it(void **state)
+{
+    disk_save("count", text("0"));
+    job_begin(LENDERS, 1 << 30);
+    expect(lender_has(ben, "count", text("0")) && lender_has(cleo, "count", text("0")));
+    disk_save("count", text("1"));
+    pass_time(100);
+    expect(lender_has(cleo, "count", text("1")));
+    lender_save(cleo, "count", text("2"));
+    expect(collective() && disk_has(world.project, "count", text("2")) && !world.notices[NOTICE_CONFLICT]);
+
+    disk_save("count", text("3"));
+    pass_time(100);
+    expect(lender_has(cleo, "count", text("3")));
+    disk_save("count", text("4"));
+    lender_save(cleo, "count", text("based on 3"));
+    expect(collective() && disk_has(world.project, "count", text("4")) && world.notices[NOTICE_CONFLICT] == 1);
+}
+
+// Root may choose any group, and another user one of theirs. With only one, the mode is left to compare.
+static void an_overwritten_file_keeps_its_group_and_mode(void **state)
+{
+    gid_t groups[NGROUPS_MAX];
+    struct stat st;
+    const int count = getgroups(NGROUPS_MAX, groups);
+    gid_t group = count > 0 ? groups[count - 1] : getegid();
+    if (geteuid() == 0) group = 50;
+    disk_save("table", text("old"));
+    expect(!chown(join(world.project, "table"), (uid_t)-1, group) && !chmod(join(world.project, "table"), 0660));
+    job_begin(LENDERS, 1 << 30);
+    lender_save(ben, "table", text("new"));
+    expect(collective() && disk_has(world.project, "table", text("new")) && !stat(join(world.project, "table"), &st));
+    assert_int_equal(st.st_gid, group);
+    assert_int_equal(st.st_mode & ACCESSPERMS, 0660);
+}
+
 static void nothing_travels_for_a_log_that_no_host_reads(void **state)
 {
     disk_save("log", text(""));
@@ -211,6 +248,8 @@ int main(void)
         IN_WORLD(secrets_stay_hidden_through_links_and_renames),
         IN_WORLD(a_read_only_folder_takes_no_change),
         IN_WORLD(a_lock_excludes_all_hosts_and_hands_files_over),
+        IN_WORLD(a_host_that_has_read_a_version_replaces_it),
+        IN_WORLD(an_overwritten_file_keeps_its_group_and_mode),
         IN_WORLD(nothing_travels_for_a_log_that_no_host_reads),
         IN_WORLD(the_next_job_finds_the_cache_unless_it_is_damaged),
         IN_WORLD(an_open_file_outlasts_its_name),
