@@ -501,7 +501,8 @@ enum core_err args_parse(struct args *args, const struct command_table *table, i
             char text[48];
             const struct flag *before = args->set_count ? args->set[args->set_count - 1].flag : NULL;
             if (before && before->value && strcmp(before->value, "A,B,C") == 0)
-                return args_refuse(args->error, "unexpected argument '%.60s'; write --%s A,B,C", given, before->name);
+                return args_refuse(args->error, "unexpected argument '%.60s'; write --%s A,B,C%s", given, before->name,
+                                   args->command->takes_rest ? ", and put -- before the command" : "");
             if (before && before->repeat)  // a pattern that the shell has made several words of
                 return args_refuse(args->error, "unexpected argument '%.60s'; quote the value of --%s, or repeat --%s",
                                    given, before->name, before->name);

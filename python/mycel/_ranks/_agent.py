@@ -2,7 +2,7 @@
 
     the command   probe, look, offer, piece, settle, try_environment    before the start, on a lender
                   verbose, start, halt, stop
-                  start_command, launch_fence, launch_output    for `job run` (mycel/_ranks/_run_once.py)
+                  start_command, close_output, launch_fence, launch_output    for `job run` (_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
@@ -71,6 +71,7 @@ class Agent:
             "settle": self._on_settle,
             "try_environment": self._on_try_environment,
             "start_command": self._on_start_command,
+            "close_output": self._on_close_output,
             "launch_output": self._on_launch_output,
             "launch_fence": self._on_launch_fence,
             "start": self._on_start,
@@ -149,6 +150,11 @@ class Agent:
         except OSError as error:
             cause = _processes.explain_failed_start(words[0], own, error)
             self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {cause}")
+
+    def _on_close_output(self, stream: int) -> None:
+        """Breaks the command's pipe, since the user's has broken."""
+        assert self._command
+        self._command.close_pipe(stream)
 
     def _translate_launch(self, request: dict[str, Any]) -> None:
         """Rewrites a launcher's request, so that it suits all hosts.

@@ -264,11 +264,20 @@ class Command:
             return outcome.status
 
 
+def _check_working_folder() -> None:
+    """Raises an error if the folder is gone, as it may be after a long wait."""
+    try:
+        os.getcwd()
+    except FileNotFoundError:
+        raise _errors.Error("the job's working folder has been deleted; a new one at its path doesn't count") from None
+
+
 def main(words: list[str]) -> int:
     """Runs `job run` if the first word is "job", and otherwise `torchrun`. Returns the exit status."""
     with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
+        _check_working_folder()
         if words[0] == "job":
             options = _arguments.parse_job(words[1:])
         else:

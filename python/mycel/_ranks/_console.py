@@ -1,6 +1,5 @@
 """The output of ranks that don't write to the terminal themselves, and torchrun's log files."""
 import codecs
-import contextlib
 import os
 import re
 import string
@@ -40,6 +39,7 @@ class Stream:
         is_teed = options.tee.get(local_rank, 0) & number
         self.is_shown = bool(is_teed or not is_logged) and not is_filtered(options, local_rank)
         self.tail = ""  # the latest output, which may explain a failure
+        self.has_reader = True  # False once the user's pipe has broken, as behind `head`
         self._terminal = sys.stdout if number == STDOUT else sys.stderr
         self._keeps_bytes = options.runs_once and not self._terminal.isatty()  # as in `job run -- tar c . > all.tar`
         self._log = self._prefix = ""
@@ -89,6 +89,8 @@ class Stream:
             return
         if isinstance(text, str):
             text = text.encode()
-        with contextlib.suppress(OSError):  # nobody reads it any more
+        try:
             self._terminal.buffer.write(text)
             self._terminal.flush()
+        except OSError:
+            self.has_reader = False

@@ -129,6 +129,7 @@ class RankProcess:
                                          preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self._exited = asyncio.Event()
+        self._pipes: dict[int, asyncio.BaseTransport] = {}  # by their streams
         self._is_killed = False  # with its whole group
         line.spawn(self._follow())
 
@@ -153,13 +154,17 @@ class RankProcess:
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(self._process.pid, number)
 
+    def close_pipe(self, stream: int) -> None:
+        """Stops reading a relayed stream, so the process's next write to it gets SIGPIPE."""
+        self._pipes[stream].close()
+
     async def _relay(self, stream: int, pipe: IO[bytes] | None) -> None:
         """Sends a stream's output to the command until its pipe ends."""
         if pipe is None:
             return
         reader = asyncio.StreamReader()
         protocol = functools.partial(asyncio.StreamReaderProtocol, reader)
-        await asyncio.get_running_loop().connect_read_pipe(protocol, pipe)
+        self._pipes[stream], _ = await asyncio.get_running_loop().connect_read_pipe(protocol, pipe)
         unfinished = b""
         while data := await reader.read(READ_BYTES):
             if self._prefix:

@@ -91,6 +91,8 @@ class CommandAttempt(Attempt):
         """Ends the attempt when the user's command has exited."""
         if status:
             explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
+            if len(self._nodes) > 1 and not self._has_launched:
+                explanation += "\nmycel: " + NO_LAUNCH.format("never called", len(self._nodes))
             self._end(Outcome(status, f"the command on {node.host.name} {ending(status)}{explanation}"))
         elif len(self._nodes) > 1 and not self._has_launched:
             self._end(Outcome(1, NO_LAUNCH.format("never called", len(self._nodes)), is_final=True))
@@ -120,6 +122,8 @@ class CommandAttempt(Attempt):
         """Shows the command's output. A rank's goes to its launcher, and so becomes part of the command's."""
         if local_rank == COMMAND:
             self._streams[0, stream].write(data)
+            if not self._streams[0, stream].has_reader:
+                node.line.tell("close_output", stream=stream)
             return
         text = self._decoders[node.ranks[local_rank], stream].decode(data)
         # After a rank's failure, the others' errors are mostly its echoes.

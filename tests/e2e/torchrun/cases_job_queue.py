@@ -1,5 +1,6 @@
 """The queue of `mycel job run`."""
 import os
+import shutil
 import signal
 
 from harness import GUARD, Peer, World, case, equal, expect, until
@@ -79,6 +80,19 @@ def a_stream_of_tasks_starves_no_job(world: World) -> None:
     anna.run("task", "cancel", first)
     job.ends(STATUS)
     until(lambda: lanes(lender)["nvidia:0"]["run"] == second, "the second task runs")
+
+
+@case
+def a_waiting_job_names_its_deleted_folder(world: World) -> None:
+    """As after a fresh clone at the same path."""
+    mesh = QueueMesh(world)
+    first = mesh.submit(mesh.peers[0], seconds=10 * GUARD).says("began")
+    second = mesh.submit(mesh.peers[0], seconds=0).says("waiting: ")
+    mesh.await_waiters(mesh.peers[0], 1)
+    shutil.rmtree(world.path("project"))
+    os.mkdir(world.path("project"))
+    first.process.terminate()
+    second.ends(1, "working folder has been deleted")
 
 
 @case

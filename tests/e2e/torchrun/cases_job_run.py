@@ -74,6 +74,9 @@ def commands_keep_their_bytes_without_a_project(world: World) -> None:
                           cwd=world.env["HOME"], input=b"lost", capture_output=True, timeout=GUARD, check=False)
     equal((done.returncode, done.stdout), (0, b"\377\0\033[1m"), f"the result after {done.stderr}")
     expect(b"gets no standard input" in done.stderr and b"--mount" in done.stderr, f"the warnings: {done.stderr}")
+    done = subprocess.run(["bash", "-o", "pipefail", "-c", '"$@" yes | head -1', "bash", *words], cwd=world.env["HOME"],
+                          env=world.env | {"PATH": "/usr/bin:/bin"}, capture_output=True, timeout=GUARD, check=False)
+    equal((done.returncode, done.stdout), (141, b"y\n"), f"the result behind `head`, after {done.stderr}")
 
 
 @case
@@ -118,6 +121,7 @@ def commands_that_stay_apart_fail(world: World) -> None:
     python = real_torch(world)
     start = begin(world, python)
     start("--nnodes", "2", "--", "true").ends(1, "never called a launcher")
+    start("--nnodes", "2", "--", "sh", "-c", "exit 9").ends(9, "never called a launcher")
     write(world, "sample.py", """
         import os, torch
         torch.distributed.init_process_group("gloo")
