@@ -12,6 +12,7 @@
 #include "node/node.h"
 #include "tools/cli/client.h"
 #include "tools/cli/conf.h"
+#include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/enrol.h"
 #include "tools/text/utf16.h"
@@ -313,7 +314,37 @@ static int run_peer(struct call *call, bool if_needed, bool changed)
     return options.detach ? say_runs(call, false, true) : 0;
 }
 
-static int stop(struct call *call, const char *verb, int patience_ms, const char *said);
+// Waits until the home's lock is free: then the process has ended, and `up` can use the home.
+static bool wait_until_free(const char *home, int timeout_ms)
+{
+    for (int waited = 0; waited < timeout_ms; waited += 20) {
+        if (home_holder(home) == 0) return true;
+        nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
+    }
+    return home_holder(home) == 0;
+}
+
+static int stop(struct call *call, const char *verb, int patience_ms, const char *said)
+{
+    json_t *answer;
+    running_jobs_warn_of_stop(call);
+    int status = client_ask(call, verb, NULL, patience_ms, &answer);
+    const bool slow = status == 0 && !wait_until_free(call->home, SILENT_MS);
+    if (slow) output_note(&call->out, "Waiting until the peer has ended its work in progress.");
+    if (slow && !wait_until_free(call->home, END_PATIENCE_MS)) {
+        output_error(&call->out, "TIMED_OUT", "process %d has answered, but doesn't exit; 'kill %d' ends it",
+                     home_holder(call->home), home_holder(call->home));
+        status = core_error_exit(CORE_ERR_TIMED_OUT);
+    }
+    if (status == 0 && call->out.json) {
+        json_object_set_new(answer, "changed", json_true());
+        output_json(answer);
+        return 0;
+    }
+    if (status == 0) output_note(&call->out, "%s", said);
+    json_decref(answer);
+    return status;
+}
 
 static int stop_for_settings(struct call *call)
 {
@@ -423,37 +454,6 @@ int command_join(struct call *call)
     rename_say_name_stays(call);
     say_port(call, created.port_taken, created.port);
     return created.runs ? pass_hint(call) : run_peer(call, args_has(args, "if-needed"), !created.before);
-}
-
-// Waits until the home's lock is free: then the process has ended, and `up` can use the home.
-static bool wait_until_free(const char *home, int timeout_ms)
-{
-    for (int waited = 0; waited < timeout_ms; waited += 20) {
-        if (home_holder(home) == 0) return true;
-        nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
-    }
-    return home_holder(home) == 0;
-}
-
-static int stop(struct call *call, const char *verb, int patience_ms, const char *said)
-{
-    json_t *answer;
-    int status = client_ask(call, verb, NULL, patience_ms, &answer);
-    const bool slow = status == 0 && !wait_until_free(call->home, SILENT_MS);
-    if (slow) output_note(&call->out, "Waiting until the peer has ended its work in progress.");
-    if (slow && !wait_until_free(call->home, END_PATIENCE_MS)) {
-        output_error(&call->out, "TIMED_OUT", "process %d has answered, but doesn't exit; 'kill %d' ends it",
-                     home_holder(call->home), home_holder(call->home));
-        status = core_error_exit(CORE_ERR_TIMED_OUT);
-    }
-    if (status == 0 && call->out.json) {
-        json_object_set_new(answer, "changed", json_true());
-        output_json(answer);
-        return 0;
-    }
-    if (status == 0) output_note(&call->out, "%s", said);
-    json_decref(answer);
-    return status;
 }
 
 int command_leave(struct call *call)

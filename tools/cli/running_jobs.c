@@ -6,6 +6,8 @@
 #include "gossip/level.h"
 #include "tools/cli/client.h"
 
+enum { STATUS_PATIENCE_MS = 1000 };
+
 void running_jobs_add(json_t *jobs, const json_t *rows, bool with_own)
 {
     json_t *row;
@@ -42,4 +44,15 @@ const char *running_work_text(char out[RUNNING_TEXT_SIZE], uint32_t parts, json_
     }
     output_line(out);
     return out;
+}
+
+void running_jobs_warn_of_stop(const struct call *call)
+{
+    char names[RUNNING_TEXT_SIZE];
+    json_t *status = client_ask_quietly(call->home, "status", NULL, STATUS_PATIENCE_MS), *jobs = json_object();
+    running_jobs_add(jobs, json_object_get(status, "work"), true);
+    if (json_object_size(jobs))
+        output_note(&call->out, "Warning: the peer's stop interrupts %s.", running_work_text(names, 0, jobs));
+    json_decref(jobs);
+    json_decref(status);
 }

@@ -206,15 +206,16 @@ void readiness_print_next(const struct call *call, const struct remote *host, co
     if (host->plan->trusts_lasting) explain_own_trust(call, host);
 
     if (file_path[0]) {
-        output_note(&elsewhere, "\nEach further person needs mycel and the secret file %s, and runs:", file_path);
+        output_note(&elsewhere, "\nEach person needs mycel and the secret file %s, and runs:", file_path);
         output_note(&elsewhere, "  mycel up --cluster %s --personal --detach", basename(file_path));
     } else {
         output_note(&call->out,
-                    "\nEach further person needs mycel and the secret file that "
+                    "\nEach person needs mycel and the secret file that "
                     "'mycel cluster up %s -o %s.cluster' writes, and runs:",
                     name, name);
         output_note(&elsewhere, "  mycel up --cluster %s.cluster --personal --detach", name);
     }
+    output_note(&elsewhere, "After new settings, each repeats that with the new file.");
     if (!home_holder(call->home))
         output_note(&call->out, "To watch the cluster from this machine:\n  %s up --detach", call->mycel);
 

@@ -81,6 +81,20 @@ def a_personal_peer_lends_nothing_and_may_be_off(world: World) -> None:
 
 
 @case
+def new_settings_name_the_jobs_that_they_end(world: World) -> None:
+    """A person repeats `up --cluster` with a changed file, while her job runs."""
+    python = stand_in(world)
+    person = join_personally(world, found_on_loopback(world))
+    job = Job(world, person, python, "--name", "nightly", "--", "sh", "-c", "echo began; exec sleep 1000",
+              verb="job run").says("began")
+    with open(world.path("lab.cluster"), "a") as file:
+        print("trust = lasting", file=file)
+    said = person.run("up", "--cluster", "lab.cluster", "--personal", "--detach").err
+    expect(re.search(r"stop interrupts .*job \w{8} \(nightly\)", said), said)
+    job.ends(1)
+
+
+@case
 def cluster_up_tells_what_jobs_lack(world: World) -> None:
     """The defaults lend no GPU. With --for-jobs and the named remedy, the printed command runs."""
     prepare_for_mounts(world)
