@@ -99,13 +99,30 @@ def _check_sampler(module: ModuleType) -> None:
         text = ("a DistributedSampler has got the local rank, so the hosts read the same samples. "
                 "Give it RANK and WORLD_SIZE, or leave both out")
         skips_samples = sampler.num_replicas == _rank.SIZE
-        if skips_samples and "MYCEL_RANKS_LAUNCHED" in os.environ:
+        if skips_samples and _rank.IS_LAUNCHED:
             _rank.refuse(text)
         # Hosts may rightly read the same samples, as the stages of a pipeline do.
         if skips_samples or str(sampler.num_replicas) == os.environ.get("LOCAL_WORLD_SIZE"):
             _rank.warn(text)
 
     intercept(module.DistributedSampler, "__init__", make)
+
+
+def _change_ddp(module: ModuleType) -> None:
+    """Gives DistributedDataParallel its model's GPU where a script names that by the global rank.
+
+    Both are the same on the one machine that a launcher of `job run` describes. On a later host, DDP would fail.
+    """
+    def make(call: Call, given: Given) -> None:
+        parameter = next(given["module"].parameters(), None)
+        if parameter is not None and parameter.is_cuda:
+            if given["device_ids"] == [_rank.RANK]:
+                given["device_ids"] = [parameter.device.index]
+            if given["output_device"] == _rank.RANK:
+                given["output_device"] = parameter.device.index
+        call()
+
+    intercept(module.DistributedDataParallel, "__init__", make)
 
 
 def _change_sharding(fsdp: ModuleType) -> None:
@@ -260,6 +277,8 @@ def install() -> None:
     if _rank.HOSTS > 1:
         changes["torch.utils.data.distributed"] = _check_sampler
         changes |= dict.fromkeys(_launchers.LAUNCHERS, _launchers.warn_of_inner_launcher)
+    if _rank.IS_LAUNCHED and str(_rank.RANK) != _rank.LOCAL_RANK:
+        changes["torch.nn.parallel.distributed"] = _change_ddp
     if _rank.HOSTS > 1 and has_copies:
         _sort_listings()
     if _rank.MIRROR and not _is_mounted("."):

@@ -11,7 +11,7 @@ from mycel._scripts import _launch_libraries
 
 PYTORCH_LAUNCHER, DEEPSPEED_LAUNCHER = "torch.distributed.launcher.api", "deepspeed.launcher.runner"
 LAUNCHERS = {PYTORCH_LAUNCHER: "launch_agent", DEEPSPEED_LAUNCHER: "main"}  # the function that launches, by its module
-SIZING_MODULES = ("torch.distributed.run", "accelerate.commands.launch")
+SIZING_MODULES = ("torch.distributed.run", "accelerate.commands.launch", "trl.cli.commands.training")
 # The number of the job's GPUs, or of its hosts if it has no GPU. Only its command has the variable, and no rank.
 SIZE = int(os.environ.get("MYCEL_RANKS_LAUNCH_SIZE", 0))
 

@@ -26,6 +26,7 @@ if JOB:
     RANK = int(os.environ.get("RANK", 0))
     SIZE = int(os.environ.get("WORLD_SIZE", 0))
     HOSTS = int(os.environ.get("GROUP_WORLD_SIZE", 0))
+IS_LAUNCHED = "MYCEL_RANKS_LAUNCHED" in os.environ  # by a launcher in the command of `job run`
 IS_VERBOSE = "MYCEL_RANKS_VERBOSE" in os.environ
 MAX_ADDRESS_BYTES = 107
 _publications: collections.deque[list[float]] = collections.deque(maxlen=1024)  # the start and end of the latest ones

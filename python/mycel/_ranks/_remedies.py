@@ -43,6 +43,8 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
         yield f"{member} doesn't see your Git repository. --mount .git:ro shows it, with its history and settings"
     elif path := next(filter(payload.lacks, quoted + path_like), None):
         yield f"{member} lacks {shorten(path)}: add {name_flags(shorten(path))}"
+    elif "invalid device ordinal" in text:
+        yield f"{member} numbers only the job's GPUs there, from 0: choose a GPU by LOCAL_RANK, not by the global rank"
     elif OFFLINE.search(text):
         yield (f"ranks on {member} have no network. Download the files here first: the hub's cached ones are sent, "
                "and others with --send. Or add --network, if its owner lends that")

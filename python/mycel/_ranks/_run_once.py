@@ -57,6 +57,7 @@ class CommandAttempt(Attempt):
         self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
         self._failed_node: Node | None = None  # where a rank has ended that launch
         self._has_launched = False
+        self._idle_places = ""  # the warning of a launch that has left places unused, which the end repeats
         # By rank and stream, since a piece of output may end within a character.
         self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
             functools.partial(codecs.getincrementaldecoder("utf-8"), "replace"))
@@ -99,7 +100,7 @@ class CommandAttempt(Attempt):
         elif self._launch_status:
             self._end(Outcome(1, "the command has ended before its ranks: let it wait for its launcher", is_final=True))
         else:
-            self._end(Outcome(0, is_final=True))
+            self._end(Outcome(0, self._idle_places, is_final=True))
 
     def _describe_unjoined(self, verb: str) -> str:
         if not self._launch_status:
@@ -195,7 +196,9 @@ class CommandAttempt(Attempt):
         """Divides a launch's ranks among the hosts, and returns the hosts that get any."""
         size = sum(node.host.ranks for node in self._nodes)
         if count < size:
-            say(f"warning: the launcher asks for {counted(count, 'rank')}, and the job has places for {size}")
+            self._idle_places = (f"warning: the launcher asks for {counted(count, 'rank')}, and the job has places for "
+                                 f"{size}. If a script has counted GPUs, it has seen only those of its own host")
+            say(self._idle_places)
         first = 0
         for node, share in zip(self._nodes, divide_ranks(count, limits), strict=True):
             node.ranks = range(first, first + share)

@@ -145,10 +145,30 @@ def launchers_count_the_jobs_gpus(world: World) -> None:
     equal(sorted(re.findall(r"sum 3.0 on (\S+)", text)), ["cuda:0", "cuda:0", "cuda:1"], f"the ranks' GPUs in {text}")
     words = "--gpus", "2", "--nnodes", "2", "--", "torchrun", "--no-python", "--nproc-per-node"
     start(*words, "3", "true").ends(2, "asks for 3 ranks, and the job has 2 GPUs")
-    start(*words, "1", "true").ends(0, "warning: the launcher asks for 1 rank")
+    start(*words, "1", "true").says("warning: the launcher asks for 1 rank", 2).ends(0)
     for host in ("anna", "ben"):
         count = "import torch; print('sees', torch.cuda.device_count())"
         start("--gpus", "1", "--host", host, "--", "python", "-c", count).ends(0, "sees 1")
+
+
+@case
+def scripts_for_one_machine_span_hosts(world: World) -> None:
+    """TRL's command counts the job's GPUs, and DDP may get the global rank. Another use of that gets a remedy."""
+    start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)
+    words = "--gpus", "2", "--nnodes", "2", "--"
+    start(*words, "trl", "sft", "--model_name_or_path", "absent").says("launching 2 ranks").process.terminate()
+    write(world, "step.py", """
+        import torch, torch.distributed as dist
+        dist.init_process_group("nccl")
+        rank = dist.get_rank()
+        layer = torch.nn.Linear(1, 1, bias=False).to(rank % torch.cuda.device_count())
+        model = torch.nn.parallel.DistributedDataParallel(layer, device_ids=[rank], output_device=rank)
+        model(torch.full((1, 1), 2.0 + 4 * rank)).sum().backward()
+        print("gradient", layer.weight.grad.item())
+        dist.barrier()
+        torch.cuda.set_device(rank)""")
+    job = start(*words, "torchrun", "--nproc-per-node", "2", "step.py")
+    job.says("gradient 4.0", 2).ends(1, "choose a GPU by LOCAL_RANK")
 
 
 @case
