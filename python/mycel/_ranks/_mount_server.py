@@ -72,6 +72,9 @@ def _describe(notice: Notice) -> str:
             return f"warning: {member} has followed the link {path}, and lacks its target: add --mount {folder}"
         case Kind.STILL_OPEN:
             return f"note: {member} is still writing {path}, and other hosts see that only once it is closed"
+        case Kind.SECRET if os.path.basename(path) == ".env":
+            return (f"note: {member} may not open {path}, since it may hold a secret. Pass its variables by --env, and "
+                    "let python-dotenv skip it by --env PYTHON_DOTENV_DISABLED=1")
         case Kind.SECRET:
             return f"note: {member} may not open {path}, since it may hold a secret. --env passes a variable"
         case Kind.CONFLICT:
