@@ -164,7 +164,7 @@ def scripts_for_one_machine_span_hosts(world: World) -> None:
         layer = torch.nn.Linear(1, 1, bias=False).to(rank % torch.cuda.device_count())
         model = torch.nn.parallel.DistributedDataParallel(layer, device_ids=[rank], output_device=rank)
         model(torch.full((1, 1), 2.0 + 4 * rank)).sum().backward()
-        print("gradient", layer.weight.grad.item())
+        print(f"gradient {layer.weight.grad.item()}")
         dist.barrier()
         torch.cuda.set_device(rank)""")
     job = start(*words, "torchrun", "--nproc-per-node", "2", "step.py")

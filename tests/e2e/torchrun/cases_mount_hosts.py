@@ -244,7 +244,7 @@ def root_and_a_holder_make_mounts(world: World) -> None:
     os.chmod(ben.home, 0o711)  # the package's service has a mount for that
     os.chmod(f"{ben.home}/tasks", 0o755)
     await_mesh([anna, ben])
-    equal(obstacle(anna), "", "the obstacle")
+    until(lambda: not obstacle(anna), lambda: f"ben's trial mount succeeds: it {obstacle(anna)}")
     with Place(anna) as place:
         place.expect_mounts()
         expect(any(map(has_device, family(world.processes[-1].pid))), "the holder hasn't made the sandbox")
