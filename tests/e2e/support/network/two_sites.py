@@ -23,7 +23,8 @@ for line in sys.stdin:
         team.all_reduce(given, "f32", "sum", out=result)
         print(result == (array.array("f", map(math.fsum, zip(*rows))) * (size // 4000 + 1))[:size // 4], flush=True)
     else:
-        parts = [bytes([k]) * size if what == "gather" or k == 0 else b"" for k in range(ranks)]
+        givers = ranks if what == "gather" else 1
+        parts = [random.Random(k).randbytes(size * (k < givers)) for k in range(ranks)]  # Packing can't shrink them.
         print(team.all_gather(parts[rank]) == parts, flush=True)
 """
 
