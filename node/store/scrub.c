@@ -3,7 +3,6 @@
 // count. Its remaining parts stay, for members that need them.
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "core/hash_many.h"
 #include "node/runtime.h"
@@ -57,16 +56,13 @@ static void scrub_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct scrub_job *j = (struct scrub_job *)job;
-    // In the heap, lasting allocations would push it onto new pages again and again, and the old ones stay resident.
-    const size_t size = HASH_AT_ONCE * STORE_CHUNK_SIZE;
-    uint8_t *buffer = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (buffer == MAP_FAILED) return;
-    while (j->done < j->at.count && !atomic_load(&job->cancelled) && read_on(j, buffer)) {
+    uint8_t *buffer = malloc(HASH_AT_ONCE * STORE_CHUNK_SIZE);
+    while (buffer && j->done < j->at.count && !atomic_load(&job->cancelled) && read_on(j, buffer)) {
         j->spoilt[j->done++] = j->at.spoilt;
         j->at.spoilt = false;
         j->at.chunk = 0;
     }
-    munmap(buffer, size);
+    free(buffer);
 }
 
 // ---- repair ----

@@ -250,7 +250,8 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
     while not sizes or time.monotonic() < end:
         for seconds in (3, 12, 60):
             await_mesh(peers)
-            cleo.run("task", "run", "--", "true")
+            # A single task would open a queue in each turn, and the 16 ended ones that a peer keeps take 45 MB.
+            cleo.run("task", "run", "--each", "1-2", "--", "true")
             network(world, "cut", "2")
             time.sleep(seconds)
             network(world, "heal")
