@@ -277,8 +277,8 @@ def main(words: list[str]) -> int:
     with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
-        _check_working_folder()
         if words[0] == "job":
+            _check_working_folder()
             options = _arguments.parse_job(words[1:])
         else:
             options = _arguments.parse(words[1:])

@@ -92,5 +92,5 @@ class Stream:
         try:
             self._terminal.buffer.write(text)
             self._terminal.flush()
-        except OSError:
-            self.has_reader = False
+        except OSError as error:
+            self.has_reader = not isinstance(error, BrokenPipeError)
