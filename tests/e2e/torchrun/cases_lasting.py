@@ -251,7 +251,7 @@ def ddp_lasts_through_drops_tasks_and_a_drain(world: World) -> None:
         for seconds in (3, 12, 60):
             await_mesh(peers)
             # A single task would open a queue in each turn, and the 16 ended ones that a peer keeps take 45 MB.
-            cleo.run("task", "run", "--each", "1-2", "--", "true")
+            cleo.run("task", "run", "--each", "1-2", "--", "true", "{}")
             network(world, "cut", "2")
             time.sleep(seconds)
             network(world, "heal")
