@@ -109,9 +109,9 @@ def build_once(step):
 
 
 def await_lending(*peers):
-    """Waits until each peer has tried its sandbox, and takes tasks."""
+    """Waits until each peer has tried its sandbox since its last start, and takes tasks."""
     for peer in peers:
-        until(lambda p=peer: "task.lends" in p.log() or p.sandbox_problem(), "a sandbox is tried")
+        until(lambda p=peer: "task.lends" in p.log_since_start() or p.sandbox_problem(), "a sandbox is tried")
         equal(peer.sandbox_problem(), "", "the sandbox's problem")
 
 
@@ -313,7 +313,10 @@ class Peer:
 
     def sandbox_problem(self):
         """The reason for which it couldn't start a sandbox; empty if it has logged none."""
-        return self.log().partition("problem.sandbox ")[2].partition("\n")[0]
+        return self.log_since_start().partition("problem.sandbox ")[2].partition("\n")[0]
+
+    def log_since_start(self) -> str:
+        return self.log().rpartition("node.ready ")[2]
 
     def log(self):
         try:
