@@ -111,7 +111,7 @@ class Agent:
 
     def _on_offer(self, rows: _transfer.Rows, surroundings: dict[str, Any]) -> dict[str, list[str]]:
         """Takes the list of the job's files, and answers with those that this host lacks."""
-        self._mirror = Mirror(Surroundings(**surroundings), _transfer.read_entries(rows))
+        self._mirror = Mirror(Surroundings(**surroundings), _transfer.read_entries(rows), self._scratch)
         return {"names": self._mirror.reuse_kept()}
 
     def _on_settle(self, names: list[str]) -> None:

@@ -513,6 +513,7 @@ class Attempt:
         sys.stdout.flush()
         if outcome.text:
             say(outcome.text)
+        has_own_ranks = any(node.host.is_local for node in self._nodes)
         for node in self._nodes:
             if node.host.is_local or node.host.id in outcome.lost:
                 continue
@@ -521,7 +522,7 @@ class Attempt:
                     await node.line.ask("last_fence")
                 if self._output:
                     await self._output.publish(node.number, pushes=False)
-                await node.fetch_strays(name_kept_folder(self.id), self._started)
+                await node.fetch_strays(name_kept_folder(self.id), self._started if has_own_ranks else None)
             except (LineEnded, OSError) as error:
                 say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1

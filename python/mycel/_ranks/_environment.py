@@ -21,7 +21,7 @@ from collections.abc import Iterator
 
 from mycel._ranks import _probe
 from mycel._ranks._mounts import Mounts, is_system
-from mycel._scripts import _launch_secrets
+from mycel._scripts import _launch_hub, _launch_secrets
 from mycel._workers._world import is_within
 
 # These describe the starter's machine or login. A host has its own.
@@ -121,6 +121,8 @@ def add_mounts(mounts: Mounts, command: str) -> None:
     own_python = os.path.join(find_project() or ".", ".venv/bin/python")  # for `uv run`
     if os.path.exists(own_python):
         further += _find_installations(os.path.abspath(own_python))
+    # Without the answers to `accelerate config`, its launcher would train with other settings, and end well.
+    further.append(os.path.join(_launch_hub.variables()["HF_HOME"], "accelerate"))
     for folder in filter(_may_mount_unasked, further):
         mounts.add_needed(folder)
 

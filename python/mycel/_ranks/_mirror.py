@@ -52,19 +52,24 @@ def _is_reusable(path: str, entry: Entry) -> bool:
     return _is_unchanged(path, entry) and os.lstat(path).st_mode == stat.S_IFREG | entry.mode
 
 
-def _list_root_files() -> Iterator[str]:
-    """Yields the files on the sandbox's writable root, which takes all paths outside of the mounts and the mirror."""
+def _list_root_files(temporary_folder: str) -> Iterator[str]:
+    """Yields the files on the sandbox's writable root and in its /tmp, except those in `temporary_folder`.
+
+    These two take all paths outside of the mounts and the mirror.
+    """
     if _launch_paths.PRIVATE_ROOT not in os.environ or not os.path.exists("/proc/self/mounts"):
         return
     skipped = {"/var/cache"}  # It has no results, and fontconfig fills it for each plot.
     for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines():
         point = row.split()[1].decode("unicode_escape").encode("latin-1")  # Linux writes a space as \040.
         skipped.add(os.fsdecode(point))
+    skipped.discard("/tmp")
+    skipped.add(temporary_folder)
     for folder, folders, leaves in os.walk("/"):
         folders[:] = [name for name in folders if os.path.join(folder, name) not in skipped]
         for leaf in leaves:
             path = os.path.join(folder, leaf)
-            if not os.path.islink(path):
+            if not os.path.islink(path) and os.path.isfile(path):
                 yield path
 
 
@@ -76,12 +81,21 @@ def _resolve_argument(word: str) -> str:
 
 
 class Mirror:
-    """A lender's copy of the `entries` that the command offers. Call `reuse_kept`, and then `settle`."""
+    """A lender's copy of the `entries` that the command offers. Call `reuse_kept`, and then `settle`.
 
-    def __init__(self, surroundings: Surroundings, entries: Entries) -> None:
+    `scratch` is the agent's folder within /tmp. A command of `job run` has its TMPDIR there, so its other files in /tmp
+    count as results: many READMEs say `--output_dir /tmp/model`.
+    """
+
+    def __init__(self, surroundings: Surroundings, entries: Entries, scratch: str) -> None:
         self.surroundings, self._entries = surroundings, entries
         self.root, self._kept = os.path.abspath("starter"), os.path.abspath("kept")
         self._root_files: set[str] = set()  # before the ranks began
+        self._temporary_folder = "/tmp"  # Its files don't come back.
+        self._temporary_variables = {"TMPDIR": os.environ.get("TMPDIR", "/tmp")}
+        if surroundings.runs_once:
+            self._temporary_folder = scratch
+            self._temporary_variables = dict.fromkeys(("TMPDIR", "CUDA_CACHE_PATH"), f"{scratch}/job-tmp")
 
     def _kept_path(self, name: str) -> str:
         """Returns the path under which this version of a file is kept."""
@@ -145,8 +159,9 @@ class Mirror:
             self._link_mount(path, real)
         for folder in (around.working_folder, around.path_variables["HOME"]):
             os.makedirs(self.root + folder, exist_ok=True)
+        os.makedirs(self._temporary_variables["TMPDIR"], exist_ok=True)
         _launch_paths.link_into_root(self.root)
-        self._root_files = set(_list_root_files())
+        self._root_files = set(_list_root_files(self._temporary_folder))
 
     def make_replicas(self) -> dict[str, Replica]:
         """Returns a replica for each folder of --output.
@@ -175,7 +190,7 @@ class Mirror:
         around = self.surroundings
         paths = {name: self.locate(path) for name, path in around.path_variables.items()}
         own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
-               "PWD": self.locate(around.working_folder), "TMPDIR": os.environ.get("TMPDIR", "/tmp")}
+               "PWD": self.locate(around.working_folder), **self._temporary_variables}
         if around.mounts:  # All hosts would write the same files, each after a round trip.
             own["PYTHONDONTWRITEBYTECODE"] = "1"
         without_network = {}
@@ -186,7 +201,7 @@ class Mirror:
 
     def find_strays(self) -> Entries:
         """The files that ranks have written outside of --output and of the libraries' caches."""
-        for path in set(_list_root_files()) - self._root_files:
+        for path in set(_list_root_files(self._temporary_folder)) - self._root_files:
             os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
             shutil.move(path, self.root + path)
         around = self.surroundings

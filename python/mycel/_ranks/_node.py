@@ -250,10 +250,13 @@ class Node:
                        cards=[(index, card.pci) for index, card in enumerate(self._cards)],
                        folders=self._common_folders(nodes), **launch)
 
-    async def fetch_strays(self, folder: str, since: float) -> None:
-        """Keeps the files that its ranks wrote outside of --output, unless this machine's ranks wrote them, too."""
+    async def fetch_strays(self, folder: str, since: float | None) -> None:
+        """Keeps the files that its ranks wrote outside of --output, unless this machine's ranks wrote them, too.
+
+        `since` is the start of this machine's ranks, or None if it has none.
+        """
         def is_written_here(name: str) -> bool:
-            return os.path.exists(f"/{name}") and os.stat(f"/{name}").st_ctime >= since
+            return since is not None and os.path.exists(f"/{name}") and os.stat(f"/{name}").st_ctime >= since
 
         listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
         wanted = {}

@@ -80,6 +80,47 @@ def commands_keep_their_bytes_without_a_project(world: World) -> None:
 
 
 @case
+def results_in_a_lenders_tmp_come_back(world: World) -> None:
+    """Also after a failure. Temporary files and pipes stay behind."""
+    start = begin(world, stand_in(world))
+    folder = f"tmp/model-of-{os.path.basename(world.folder)}"
+    save = f"mktemp; mkdir /{folder}; cd /{folder}; mkfifo pipe; echo trained > weights"
+    for status in (0, 3):
+        start("--host", "ben", "--", "sh", "-ec", f"{save}; exit {status}").ends(status, f"wrote /{folder}/weights,")
+        kept, = pathlib.Path(world.path("project")).glob("mycel-kept-*")
+        files = {str(path.relative_to(kept)): path.read_text() for path in kept.rglob("*") if not path.is_dir()}
+        equal(files, {f"ben/{folder}/weights": "trained\n"}, "the kept files")
+        shutil.rmtree(kept)
+
+    same_path = world.path("weights")  # Another job of the starter's writes it, too.
+    write(world, "save.sh", f"echo ben > {same_path}; echo saved; until [ -e go ]; do sleep 0.1; done")
+    job = start("--host", "ben", "--", "sh", "-e", "save.sh").says("saved")
+    pathlib.Path(same_path).write_text("anna")
+    write(world, "go", "")
+    job.ends(0, "only ranks on ben wrote")
+
+
+@case
+def accelerate_keeps_its_settings_on_a_lender(world: World) -> None:
+    """They lie beside the user's token, which stays hidden."""
+    start = begin(world, real_torch(world))
+    cache = f"{world.env['HOME']}/.cache"
+    write(world, f"{cache}/huggingface/token", "secret")
+    write(world, f"{cache}/huggingface/accelerate/default_config.yaml", """
+        compute_environment: LOCAL_MACHINE
+        distributed_type: 'NO'
+        mixed_precision: bf16
+        num_processes: 1
+        use_cpu: true""")
+    hand_over(world, cache)
+    write(world, "look.py", """
+        import os
+        print("with", os.environ["ACCELERATE_MIXED_PRECISION"], os.path.exists(os.environ["HF_HOME"] + "/token"))""")
+    job = start("--host", "ben", "--", "accelerate", "launch", "look.py", XDG_CACHE_HOME=cache)
+    job.ends(0, "with bf16 False", guard=4 * GUARD)
+
+
+@case
 def unsuited_environments_give_way_to_lent_ones(world: World) -> None:
     """The lender tries the user's Python, and the job says why it takes another."""
     lent = stand_in(world)
