@@ -20,7 +20,7 @@ from typing import Any
 from mycel._ranks import _plan, _recorder
 from mycel._ranks._arguments import MAX_HOST_RANKS
 from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Outcome
-from mycel._ranks._console import STDERR, STDOUT, plain
+from mycel._ranks._console import MAX_TAIL, STDERR, STDOUT, plain
 from mycel._ranks._exports import Exports
 from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
@@ -56,6 +56,7 @@ class CommandAttempt(Attempt):
         super().__init__(job, plan)
         self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
         self._failed_node: Node | None = None  # where a rank has ended that launch
+        self._error_tails: dict[int, str] = {}  # the latest stderr of each rank of that launch
         self._has_launched = False
         self._idle_places = ""  # the warning of a launch that has left places unused, which the end repeats
         # By rank and stream, since a piece of output may end within a character.
@@ -91,7 +92,9 @@ class CommandAttempt(Attempt):
     def _end_command(self, node: Node, status: int) -> None:
         """Ends the attempt when the user's command has exited."""
         if status:
-            explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
+            explanation = ""
+            if not self._failed_node:  # A rank's failure has been explained already.
+                explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
             if len(self._nodes) > 1 and not self._has_launched:
                 explanation += "\nmycel: " + NO_LAUNCH.format("never called", len(self._nodes))
             self._end(Outcome(status, f"the command on {node.host.name} {ending(status)}{explanation}"))
@@ -126,7 +129,10 @@ class CommandAttempt(Attempt):
             if not self._streams[0, stream].has_reader:
                 node.line.tell("close_output", stream=stream)
             return
-        text = self._decoders[node.ranks[local_rank], stream].decode(data)
+        rank = node.ranks[local_rank]
+        text = self._decoders[rank, stream].decode(data)
+        if stream == STDERR:
+            self._error_tails[rank] = (self._error_tails.get(rank, "") + plain(text))[-MAX_TAIL:]
         # After a rank's failure, the others' errors are mostly its echoes.
         if self._launch_status and (stream == STDOUT or not self._launch_status.done()):
             self._tell_launcher(stream, text if node.host.is_local else plain(text))
@@ -151,7 +157,8 @@ class CommandAttempt(Attempt):
         rank = node.ranks[local_rank]
         self._running.discard(rank)
         if status:
-            self._end_launch(1, f"rank {rank} on {node.host.name} {ending(int(status))}", node)
+            explanation = self._explain(node, rank, self._error_tails.get(rank, ""))
+            self._end_launch(1, f"rank {rank} on {node.host.name} {ending(int(status))}{explanation}", node)
         elif not self._running:
             self._end_launch(0, self._describe_unjoined("never called"))
 
@@ -223,6 +230,7 @@ class CommandAttempt(Attempt):
         self._has_joined = False
         self._keys = Keys()
         self._failed_collectives.clear()
+        self._error_tails.clear()
         self._begin_ranks()
         await self._begin_epoch()
         if self._outcome.done():

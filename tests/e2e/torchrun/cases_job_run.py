@@ -174,6 +174,18 @@ def commands_that_stay_apart_fail(world: World) -> None:
 
 
 @case
+def a_launched_script_outside_of_the_mounts_gets_a_remedy(world: World) -> None:
+    """Ultralytics writes its ranks' script into the home. Python then exits without an exception."""
+    start = begin(world, real_torch(world))
+    script = f"{world.env['HOME']}/.config/tool/ranks.py"
+    hand_over(world, world.env["HOME"])
+    write(world, "tool.sh", f"mkdir -p {os.path.dirname(script)}; touch {script}; torchrun --nproc-per-node 2 {script}")
+    start("--nnodes", "2", "--", "sh", "tool.sh").ends(1, "ben lacks", "--mount DIR")
+    start("--nnodes", "2", "--mount", os.path.dirname(script), "--", "sh", "tool.sh").ends(0)
+    start("torchrun").ends(2, "put -- before the command")
+
+
+@case
 def launchers_count_the_jobs_gpus(world: World) -> None:
     """Accelerate takes those of all hosts. More ranks than GPUs are refused, and fewer get a warning."""
     start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)

@@ -75,7 +75,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
     job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None",
              "has of 0",
              "has of 1", "unpatched builtin_function_or_method", "can read, change and delete all in", "without tokens",
-             f"add --mount {world.path('elsewhere')}", "ben may not open .env")
+             f"add --mount {world.path('elsewhere')}", "ben may not open .env", "PYTHON_DOTENV_DISABLED")
     equal(read(world, "last-1"), "end", "the file that came at the end")
     equal(oct(os.stat(world.path("project/last-1")).st_mode), "0o100664", "its mode under the rank's umask")
     expect("copies" not in job.text and "mycel-kept" not in job.text, job.text)
