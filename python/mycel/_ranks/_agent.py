@@ -7,7 +7,7 @@
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
-                  store, joined, report, stepped, missed, raised, collective_failed, warn, log    go on to the command
+                  store, joined, left, report, stepped, missed, raised, collective_failed, warn, log    to the command
 """
 import asyncio
 import contextlib

@@ -255,6 +255,14 @@ def _refuse_variable(name: str) -> None:
     _rank.refuse(f"the script reads the variable {name}, which only this machine has: add --env {name}")
 
 
+def _report_gpu_use() -> None:
+    """Tells the command, at a launched rank's exit, whether its PyTorch has used a GPU."""
+    cuda = sys.modules.get("torch.cuda")
+    if cuda:
+        with contextlib.suppress(OSError):
+            _rank.ask("left", has_used_gpu=cuda.is_initialized())
+
+
 def install() -> None:
     """Installs the hooks that this process needs. Most take effect when the script imports their module."""
     if _launchers.SIZE:  # This is the command of `job run`, and no rank.
@@ -277,6 +285,8 @@ def install() -> None:
     if _rank.HOSTS > 1:
         changes["torch.utils.data.distributed"] = _check_sampler
         changes |= dict.fromkeys(_launchers.LAUNCHERS, _launchers.warn_of_inner_launcher)
+    if _rank.IS_LAUNCHED:
+        atexit.register(_report_gpu_use)
     if _rank.IS_LAUNCHED and str(_rank.RANK) != _rank.LOCAL_RANK:
         changes["torch.nn.parallel.distributed"] = _change_ddp
     if _rank.HOSTS > 1 and has_copies:

@@ -36,6 +36,8 @@ UNLAUNCHED_SECONDS = 60
 NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, "
              "torch.distributed.launch, accelerate launch and deepspeed span hosts, unless a script overwrites "
              "PYTHONPATH before them")
+TOO_FEW_GPUS = "If it has found too few GPUs: torch.cuda.device_count() counts only those of its own host"
+NO_WORK = f"the script has ended without a process group, and without using any of the job's GPUs. {TOO_FEW_GPUS}"
 
 
 def divide_ranks(count: int, limits: list[int]) -> list[int]:
@@ -58,6 +60,7 @@ class CommandAttempt(Attempt):
         self._failed_node: Node | None = None  # where a rank has ended that launch
         self._error_tails: dict[int, str] = {}  # the latest stderr of each rank of that launch
         self._has_launched = False
+        self._has_rank_worked = self._has_rank_idled = False  # in any launch: see `_on_left`
         self._idle_places = ""  # the warning of a launch that has left places unused, which the end repeats
         # By rank and stream, since a piece of output may end within a character.
         self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
@@ -97,11 +100,15 @@ class CommandAttempt(Attempt):
                 explanation = self._explain(node, COMMAND, self._streams[0, STDERR].tail)
             if len(self._nodes) > 1 and not self._has_launched:
                 explanation += "\nmycel: " + NO_LAUNCH.format("never called", len(self._nodes))
+                if self._plan.has_cards:
+                    explanation += f". {TOO_FEW_GPUS}"
             self._end(Outcome(status, f"the command on {node.host.name} {ending(status)}{explanation}"))
         elif len(self._nodes) > 1 and not self._has_launched:
             self._end(Outcome(1, NO_LAUNCH.format("never called", len(self._nodes)), is_final=True))
         elif self._launch_status:
             self._end(Outcome(1, "the command has ended before its ranks: let it wait for its launcher", is_final=True))
+        elif self._plan.has_cards and self._has_rank_idled and not self._has_rank_worked:
+            self._end(Outcome(1, NO_WORK, is_final=True))  # PyTorch's examples exit with 0 if they count too few GPUs.
         else:
             self._end(Outcome(0, self._idle_places, is_final=True))
 
@@ -110,13 +117,14 @@ class CommandAttempt(Attempt):
             return ""
         text = super()._describe_unjoined(verb)
         if text and self._plan.has_cards:
-            text += ". If it has found too few GPUs: torch.cuda.device_count() counts only those of its own host"
+            text += f". {TOO_FEW_GPUS}"
         return text
 
     # ---- the agents' messages ----
 
     def _handlers(self, node: Node) -> Handlers:
         handlers = dict(super()._handlers(node))
+        handlers["left"] = self._on_left
         if node is self._nodes[0]:
             handlers["launch"] = self._on_launch
             handlers["launcher_gone"] = self._end_launch
@@ -138,6 +146,17 @@ class CommandAttempt(Attempt):
             self._tell_launcher(stream, text if node.host.is_local else plain(text))
         else:
             _recorder.note_hidden_output(plain(text))
+
+    def _on_joined(self, node: Node, local_rank: int) -> None:
+        super()._on_joined(node, local_rank)
+        self._has_rank_worked = True
+
+    def _on_left(self, local_rank: int, has_used_gpu: bool) -> None:
+        """Notes the exit of a rank's Python that has imported PyTorch. Nothing is known of other programs' GPUs."""
+        if has_used_gpu:
+            self._has_rank_worked = True
+        else:
+            self._has_rank_idled = True
 
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
         text = plain(text).rstrip()

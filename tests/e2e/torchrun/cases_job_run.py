@@ -205,6 +205,20 @@ def launchers_count_the_jobs_gpus(world: World) -> None:
 
 
 @case
+def a_script_that_counts_too_few_gpus_fails_its_job(world: World) -> None:
+    """It exits with 0. Ranks that compute apart from each other only get a warning, also after a step without GPUs."""
+    start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)
+    write(world, "guard.py", """
+        import sys, torch
+        if torch.cuda.device_count() < int(sys.argv[1]):
+            sys.exit()
+        torch.ones(1, device="cuda")""")
+    words, launch = ("--gpus", "2", "--nnodes", "2", "--", "sh", "-ec"), "torchrun --nproc-per-node 2 guard.py"
+    start(*words, f"{launch} 2").ends(1, "without using any of the job's GPUs", guard=4 * GUARD)
+    start(*words, f"{launch} 2; {launch} 1").ends(0, "never called init_process_group", guard=4 * GUARD)
+
+
+@case
 def scripts_for_one_machine_span_hosts(world: World) -> None:
     """TRL's command counts the job's GPUs, and DDP may get the global rank. Another use of that gets a remedy."""
     start = begin(world, with_fake_gpus(real_torch(world)), mesh_with_gpus)
