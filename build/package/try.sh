@@ -63,15 +63,20 @@ mount --bind "$1" "$1"
 cd "$1"
 mount -t proc proc proc
 mount --bind proc/sys proc/sys
+mount --bind proc/sys/user proc/sys/user  # A sandbox sets the limits of its own user namespace there.
 mount -o remount,ro,bind proc/sys
 mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 none sys/fs/cgroup
 mount -t tmpfs -o mode=755 none run
+mkdir -p -m 700 run/whole
+mkdir run/whole/proc
+mount -t proc proc run/whole/proc  # Linux gives a sandbox its /proc only where one is uncovered.
 mount -t tmpfs none tmp
 mount -t tmpfs -o mode=755 none dev
 mkdir dev/pts dev/shm
 for device in null:3 zero:5 full:7 random:8 urandom:9; do mknod -m 666 "dev/${device%:*}" c 1 "${device#*:}"; done
 mknod -m 666 dev/tty c 5 0
+mknod -m 666 dev/fuse c 10 229
 mount -t devpts -o newinstance,ptmxmode=666 none dev/pts
 ln -s pts/ptmx dev/ptmx
 ln -s /proc/self/fd dev/fd
@@ -146,8 +151,7 @@ chroot "$work/system" apt-get install -y -qq --no-install-recommends --download-
 boot
 inside useradd -m -s /bin/bash anna
 # Its dependencies come and stay with apt; what the package itself leaves is compared with the system before it.
-inside sh -c 'apt-get install -y -qq --no-install-recommends --no-download $(dpkg-deb -f /root/mycel.deb Depends |
-    tr , "\n" | sed "s/(.*//")' >/dev/null 2>&1
+inside apt-get satisfy -y -qq --no-install-recommends --no-download "$(dpkg-deb -f "$package" Depends)" >/dev/null 2>&1
 snapshot >"$work/before"
 
 step "install"
@@ -196,6 +200,13 @@ until_it "done" anna mycel runs
 until_it "done" inside sudo mycel runs
 expect "healthy" inside sudo mycel status
 expect '"peers":2' anna mycel runs --json
+
+step "a job in the service's sandbox, which mounts the user's project"
+inside sudo mycel lend tasks >/dev/null
+until_it "can mount" inside sudo mycel doctor
+anna 'mkdir project && echo text >project/in'
+expect "starting on clean" anna 'cd project && timeout 60 mycel job run --trust clean --host clean -- cp in out'
+expect "text" anna cat project/out
 
 step "upgrade over itself"
 inside sh -c 'echo "site = attic" >>/etc/mycel/mycel.conf'
