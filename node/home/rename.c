@@ -1,5 +1,6 @@
 #include "node/home/rename.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 #include "tools/cluster/enrol.h"
 
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 

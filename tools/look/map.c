@@ -1,4 +1,6 @@
 // map: a picture of the mesh, from the daemon or from a saved snapshot; the same snapshot gives the same bytes.
+#include <string.h>
+
 #include "atlas/dot.h"
 #include "atlas/json.h"
 #include "atlas/svg.h"
