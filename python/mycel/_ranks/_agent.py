@@ -7,7 +7,8 @@
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
-                  store, joined, left, report, stepped, missed, raised, collective_failed, warn, log    to the command
+                  store, joined, gpu_use, report, stepped, missed, raised, collective_failed, warn, log
+                                                       go on to the command
 """
 import asyncio
 import contextlib

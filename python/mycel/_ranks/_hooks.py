@@ -260,7 +260,7 @@ def _report_gpu_use() -> None:
     cuda = sys.modules.get("torch.cuda")
     if cuda:
         with contextlib.suppress(OSError):
-            _rank.ask("left", has_used_gpu=cuda.is_initialized())
+            _rank.ask("gpu_use", has_used_gpu=cuda.is_initialized())
 
 
 def install() -> None:

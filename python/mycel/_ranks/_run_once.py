@@ -60,7 +60,7 @@ class CommandAttempt(Attempt):
         self._failed_node: Node | None = None  # where a rank has ended that launch
         self._error_tails: dict[int, str] = {}  # the latest stderr of each rank of that launch
         self._has_launched = False
-        self._has_rank_worked = self._has_rank_idled = False  # in any launch: see `_on_left`
+        self._has_rank_worked = self._has_rank_idled = False  # in any launch: see `_on_gpu_use`
         self._idle_places = ""  # the warning of a launch that has left places unused, which the end repeats
         # By rank and stream, since a piece of output may end within a character.
         self._decoders: dict[tuple[int, int], codecs.IncrementalDecoder] = collections.defaultdict(
@@ -124,7 +124,7 @@ class CommandAttempt(Attempt):
 
     def _handlers(self, node: Node) -> Handlers:
         handlers = dict(super()._handlers(node))
-        handlers["left"] = self._on_left
+        handlers["gpu_use"] = self._on_gpu_use
         if node is self._nodes[0]:
             handlers["launch"] = self._on_launch
             handlers["launcher_gone"] = self._end_launch
@@ -151,7 +151,7 @@ class CommandAttempt(Attempt):
         super()._on_joined(node, local_rank)
         self._has_rank_worked = True
 
-    def _on_left(self, local_rank: int, has_used_gpu: bool) -> None:
+    def _on_gpu_use(self, local_rank: int, has_used_gpu: bool) -> None:
         """Notes the exit of a rank's Python that has imported PyTorch. Nothing is known of other programs' GPUs."""
         if has_used_gpu:
             self._has_rank_worked = True
