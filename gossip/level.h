@@ -34,6 +34,7 @@
 //  29   version 1.5, likewise
 //  30   version 1.6, likewise
 //  31   version 1.7, likewise
+//  32   version 1.8, likewise
 // Pure; any thread.
 #ifndef GOSSIP_LEVEL_H
 #define GOSSIP_LEVEL_H
@@ -43,7 +44,7 @@
 #include "core/sign.h"
 
 enum { LEVEL_0_2 = 5, LEVEL_0_3 = 19, LEVEL_1_0 = 24, LEVEL_1_1 = 25, LEVEL_1_2 = 26, LEVEL_1_3 = 27, LEVEL_1_4 = 28 };
-enum { LEVEL_1_5 = 29, LEVEL_1_6 = 30, LEVEL_1_7 = 31, LEVEL_NOW = LEVEL_1_7 };
+enum { LEVEL_1_5 = 29, LEVEL_1_6 = 30, LEVEL_1_7 = 31, LEVEL_1_8 = 32, LEVEL_NOW = LEVEL_1_8 };
 
 // Gates: the first release that knows each feature.
 enum {
@@ -86,7 +87,7 @@ uint32_t level_line(const struct core_id *id, uint64_t session);
 uint32_t level_with_line(uint32_t random, uint32_t class);
 // Lowest level of a member that may be sent a broadcast of this topic.
 uint32_t level_of_topic(uint64_t topic);
-// The version of a member of this level, such as "1.0"; ">1.7" if it is newer than this program. Members don't send
+// The version of a member of this level, such as "1.0"; ">1.8" if it is newer than this program. Members don't send
 // theirs: releases up to 1.0 all call themselves 0.1.0.
 const char *level_version(uint32_t level);
 // The first version that has this level.

@@ -379,6 +379,7 @@ static void set_faults(struct self *self)
     if (fault && !strcmp(fault, "level28")) self->levels_behind = LEVEL_NOW - LEVEL_1_4;
     if (fault && !strcmp(fault, "level29")) self->levels_behind = LEVEL_NOW - LEVEL_1_5;
     if (fault && !strcmp(fault, "level30")) self->levels_behind = LEVEL_NOW - LEVEL_1_6;
+    if (fault && !strcmp(fault, "level31")) self->levels_behind = LEVEL_NOW - LEVEL_1_7;
     self->fault_drowsy = fault && !strcmp(fault, "drowsy");
     self->fault_begun = fault && !strcmp(fault, "begun");
     if (fault && !strcmp(fault, "brief")) self->certificate_ttl_s = BRIEF_S;
