@@ -34,8 +34,9 @@ FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-O2", "-fPIC", "-ffp-contract=off", "-f
          "-lpthread", "-lm", "-Wl,-soname,libmycel.so.1", "-Wl,--no-undefined")
 GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
+# One of each of the program's libraries. libfuse's needs a version of its interface, which our own header chooses.
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
-           "libstemmer.h", "microhttpd.h", "curl/curl.h", "fuse3/fuse_lowlevel.h")  # one of each of its libraries
+           "libstemmer.h", "microhttpd.h", "curl/curl.h", "folder/fuse/library.h")
 
 
 def _project() -> dict[str, Any]:
@@ -54,18 +55,29 @@ def _compile(out: pathlib.Path) -> None:
                     f"-I{ROOT}", *sources, "-o", str(out)], check=True)
 
 
+def _run_zig(*words: str) -> str:
+    """Returns its first error, or an empty text."""
+    done = subprocess.run([*ZIG, *words], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True, errors="replace", check=False)
+    if not done.returncode:
+        return ""
+    print(done.stderr, file=sys.stderr)
+    found = re.search("error: (.+)", done.stderr)
+    return found[1] if found else f"zig {words[0]} ended with exit status {done.returncode}"
+
+
+def _probe_headers(scratch: pathlib.Path) -> str:
+    """Returns the compiler's error if a library's header is missing, and else an empty text."""
+    folders = [word for folder in ("", f"/{platform.machine()}-linux-gnu") for word in ("-idirafter", f"/usr/include{folder}")]  # as in build.zig
+    probe = scratch / "headers.c"
+    probe.write_text("".join(f"#include <{name}>\n" for name in HEADERS))
+    return _run_zig("cc", "-E", f"-I{ROOT}", *folders, str(probe))
+
+
 def _build_program(prefix: pathlib.Path) -> str:
     """Builds PREFIX/bin/mycel. Returns the reason if it can't, within a second if a library is missing."""
-    folders = [word for folder in ("", f"/{platform.machine()}-linux-gnu") for word in ("-idirafter", f"/usr/include{folder}")]  # as in build.zig
-    probe = prefix / "headers.c"
-    probe.write_text("".join(f"#include <{name}>\n" for name in HEADERS))
-    for words in (("cc", "-E", *folders, str(probe)), ("build", "program", f"-j{len(os.sched_getaffinity(0)) + 2}", "--prefix", str(prefix))):
-        done = subprocess.run([*ZIG, *words], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                              errors="replace", check=False)
-        if done.returncode:
-            print(done.stderr, file=sys.stderr)
-            return found[1] if (found := re.search("error: (.+)", done.stderr)) else f"zig {words[0]} ended with exit status {done.returncode}"
-    return ""
+    jobs = len(os.sched_getaffinity(0)) + 2
+    return _probe_headers(prefix) or _run_zig("build", "program", f"-j{jobs}", "--prefix", str(prefix))
 
 
 def _advice(reason: str) -> str:

@@ -9,7 +9,8 @@ from harness import ROOT, Skipped, World, case, equal, expect
 from support.wheel import TOOLS, install, run
 
 COVERS = ("python",)
-LONG_CASES = ("a_wheel_is_manylinux_only_if_it_is", "program_from_a_repository")
+GATE_CASES = ("pips_build_finds_the_headers",)
+LONG_CASES = ("a_wheel_is_manylinux_only_if_it_is",)
 PROGRAM = """
 import mycel
 mesh = mycel.connect()
@@ -60,6 +61,17 @@ def a_wheel_is_manylinux_only_if_it_is(world: World) -> None:
         os.link(world.path(glibc, "bin", "mycel"), world.path(glibc, "lib", "libmycel.so.1"))
         wheel = run(world, f"{ROOT}/.venv/bin/python", f"{ROOT}/python/wheel_builder.py", glibc, glibc, "x86_64").strip()
         expect(wheel.endswith(f"-py3-none-{tag}_x86_64.whl"), f"{wheel} for glibc {glibc}")
+
+
+@case
+def pips_build_finds_the_headers(world: World) -> None:
+    """Its probe passes where mycel builds. Otherwise pip would leave out the program, and still end with status 0."""
+    script = "import pathlib, wheel_builder; print(wheel_builder._probe_headers(pathlib.Path.cwd()), end='')"
+    command = "env", f"PYTHONPATH={ROOT}/python", f"{TOOLS}/python", "-c", script
+    equal(run(world, *command), "", "the probe's error")
+    os.makedirs(world.path("include/fuse3"))
+    world.file("include/fuse3/fuse_lowlevel.h", "#include <absent.h>\n")
+    equal(run(world, *command, CPATH=world.path("include")), "'absent.h' file not found", "the error without libfuse")
 
 
 def install_from_repository(world: World, **more: str) -> str:
