@@ -19,12 +19,13 @@ def named(name: str, versions: Iterable[str]) -> list[str]:
 COVERS = ("ledger", "store", "hip", "llm/model", "jobs", "node", "tests/fixtures/homes")
 WITH_KEPT_ARRAYS = list(RELEASES)[list(RELEASES).index("1.2"):]
 MAIN_CASES = tuple(named("released_homes_open", [FIRST, LAST]))
-GATE_CASES = (*named("released_homes_open", list(RELEASES)[1:-1]), *named("released_runs_again", [LAST]))
+GATE_CASES = (*named("released_homes_open", list(RELEASES)[1:-1]), *named("released_runs_again", [LAST]),
+              *named("released_peers_share_tasks_and_kernels", [LAST]))
 RELEASES_NEEDED = {named("released_peers_share_tasks_and_kernels", [LAST])[0]: LAST,
                    "released_members_of_1_4_share_queues_and_loops": "1.4"}
 LONG_CASES = (*named("released_homes_half_upgraded", RELEASES), *named("released_peers_train_with_new", RELEASES),
               "released_peer_beside_a_newer_run", "released_callers_of_arrays_get_one_holder", "released_queues_go_on",
-              *named("released_peers_share_tasks_and_kernels", WITH_KEPT_ARRAYS[:-1]))  # they need a released program; --deep builds the last one
+              *named("released_peers_share_tasks_and_kernels", WITH_KEPT_ARRAYS[:-1]))  # the gate builds the last one
 
 
 def case_for(versions: Iterable[str]) -> Callable[[Callable[[World, str], None]], None]:

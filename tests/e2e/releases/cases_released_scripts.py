@@ -15,7 +15,7 @@ from support.tasks import lenders
 
 COVERS = ("python", "tools/task", "tools/kernel", "hip/user", "arrays", "tests/everyday", "tests/fixtures/programs")
 MAIN_CASES = ()
-GATE_CASES = ("a_program_built_by_1_6_runs",)
+GATE_CASES = ("a_program_built_by_1_7_runs",)
 
 
 def run_built_programs(world: World, version: str) -> None:
@@ -34,6 +34,12 @@ def run_built_programs(world: World, version: str) -> None:
         on_mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
         for env in ({}, on_mesh, on_mesh | {"MYCEL_SPREAD": "2"}):
             equal(start(world, f"./{program}", MYCEL_PROGRAM=world.binary, **env).stdout, PRINTED, f"the output of {program} with {env}")
+
+
+@case
+def a_program_built_by_1_7_runs(world: World) -> None:
+    """Linked with that release's library, with today's, and with its toolkit's shared runtime, which is now today's."""
+    run_built_programs(world, "1.7")
 
 
 @case

@@ -4,6 +4,7 @@ Two peers of one mesh, killed while a run went on. They listen on loopback addre
 other by its address, and one key must never run twice: a lock keeps copies apart.
 """
 import fcntl
+import glob
 import json
 import os
 import tarfile
@@ -20,6 +21,12 @@ MODEL = "layers = 1\nwidth = 4\nheads = 1\ninner = 4\ncontext = 16\nbatch = 2\nt
 STEPS = 1000  # a round takes long enough to be stopped in
 # Name -> seed, rounds. `done` came to its end, `paused` was paused, `stopped` was running when the peers were killed.
 RUNS = {"done": (1, 2), "paused": (2, 5), "stopped": (3, 6)}
+JOB_FIELDS = ("id", "title", "command", "state", "status", "cause", "created", "started", "ended", "restarts", "gpus")
+
+
+def has_jobs(version: str) -> bool:
+    """Jobs leave records from 1.7 on."""
+    return tuple(map(int, version.split("."))) >= (1, 7)
 
 
 def expected(version: str) -> dict:
@@ -56,6 +63,8 @@ def unpacked(world: World, version: str) -> None:
         tar.extractall(world.folder)
     for name in NAMES:
         os.chmod(world.path(name), 0o700)  # newer Pythons drop a folder's mode
+    for record in glob.glob(world.path("*/job-logs/*")):
+        os.utime(record)  # A peer deletes those that are older than 30 days.
 
 
 def start(peers: list[Peer]) -> list[Peer]:
@@ -80,6 +89,16 @@ def run_of(peer: Peer, run: str) -> dict:
     return {"id": run, "state": shown["state"], "val_loss": shown["val_loss"], "params_hashes": hashes(peer, run, range(1, rounds + 1))}
 
 
+def ended_jobs(peer: Peer) -> dict:
+    """Each job's row, output, and exit status of `job wait`, by its name."""
+    jobs = {}
+    for row in peer.json("job", "ls")["jobs"]:
+        jobs[row["title"]] = {field: row[field] for field in JOB_FIELDS} | {
+            "hosts": [host["peer"] for host in row["hosts"]], "output": peer.run("job", "logs", row["id"]).out,
+            "wait": peer.run("job", "wait", row["id"], status=None).status}
+    return jobs
+
+
 def story(peers: list[Peer], ids: dict[str, str], version: str) -> dict:
     """What a program finds in the homes and makes of them: all of it has to be the same in every version."""
     first, second = peers
@@ -95,6 +114,8 @@ def story(peers: list[Peer], ids: dict[str, str], version: str) -> dict:
         with open(second.world.path("letters")) as file:
             expect(file.read() == TEXT, "the stored file is another")
         told["council"] = [[p["act"], p["outcome"]] for p in second.json("council", "ls")["proposals"]]
+    if has_jobs(version):
+        told["jobs"] = ended_jobs(first)
     wait_for_round(peers, ids["stopped"], RUNS["stopped"][1])
     second.run("runs", "resume", ids["paused"])
     wait_for_round(peers, ids["paused"], RUNS["paused"][1])
