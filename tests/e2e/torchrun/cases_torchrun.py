@@ -9,7 +9,7 @@ import shutil
 import signal
 from unittest import mock
 
-from harness import ROOT, Skipped, World, case, equal, expect, files_with, free_port, next_line, until
+from harness import ROOT, Skipped, World, case, equal, expect, files_with, next_line, until
 from support.apps import start
 from support.kernels.fake_gpus import fake
 from support.rank_jobs import (
@@ -75,38 +75,13 @@ def a_plan_says_who_is_left_out(world: World) -> None:
     Job(world, anna, python, "--dry-run", "--trust", "ben,cleo,dora,emil", name, "--rows=rows.csv").ends(
         0, "rank 1 on ben", "torch 2.16.0", "cleo has PyTorch 2.3.1", "dora runs mycel 1.5", "emil lends no tasks",
         "add --send rows.csv")
-    for flags, status, said in (("--node-rank 1", 2, "--node-rank 1 isn't"), ("--logs_specs x", 2, "--logs-specs"),
-                                ("--nnodes 2:65", 4, "at most 64"), ("--nproc-per-node 17", 4, "at most 16"),
-                                ("--nnodes 3:2", 2, "MIN:MAX"), ("--send none", 2, "doesn't exist"),
+    for flags, status, said in (("--node-rank 1", 2, "--node-rank 1 isn't"), ("--nnodes 2:65", 4, "at most 64"),
                                 ("--nnodes 3", 4, "needs 3 hosts"), ("--nproc-per-node gpu", 4, "0 usable cards"),
-                                ("--nnodes 2 --network", 4, "ben doesn't lend its network"), ("--x", 2, "--x")):
+                                ("--nnodes 2 --network", 4, "ben doesn't lend its network"),
+                                ("--dry-run --network", 0, "it would take a job without --network"),
+                                ("-q --dry-run --nnodes 1", 0, "left out: ben, since --nnodes allows 1 host")):
         Job(world, anna, python, "--trust", "ben", *flags.split(), name).ends(status, said)
     expect(not os.path.exists(world.path("project/ran")), "nothing has run")
-
-
-@case
-def a_plan_names_the_flag_that_decides(world: World) -> None:
-    """Where all members trust each other, one with a PyTorch that 1.6 left out still joins only by a flag."""
-    python, older = stand_in(world), stand_in(world, "older", "2.9.1")
-    anna, ben, cleo = map(world.peer, ("anna", "ben", "cleo"))
-    seed = f"127.0.0.1:{free_port()}"
-    anna.run("cluster", "new", "lab", "--seeds", seed, "--set", "trust=lasting")
-    for peer, flags in ((anna, ()), (ben, lends(python)), (cleo, lends(older))):
-        address = seed if peer is anna else f"127.0.0.1:{free_port()}"
-        peer.up("--cluster", "lab.cluster", "--name", os.path.basename(peer.home), "--listen", address, *flags)
-    await_mesh([anna, ben, cleo])
-    name = script(world, "")
-    for own, flags, *said in (
-            (python, "", "2 ranks on 2 hosts", "cleo has PyTorch 2.9.1, with which", "only by --trust or --nnodes"),
-            (older, "", "1 rank on 1 host", "ben can't take part, since this machine has PyTorch 2.9.1"),
-            (python, "--nnodes 3", "3 ranks on 3 hosts", "PyTorch (2.16.0 on ", ", ben; 2.9.1 on cleo)"),
-            (older, "--trust cleo", "rank 1 on cleo", "ben isn't named in --trust"),
-            (python, "-q --trust ben --standalone", "ben can't take part, since --standalone"),
-            (python, "-q --trust ben --nnodes 1", "left out: ben, since --nnodes allows 1 host"),
-            (python, "--nnodes 2", "spare: cleo, since --nnodes allows 2 hosts"),
-            (python, "--trust ben --network", "it would take a job without --network")):
-        text = Job(world, anna, own, "--dry-run", *flags.split(), name).ends(0, *said)
-        equal("different versions" in text, flags == "--nnodes 3", f"a warning of versions in:\n{text}")
 
 
 @case

@@ -8,7 +8,6 @@ import subprocess
 import sys
 
 from harness import GUARD, World, case, equal, expect, until
-from support.apps import environment
 from support.doctor import small_disk
 from support.rank_jobs import Job, await_mesh, hand_over, lends, mesh, script, stand_in, write
 
@@ -263,15 +262,6 @@ def a_lender_without_python_gets_the_starters(world: World) -> None:
     await_mesh([anna, world.member("ben", anna, *lends("none"))])
     name = script(world, "import torch; barrier(); print(torch.__file__)")
     Job(world, anna, python, "--trust=ben", name).ends(0, "--lend-python DIR", "[rank 1 on ben] /task/")
-
-
-@case
-def a_hosts_messages_stay_in_the_folder(world: World) -> None:
-    """Random and garbled lists of changes end their line at worst."""
-    program = pathlib.Path(__file__).with_name("garbled_program.py")
-    done = subprocess.run([sys.executable, program], cwd=world.folder, env=environment(world, world.peer("none")),
-                          capture_output=True, text=True, timeout=GUARD, check=False)
-    equal((done.returncode, done.stderr), (0, ""), "its end")
 
 
 @case

@@ -6,6 +6,7 @@ import pathlib
 import random
 import shutil
 import socket
+import tempfile
 
 from mycel._ranks import _transfer
 from mycel._ranks._line import Line
@@ -13,7 +14,7 @@ from mycel._ranks._replica import Replica
 from mycel._workers._worker import frames
 
 SEEDS = 1500
-TOP = pathlib.Path("one/two/three/four").absolute()  # so deep that even a wrong path stays in the current folder
+TOP = pathlib.Path("one/two/three/four")  # so deep that even a wrong path stays in the current folder
 
 
 def draw_path(draws: random.Random) -> str:
@@ -37,7 +38,7 @@ async def try_seed(seed: int) -> int:
     """Returns the number of applied changes."""
     (TOP / "out").mkdir(parents=True)
     (TOP / "canary").write_text("alive")
-    (TOP / "out/away").symlink_to(TOP)
+    (TOP / "out/away").symlink_to(TOP.absolute())
     replica, inbox, applied = Replica(str(TOP / "out")), _transfer.Inbox(str(TOP)), list[str]()
 
     def apply(rows: _transfer.Rows) -> None:
@@ -53,9 +54,13 @@ async def try_seed(seed: int) -> int:
     return len(applied)
 
 
-async def main() -> None:
-    assert sum([await try_seed(seed) for seed in range(SEEDS)]) > SEEDS
+def test_a_hosts_messages_stay_in_the_folder(caplog, monkeypatch):
+    """Random and garbled lists of changes end their line at worst."""
+    async def count_changes():
+        return sum([await try_seed(seed) for seed in range(SEEDS)])
 
-
-if __name__ == "__main__":
-    asyncio.run(main())
+    memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None  # A busy disk takes several times as long.
+    with tempfile.TemporaryDirectory(dir=memory) as folder:
+        monkeypatch.chdir(folder)
+        assert asyncio.run(count_changes()) > SEEDS
+    assert not caplog.text  # asyncio logs the exceptions that nobody has handled.
