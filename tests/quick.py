@@ -2,7 +2,7 @@
 """What a change most likely broke, for ./run-tests --quick.
 
     tests/quick.py units    modules to test: those that the change touches, then those that see them (build/layers.zig)
-    tests/quick.py cases    end-to-end cases: a journey from init to generate, and the main ones of the files that cover the change
+    tests/quick.py cases    end-to-end cases: a journey from init to generate, and those that cover the change
     tests/quick.py changed  end-to-end cases that the change adds or edits, which --quick repeats under load
     tests/quick.py          both, and the files that decided
     tests/quick.py check    every file of cases names what it covers (tests/e2e/catalog.py), every module has a main
@@ -90,12 +90,13 @@ def inside(path: str, folder: str) -> bool:
     return f"{path}/".startswith(f"{folder}/")
 
 
-def covering(path: str, main: list[catalog.Case]) -> list[str]:
+def covering(path: str, among: list[catalog.Case]) -> list[str]:
     """Those cases whose files name the nearest folder around the path. A module inside a module doesn't count as its part."""
     module = home_of(f"{path}/", layers()) or ""
-    named = {folder for case in main for folder in catalog.covers(case.file) if inside(path, folder) and len(folder) >= len(module)}
+    named = {folder for case in among for folder in catalog.covers(case.file)
+             if inside(path, folder) and len(folder) >= len(module)}
     nearest = max(named, key=len, default=None)
-    return [case.name for case in main if nearest in catalog.covers(case.file)]
+    return [case.name for case in among if nearest in catalog.covers(case.file)]
 
 
 def main_cases() -> list[catalog.Case]:
@@ -108,9 +109,10 @@ def has_cases(file: str) -> bool:
 
 def cases(files: list[str]) -> list[str]:
     main = main_cases()
+    slower = [case for case in catalog.every_case() if case.tier in ("gate", "deep")]
     chosen = list(ALWAYS) if files else [case.name for case in main]
     for file in files:
-        chosen += cases_changed(file) if has_cases(file) else covering(file, main)
+        chosen += cases_changed(file) if has_cases(file) else covering(file, main) + covering(file, slower)
     return list(dict.fromkeys(chosen))
 
 
@@ -134,6 +136,10 @@ def cases_changed(file: str) -> list[str]:
     return [name for name in known if name in named]
 
 
+def edited_cases(files: list[str]) -> list[str]:
+    return [name for file in files if has_cases(file) for name in cases_changed(file)]
+
+
 def main() -> int:
     if sys.argv[1:] == ["check"]:
         return check()
@@ -143,7 +149,7 @@ def main() -> int:
     elif sys.argv[1:2] == ["cases"]:
         print(*cases(files))
     elif sys.argv[1:2] == ["changed"]:
-        print(*(name for file in files if has_cases(file) for name in cases_changed(file)))
+        print(*edited_cases(files))
     elif not sys.argv[1:]:
         print(f"changed: {' '.join(files) if files else 'git names no change, so everything'}")
         print(f"units:   {' '.join(units(files))}\ncases:   {' '.join(cases(files))}")

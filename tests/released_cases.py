@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """A release's own end-to-end cases and the examples of its manual, run against today's build.
 
-    tests/released_cases.py 1.6                             all but the long ones
-    tests/released_cases.py 1.6 --covering python toolkit   those of the files whose COVERS name something in
+    tests/released_cases.py 1.7                             all but the long ones
+    tests/released_cases.py 1.7 --covering python toolkit   those of the files whose COVERS name something in
                                                             these folders, or around them
-    tests/released_cases.py 1.6 NAME...                     a part of a name suffices
+    tests/released_cases.py 1.7 NAME...                     a part of a name suffices
+    tests/released_cases.py 1.7 --differing                 those that differ from today's (case_comparison.py)
 
 A change of behaviour also edits today's tests, so only the release's tests can see it. They run in a temporary clone that has
 the release's tests, benchmarks, manual and examples, and today's version of everything else.
@@ -27,6 +28,8 @@ import subprocess
 import sys
 import tempfile
 from typing import Any, NamedTuple
+
+from case_comparison import Comparison
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 FAILURES = ROOT / "tests" / "released_failures.txt"
@@ -104,6 +107,26 @@ def overlaps(one: str, other: str) -> bool:
     return pathlib.PurePath(one).is_relative_to(other) or pathlib.PurePath(other).is_relative_to(one)
 
 
+def keep_differing(tree: pathlib.Path, version: str, cases: list[Any], tiers: list[str]) -> list[Any]:
+    """Leaves out each case that has an equal one in today's `tiers`, and says why the others stay."""
+    command = [sys.executable, "tests/e2e/run.py", "--list", *(f"--tier={tier}" for tier in tiers)]
+    todays = {line.split()[0] for line in subprocess.check_output(command, cwd=ROOT, text=True).splitlines()}
+    comparison = Comparison(tree, ROOT, git(tree, "ls-files", "-z", "--", *OF_THE_RELEASE).split("\0")[:-1])
+    differing = []
+    for case in cases:
+        path = os.path.relpath(str(sys.modules[case.function.__module__].__file__), tree)
+        if case.name not in todays:
+            print(f"differs: {case.name}, which today's tiers lack")
+        elif helper := comparison.find_difference(path, case.name):
+            print(f"differs: {case.name}, by {helper.name} of {helper.path}")
+        else:
+            continue
+        differing.append(case)
+    print(f"FOR THE SUMMARY: {len(cases) - len(differing)} of {len(cases)} cases of {version} equal today's, "
+          "and don't run again.")
+    return differing
+
+
 def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) -> list[Outcome]:
     """Chooses, runs and judges them, with the release's own runner. Raises ValueError for a name or a folder without a case."""
     sys.path.insert(0, str(tree / "tests" / "e2e"))
@@ -116,6 +139,8 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
     if unknown := [word for word, found in wanted.items() if not found]:
         raise ValueError(f"release {options.version} has no case for {' or '.join(unknown)}")
     chosen = [case for case in cases if any(case in found for found in wanted.values())] if wanted else runner.choose(cases, [], tiers)
+    if options.differing:
+        chosen = keep_differing(tree, options.version, chosen, tiers)
     if options.list:
         for case in chosen:
             module = sys.modules[case.function.__module__]
@@ -150,6 +175,7 @@ def main() -> int:
     parser.add_argument("version", choices=GUARDED)
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--covering", nargs="+", default=[], metavar="FOLDER")
+    parser.add_argument("--differing", action="store_true", help="leave out the cases that equal today's")
     parser.add_argument("--tier", action="append", help="these only; without it all but the long ones")
     parser.add_argument("--list", action="store_true", help="print each case's file, name and needed steps; run none")
     parser.add_argument("--jobs", type=int, default=3, help="so many at a time")
@@ -164,7 +190,7 @@ def main() -> int:
         parser.error(f"tests/{FAILURES.name}, {why}")
     if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
         return report([Outcome("all", "SKIP", f"commit {commit} is not in this clone's history (git fetch --unshallow)")], options.version, options.out)
-    if not os.environ.get("MYCEL_BUILT"):  # ./run-tests has built them
+    if not options.list and not os.environ.get("MYCEL_BUILT"):  # ./run-tests has built them
         subprocess.run(["./zig.sh", "build", "install", "fake", "hostile"], cwd=ROOT, check=True)
         os.environ["MYCEL_BUILT"] = "fake hostile"
     with tempfile.TemporaryDirectory(prefix="released-cases-", dir=ROOT / ".cache") as folder:

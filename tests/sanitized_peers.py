@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs cases of each kind of work on sanitized peers: tests/sanitized_peers.py asan|tsan [CASE...]
+"""Runs cases of each kind of work on sanitized peers: tests/sanitized_peers.py asan|tsan jobs|tasks|CASE...
 
 `./zig.sh build install fake asan-program` builds them with ASan and UBSan, `tsan-program` with ThreadSanitizer.
 A case may pass although a peer has died, or has leaked memory. So each process writes its reports to a file, and any such file is a failure.
@@ -17,9 +17,10 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-# Jobs of `mycel torchrun`: the collectives of FSDP2 with real PyTorch, the files that ranks share, and trial mounts.
+# The collectives of FSDP2 with real PyTorch, the files that ranks share, trial mounts, and the choice of GPUs.
 JOB_CASES = ("a_sharded_checkpoint_loads_on_the_starter", "output_is_as_a_shared_disk",
-             "a_lender_says_why_it_cannot_mount")
+             "a_lender_says_why_it_cannot_mount", "mounted_projects_are_read_and_written",
+             "jobs_wait_for_really_free_gpus")
 CASES = {
     "asan": ("totals_are_exact", "a_total_waits_for_its_maker", "a_kernel_has_one_result_on_cpus_and_gpus", "workers_stay_warm",
              "steps_run_over_shards", "lost_shards_are_made_again", "kernels_run_over_rows_that_stay", "parts_reach_lent_folders",
@@ -33,11 +34,12 @@ CASES = {
 
 
 def main() -> int:
-    if len(sys.argv) < 2 or sys.argv[1] not in CASES:
+    if len(sys.argv) < 3 or sys.argv[1] not in CASES:
         print(__doc__, file=sys.stderr)
         return 2
-    sanitizer, cases = sys.argv[1], sys.argv[2:]
-    out = ROOT / ".cache" / "tests" / f"{sanitizer}-peers"
+    sanitizer, work = sys.argv[1:3]
+    cases = {"jobs": JOB_CASES, "tasks": CASES[sanitizer]}.get(work, sys.argv[2:])
+    out = ROOT / ".cache" / "tests" / f"{sanitizer}-peers" / work
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir(parents=True)
     with tempfile.TemporaryDirectory(prefix="mycel-reports-") as folder:
@@ -46,7 +48,7 @@ def main() -> int:
         env = os.environ | {"ASAN_OPTIONS": f"{options}:detect_leaks=1", "UBSAN_OPTIONS": options,
                             "TSAN_OPTIONS": f"log_path={folder}/report:symbolize=0"}
         command = [sys.executable, ROOT / "tests/e2e/run.py", "--binary", ROOT / f"zig-out/tests/mycel-{sanitizer}",
-                   "--out", out, "--jobs", "3", *(cases or CASES[sanitizer] + JOB_CASES)]
+                   "--out", out, "--jobs", "3", *cases]
         ran = subprocess.run(command, env=env, check=False)
         for report in pathlib.Path(folder).iterdir():
             shutil.copy(report, out)

@@ -1,23 +1,27 @@
-# The steps of .ci/run side by side, without its deadline. Each step installs what it needs.
+# .ci/run for each change, and ./run-tests --deep each night or on request. Each installs what it needs.
 name: tests
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
-  step:
-    name: ${{ matrix.step }} ${{ matrix.shard }}
+  # Shard 0 is the gate. The others divide the deep tests (tests/runner/shards.py).
+  tests:
+    name: ${{ matrix.shard == 0 && 'gate' || format('deep {0}', matrix.shard) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     container:
       image: debian:12
       options: --init --privileged # cases make network namespaces, mounts and sandboxes
@@ -29,19 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [tidy, unit, images, sim, aarch64, asan, tsan, fuzz]
-        shard: [1/1]
-        include: # tests/runner/shards.py
-          - { step: e2e, shard: 1/10 }
-          - { step: e2e, shard: 2/10 }
-          - { step: e2e, shard: 3/10 }
-          - { step: e2e, shard: 4/10 }
-          - { step: e2e, shard: 5/10 }
-          - { step: e2e, shard: 6/10 }
-          - { step: e2e, shard: 7/10 }
-          - { step: e2e, shard: 8/10 }
-          - { step: e2e, shard: 9/10 }
-          - { step: e2e, shard: 10/10 }
+        shard: ${{ fromJSON(contains('push pull_request', github.event_name) && '[0]' || '[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]') }}
     steps:
       - name: Free the runner's disk # it promises 14 GB, and a shard may have two PyTorchs
         if: runner.environment == 'github-hosted'
@@ -59,12 +51,15 @@ jobs:
         with:
           fetch-depth: 0 # the linters compare with the releases
           persist-credentials: false
-      - run: ./run-tests --only ${{ matrix.step }} --shard ${{ matrix.shard }}
+      - if: matrix.shard == 0
+        run: .ci/run
+      - if: matrix.shard != 0
+        run: ./run-tests --deep --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - name: Keep the logs
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.step }}-${{ strategy.job-index }}
+          name: logs-${{ matrix.shard }}
           path: .cache/tests
           include-hidden-files: true
 

@@ -2,7 +2,7 @@
 
     COVERS = ("api", "llm/node/serve")  folders, or files, whose changes its cases would notice: `./run-tests --quick` goes by them
     MAIN_CASES = ("a_case",)        its cases in `./run-tests`; the first of the file where it doesn't say. The others: --deep, unless it is FROZEN
-    GATE_CASES = ("a_slow_one",)    its cases of --deep that CI always runs
+    GATE_CASES = ("a_slow_one",)    its further cases that CI runs: `./run-tests --gate`
     LONG_CASES = ("another",)       its cases that only --full runs
     STEPS_NEEDED = {"a": ("fetch-torch-2.9",)}  preparations of tests/runner/steps.py that must precede a case
     RELEASES_NEEDED = {"a": "1.5"}  short for the step "build-release-1.5", which builds that release's program

@@ -150,6 +150,7 @@ def main():
     parser.add_argument("--list", action="store_true", help="names of the cases")
     parser.add_argument("--tier", action="append", choices=TIERS, help="these only; without it all but the long ones")
     parser.add_argument("--file", choices=catalog.files(), metavar="cases_NAME", help="load only this file of cases")
+    parser.add_argument("--area", choices=sorted(set(map(os.path.dirname, catalog.PATHS))), help="this folder only")
     parser.add_argument("--full", action="store_true", help="larger sizes, and each case but the long ones three times, for chance's sake")
     parser.add_argument("--jobs", type=int, default=1, help="so many at a time")
     parser.add_argument("--repeat", type=int, default=1, metavar="N", help="run each case N times")
@@ -162,6 +163,8 @@ def main():
     if args.full:
         os.environ["MYCEL_FULL"] = "1"  # read by cases as they are loaded
     cases = cases_of(args.file) if args.file else sorted(every_case(), key=turn)
+    if args.area:
+        cases = [case for case in cases if os.path.dirname(catalog.PATH_OF[case.file]) == args.area]
     tiers = args.tier or (TIERS if args.list else TIERS[:-1])
     chosen = choose(cases, args.names, tiers)
     unknown = [n for n in args.names if not choose(cases, [n], tiers)]
@@ -172,7 +175,7 @@ def main():
         return 2
     if args.list:
         for case in chosen:
-            print(f"{case.name:40} {case.tier} {(case.function.__doc__ or '').splitlines()[0]}")
+            print(f"{case.name:40} {case.tier} {(case.function.__doc__ or ' ').splitlines()[0]}")
         return 0
     if not os.access(args.binary, os.X_OK):
         print(f"{args.binary} is not there; ./quickstart --build-only builds it", file=sys.stderr)

@@ -11,7 +11,7 @@ full=${MYCEL_FULL:-}
 fetch_for_main_cases() {
     setup_test_python
     python3 -m compileall -q python/mycel # sandboxes can't write bytecode, and each start would compile the package again
-    setup_pytest || echo "pytest cannot be fetched: the case that runs others under it will be left out" >&2
+    setup_pytest || echo "pytest cannot be fetched: Python's unit tests will fail" >&2
     setup_openai || echo "the client of OpenAI's API cannot be fetched: a case of served models will be left out" >&2
     setup_anthropic || echo "the client of Anthropic's API cannot be fetched: a case of served models will be left out" >&2
     setup_ollama || echo "Ollama's client cannot be fetched: a case of served models will be left out" >&2
@@ -23,9 +23,10 @@ fetch_for_main_cases() {
     setup_sshd || echo "sshd cannot be fetched: the cases of clusters over ssh will be left out" >&2
 }
 
-fetch_newest_torch() {
+fetch_for_gate_cases() {
     setup_test_python
     setup_torch || echo "PyTorch cannot be fetched: the cases of DDP and DiLoCo will fail" >&2
+    setup_mgpusim || echo "Go or MGPUSim cannot be fetched: the cases of AMD's code will be left out" >&2
 }
 
 fetch_for_deep_cases() {
@@ -36,7 +37,6 @@ fetch_for_deep_cases() {
     setup_axe || echo "axe-core cannot be fetched: a case of the page will be left out" >&2
     setup_zxing || echo "a reader of QR codes cannot be fetched: a case of the page will be left out" >&2
     setup_openai_npm || echo "node or its client of OpenAI's API cannot be had: a case of served models will be left out" >&2
-    setup_mgpusim || echo "Go or MGPUSim cannot be fetched: the cases of AMD's code will be left out" >&2
     setup_witness || echo "Go or litewitness cannot be fetched: the cases of witnesses will be left out" >&2
     setup_promtool || echo "promtool cannot be fetched: a case of the metrics will be left out" >&2
     setup_conda_python || echo "conda-forge's Python cannot be fetched: its cases will fail" >&2
@@ -140,12 +140,6 @@ same_trace() {
     one=$(zig-out/bin/mycel sim "$@" --jobs 1 | grep '^trace') && two=$(zig-out/bin/mycel sim "$@" --jobs 2 | grep '^trace') || return 1
     echo "$one" "$two"
     [ -n "$one" ] && [ "$one" = "$two" ]
-}
-
-quick_cases() { python3 tests/quick.py cases | xargs python3 tests/e2e/run.py --jobs 3; }
-
-edited_cases_under_load() {
-    python3 tests/quick.py changed | xargs -r python3 tests/e2e/run.py --repeat 3 --load --out .cache/tests/e2e-load
 }
 
 # The tests of the modules that a change touches, one after the other. None begins after QUICK_UNITS_S.

@@ -15,6 +15,7 @@ LOGS = pathlib.Path(".cache/tests")
 SKIPPED = 77
 GRACE_S = 20  # After SIGTERM, a case has this long to stop its peers.
 FAILURE = re.compile(r"^\[  FAILED  \] ([a-z0-9_]+)$|^FAIL (.*)", re.M)
+NOTE = re.compile(r"^FOR THE SUMMARY: (.*)", re.M)
 
 
 @dataclasses.dataclass
@@ -26,6 +27,7 @@ class Result:
     skipped: int = 0
     causes: list[str] = dataclasses.field(default_factory=list)
     skips: list[str] = dataclasses.field(default_factory=list)
+    notes: list[str] = dataclasses.field(default_factory=list)
 
     def fail(self, cause: str) -> None:
         self.failed = max(self.failed, 1)
@@ -82,6 +84,7 @@ class Process:
         result = Result(self.step.name, time.monotonic() - self.began)
         logs = [file.with_suffix(".log") for file in self._counts()] or [self.log]
         result.skips = sorted({skip for log in logs if log.exists() for skip in skips.skips_in(log)})
+        result.notes = NOTE.findall(self.log.read_text(errors="replace"))
         status = self.child.returncode
         if self.stopped_at is not None:
             result.fail(f"it didn't end within its limit of {self.step.limit_minutes:g} minutes")

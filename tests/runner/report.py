@@ -4,8 +4,8 @@ import shutil
 import textwrap
 from collections.abc import Iterable
 
-from process import LOGS, Result, log_of
-from schedule import Share, Step
+from process import Result, log_of
+from schedule import Step
 
 LINES_OF_A_FAILURE = 60
 FULL_DISK_MB = 500
@@ -35,23 +35,18 @@ def print_left_out(steps: list[Step]) -> None:
         print_list(f"LEFT OUT of {suite}", sorted(names))
 
 
-def print_shares(used_seconds: dict[Share, float]) -> None:
-    if used_seconds:
-        print_list("The queue's time", (f"{share.name} {seconds:.0f} s" for share, seconds in used_seconds.items()))
-
-
-def summarize(results: list[Result], left_out: list[Step], reason: str) -> bool:
-    """Prints the last lines, and writes those that .ci/run repeats and adds up. Returns whether nothing failed."""
+def summarize(results: list[Result], left_out: list[Step], seconds: float) -> bool:
+    """Prints the last lines. Returns whether nothing failed."""
     passed, failed, skipped = (sum(getattr(one, kind) for one in results) for kind in ("passed", "failed", "skipped"))
-    notes = [f"FAILED: {result.name}: {'; '.join(result.causes)}" for result in results if result.failed]
+    notes = [note for result in results for note in result.notes]
+    notes += [f"FAILED: {result.name}: {'; '.join(result.causes)}" for result in results if result.failed]
     free_mb = shutil.disk_usage(".").free >> 20
-    if notes and free_mb < FULL_DISK_MB:
+    if failed and free_mb < FULL_DISK_MB:
         notes.append(f"The disk is full ({free_mb} MB are free), which may be the cause.")
     if left_out:
-        notes.append(f"{len(left_out)} tests were left out, since {reason}.")
+        notes.append(f"{len(left_out)} tests were left out, since a step that they need has failed.")
     slowest = sorted(results, key=lambda result: -result.seconds)[:5]
     print("\nThe slowest:", *(f"{result.seconds:5.0f} s  {result.name}" for result in slowest), "", sep="\n")
-    print(*notes, f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""), sep="\n")
-    (LOGS / "all.notes").write_text("".join(f"{note}\n" for note in notes))
-    (LOGS / "all.count").write_text(f"{passed} {failed} {skipped}\n")
+    print(f"The steps took {seconds:.0f} s. Skipped tests, each named above: {skipped}.")
+    print(*notes, f"{passed} passed, {failed} failed", sep="\n")
     return passed + skipped > 0 and failed == 0

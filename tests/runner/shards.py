@@ -1,4 +1,4 @@
-"""Shards divide the tests of a step among machines: ./run-tests --only STEP --shard K/N."""
+"""Shards divide the tests among machines: ./run-tests --deep --shard K/N."""
 import zlib
 
 from released import RELEASES

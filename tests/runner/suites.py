@@ -4,14 +4,14 @@ import glob
 import os
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 import catalog
+import quick
 import released
 from process import LOGS, log_of
 from schedule import Lane, Step
-from shards import OLDER_TORCH_STEPS
 
 IS_FULL = bool(os.environ.get("MYCEL_FULL"))
 PYTHON = shlex.quote(sys.executable)
@@ -19,39 +19,49 @@ CALL = "tests/runner/commands.sh"
 # Unit tests in these folders drive real sockets and processes. At the lowest priority, their threads miss the product's
 # deadlines, such as the 200 ms in which libzmq must send a refusal.
 FOLDERS_WITH_DEADLINES = ("mesh", "sandbox", "client", "node")
+TIER_NEEDS = {"main": ("build", "fetch-main"), "gate": ("build", "fetch-gate"), "deep": ("build", "fetch-deep"),
+              "frozen": ("build", "fetch-deep"), "long": ("build", "fetch-long")}
 TORCH_SUITE_SHARDS = 3
 # Each step of released cases first makes a clone, but a long step keeps those waiting that need the whole machine.
 RELEASED_CASES_IN_A_STEP = 4
 
 
-def cases(row: Step, tier: str = "") -> Iterator[Step]:
-    """The end-to-end cases of a tier, by default the end of the row's name. Those of one file run one at a time."""
-    tier = tier or row.name.rpartition("-")[2]
-    full = "--full" if IS_FULL or tier == "long" else ""
+def steps_of_cases(row: Step, chosen: Callable[[catalog.Case], bool]) -> Iterator[Step]:
+    """End-to-end cases. Those of one file run one at a time."""
+    full = "--full" if IS_FULL or row.name == "long" else ""
     for file in sorted(catalog.files(), key=catalog.turn):
         module = catalog.module_of(file)
-        names = [case.name for case in catalog.cases_of(file) if case.tier == tier]
-        tests = {name: name for name in names}
-        if names and getattr(module, "SHARES_A_MESH", False):
-            tests = {file: " ".join(names)}
-        for test, words in tests.items():
-            name = f"{row.name}/{test}"
-            needs = tuple(need for case in words.split() for need in released.steps_needed(module, case))
-            yield replace(row, name=name, group=file, counts=f"{name}/e2e", sources=(catalog.source_of(file),),
-                          needs=row.needs + needs,
+        own = list(filter(chosen, catalog.cases_of(file)))
+        tests = {case.name: [case] for case in own}
+        if own and getattr(module, "SHARES_A_MESH", False):
+            tests = {file: own}
+        for test, together in tests.items():
+            name, words = f"{row.name}/{test}", " ".join(case.name for case in together)
+            needs = row.needs
+            for case in together:
+                needs += TIER_NEEDS[case.tier] + released.steps_needed(module, case.name)
+            yield replace(row, name=name, group=file, counts=f"{name}/e2e", needs=needs,
                           command=f"{PYTHON} tests/e2e/run.py {full} --file {file} --out {LOGS / name} {words}")
 
 
-def needs_older_torch(test: Step) -> bool:
-    return any(name in OLDER_TORCH_STEPS for name in test.needs)
+def cases(row: Step) -> Iterator[Step]:
+    """The cases of the tier that ends the row's name."""
+    return steps_of_cases(row, lambda case: case.tier == row.name.rpartition("-")[2])
 
 
-def deep_cases(row: Step) -> Iterator[Step]:
-    return (test for test in cases(row, "deep") if not needs_older_torch(test))
+def covering_cases(row: Step) -> Iterator[Step]:
+    """The cases that cover the change. The main ones go first, so that most faults show early."""
+    names = set(quick.cases(quick.changed()))
+    for tier in catalog.TIERS:
+        suite = replace(row, name=f"{row.name}-{tier}")
+        yield from steps_of_cases(suite, lambda case: case.tier == tier and case.name in names)
 
 
-def older_torch_cases(row: Step) -> Iterator[Step]:
-    return filter(needs_older_torch, cases(row, "deep"))
+def edited_cases(row: Step) -> Iterator[Step]:
+    """The cases that the change adds or edits, three times under load."""
+    names = quick.edited_cases(quick.changed())
+    for test in steps_of_cases(row, lambda case: case.name in names):
+        yield replace(test, command=f"{test.command} --repeat 3 --load")
 
 
 def torch_suite(row: Step) -> Iterator[Step]:
@@ -64,35 +74,27 @@ def torch_suite(row: Step) -> Iterator[Step]:
 
 
 def released_cases(row: Step) -> Iterator[Step]:
-    """The last release's own cases, a few of one file in each step, as the row's last need has listed them."""
-    def step_of(test: str, names: list[str]) -> Step:
-        name = f"{row.name}/{test}"
-        command = f"{PYTHON} tests/released_cases.py {released.LAST} --jobs 1 --out {LOGS / name} {' '.join(names)}"
-        return replace(row, name=name, counts=f"{name}/released", command=command)
-
+    """The last release's cases that differ from today's, as the row's last need has listed them."""
     listed = collections.defaultdict(list)
     for line in log_of(row.needs[-1]).read_text().splitlines():
         if line.startswith("cases_"):
             file, case, *needs = line.split()
             listed[file, tuple(needs)].append(case)
-    if not listed:  # A clone without the release lists none, and skips all.
-        yield step_of("all", [])
     for (file, needs), names in listed.items():
-        # An edit of today's file suggests a change of behaviour, so the release's file of that name goes first.
-        sources = (catalog.source_of(file),) if file in catalog.PATH_OF else ()
         for first in range(0, len(names), RELEASED_CASES_IN_A_STEP):
-            step = step_of(names[first], names[first:first + RELEASED_CASES_IN_A_STEP])
-            yield replace(step, group=file, needs=row.needs + needs, sources=sources)
+            name, words = f"{row.name}/{names[first]}", " ".join(names[first:first + RELEASED_CASES_IN_A_STEP])
+            command = f"{PYTHON} tests/released_cases.py {released.LAST} --jobs 1 --out {LOGS / name} {words}"
+            yield replace(row, name=name, group=file, needs=TIER_NEEDS["deep"] + needs, counts=f"{name}/released",
+                          command=command)
 
 
 def programs(row: Step) -> Iterator[Step]:
     """The unit programs whose commands the build of this row has noted (tests/run-unit)."""
     for script in sorted((LOGS / "commands" / row.name).iterdir()):
-        suite, module, program = script.read_text().split()[1:4]
+        suite, module = script.read_text().split()[1:3]
         name = f"{suite}/{script.name}"
         lane = Lane.PEERS if module.partition("/")[0] in FOLDERS_WITH_DEADLINES else row.lane
-        yield replace(row, name=name, lane=lane, command=f"bash {script}", counts=name,
-                      sources=(f"tests/unit/{module}/{program}.c", f"tests/unit/{module}/{program}/"))
+        yield replace(row, name=name, lane=lane, command=f"bash {script}", counts=name)
 
 
 def aarch64_programs(row: Step) -> Iterator[Step]:
@@ -106,7 +108,7 @@ def fuzzers(row: Step) -> Iterator[Step]:
     """Each fuzzer, for a fixed time."""
     for file in sorted(glob.glob("*.c", root_dir="tests/fuzz")):
         name = file.removesuffix(".c")
-        yield replace(row, name=f"{row.name}/{name}", command=f"{CALL} fuzz {name}", sources=(f"tests/fuzz/{file}",))
+        yield replace(row, name=f"{row.name}/{name}", command=f"{CALL} fuzz {name}")
 
 
 def corpora(row: Step) -> Iterator[Step]:

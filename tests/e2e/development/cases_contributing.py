@@ -1,4 +1,4 @@
-"""What a contributor relies on: the choice of --quick, pytest, the linters' files, CI's last line, and editors' commands."""
+"""What a contributor relies on: the choice of --quick, pytest, the linters' files, and editors' commands."""
 import json
 import os
 import sys
@@ -7,8 +7,8 @@ from harness import ROOT, Skipped, World, case, equal, expect
 from support.checkout import copied, run
 
 COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py",
-          "tests/released_cases.py")
-MAIN_CASES = ("ci_counts_both_parts", "cases_run_under_pytest")
+          "tests/released_cases.py", "tests/case_comparison.py")
+MAIN_CASES = ("cases_run_under_pytest",)
 GATE_CASES = ("quick_finds_fitting_cases",)
 
 
@@ -20,6 +20,8 @@ def quick_finds_fitting_cases(world: World) -> None:
                           "python/mycel/x.py": "arrays_of_all_kinds_come_back_whole"}.items():
         chosen = run(sys.executable, "tests/quick.py", "cases", file).good().out.split()
         expect(fitting in chosen and "whole_mesh_restarts" not in chosen, f"for {file}: {chosen}")
+    chosen = run(sys.executable, "tests/quick.py", "cases", "tools/job/x.c").good().out.split()
+    expect({"a_cluster_sees_all_jobs", "killed_jobs_are_recorded"} <= set(chosen), f"gate and deep cases: {chosen}")
     copied(world, "tests/quick.py", "tests/e2e/catalog.py", "tests/e2e/harness.py", "build/layers.zig")
     os.mkdir(world.path("jobs"))
     one = "from harness import case\n{}\n@case\ndef {}(world): 'A case.'\n"
@@ -49,19 +51,6 @@ def the_layout_of_cases_is_checked(world: World) -> None:
     lines = run(sys.executable, world.path("tests/quick.py"), "check").good(1).out.splitlines()
     blamed = {line.split(":")[0].removeprefix("tests/e2e/") for line in lines if line.startswith("tests/e2e/")}
     equal(blamed, {*bad, "support/41/"}, "the files with findings")
-
-
-@case
-def ci_counts_both_parts(world: World) -> None:
-    """.ci/run adds up both parts, and fails where either has a failure or ends before it counts."""
-    copied(world, ".ci/run")
-    os.makedirs(world.path(".cache/tests"))
-    good = "[ $MYCEL_CI_BEGAN -le $(date +%s) ] && echo 3 0 1 >.cache/tests/all.count"
-    bad = "echo 5 2 0 >.cache/tests/all.count; exit 1"
-    for main, deep, status, line in ((good, good, 0, "6 passed, 0 failed"), (bad, good, 1, "8 passed, 2 failed"),
-                                     (good, bad, 1, "8 passed, 2 failed"), (good, "exit 1", 1, "3 passed, 1 failed")):
-        os.chmod(world.file("run-tests", f'#!/bin/sh\nif [ "$1" = --deep ]; then {deep}; else {main}; fi\n'), 0o755)
-        equal(run(world.path(".ci/run")).good(status).out.splitlines()[-1], line, "the last line")
 
 
 @case
@@ -183,6 +172,7 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
         ran = run("env", "MYCEL_BUILT=fake", sys.executable, "tests/released_cases.py", "1.4", *words, cwd=world.folder).good(status)
         return (ran.err if status == 2 else ran.out).splitlines()[-1]
 
+    copied(world, "tests/case_comparison.py")
     copied(world, ".gitignore", "tests/released_cases.py", "tests/skips.py", *(f"tests/e2e/{name}" for name in ("catalog.py", "harness.py", "run.py")))
     for folder in ("zig-out/bin", "bench", "docs", "examples", "python", ".cache", ".venv"):
         os.makedirs(world.path(folder))
@@ -199,7 +189,9 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
     expect("1 failed otherwise" in guard(1, row), "a row outlives its failure")
     by_chance = row.replace("corrected", "chance")
     expect("1 passed" in guard(0, by_chance, "says"), "a case that fails by chance may not pass")
+    expect(": 0 passed" in guard(0, "", "--differing"), "equal cases run")
     write("new")
+    expect(": 0 passed, 0 failed as listed, 2 failed" in guard(1, "", "--differing"), "the differing cases")
     expect("1 passed, 0 failed as listed, 2 failed otherwise" in guard(1, "", "--covering", "tools"), "the break isn't found")
     expect("0 passed, 1 failed as listed, 0 failed otherwise" in guard(0, row, "says"), "its row doesn't count")
     expect("0 passed, 1 failed as listed" in guard(0, by_chance, "says"), "a failure by chance isn't listed")

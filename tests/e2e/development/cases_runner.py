@@ -1,5 +1,4 @@
 """The runner of ./run-tests, on tables of made-up steps; the cache of tools; and the build's limit on jobs."""
-import collections
 import os
 import pathlib
 import random
@@ -8,15 +7,16 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 
 from harness import GUARD, ROOT, World, case, equal, expect, until
+from support.checkout import copied
 
-COVERS = ("run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
-MAIN_CASES = ("ci_leaves_out_what_would_end_late", "a_clone_never_depends_on_the_cache")
+COVERS = (".ci", "run-tests", "tests/runner", "build/cache", "build/jobs.zig", "zig.sh")
+MAIN_CASES = ("ci_runs_the_same_tests_every_time", "a_clone_never_depends_on_the_cache")
 GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt",
-              "no_broken_step_counts_as_passed", "edited_tests_go_first", "tests_of_sockets_keep_their_priority",
-              "the_queue_divides_its_time_by_shares", "shards_run_each_test_once", "a_case_gets_the_steps_it_needs")
+              "no_broken_step_counts_as_passed", "tests_of_sockets_keep_their_priority",
+              "shards_run_each_test_once", "a_case_gets_the_steps_it_needs")
+DEEP = (sys.executable, "tests/runner/main.py", "deep")
 HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
 
 
@@ -28,10 +28,10 @@ class Clone:
         shutil.copytree(f"{ROOT}/tests/runner", self.root / "tests/runner",
                         ignore=shutil.ignore_patterns("__pycache__"))
         (self.root / "tests/e2e").mkdir()
-        for name in (".gitignore", "tests/skips.py", "tests/skips.txt", "tests/e2e/released.py"):
+        for name in (".gitignore", "tests/skips.py", "tests/skips.txt", "tests/quick.py", "tests/e2e/released.py"):
             shutil.copy(f"{ROOT}/{name}", self.root / name)
         world.file("tests/runner/steps.py", f"""from schedule import Lane, Part, Step
-def step(name, command="true", part="QUEUE", limit=10, **more):
+def step(name, command="true", part="DEEP", limit=10, **more):
     return Step(name, Part[part], Lane.ALONE, limit, f"echo {{name}} >>.cache/begun; {{command}}", **more)
 STEPS = [{", ".join(rows)}]
 """)
@@ -43,16 +43,15 @@ STEPS = [{", ".join(rows)}]
         subprocess.run("git add . && git -c user.name=a -c user.email=a@invalid commit --allow-empty -qm a", shell=True,
                        cwd=self.root, env=env, check=True)
 
-    def start(self, ci_minute: int | None = None, words: tuple[str, ...] = ()) -> "subprocess.Popen[str]":
+    def start(self, command: tuple[str, ...] = DEEP) -> "subprocess.Popen[str]":
         (self.root / ".cache/begun").unlink(missing_ok=True)
-        ci = {} if ci_minute is None else {"MYCEL_CI_BEGAN": str(time.time() - 60 * ci_minute)}
-        runner = subprocess.Popen([sys.executable, "tests/runner/main.py", "deep", *words], cwd=self.root, text=True,
-                                  env=self.world.env | ci, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        runner = subprocess.Popen(command, cwd=self.root, text=True, env=self.world.env, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT)
         self.world.processes.append(runner)
         return runner
 
-    def run(self, last_line: str, ci_minute: int | None = None) -> str:
-        runner = self.start(ci_minute)
+    def run(self, last_line: str, command: tuple[str, ...] = DEEP) -> str:
+        runner = self.start(command)
         said = runner.communicate(timeout=GUARD)[0]
         equal((said.splitlines()[-1], runner.returncode), (last_line, int(" 0 failed" not in last_line)), said)
         return said
@@ -70,17 +69,23 @@ STEPS = [{", ".join(rows)}]
 
 
 @case
-def ci_leaves_out_what_would_end_late(world: World) -> None:
-    """The gate always runs. The queue ends at minute 60, and begins nothing that may pass minute 80."""
-    clone = Clone(world, "step('a/short')", "step('a/long', limit=31)", "step('gate', part='GATE', limit=50)")
-    said = clone.run("2 passed, 0 failed", ci_minute=50)
-    equal(clone.begun(), ["gate", "a/short"], "steps at minute 50")
-    expect("LEFT OUT of a: long\n" in said, said)
-    said = clone.run("1 passed, 0 failed", ci_minute=60)
-    equal(clone.begun(), ["gate"], "steps at minute 60")
-    expect("LEFT OUT of a: long, short\n" in said and "2 tests were left out" in said, said)
-    clone.run("3 passed, 0 failed")
-    equal(sorted(clone.begun()), ["a/long", "a/short"], "steps without a deadline")
+def ci_runs_the_same_tests_every_time(world: World) -> None:
+    """The main tests and the gate, whole and in one order, at any commit and after a failure. --deep has the others."""
+    gate = [f"gate{n}" for n in range(8)]
+    clone = Clone(world, "step('deep')", *(f"step('{name}', part='GATE', limit=1000)" for name in gate),
+                  "step('main', '[ ! -e broken ]', part='MAIN')", "step('long', part='FULL')")
+    copied(world, ".ci/run", "run-tests", "build/setup.sh")
+    with open(world.path("build/setup.sh"), "a") as setup:
+        for name in ("missing_packages", "setup_packages", "setup_zig", "setup_test_python"):
+            print(f"{name}() {{ :; }}", file=setup)
+    clone.run("9 passed, 0 failed", (".ci/run",))
+    equal(clone.begun(), ["main", *gate], "CI's steps")
+    world.file("broken", "")
+    clone.commit("2031-01-01T00:00")
+    clone.run("8 passed, 1 failed", (".ci/run",))
+    equal(clone.begun(), ["main", *gate], "CI's steps at another commit")
+    clone.run("1 passed, 0 failed", ("./run-tests", "--deep"))
+    equal(clone.begun(), ["deep"], "the steps of --deep")
 
 
 @case
@@ -94,7 +99,7 @@ def no_broken_step_counts_as_passed(world: World) -> None:
                   "step('unneeded', 'false', part='PREPARATION')")
     os.makedirs(world.path(".cache/tests"))
     world.file(".cache/tests/old.count", "100 0 0\n")
-    said = clone.run("4 passed, 6 failed, 1 skipped")
+    said = clone.run("4 passed, 6 failed")
     for line in ("FAILED: hangs: it didn't end", "FAILED: skips: a skip", "FAILED: stale:", "LEFT OUT of unbuilt"):
         expect(line in said, f"no '{line}' in:\n{said}")
 
@@ -102,7 +107,7 @@ def no_broken_step_counts_as_passed(world: World) -> None:
 @case
 def deep_tests_go_on_after_an_interrupt(world: World) -> None:
     """Ctrl-C ends the step's children. Earlier failures still count. After an edit it begins anew."""
-    clone = Clone(world, "step('good', part='GATE')", "step('bad', 'false', part='GATE')",
+    clone = Clone(world, "step('good')", "step('bad', 'false')",
                   f"step('slow', 'rm .cache/hang || exit 0; {HANGS}')")
 
     def interrupt() -> None:
@@ -134,7 +139,7 @@ def tests_of_sockets_keep_their_priority(world: World) -> None:
     shutil.copy(f"{ROOT}/tests/run-unit", clone.root / "tests")
     world.file("tests/runner/steps.py", """import suites
 from schedule import Lane, Part, Step
-STEPS = [Step("tsan", Part.QUEUE, Lane.CORE, 10, expand=suites.programs)]
+STEPS = [Step("tsan", Part.DEEP, Lane.CORE, 10, expand=suites.programs)]
 """)
     world.file("program", "nice >.cache/$MYCEL_TEST; echo '[       OK ] it'\n")
     commands = clone.root / ".cache/tests/commands/tsan"
@@ -148,93 +153,36 @@ STEPS = [Step("tsan", Part.QUEUE, Lane.CORE, 10, expand=suites.programs)]
 
 
 @case
-def edited_tests_go_first(world: World) -> None:
-    """The newest edit leads. The order of the others is the same for one commit, and differs for the next."""
-    clone = Clone(world, *(f"step('{name}', sources=('tests/{name}.c',))" for name in "abcdefghijklmnopqrst"))
-    for name, date in (("k", "2020-02-01T01:00"), ("d", "2020-02-01T02:00")):
-        world.file(f"tests/{name}.c", name)
-        clone.commit(date)
-    world.file("tests/p.c", "")
-
-    def order() -> list[str]:
-        clone.run("20 passed, 0 failed")
-        equal(clone.begun()[:3], ["p", "d", "k"], "the first steps")
-        return clone.begun()
-
-    first = order()
-    equal(order(), first, "the order for the same commit")
-    clone.commit("2020-02-01T03:00")
-    expect(order() != first, "another commit has the same order")
-
-
-@case
 def the_schedule_keeps_its_invariants(world: World) -> None:
-    """Seeded tables on simulated time: lanes, groups, needs and the deadline hold, and no test is lost."""
+    """Seeded tables on simulated time: lanes, groups and needs hold, and no test is lost."""
     module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
     Lane, Part, Schedule, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Step"))
-    shares = [module["Share"](f"share{n}", 10 * n) for n in (1, 2, 3)]
     for seed in range(100):
-        draw, has_deadline = random.Random(seed), seed % 2
+        draw, broken = random.Random(seed), f"build{seed % 6}"
         builds = [Step(f"build{n}", Part.PREPARATION, draw.choice(list(Lane)), 5) for n in range(3)]
-        tests = [Step(f"test{n}", Part.GATE if n < 4 else Part.QUEUE, draw.choice(list(Lane)), draw.randint(1, 30),
-                      needs=(draw.choice(builds).name,), group=draw.choice(("", "file")), share=draw.choice(shares))
-                 for n in range(30)]
+        tests = [Step(f"test{n}", Part.GATE if n < 4 else Part.DEEP, draw.choice(list(Lane)), draw.randint(1, 30),
+                      needs=(draw.choice(builds).name,), group=draw.choice(("", "file"))) for n in range(30)]
         tests = [test for test in tests if test.lane != Lane.FETCH]
-        schedule, now, ends, ended = Schedule(builds + tests, 2, str(seed), {}), 0.0, {}, []
+        schedule, now, ends, ended = Schedule(builds + tests, 2), 0.0, {}, []
         while True:
-            while step := schedule.begin_next(now if has_deadline else None):
+            while step := schedule.begin_next():
                 ends[step] = now + 60 * step.limit_minutes * draw.choice((0.1, 1))
                 lanes = [one.lane for one in ends if one.lane != Lane.FETCH]
                 expect(set(step.needs) <= set(ended), f"seed {seed}: {step} begins before its build")
                 expect(lanes.count(Lane.PEERS) <= 3 and lanes.count(Lane.CORE) <= 2, f"seed {seed}: {lanes}")
                 expect(Lane.ALONE not in lanes or len(lanes) == 1, f"seed {seed}: {lanes}")
                 expect(sum(bool(one.group) for one in ends) <= 1, f"seed {seed}: two of one group")
-                if has_deadline and step.part == Part.QUEUE:
-                    expect(now < 3600 and ends[step] <= 4800, f"seed {seed}: {step} begins at {now} s")
             if not ends:
                 break
             step = min(ends, key=ends.get)
             now = ends.pop(step)
             expect(step.name not in ended, f"seed {seed}: {step} ran twice")
             ended.append(step.name)
-            schedule.end(step, has_passed=True, seconds=draw.uniform(1, 600))
+            schedule.end(step, has_passed=step.name != broken)
         left = schedule.left_out()
-        expect(all(has_deadline and step.part == Part.QUEUE for step in left), f"seed {seed}: left out: {left}")
+        equal(left, [test for test in tests if broken in test.needs], f"seed {seed}: tests that were left out")
         accounted = [name for name in ended if name.startswith("test")] + [step.name for step in left]
         equal(sorted(accounted), sorted(test.name for test in tests), f"seed {seed}: tests")
-
-
-@case
-def the_queue_divides_its_time_by_shares(world: World) -> None:
-    """Many edited tests don't displace another suite. A build counts as its suite's time, and isn't made in vain."""
-    module = runpy.run_path(f"{ROOT}/tests/runner/schedule.py")
-    Lane, Part, Schedule, Share, Step = (module[name] for name in ("Lane", "Part", "Schedule", "Share", "Step"))
-
-    def suite(name: str, count: int, percent: int, **more: tuple[str, ...]) -> list[object]:
-        return [Step(f"{name}/{n}", Part.QUEUE, Lane.PEERS, 20, share=Share(name, percent), **more)
-                for n in range(count)]
-
-    def count_tests(build_minutes: int) -> dict[str, int]:
-        """In the last 30 minutes, which hold 90 tests of a minute."""
-        schedule, now, ends = Schedule(steps, 2, "commit", {"edited": 1}), 30 * 60, {}
-        counts = collections.Counter()
-        while True:
-            while step := schedule.begin_next(now):
-                seconds = 60 * build_minutes if step.name == "build" else 60
-                ends[step] = now + seconds, seconds
-            if not ends:
-                return counts
-            step = min(ends, key=ends.get)
-            now, seconds = ends.pop(step)
-            schedule.end(step, has_passed=True, seconds=seconds)
-            counts[step.suite] += 1
-
-    steps = [Step("build", Part.PREPARATION, Lane.ALONE, 20), *suite("many", 700, 20, sources=("edited",)),
-             *suite("few", 60, 40), *suite("built", 60, 40, needs=("build",))]
-    counts = count_tests(build_minutes=5)
-    for name, wanted in {"many": 18, "few": 36, "built": 36 - 3 * 5}.items():
-        expect(abs(counts[name] - wanted) <= 3, f"about {wanted} tests of '{name}' must run: {counts}")
-    equal(count_tests(build_minutes=18)["built"], 1, "tests after a build that took more than their share")
 
 
 @case
@@ -246,7 +194,7 @@ def shards_run_each_test_once(world: World) -> None:
                   f"step('e2e', expand=lambda _: [step(name, needs=needs) for name, needs in {tests}.items()])")
     begun = []
     for shard in ("1/3", "2/3", "3/3"):
-        output, _ = clone.start(words=("e2e", shard)).communicate(timeout=GUARD)
+        output, _ = clone.start((*DEEP, "", shard)).communicate(timeout=GUARD)
         equal(len(set(fetches) & set(clone.begun())), 1, f"downloads of shard {shard}:\n{output}")
         begun += clone.begun()
     equal(sorted(begun), sorted([*fetches, *tests, "e2e-single"]), "the steps of all shards")
@@ -254,10 +202,10 @@ def shards_run_each_test_once(world: World) -> None:
 
 @case
 def a_case_gets_the_steps_it_needs(world: World) -> None:
-    """Only those run. A deep case that needs an older PyTorch belongs to the suite of these."""
-    preparations = ("fetch-torch-2.4", "fetch-torch-2.9", "build-release-1.6")
+    """Only those run, and those of its tier."""
+    preparations = ("fetch-torch-2.4", "fetch-torch-2.9", "build-release-1.6", "build", "fetch-deep", "fetch-long")
     clone = Clone(world, *(f"step('{name}', part='PREPARATION')" for name in preparations),
-                  "step('deep', expand=suites.deep_cases)", "step('older', expand=suites.older_torch_cases)")
+                  "step('deep', expand=suites.cases)")
     world.file("tests/runner/steps.py", "import suites\n" + (clone.root / "tests/runner/steps.py").read_text())
     for name in ("catalog.py", "harness.py", "run.py"):
         shutil.copy(f"{ROOT}/tests/e2e/{name}", clone.root / "tests/e2e")
@@ -272,8 +220,8 @@ def trains(world): assert "2.9" in open(".cache/begun").read()
 def joins(world): assert "1.6" in open(".cache/begun").read()
 """)
     output = clone.run("2 passed, 0 failed")
-    expect("older/trains" in output and "deep/joins" in output, output)
-    equal(sorted(clone.begun()), ["build-release-1.6", "fetch-torch-2.9"], "the preparations")
+    expect("deep/trains" in output and "deep/joins" in output, output)
+    equal(sorted(clone.begun()), ["build", "build-release-1.6", "fetch-deep", "fetch-torch-2.9"], "the preparations")
 
 
 @case

@@ -14,7 +14,8 @@ from support.tasks import lenders
 COVERS = ("arrays/gpus/devices.c", "arrays/gpus/devices_launch.c", "arrays/gpus/devices_shares.c", "arrays/gpus/gpu_launch.c", "arrays/gpus/gpu_operands.c", "arrays/queue/queue_here.c",
           "hip/user/translation.c", "hip/user/device/sums.inc", "toolkit/host_shared.c")
 MAIN_CASES = ()
-GATE_CASES = ("launches_are_queued_on_a_gpu",)
+GATE_CASES = ("launches_are_queued_on_a_gpu", "every_kind_of_launch_runs_on_a_gpu",
+              "every_kind_of_launch_runs_as_gfx942")
 ON_GPU_LAUNCHES = 14  # that on_gpu.cu makes
 LOOPS = f"{63 - 11} {1002 + 502 + 5 + 102} {502 * 64}\n9 {502 * 64 + 5}\n"  # the output of queued.cu's
 ON_CORES = "runs on the cores, not on a GPU"

@@ -15,7 +15,7 @@ from support.rank_jobs import Job
 from support.reach_world import USER, on_disk
 
 COVERS = ("sched", "node/compute", "node/task", "python/mycel/_ranks")
-GATE_CASES = ("ranks_take_free_gpus",)
+GATE_CASES = ("ranks_take_free_gpus", "three_users_get_three_free_gpus")
 
 MEMORY, FILL = 8 * GIB, 7 * GIB
 LENDS = ("--lend", "tasks", "--lend-gpu", "--lend-share", "100", "--rest", "never")

@@ -39,7 +39,7 @@ from support.views.terminal import Terminal
 
 COVERS = ("tools/job", "node/task/ranks", "python/mycel/_ranks")
 MAIN_CASES = ("detached_jobs_leave_records",)
-GATE_CASES = ("a_cluster_sees_all_jobs", "attached_jobs_keep_their_terminal")
+GATE_CASES = ("a_cluster_sees_all_jobs", "attached_jobs_keep_their_terminal", "queued_jobs_keep_their_id")
 SECRET = "a-private-argument"
 WAITS = 'print("is up", *sys.argv[1:]); time.sleep(300)'
 # While the file `full` exists, no file of a record grows.

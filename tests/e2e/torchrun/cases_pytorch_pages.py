@@ -1,18 +1,20 @@
-"""The blocks of the README and of the tutorial that need PyTorch, typed as they are printed."""
+"""The blocks of the README and of the tutorial that need PyTorch or GPUs, typed as they are printed."""
 import os
 import pathlib
 import re
 import shutil
 import subprocess
 
-from harness import GUARD, ROOT, World, case, expect
+from harness import GUARD, ROOT, World, case, equal, expect
+from support.job_queues import QueueMesh
 from support.pages import SAVED, blocks
-from support.rank_jobs import await_mesh, hand_over, real_torch, write
+from support.rank_jobs import Job, await_mesh, hand_over, real_torch, write
 from support.together_notes import result_hash
 
 COVERS = ("README.md", "docs", "examples/ranks")
 MAIN_CASES = ()
-GATE_CASES = ("the_readme_trains_on_two_members", "the_tutorial_trains_in_both_ways")
+GATE_CASES = ("the_readme_trains_on_two_members", "the_tutorial_trains_in_both_ways",
+              "the_readmes_job_gets_a_members_gpu")
 
 
 def follow(world: World, python: str, page: str) -> str:
@@ -46,6 +48,20 @@ def check_spirals(printed: str, checkpoint: str) -> None:
 def the_readme_trains_on_two_members(world: World) -> None:
     """By `mycel torchrun`, in the environment that the second member lends."""
     check_spirals(follow(world, real_torch(world), "README.md"), world.path("project/out/checkpoint.pt"))
+
+
+@case
+def the_readmes_job_gets_a_members_gpu(world: World) -> None:
+    """The GPU is emulated. The script runs in that member's sandbox, and its result is in the starter's project."""
+    queue = QueueMesh(world)
+    anna, (ben, _) = queue.peers[0], queue.add_lender("ben", 1)
+    result = write(world, "train.py", "import socket; open('host', 'w').write(socket.gethostname())").with_name("host")
+    block, = (block for block in blocks("README.md") if block.why_not == "needs GPUs")
+    Job(world, anna, queue.python, verb=block.text.removeprefix("mycel ")).ends()
+    job, = anna.json("job", "ls")["jobs"]
+    equal(anna.json("job", "wait", job["id"])["gpus"], 1, "the job's GPUs")
+    name = result.read_text()
+    expect(name and f"mycel-{ben.json('peers')['peers'][0]['id']}".startswith(name), f"it ran on '{name}'")
 
 
 @case

@@ -6,7 +6,6 @@ from support.rank_jobs import EXAMPLE, Job, copy, losses, mesh, mesh_on_hosts, r
 
 COVERS = ("python/mycel/_ranks", "python/mycel/torch/_backend", "examples/ranks")
 MAIN_CASES = ()
-GATE_CASES = ("the_oldest_pytorch_trains_on_two_hosts",)
 STEPS_NEEDED = {"the_oldest_pytorch_trains_on_two_hosts": ("fetch-torch-2.4",),
                 "hosts_may_differ_in_their_pytorch": ("fetch-torch-2.4",)}
 PARITY = pathlib.Path(__file__).with_name("parity_program.py")
