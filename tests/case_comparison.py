@@ -15,8 +15,8 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 IMPORT_FOLDERS = ("tests/e2e", "tests", "bench")
-COMMON_FOLDERS = {"tests", "tests/e2e", "e2e"}  # Nearly every case names them, on the way to one file.
-NO_HELPER = re.compile(r"tests/(unit/.*\.c|fuzz/.*|python/.*|.*README\.md)")  # other suites, and notes
+BROAD_FOLDER = re.compile(r"tests(/e2e(/\w+)?)?")
+NO_HELPER = re.compile(r"tests/((unit|fuzz|python)/.*|.*README\.md)")  # other suites, and notes
 STATEMENTS, WHOLE = "<statements>", "<whole>"
 
 
@@ -88,13 +88,10 @@ def file_names(path: str) -> set[str]:
 
 
 def folder_names(path: str) -> set[str]:
-    """The same for its folders. Paths to these begin at the root, at tests/, or beside a module of tests/e2e."""
-    folders = set(map(str, pathlib.PurePath(path).parents))
-    if not path.startswith("tests/e2e/"):
-        return folders | {folder.removeprefix("tests/") for folder in folders}
-    if path.endswith(".py"):  # Nobody reads a package whole.
+    """The paths of its folders. Nobody reads the broad ones whole, nor a package of the cases."""
+    if path.startswith("tests/e2e/") and path.endswith(".py"):
         return set()
-    return set().union(*map(file_names, folders))
+    return {folder for folder in map(str, pathlib.PurePath(path).parents) if not BROAD_FOLDER.fullmatch(folder)}
 
 
 class Comparison:
@@ -111,7 +108,7 @@ class Comparison:
                 words = file_names(path) | folder_names(path)
             elif path.endswith(".py") or (released / path).read_bytes().startswith(b"#!"):  # It may have helpers.
                 words = file_names(path)
-            for word in words - COMMON_FOLDERS:
+            for word in words:
                 self.files_by_word[word].append(path)
         self.uses = functools.cache(lambda helper: sorted(set(self._find_uses(helper))))
         self.differs = functools.cache(self._differs)
@@ -131,23 +128,30 @@ class Comparison:
         stem = dotted.strip(".").replace(".", "/")
         return self.paths & {f"{folder}/{stem}{end}" for folder in folders for end in (".py", "/__init__.py")}
 
-    def _find_named_files(self, text: str) -> Iterator[Helper]:
+    def _find_named_files(self, text: str, user: str) -> Iterator[Helper]:
+        """A folder's path may begin at the root, at tests/, or beside its user. The text may be a script."""
         for word in re.findall(r"\$\w+|\w[\w./-]*", text):
-            yield from map(Helper, self.files_by_word.get(word.rstrip("./"), []))
+            for start in ("", "tests/", user.rpartition("/")[0] + "/"):
+                yield from map(Helper, self.files_by_word.get(start + word.rstrip("./"), []))
+        for modules in re.findall(r"(?m)(?:^|;) *(?:import|from) ([\w.]+(?:, [\w.]+)*)", text):
+            for module in modules.split(", "):
+                yield from map(Helper, self._find_modules(module, user))
 
     def _find_uses(self, helper: Helper) -> Iterator[Helper]:
         path = helper.path
         if not path.endswith(".py"):
             text = (self.released / path).read_text(errors="replace")
-            yield from self._find_named_files(re.sub(r"(?m)^\s*#.*", "", text))
+            yield from self._find_named_files(re.sub(r"(?m)^\s*#.*", "", text), path)
             return
         yield Helper(path, STATEMENTS)
+        packages = {f"{folder}/__init__.py" for folder in pathlib.PurePath(path).parents}
+        yield from (Helper(package, STATEMENTS) for package in packages & self.paths)
         for node in (node for code in code_of(self.released, helper) for node in ast.walk(code)):
             match node:
                 case ast.Name(id=name) if name in definitions(self.released / path):
                     yield Helper(path, name)
                 case ast.Constant(value=str(text)):
-                    yield from self._find_named_files(text)
+                    yield from self._find_named_files(text, path)
                 case ast.Import(names=aliases):
                     for alias in aliases:
                         yield from map(Helper, self._find_modules(alias.name, path))
