@@ -1,7 +1,8 @@
 """The table of steps of ./run-tests. schedule.py explains parts and lanes; suites.py lists tests.
 
 A row has a name, a part, a lane, a time limit in minutes, and a command. The limit holds for each test of a row that
-expands, and is several times what two slow cores need: it finds hangs, and judges no speed.
+expands, and is several times what two slow cores need: it finds hangs, and judges no speed. Within a part, the rows
+that need the whole machine come first, so that no lane drains for them.
 `./run-tests --only STEP` goes by the names' beginnings.
 """
 from dataclasses import replace
@@ -87,28 +88,29 @@ STEPS = [
     Step("unit", MAIN, CORE, 20, needs=("build-unit",), expand=suites.programs),
     *seeds("sim-few", MAIN, 1, FEW_SEEDS),
 
+    Step("tidy-format", GATE, ALONE, 15, "python3 build/style/tidy.py --format", LINTERS),
+    Step("tidy-linters", GATE, ALONE, 30, f"python3 build/style/lint.py {size('', '--all')}", LINTERS),
+    sanitized_peers("asan", "jobs", GATE),
     Step("asan", GATE, CORE, 20, needs=("build-asan",), expand=suites.programs),
     Step("fuzz-corpus", GATE, CORE, 10, needs=("build-fuzz",), expand=suites.corpora),
     *style("tidy", GATE),
-    Step("tidy-format", GATE, ALONE, 15, "python3 build/style/tidy.py --format", LINTERS),
-    Step("tidy-linters", GATE, ALONE, 30, f"python3 build/style/lint.py {size('', '--all')}", LINTERS),
     Step("tidy-imports", GATE, CORE, 10, "cd python && ../.venv/bin/lint-imports --no-cache --no-logo", LINTERS),
     Step("tidy-workflow", GATE, CORE, 10, f"{CALL} lint_workflow", LINTERS),
     Step("tidy-go", GATE, CORE, 20, f"{CALL} lint_go", LINTERS),
-    sanitized_peers("asan", "jobs", GATE),
     Step("e2e-gate", GATE, PEERS, 15, expand=suites.cases),
 
-    Step("unit-deep", DEEP, CORE, 20, needs=("build-unit-deep",), expand=suites.programs),
-    Step("asan-deep", DEEP, CORE, 20, needs=("build-asan-deep",), expand=suites.programs),
-    Step("tsan", DEEP, CORE, 20, needs=("build-tsan",), expand=suites.programs),
-    Step("aarch64", DEEP, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
-    Step("fuzz", DEEP, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),
     sanitized_peers("asan", "tasks", DEEP),
     sanitized_peers("tsan", "tasks", DEEP),
     sanitized_peers("tsan", "jobs", DEEP),
     Step("e2e-conda", DEEP, ALONE, 20, "tests/conda-python", DEEP_CASES, counts="conda-python/e2e"),
     Step("e2e-suites", DEEP, ALONE, 20, f"{CALL} foreign_suites", DEEP_CASES),
     Step("e2e-runtime", DEEP, ALONE, 15, f"{CALL} runtime_alone", MAIN_CASES),
+    Step("sim-fidelity", DEEP, ALONE, 15, "python3 tests/sim/fidelity.py", BUILT),
+    Step("unit-deep", DEEP, CORE, 20, needs=("build-unit-deep",), expand=suites.programs),
+    Step("asan-deep", DEEP, CORE, 20, needs=("build-asan-deep",), expand=suites.programs),
+    Step("tsan", DEEP, CORE, 20, needs=("build-tsan",), expand=suites.programs),
+    Step("aarch64", DEEP, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
+    Step("fuzz", DEEP, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),
     Step("images-check", DEEP, CORE, 20, f"{CALL} check_images", ("fetch-gpu",)),
     Step("images-declarations", DEEP, CORE, 20, f"{CALL} check_declarations", ("fetch-gpu",)),
     Step("images-device", DEEP, CORE, 20, f"{CALL} device_tests"),
@@ -118,7 +120,6 @@ STEPS = [
     Step("sim-same-rounds", DEEP, CORE, 10, f"{CALL} same_trace --vary --seeds 10", BUILT),
     Step("sim-same-mesh", DEEP, CORE, 10, f"{CALL} same_trace mesh --vary --seeds 10", BUILT),
     Step("sim-life", DEEP, CORE, 20, f"{SIM} life --count {size(2000, 100000)}", BUILT),
-    Step("sim-fidelity", DEEP, ALONE, 15, "python3 tests/sim/fidelity.py", BUILT),
     Step("sim-audits", DEEP, CORE, 20, f"{SIM} audits {size('--jobs 1', '--jobs 2 --full')}", BUILT),
     Step("sim-store", DEEP, CORE, 20, f"{SIM} store --seeds {ALL_SEEDS // 30} --jobs 1", BUILT),
     Step("sim-steps-large", DEEP, CORE, 20, f"{SIM} steps --nodes 1000 --steps {size(4, 20)}", BUILT),
