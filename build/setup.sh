@@ -292,8 +292,9 @@ setup_go() {
 
 # MGPUSim, which executes AMD's code in tests/fake/gfx942. Go checks it against go.sum.
 setup_mgpusim() {
-    rm -f .cache/go/modules
-    setup_go && .cache/go/bin/go -C tests/fake/gfx942 mod download && touch .cache/go/modules
+    setup_go && .cache/go/bin/go -C tests/fake/gfx942 mod download && touch .cache/go/modules && return
+    rm -f .cache/go/modules # only now, since running tests look for it
+    return 1
 }
 
 # litewitness and witnessctl, a witness of transparency logs, in .cache/witness. Go checks them against go.sum.

@@ -6,7 +6,7 @@ Invariants:
   1. A step begins only when all that it needs has passed.
   2. A lane holds no more steps than its width, and steps of one group never run at the same time.
   3. Only downloads run beside a step of the lane ALONE.
-  4. A part begins when all steps of the earlier parts have begun.
+  4. A part begins when all steps of the earlier parts have ended, so its downloads change nothing under them.
   5. Every test runs exactly once, unless a step that it needs has failed.
 """
 import dataclasses
@@ -120,7 +120,8 @@ class Schedule:
                 hopeless.add(step.name)
             else:
                 possible.append(step)
-        return [step for step in possible if step.part == possible[0].part]
+        part = min((step.part for step in [*self.running.values(), *possible]), default=None)
+        return [step for step in possible if step.part == part]
 
     def begin_next(self) -> Step | None:
         """The step to start now, if any."""

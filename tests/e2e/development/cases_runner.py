@@ -172,6 +172,7 @@ def the_schedule_keeps_its_invariants(world: World) -> None:
                 expect(lanes.count(Lane.PEERS) <= 3 and lanes.count(Lane.CORE) <= 2, f"seed {seed}: {lanes}")
                 expect(Lane.ALONE not in lanes or len(lanes) == 1, f"seed {seed}: {lanes}")
                 expect(sum(bool(one.group) for one in ends) <= 1, f"seed {seed}: two of one group")
+                equal({one.part for one in ends}, {step.part}, f"seed {seed}: parts that run")
             if not ends:
                 break
             step = min(ends, key=ends.get)
