@@ -72,6 +72,15 @@ struct timespec folder_time_of(int64_t time_ns)
 
 // ---- messages ----
 
+const char *folder_type_name(enum folder_type type)
+{
+    static const char *const names[FOLDER_TYPE_COUNT] = {
+        "list",  "stat",  "open", "read", "write", "fsync", "close", "set",   "make",     "remove",  "rename", "show", "publish", "lock", "unlock",
+        "space", "await", "fence", "note", "ack",  "hello", "prefetch", "listing", "update", "sync", "reply", "link"};
+    check(type < FOLDER_TYPE_COUNT && names[type]);
+    return names[type];
+}
+
 void folder_stream_send(struct folder_stream *s, const struct folder_message *m)
 {
     uint8_t head[HEAD_MAX];

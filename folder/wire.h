@@ -7,6 +7,8 @@
 //
 // Each request has a tag and its host's epoch, and gets one REPLY with that tag and a Linux errno. Paths are the
 // starter's absolute ones, without links. The client chooses the numbers of its handles.
+//
+// Either end may be of mycel 1.7. That ignores unknown flags, and a client sends it nothing that needs HELLO_LEVEL_32.
 #ifndef FOLDER_WIRE_H
 #define FOLDER_WIRE_H
 
@@ -25,20 +27,20 @@ enum folder_type {
     FOLDER_OPEN,     //    path, id or 0, handle, flags, mode    an entry
     FOLDER_READ,     //    handle, or path and id; offset, size  data, mtime_ns
     FOLDER_WRITE,    //    handle, offset, flags, data           the file's size and mtime_ns
-    FOLDER_FSYNC,    //    handle
+    FOLDER_FSYNC,    //    handle, or a folder's path; a draft takes its path
     FOLDER_CLOSE,    //    handle; a draft is discarded
-    FOLDER_SET,      //    handle or path; flags; mode, size, mtime_ns
+    FOLDER_SET,      //    handle or path; flags; mode, size, mtime_ns       with a handle, as WRITE
     FOLDER_MAKE,     //    path, and a folder's mode or a link's target      an entry
     FOLDER_REMOVE,   //    path, or a draft's handle; mode
     FOLDER_RENAME,   //    path, or a draft's handle; target, flags
-    FOLDER_SHOW,     //    an open draft's handle: it appears at its path for the time being
+    FOLDER_SHOW,     //    an open draft's handle, flags: it appears at its path for the time being
     FOLDER_PUBLISH,  //    a draft's handle, flags, the epoch of its close   the path's entry; the handle's id
     FOLDER_LOCK,     //    handle, owner, id of the opening, flags, mode as l_type, offset, size; it never waits
     FOLDER_UNLOCK,   //    handle; all locks of the owner, or of the opening with that id, end
     FOLDER_SPACE,    //    path                                  the disk's size, and its free bytes as offset
     FOLDER_AWAIT,    //    it is answered once the starter's ranks have left the epoch
     FOLDER_FENCE,    //    it is answered once all hosts have acknowledged all earlier changes
-    FOLDER_NOTE,     //    path, mode as enum folder_notice
+    FOLDER_NOTE,     //    path, mode as enum folder_notice, flags as enum folder_refusal
     FOLDER_ACK,      //    the id of a SYNC; it gets no reply
     // ---- from the server ----
     FOLDER_HELLO,     // the mounts' entries, named by their paths; size: the host's ranks; flags
@@ -47,6 +49,8 @@ enum folder_type {
     FOLDER_UPDATE,    // a folder's path, id and mtime_ns, and one entry
     FOLDER_SYNC,      // id; the client sends ACK once its kernel has dropped all that was revoked before
     FOLDER_REPLY,
+    // ---- a request that needs HELLO_LEVEL_32 ----
+    FOLDER_LINK,  // the new name's path; target and id: the existing file; the reply has an entry
     FOLDER_TYPE_COUNT,
 };
 
@@ -62,22 +66,45 @@ enum {
 enum { WRITE_APPEND = 1, WRITE_PRIVATE = 2 };
 enum { SET_MODE = 1, SET_SIZE = 2, SET_MTIME = 4, SET_MTIME_NOW = 8 };
 enum { RENAME_EXCLUSIVE = 1 };
-enum { PUBLISH_OPEN = 1 };               // Its writer goes on with it, under a lock or by appending.
-enum { PUBLISH_LOST = 1 };               // in the reply: another host's version stays
+enum { SHOW_LOCKED = 1 };  // Its writer wants to lock it. This is refused if the path may be a lock file's.
+enum {
+    PUBLISH_OPEN = 1,         // Its writer goes on with it, under a lock or by appending.
+    PUBLISH_INTERRUPTED = 2,  // It may be unfinished, so the version that it replaces is kept.
+    PUBLISH_KILLED = 4,       // It may be torn, so it replaces no bytes unless it was synced.
+};
+enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
-enum { HELLO_ALONE = 1 };                // The job has no other host.
+enum {
+    HELLO_ALONE = 1,     // The job has no other host.
+    HELLO_LEVEL_32 = 2,  // The server knows LINK, SHOW_LOCKED and a folder's FSYNC, and itself forgives a REMOVE.
+};
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
 
 // Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).
 enum folder_notice {
     NOTICE_OUTWARD_LINK,  // A host has followed a link that leaves the mounts.
     NOTICE_STILL_OPEN,    // A draft stayed private at a fence.
+    NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
     NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
-    NOTICE_CONFLICT,      // A host's version of a file has lost, and differs.
-    NOTICE_UNPUBLISHED,
-    NOTICE_NOT_SAVED,  // These three end the job.
+    NOTICE_STAGING,       // The path is a new staging folder.
+    NOTICE_MOVED,         // The user has moved a mount to the second path.
+    NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
+    NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
+    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0.
+    NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
+    NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
+    NOTICE_NOT_SAVED,     // These three end the job.
     NOTICE_NOT_LISTED,
     NOTICE_BAD_REQUEST,
+};
+
+enum folder_refusal {
+    REFUSED_SHARED_MEMORY,  // SQLite's WAL
+    REFUSED_SPECIAL_FILE,   // a named pipe or a socket
+    REFUSED_FALLOCATE,
+    REFUSED_EXCHANGE,    // RENAME_EXCHANGE
+    REFUSED_MOUNT_MODE,  // a new mode for a mount's own folder
+    REFUSED_COUNT,
 };
 
 struct folder_message {
@@ -95,6 +122,7 @@ enum {
     ENTRY_SETTLED = 4,   // Its last change is so old that any further one gives another version.
     ENTRY_DENIED = 8,
     ENTRY_READ_ONLY = 16,  // by a mount's `:ro`
+    ENTRY_LINKS_SHIFT = 16,  // The upper half counts a regular file's other names.
 };
 
 // A name in a folder.
@@ -109,6 +137,7 @@ struct folder_entry {
 void folder_entry_write(struct writer *growing, const struct folder_entry *entry);
 // For untrusted bytes. The texts point into them.
 CORE_MUST_USE bool folder_entry_read(struct reader *r, struct folder_entry *out);
+const char *folder_type_name(enum folder_type type);
 bool folder_name_is_valid(const char *name);
 struct timespec folder_time_of(int64_t time_ns);
 

@@ -65,7 +65,7 @@ void vote_handover_tick(struct vote_handover *g)
     if (!goes && availability.leaving_soon) availability.since_ms = now_ms;  // the machine has slept
     availability.leaving_soon = goes;
     say(g, &availability);
-    if (!goes || !g->since_ms) return;
+    if (!goes || !g->since_ms || (stops && g->rt->awaits_saves)) return;
     const bool may_go = peer_may_go(g->protocol->peer) && !(stops && g->rt->owes_chunks);
     if (!may_go && now_ms < g->since_ms + VOTE_HANDOVER_LIMIT_MS) return;
     g->since_ms = 0;

@@ -137,7 +137,7 @@ static void write_unit(FILE *file, FILE *before, const struct call *call, bool a
     if (only_host(call, &u)) fprintf(file, "ConditionHost=%s\n", u.nodename);
     fputs("\n[Service]\nType=notify\nExecStart=", file);
     write_command(file, call, '"', quoted_for_unit);
-    fputs("\nRestart=on-failure\nRestartSec=5\nTimeoutStopSec=30\nDelegate=yes\nOOMPolicy=continue\n"
+    fputs("\nRestart=on-failure\nRestartSec=5\nTimeoutStopSec=60\nDelegate=yes\nOOMPolicy=continue\n"
           "\n[Install]\nWantedBy=default.target\n",
           file);
 }

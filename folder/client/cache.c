@@ -11,25 +11,31 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/check.h"
 #include "core/file.h"
+#include "folder/client/cache_tree.h"
 #include "folder/memory.h"
 
-enum { SEGMENTS = 64, RECORD_SIZE = 44, NAME_SIZE = 32 };
+enum { SEGMENTS = 64, RECORD_SIZE = 44, NAME_SIZE = 32, STAT_BLOCK = 512 };
 
-struct block {
+struct cache_block {
     struct folder_block_key key;
     struct segment *segment;
+    struct cache_item *item;
     uint64_t offset, checksum;
+    uint64_t record_offset;  // in the index
     uint32_t size;
     bool is_checked;
-    LIST_ENTRY(block) link;
+    LIST_ENTRY(cache_block) link, item_link;
 };
 
 struct segment {
     uint64_t number;
     int data, index;
     uint64_t data_bytes, index_bytes;
-    LIST_HEAD(, block) blocks;
+    uint64_t used_bytes;     // of both files, without their holes
+    uint64_t thinned_until;  // Only pinned blocks were left in it when the cache had had so many unpins.
+    LIST_HEAD(, cache_block) blocks;
     TAILQ_ENTRY(segment) link;
 };
 
@@ -38,6 +44,9 @@ struct folder_cache {
     uint64_t room_bytes, used_bytes, last_number;
     TAILQ_HEAD(segments, segment) segments;  // the oldest first
     void *blocks;
+    struct cache_tree tree;
+    uint64_t pinned_bytes;
+    uint64_t unpins, sweeps;  // so far; both begin above any number that a new segment or item has
     uint8_t checked[FOLDER_BLOCK];
 };
 
@@ -56,18 +65,22 @@ static uint64_t checksum_of(const struct folder_block_key *key, struct slice byt
     return sum + key->index;
 }
 
-static void forget_block(struct folder_cache *c, struct block *block)
+static void forget_block(struct folder_cache *c, struct cache_block *block)
 {
     (void)tdelete(block, &c->blocks, folder_block_compare);
     LIST_REMOVE(block, link);
+    LIST_REMOVE(block, item_link);
+    cache_tree_prune(&c->tree, block->item);
     free(block);
 }
 
-static void remember_block(struct folder_cache *c, const struct block *found)
+static void remember_block(struct folder_cache *c, const struct cache_block *found)
 {
-    struct block *block = folder_tree_find(&c->blocks, found, folder_block_compare);
+    struct cache_block *block = folder_tree_find(&c->blocks, found, folder_block_compare);
     if (block) forget_block(c, block);
     block = memcpy(folder_allocate(sizeof *block), found, sizeof *block);
+    block->item = cache_tree_find_or_add(&c->tree, block->key.id);
+    LIST_INSERT_HEAD(&block->item->blocks, block, item_link);
     LIST_INSERT_HEAD(&block->segment->blocks, block, link);
     folder_tree_add(&c->blocks, block, folder_block_compare);
 }
@@ -89,6 +102,15 @@ static int open_file(struct folder_cache *c, uint64_t number, const char *ending
     return fd;
 }
 
+static void measure_segment(struct folder_cache *c, struct segment *segment)
+{
+    struct stat st;
+    const uint64_t on_disk = fstat(segment->data, &st) ? segment->data_bytes : (uint64_t)st.st_blocks * STAT_BLOCK;
+    c->used_bytes -= segment->used_bytes;
+    segment->used_bytes = MIN(on_disk, segment->data_bytes) + segment->index_bytes;
+    c->used_bytes += segment->used_bytes;
+}
+
 static struct segment *open_segment(struct folder_cache *c, uint64_t number)
 {
     struct segment *segment = folder_allocate(sizeof *segment);
@@ -96,7 +118,7 @@ static struct segment *open_segment(struct folder_cache *c, uint64_t number)
     segment->data = open_file(c, number, "", &segment->data_bytes);
     segment->index = open_file(c, number, ".index", &segment->index_bytes);
     segment->index_bytes -= segment->index_bytes % RECORD_SIZE;
-    c->used_bytes += segment->data_bytes + segment->index_bytes;
+    measure_segment(c, segment);
     TAILQ_INSERT_TAIL(&c->segments, segment, link);
     return segment;
 }
@@ -108,40 +130,82 @@ static void read_index(struct folder_cache *c, struct segment *segment)
         struct reader r = reader_over(c->checked, MIN(batch, segment->index_bytes - at));
         if (file_read_at(segment->index, c->checked, r.size, at)) return;
         while (r.at < r.size) {
-            struct block block = {.segment = segment};
+            struct cache_block block = {.segment = segment, .record_offset = at + r.at};
             block.key.id = read_u64(&r);
             block.key.version = read_u64(&r);
             block.key.index = read_u64(&r);
             block.offset = read_u64(&r);
             block.checksum = read_u64(&r);
             block.size = read_u32(&r);
-            if (block.size <= FOLDER_BLOCK && block.offset < segment->data_bytes) remember_block(c, &block);
+            const bool is_valid = block.size && block.size <= FOLDER_BLOCK && block.offset < segment->data_bytes;
+            if (is_valid) remember_block(c, &block);
         }
     }
 }
 
 static void close_segment(struct folder_cache *c, struct segment *segment)
 {
-    for (struct block *block = LIST_FIRST(&segment->blocks), *next; block; block = next) {
+    for (struct cache_block *block = LIST_FIRST(&segment->blocks), *next; block; block = next) {
         next = LIST_NEXT(block, link);
         forget_block(c, block);
     }
-    c->used_bytes -= segment->data_bytes + segment->index_bytes;
+    c->used_bytes -= segment->used_bytes;
     TAILQ_REMOVE(&c->segments, segment, link);
     if (segment->data >= 0) close(segment->data);
     if (segment->index >= 0) close(segment->index);
     free(segment);
 }
 
-// Evicts the oldest segments until so many bytes are left at most.
-static void shrink(struct folder_cache *c, uint64_t bytes)
+static void delete_segment(struct folder_cache *c, struct segment *segment)
 {
     char name[NAME_SIZE];
+    (void)unlinkat(c->folder, name_file(name, segment->number, ".index"), 0);
+    (void)unlinkat(c->folder, name_file(name, segment->number, ""), 0);
+    close_segment(c, segment);
+}
+
+// On a disk without holes, its bytes stay until their segment goes.
+static void drop_block(struct folder_cache *c, struct cache_block *block)
+{
+    static const uint8_t nothing[RECORD_SIZE];
+    struct segment *segment = block->segment;
+    (void)!file_write_at(segment->index, (struct slice){nothing, sizeof nothing}, block->record_offset);
+    (void)fallocate(segment->data, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)block->offset, block->size);
+    forget_block(c, block);
+    measure_segment(c, segment);
+}
+
+// Its pinned blocks stay.
+static void evict_segment(struct folder_cache *c, struct segment *segment)
+{
+    if (segment->thinned_until == c->unpins) return;
+    struct cache_block *block = LIST_FIRST(&segment->blocks), *next;
+    while (block && !block->item->pins) block = LIST_NEXT(block, link);
+    if (!block) {
+        delete_segment(c, segment);
+        return;
+    }
+    for (block = LIST_FIRST(&segment->blocks); block; block = next) {
+        next = LIST_NEXT(block, link);
+        if (!block->item->pins) drop_block(c, block);
+    }
+    segment->thinned_until = c->unpins;
+}
+
+// Evicts the oldest segments until fewer than so many bytes are left, or only pinned ones.
+static void shrink(struct folder_cache *c, uint64_t bytes)
+{
     for (struct segment *oldest = TAILQ_FIRST(&c->segments), *next; oldest && c->used_bytes >= bytes; oldest = next) {
         next = TAILQ_NEXT(oldest, link);
-        (void)unlinkat(c->folder, name_file(name, oldest->number, ".index"), 0);
-        (void)unlinkat(c->folder, name_file(name, oldest->number, ""), 0);
-        close_segment(c, oldest);
+        evict_segment(c, oldest);
+    }
+}
+
+static void delete_empty_segments(struct folder_cache *c)
+{
+    for (struct segment *segment = TAILQ_FIRST(&c->segments), *next; segment; segment = next) {
+        next = TAILQ_NEXT(segment, link);
+        if (LIST_EMPTY(&segment->blocks)) delete_segment(c, segment);
     }
 }
 
@@ -153,6 +217,7 @@ struct folder_cache *folder_cache_open(const char *folder, uint64_t room_bytes)
     (void)mkdir(folder, 0700);
     c->folder = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
     c->room_bytes = room_bytes;
+    c->unpins = c->sweeps = 2;
     const int count = scandir(folder, &names, NULL, versionsort);
     for (int i = 0; i < count; i++) {
         char *end;
@@ -162,6 +227,7 @@ struct folder_cache *folder_cache_open(const char *folder, uint64_t room_bytes)
     }
     free(names);
     shrink(c, room_bytes);
+    cache_tree_load(&c->tree, c->folder);
     return c;
 }
 
@@ -171,6 +237,7 @@ void folder_cache_close(struct folder_cache *c)
         next = TAILQ_NEXT(segment, link);
         close_segment(c, segment);
     }
+    cache_tree_close(&c->tree);
     if (c->folder >= 0) close(c->folder);
     free(c);
 }
@@ -182,7 +249,7 @@ bool folder_cache_has(const struct folder_cache *c, const struct folder_block_ke
     return folder_tree_find(&c->blocks, key, folder_block_compare);
 }
 
-static bool read_part(struct folder_cache *c, struct block *block, size_t offset, size_t size, uint8_t *out)
+static bool read_part(struct folder_cache *c, struct cache_block *block, size_t offset, size_t size, uint8_t *out)
 {
     if (block->is_checked) return !file_read_at(block->segment->data, out, size, block->offset + offset);
     if (file_read_at(block->segment->data, c->checked, block->size, block->offset)) return false;
@@ -194,7 +261,7 @@ static bool read_part(struct folder_cache *c, struct block *block, size_t offset
 bool folder_cache_read(struct folder_cache *c, const struct folder_block_key *key, size_t offset, size_t size,
                        uint8_t *out)
 {
-    struct block *block = folder_tree_find(&c->blocks, key, folder_block_compare);
+    struct cache_block *block = folder_tree_find(&c->blocks, key, folder_block_compare);
     if (!block) return false;
     if (offset + size <= block->size && read_part(c, block, offset, size, out)) return true;
     forget_block(c, block);
@@ -204,14 +271,16 @@ bool folder_cache_read(struct folder_cache *c, const struct folder_block_key *ke
 void folder_cache_add(struct folder_cache *c, const struct folder_block_key *key, struct slice bytes)
 {
     uint8_t record[RECORD_SIZE];
-    if (bytes.size + RECORD_SIZE > c->room_bytes) return;
+    if (!bytes.size || bytes.size + RECORD_SIZE > c->room_bytes) return;
     shrink(c, c->room_bytes - bytes.size - RECORD_SIZE);
+    if (c->used_bytes + bytes.size + RECORD_SIZE > c->room_bytes) return;
     struct segment *segment = TAILQ_LAST(&c->segments, segments);
     if (!segment || segment->data_bytes > c->room_bytes / SEGMENTS) segment = open_segment(c, c->last_number + 1);
-    const struct block block = {.key = *key,
+    const struct cache_block block = {.key = *key,
                                 .segment = segment,
                                 .offset = segment->data_bytes,
                                 .checksum = checksum_of(key, bytes),
+                                .record_offset = segment->index_bytes,
                                 .size = (uint32_t)bytes.size,
                                 .is_checked = true};
     struct writer w = writer_over(record, sizeof record);
@@ -227,11 +296,98 @@ void folder_cache_add(struct folder_cache *c, const struct folder_block_key *key
     }
     segment->data_bytes += bytes.size;
     segment->index_bytes += RECORD_SIZE;
+    segment->used_bytes += bytes.size + RECORD_SIZE;
+    segment->thinned_until = 0;
     c->used_bytes += bytes.size + RECORD_SIZE;
     remember_block(c, &block);
 }
 
 uint64_t folder_cache_room(const struct folder_cache *c)
 {
-    return c->room_bytes;
+    return c->room_bytes - MIN(c->pinned_bytes, c->room_bytes);
+}
+
+// ---- pins ----
+
+bool folder_cache_pin(struct folder_cache *c, struct folder_pin *pin)
+{
+    if (pin->bytes > c->room_bytes / 2 - MIN(c->pinned_bytes, c->room_bytes / 2)) return false;
+    if (!pin->id) return true;
+    cache_tree_find_or_add(&c->tree, pin->id)->pins++;
+    c->pinned_bytes += pin->bytes;
+    return true;
+}
+
+void folder_cache_unpin(struct folder_cache *c, struct folder_pin *pin)
+{
+    if (!pin->id) return;
+    struct cache_item *item = cache_tree_find(&c->tree, pin->id);
+    check(item && item->pins && c->pinned_bytes >= pin->bytes);
+    item->pins--;
+    c->pinned_bytes -= pin->bytes;
+    c->unpins++;
+    cache_tree_prune(&c->tree, item);
+    *pin = (struct folder_pin){0};
+}
+
+// ---- deleted files ----
+
+// `kept_version` may be NULL. The item goes with its last block.
+static void drop_blocks(struct folder_cache *c, struct cache_item *item, const uint64_t *kept_version)
+{
+    if (item->pins) return;
+    for (struct cache_block *block = LIST_FIRST(&item->blocks), *next; block; block = next) {
+        next = LIST_NEXT(block, item_link);
+        if (!kept_version || block->key.version != *kept_version) drop_block(c, block);
+    }
+}
+
+// `ids` is a queue, which it frees. It holds no pointers, since a folder's item goes with its last file.
+static void drop_items(struct folder_cache *c, struct writer *ids)
+{
+    for (size_t i = 0; i < ids->size / sizeof(uint64_t); i++) {
+        struct cache_item *item = cache_tree_find(&c->tree, ((const uint64_t *)(const void *)ids->data)[i]);
+        if (!item) continue;
+        for (const struct cache_item *child = LIST_FIRST(&item->children); child; child = LIST_NEXT(child, sibling))
+            folder_append(ids, &child->id, sizeof child->id);
+        drop_blocks(c, item, NULL);
+    }
+    if (ids->size) delete_empty_segments(c);
+    free(ids->data);
+}
+
+void folder_cache_drop(struct folder_cache *c, uint64_t id)
+{
+    struct writer ids = {0};
+    if (cache_tree_find(&c->tree, id)) folder_append(&ids, &id, sizeof id);
+    drop_items(c, &ids);
+}
+
+bool folder_cache_set_parent(struct folder_cache *c, uint64_t id, uint64_t parent_id)
+{
+    return cache_tree_set_parent(&c->tree, id, parent_id);
+}
+
+bool folder_cache_begin_sweep(struct folder_cache *c, uint64_t folder_id)
+{
+    c->sweeps++;
+    return cache_tree_find(&c->tree, folder_id);
+}
+
+void folder_cache_confirm(struct folder_cache *c, uint64_t id, uint64_t version)
+{
+    struct cache_item *item = cache_tree_find(&c->tree, id);
+    if (!item) return;
+    item->sweep = c->sweeps;
+    drop_blocks(c, item, &version);
+}
+
+void folder_cache_end_sweep(struct folder_cache *c, uint64_t folder_id)
+{
+    struct writer ids = {0};
+    const struct cache_item *folder = cache_tree_find(&c->tree, folder_id);
+    if (!folder) return;
+    for (const struct cache_item *child = LIST_FIRST(&folder->children); child; child = LIST_NEXT(child, sibling))
+        if (child->sweep != c->sweeps) folder_append(&ids, &child->id, sizeof child->id);
+    drop_items(c, &ids);
 }

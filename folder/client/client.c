@@ -13,6 +13,8 @@ static bool changes_server(const struct folder_message *m)
     switch (m->type) {
     case FOLDER_OPEN: return m->flags & OPEN_EXCLUSIVE || (m->flags && !(m->flags & OPEN_DRAFT));
     case FOLDER_WRITE: return !(m->flags & WRITE_PRIVATE);
+    case FOLDER_FSYNC:
+    case FOLDER_LINK:
     case FOLDER_SET:
     case FOLDER_MAKE:
     case FOLDER_REMOVE:
@@ -59,6 +61,15 @@ void folder_note(struct folder_client *c, struct folder_node *node, enum folder_
     (void)folder_ask_about(c, node, NULL, (struct folder_question){.request = {.type = FOLDER_NOTE, .mode = notice}});
 }
 
+void folder_client_refuse(struct folder_client *c, const struct folder_node *node, const char *name,
+                          enum folder_refusal what)
+{
+    const struct folder_question q = {.request = {.type = FOLDER_NOTE, .mode = NOTICE_REFUSED, .flags = what}};
+    if (c->refusals & 1u << what) return;
+    c->refusals |= 1u << what;
+    (void)folder_ask_about(c, node, name, q);
+}
+
 bool folder_reply_entry(struct folder_client *c, const struct folder_message *reply, struct folder_entry *out)
 {
     struct reader r = reader_over(reply->data.data, reply->data.size);
@@ -76,6 +87,7 @@ static int (*const operations[CALL_COUNT])(struct folder_client *c, struct folde
     [CALL_CREATE] = folder_call_create,     [CALL_READ] = folder_call_read,       [CALL_WRITE] = folder_call_write,
     [CALL_FSYNC] = folder_call_fsync,       [CALL_FLUSH] = folder_call_flush,     [CALL_RELEASE] = folder_call_release,
     [CALL_LOCK] = folder_call_lock,         [CALL_SPACE] = folder_call_space,     [CALL_FENCE] = folder_call_fence,
+    [CALL_OPEN_FOLDER] = folder_call_open_folder, [CALL_LINK] = folder_call_link,
 };
 
 // True: the call has ended, and is freed.
@@ -87,7 +99,7 @@ static bool settle_call(struct folder_client *c, struct folder_call *call, int r
     c->options.answer(c->options.context, call, result);
     TAILQ_REMOVE(&c->calls, call, link);
     folder_node_release(c, call->node);
-    folder_node_release(c, call->new_parent);
+    folder_node_release(c, call->other);
     free(call->data_copy);
     free(call);
     return true;
@@ -119,7 +131,7 @@ void folder_client_call(struct folder_client *c, const struct folder_call *given
 {
     struct folder_call *call = memcpy(folder_allocate(sizeof *call), given, sizeof *call);
     (void)folder_node_hold(call->node);
-    (void)folder_node_hold(call->new_parent);
+    (void)folder_node_hold(call->other);
     TAILQ_INSERT_TAIL(&c->calls, call, link);
     if (try_call(c, call) || !call->data.size) return;
     call->data_copy = memcpy(folder_allocate(call->data.size), call->data.data, call->data.size);
@@ -132,6 +144,7 @@ static bool take_hello(struct folder_client *c, const struct folder_message *m)
 {
     if (c->mount_count || m->size > FOLDER_RANKS_MAX) return false;
     c->is_alone = m->flags & HELLO_ALONE;
+    c->has_level_32 = m->flags & HELLO_LEVEL_32;
     c->epoch.ranks = (uint32_t)m->size;
     for (struct reader r = reader_over(m->data.data, m->data.size); r.at < r.size; c->mount_count++) {
         struct folder_entry entry;

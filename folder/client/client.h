@@ -12,6 +12,8 @@
 //   4. The server gets ACK, and a program its lock, only after the kernel has dropped all that was revoked before.
 //   5. Drafts are published in the order of their closing, and before any later change or unlock that others can see.
 //   6. No call fails for want of the server. It waits.
+//   7. An open file stays readable, whatever happens to its name: it has a handle, or its blocks are pinned in the cache.
+//   8. A draft's move to its path changes no time that a program has seen.
 #ifndef FOLDER_CLIENT_CLIENT_H
 #define FOLDER_CLIENT_CLIENT_H
 
@@ -31,6 +33,7 @@ struct folder_node {
     char *link;
     uint64_t inode;          // for stat; it never changes
     uint64_t cache_version;  // of its blocks
+    int64_t unseen_ns;       // time of its latest change on the starter's disk that only moved a draft of this host
     uint64_t lookups;        // that the kernel hasn't forgotten
     uint32_t references;     // from its parent, calls, requests, openings and queues
     uint8_t mount;
@@ -46,6 +49,7 @@ struct folder_node {
 struct folder_listing {
     TAILQ_HEAD(, folder_node) children;
     void *by_name;
+    int64_t disk_mtime_ns;  // the folder's, as the server has last told it
     bool is_complete;
     bool is_ordered;  // as on the starter's disk, which alone knows the place of a new name
     uint32_t misses;  // small files that weren't in the cache when they were opened
@@ -57,16 +61,18 @@ enum folder_operation {
     CALL_GETATTR,   //
     CALL_SETATTR,   // flags of SET, mode, size, mtime_ns
     CALL_READLINK,  //
+    CALL_OPEN_FOLDER,  //
     CALL_LIST,      //                                   the node's children are in order
     CALL_MAKE,      // name, mode, a link's target as data   found
+    CALL_LINK,      // name, and the existing file as other   found
     CALL_REMOVE,    // name, mode
-    CALL_RENAME,    // name, new_parent, new_name, flags of RENAME
-    CALL_OPEN,      // flags of open(2)                  is_direct, keeps_pages
-    CALL_CREATE,    // name, mode, flags of open(2)      the same, and found
+    CALL_RENAME,    // name, the new folder as other, new_name, flags of RENAME
+    CALL_OPEN,      // flags of open(2), process         is_direct, keeps_pages
+    CALL_CREATE,    // the same, name, mode              the same, and found
     CALL_READ,      // offset, size                      data
-    CALL_WRITE,     // offset, data, flags of open(2)
-    CALL_FSYNC,     //
-    CALL_FLUSH,     // owner, is_killed, flags of open(2)
+    CALL_WRITE,     // offset, data, flags of open(2), process
+    CALL_FSYNC,     // also of a folder
+    CALL_FLUSH,     // owner, process, end_signal, flags of open(2)
     CALL_RELEASE,   // opening, flags of open(2)
     CALL_LOCK,      // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
     CALL_SPACE,     //                                   size, and the free bytes as offset
@@ -77,14 +83,15 @@ enum folder_operation {
 struct folder_call {
     enum folder_operation operation;
     void *context;
-    struct folder_node *node, *new_parent;
+    struct folder_node *node, *other;
     char name[NAME_MAX + 1], new_name[NAME_MAX + 1];
     uint32_t flags, mode;
     uint64_t offset, size, owner, opening;
     int64_t mtime_ns;
     struct slice data;
     bool blocks;     // It waits for its lock.
-    bool is_killed;  // A signal is ending the process that closes.
+    uint32_t process;  // the caller's ID; 0: unknown
+    int end_signal;    // that is ending the process that closes; 0: none
     // ---- results ----
     struct folder_node *found;  // It has one more lookup.
     bool is_direct;             // The kernel must pass each read and write on, and refuse shared mappings.
@@ -121,6 +128,8 @@ uint64_t folder_client_next_ms(const struct folder_client *c);  // for the next 
 void folder_client_call(struct folder_client *c, const struct folder_call *call);
 // CALL_LOOKUP for a name in a listing. NULL: the name is missing, or that call would have to wait.
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name);
+// Tells the user that an operation on the node, or on a name in it, doesn't work in a mount. `name` may be NULL.
+void folder_client_refuse(struct folder_client *c, const struct folder_node *node, const char *name, enum folder_refusal what);
 void folder_client_forget(struct folder_client *c, struct folder_node *node, uint64_t lookups);
 
 #endif

@@ -2,6 +2,7 @@
 //
 // A file that is opened with O_TRUNC or O_EXCL becomes a draft. All other writes go to the starter's file itself, and
 // wait for the reply. A lock or an append shows that hosts share the file, so it publishes a draft at once.
+// Only a large save under its writer's own flock stays a draft (server/drafts.c).
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -31,9 +32,17 @@ void folder_file_close_unused(struct folder_client *c, struct folder_node *node)
     struct folder_file *file = node->file;
     if (!file || file->openings || file->is_draft || node->is_busy) return;
     close_handle(c, file->handle);
+    folder_cache_unpin(c->options.cache, &file->pin);
+    if (node->is_detached) folder_cache_drop(c->options.cache, node->entry.id);
     node->file = NULL;
     free(file);
     folder_node_release(c, node);
+}
+
+static void note_writer(struct folder_file *file, const struct folder_call *call)
+{
+    if (call->process) file->writer = call->process;  // The kernel itself writes a mapping's pages.
+    file->has_writer_closed = false;
 }
 
 // ---- opening ----
@@ -44,6 +53,7 @@ static int add_opening(struct folder_call *call, struct folder_node *node)
     const bool writes = folder_opens_to_write(call->flags);
     file->openings++;
     file->writers += writes;
+    if (writes) note_writer(file, call);
     // Through its pages, Linux would split an append, and write back bytes beside those that another host has changed.
     call->is_direct = writes && !file->is_private;
     call->keeps_pages = !node->has_stale_pages;
@@ -70,11 +80,14 @@ static void take_handle(struct folder_client *c, struct folder_node *node, const
     struct folder_file *file = find_or_add_file(node);
     file->handle = request->handle;
     file->is_handle_writable = request->flags & OPEN_WRITE;
+    folder_cache_unpin(c->options.cache, &file->pin);
     if (!(request->flags & OPEN_DRAFT)) return;
+    folder_cache_drop(c->options.cache, node->entry.id);
     node->entry = (struct folder_entry){.mode = node->entry.mode, .mtime_ns = reply->mtime_ns};
     node->entry.ctime_ns = reply->mtime_ns;
     file->is_private = true;
-    file->is_shown = file->was_killed = file->is_suspect = false;
+    file->is_shown = file->is_synced = file->was_shown_for_lock = file->is_locked = file->is_suspect = false;
+    file->end_signal = 0;
     folder_drafts_add(c, file);
 }
 
@@ -93,7 +106,7 @@ static int finish_open(struct folder_client *c, const struct folder_question *q,
         return result;
     }
     take_handle(c, node, &q->request, reply);
-    return q->call->operation == CALL_LOCK ? CALL_WAITS : add_opening(q->call, node);
+    return q->call->operation == CALL_OPEN ? add_opening(q->call, node) : CALL_WAITS;
 }
 
 static int ask_handle(struct folder_client *c, struct folder_call *call, uint32_t flags)
@@ -116,14 +129,23 @@ static int finish_truncation(struct folder_client *c, const struct folder_questi
     q->node->is_busy = false;
     if (reply->error) return (int)reply->error;
     q->node->entry.size = 0;
+    if (reply->mtime_ns) q->node->entry.mtime_ns = q->node->entry.ctime_ns = reply->mtime_ns;
     q->node->file->is_suspect = false;
     return add_opening(q->call, q->node);
+}
+
+// Its truncation would destroy a finished save, and the next save may be killed. On several hosts an exception may have
+// closed it, so only fsync vouches for it there.
+static bool is_finished_save(const struct folder_client *c, const struct folder_file *draft)
+{
+    return draft->is_synced ? !draft->writers : c->is_alone && folder_is_complete(draft);
 }
 
 static int open_draft(struct folder_client *c, struct folder_call *call)
 {
     struct folder_node *node = call->node;
-    if (call->flags & O_APPEND && folder_opens_to_write(call->flags)) {
+    const bool appends = call->flags & O_APPEND && folder_opens_to_write(call->flags);
+    if (appends || (call->flags & O_TRUNC && is_finished_save(c, node->file))) {
         folder_publish_closed(c, NULL);
         if (folder_is_draft(node)) folder_publish(c, node->file);
         return CALL_WAITS;
@@ -136,6 +158,17 @@ static int open_draft(struct folder_client *c, struct folder_call *call)
     return CALL_WAITS;
 }
 
+static bool can_read_without_asking(struct folder_client *c, struct folder_node *node)
+{
+    struct folder_pin pin;
+    if (node->file && node->file->handle) return true;
+    if (!folder_pin_if_cached(c, node, &pin)) return false;
+    struct folder_file *file = find_or_add_file(node);
+    folder_cache_unpin(c->options.cache, &file->pin);
+    file->pin = pin;
+    return true;
+}
+
 int folder_call_open(struct folder_client *c, struct folder_call *call)
 {
     struct folder_node *node = call->node;
@@ -143,8 +176,7 @@ int folder_call_open(struct folder_client *c, struct folder_call *call)
     if (!S_ISREG(node->entry.mode)) return EISDIR;
     if (folder_is_draft(node)) return open_draft(c, call);
     const uint32_t flags = choose_open_flags(c, call);
-    const bool has_handle = node->file && node->file->handle;
-    if (!flags && (has_handle || folder_is_cached(c, node))) return add_opening(call, node);
+    if (!flags && can_read_without_asking(c, node)) return add_opening(call, node);
     if (flags && !(flags & OPEN_DRAFT)) folder_publish_closed(c, NULL);
     // The handle keeps the file readable, even if the starter then removes it.
     const int result = ask_handle(c, call, flags);
@@ -196,6 +228,7 @@ static int finish_private_write(struct folder_client *c, const struct folder_que
 {
     c->unwritten_bytes -= q->request.data.size;
     if (!folder_is_private(q->node)) return 0;
+    if (q->node->file->unanswered_writes) q->node->file->unanswered_writes--;
     q->node->file->error = (int)reply->error;
     if (!reply->error) q->node->entry.mtime_ns = q->node->entry.ctime_ns = reply->mtime_ns;
     return 0;
@@ -229,6 +262,8 @@ int folder_call_write(struct folder_client *c, struct folder_call *call)
     if (node->file->error) return node->file->error;
     if (c->unwritten_bytes >= UNWRITTEN_BYTES_MAX) return CALL_WAITS;
     c->unwritten_bytes += call->data.size;
+    node->file->unanswered_writes++;
+    note_writer(node->file, call);
     node->entry.size = MAX(node->entry.size, call->offset + call->data.size);
     q.request.flags = WRITE_PRIVATE;
     q.finish = finish_private_write;
@@ -236,12 +271,28 @@ int folder_call_write(struct folder_client *c, struct folder_call *call)
     return 0;
 }
 
+static int finish_fsync(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
+{
+    if (!reply->error && c->has_level_32 && folder_is_draft(q->node)) q->node->file->is_synced = true;
+    return (int)reply->error;
+}
+
+// Any descriptor syncs its file, also one for reading. The server then shows a draft, so earlier ones go first.
 int folder_call_fsync(struct folder_client *c, struct folder_call *call)
 {
-    const struct folder_file *file = call->node->file;
-    if (!file->is_handle_writable) return 0;
-    (void)folder_ask(c,
-                     (struct folder_question){.call = call, .request = {.type = FOLDER_FSYNC, .handle = file->handle}});
+    struct folder_node *node = call->node;
+    struct folder_question q = {.finish = finish_fsync, .call = call, .node = node, .request.type = FOLDER_FSYNC};
+    const bool has_handle = node->file && node->file->handle;
+    if (node->is_detached && !has_handle) return 0;
+    folder_publish_closed(c, node);
+    if (node->listing) {
+        // The server syncs only a folder that it watches.
+        const int result = c->has_level_32 ? folder_call_open_folder(c, call) : 0;
+        return result || !c->has_level_32 ? result : folder_ask_about(c, node, NULL, q);
+    }
+    if (!has_handle) return ask_handle(c, call, 0);
+    q.request.handle = node->file->handle;
+    (void)folder_ask(c, q);
     return CALL_WAITS;
 }
 
@@ -260,7 +311,10 @@ static void end_locks(struct folder_client *c, const struct folder_call *call)
 int folder_call_flush(struct folder_client *c, struct folder_call *call)
 {
     struct folder_file *file = call->node->file;
-    if (folder_opens_to_write(call->flags)) file->was_killed = call->is_killed;
+    if (folder_opens_to_write(call->flags)) {
+        if (call->process == file->writer) file->has_writer_closed = !call->end_signal;
+        file->end_signal = file->has_writer_closed ? 0 : call->end_signal;
+    }
     end_locks(c, call);
     return file->error;
 }
@@ -297,12 +351,39 @@ static int finish_lock(struct folder_client *c, const struct folder_question *q,
     return CALL_WAITS;
 }
 
+static int finish_show_for_lock(struct folder_client *c, const struct folder_question *q,
+                                const struct folder_message *reply)
+{
+    (void)c;
+    q->node->is_busy = false;
+    q->node->file->is_locked = !reply->error;
+    // On a full disk the old file couldn't be put aside, and publishing would truncate it.
+    if (reply->error != ENOSPC && reply->error != EDQUOT) return CALL_WAITS;
+    q->node->file->was_shown_for_lock = false;
+    return (int)reply->error;
+}
+
+// Publishes the draft that the call locks or unlocks, unless it is a save under its writer's flock.
+static void share_draft(struct folder_client *c, struct folder_call *call, struct folder_file *draft)
+{
+    const bool is_writers_flock = draft->writers && !call->flags && call->mode == F_WRLCK;
+    if (is_writers_flock && draft->is_locked) return;
+    if (!is_writers_flock || !c->has_level_32 || draft->was_shown_for_lock) {
+        folder_publish(c, draft);
+        return;
+    }
+    struct folder_question q = {.finish = finish_show_for_lock, .call = call, .node = call->node};
+    q.request = (struct folder_message){.type = FOLDER_SHOW, .handle = draft->handle, .flags = SHOW_LOCKED};
+    draft->was_shown_for_lock = call->node->is_busy = true;
+    (void)folder_ask(c, q);
+}
+
 int folder_call_lock(struct folder_client *c, struct folder_call *call)
 {
     struct folder_file *file = call->node->file;
     if (call->has_lock) return 0;
     folder_publish_closed(c, NULL);
-    if (file->is_draft) folder_publish(c, file);
+    if (file->is_draft) share_draft(c, call, file);
     if (call->node->is_busy) return CALL_WAITS;
     if (file->has_lost) return ESTALE;  // No other host would see the lock.
     if (!file->handle) return ask_handle(c, call, 0);

@@ -17,6 +17,9 @@ static int finish_stat(struct folder_client *c, const struct folder_question *q,
 // One answer is enough: a revocation after it reaches the kernel after this call's result.
 int folder_need_attributes(struct folder_client *c, struct folder_call *call, struct folder_node *node)
 {
+    // A closed draft's time is that of its last write on the server.
+    const bool awaits_time = folder_is_private(node) && !node->file->writers && node->file->unanswered_writes;
+    if (awaits_time && call->operation != CALL_READ) return CALL_WAITS;
     if (!(node->entry.flags & ENTRY_REVOKED) || node->is_detached || call->has_refreshed) return 0;
     call->has_refreshed = true;
     const struct folder_question q = {.finish = finish_stat, .call = call, .node = node, .request.type = FOLDER_STAT};
@@ -67,7 +70,7 @@ struct folder_node *folder_client_lookup_known(struct folder_client *c, struct f
     struct folder_node *node = folder_node_child(folder, name);
     if (!node) return NULL;
     const bool is_changing = c->renames || folder->is_busy || node->is_busy;
-    if (is_changing || node->entry.flags & ENTRY_REVOKED) return NULL;
+    if (is_changing || node->entry.flags & ENTRY_REVOKED || folder_is_private(node)) return NULL;
     node->lookups++;
     return node;
 }
@@ -76,6 +79,13 @@ int folder_call_getattr(struct folder_client *c, struct folder_call *call)
 {
     if (call->node->is_detached && !call->node->file) return ESTALE;
     return folder_need_attributes(c, call, call->node);
+}
+
+// Programs also open a folder just to sync it, so only reading it asks for the order of its names.
+int folder_call_open_folder(struct folder_client *c, struct folder_call *call)
+{
+    struct folder_node *none;
+    return folder_need_child(c, call, call->node, "", &none);
 }
 
 int folder_call_list(struct folder_client *c, struct folder_call *call)
@@ -127,6 +137,7 @@ static int finish_set(struct folder_client *c, const struct folder_question *q, 
     if (q->request.flags & SET_MODE) entry->mode = (entry->mode & S_IFMT) | (q->request.mode & ACCESSPERMS);
     if (q->request.flags & SET_SIZE) entry->size = q->request.size;
     if (q->request.flags & SET_MTIME) entry->mtime_ns = q->request.mtime_ns;
+    if (folder_is_private(q->node) && reply->mtime_ns) entry->mtime_ns = reply->mtime_ns;
     return 0;
 }
 
@@ -166,6 +177,34 @@ int folder_call_make(struct folder_client *c, struct folder_call *call)
     return folder_ask_about(c, call->node, call->name, q);
 }
 
+// Programs tell that two names are one file by their inodes' numbers.
+static int finish_link(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
+{
+    struct folder_entry entry;
+    if (!folder_reply_entry(c, reply, &entry)) return (int)reply->error;
+    struct folder_node *made = q->call->found = folder_node_update(c, q->call->node, &entry);
+    if (!made || made->entry.id != q->request.id) return ESTALE;
+    if (!made->lookups) made->inode = q->call->other->inode;
+    return 0;
+}
+
+int folder_call_link(struct folder_client *c, struct folder_call *call)
+{
+    char source[PATH_MAX];
+    struct folder_node *child, *file = call->other;
+    if (!c->has_level_32) return EPERM;  // as from a disk without hard links
+    int result = folder_need_child(c, call, call->node, call->name, &child);
+    if (!result) result = folder_node_path(file, NULL, source);
+    if (result) return result;
+    if (child) return EEXIST;
+    folder_publish_closed(c, NULL);
+    if (folder_is_draft(file) && !file->is_busy) folder_publish(c, file->file);
+    if (file->is_busy) return CALL_WAITS;
+    struct folder_question q = {.finish = finish_link, .call = call};
+    q.request = (struct folder_message){.type = FOLDER_LINK, .target = source, .id = file->entry.id};
+    return folder_ask_about(c, call->node, call->name, q);
+}
+
 // The server would take such a folder for empty.
 static bool holds_draft(const struct folder_client *c, const struct folder_node *folder)
 {
@@ -181,14 +220,17 @@ static void discard_draft(struct folder_client *c, struct folder_node *node)
     folder_file_close_unused(c, node);
 }
 
-// Removing what another host has just removed succeeds, since this host has seen it a moment ago.
+// The server knows whether a rank of this job has just removed the name, which is forgiven. One of 1.7 doesn't.
 static int finish_remove(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
 {
-    q->node->is_busy = false;
-    if (reply->error && reply->error != ENOENT && reply->error != ESTALE) return (int)reply->error;
-    discard_draft(c, q->node);
-    folder_node_detach(c, q->node);
-    return 0;
+    const bool is_missing = reply->error == ENOENT || reply->error == ESTALE;
+    if (q->node) q->node->is_busy = false;
+    if (reply->error && !is_missing) return (int)reply->error;
+    if (q->node) {
+        discard_draft(c, q->node);
+        folder_node_delete(c, q->node);
+    }
+    return is_missing && c->has_level_32 ? ENOENT : 0;
 }
 
 int folder_call_remove(struct folder_client *c, struct folder_call *call)
@@ -196,12 +238,12 @@ int folder_call_remove(struct folder_client *c, struct folder_call *call)
     struct folder_question q = {.finish = finish_remove, .call = call};
     q.request = (struct folder_message){.type = FOLDER_REMOVE, .mode = call->mode};
     int result = folder_need_child(c, call, call->node, call->name, &q.node);
-    if (result || !q.node) return result;
+    if (result) return result;
     folder_publish_closed(c, q.node);
-    if (holds_draft(c, q.node)) return ENOTEMPTY;
-    if (folder_is_draft(q.node)) q.request.handle = q.node->file->handle;
-    result = folder_ask_about(c, q.node, NULL, q);
-    q.node->is_busy = result == CALL_WAITS;
+    if (q.node && holds_draft(c, q.node)) return ENOTEMPTY;
+    if (q.node && folder_is_draft(q.node)) q.request.handle = q.node->file->handle;
+    result = folder_ask_about(c, call->node, call->name, q);
+    if (q.node) q.node->is_busy = result == CALL_WAITS;
     return result;
 }
 
@@ -211,14 +253,14 @@ static int finish_rename(struct folder_client *c, const struct folder_question *
     c->renames--;
     q->node->is_busy = false;
     if (reply->error) return (int)reply->error;
-    struct folder_node *replaced = folder_node_child(call->new_parent, call->new_name);
+    struct folder_node *replaced = folder_node_child(call->other, call->new_name);
     if (replaced && replaced != q->node) discard_draft(c, replaced);
-    if (q->node->is_detached || call->new_parent->is_detached) {  // The updates that follow have the truth.
+    if (q->node->is_detached || call->other->is_detached) {  // The updates that follow have the truth.
         folder_node_detach(c, q->node);
         folder_node_revoke(c, q->node, false);
         return 0;
     }
-    folder_node_move(c, q->node, call->new_parent, call->new_name);
+    folder_node_move(c, q->node, call->other, call->new_name);
     if (folder_is_draft(q->node)) q->node->file->is_shown = false;
     return 0;
 }
@@ -231,13 +273,17 @@ int folder_call_rename(struct folder_client *c, struct folder_call *call)
     struct folder_question q = {.finish = finish_rename, .call = call};
     q.request = (struct folder_message){.type = FOLDER_RENAME, .flags = call->flags, .target = target};
     int result = folder_need_child(c, call, call->node, call->name, &q.node);
-    if (!result) result = folder_need_child(c, call, call->new_parent, call->new_name, &replaced);
-    if (!result) result = folder_node_path(call->new_parent, call->new_name, target);
+    if (!result) result = folder_need_child(c, call, call->other, call->new_name, &replaced);
+    if (!result) result = folder_node_path(call->other, call->new_name, target);
     if (result) return result;
     if (!q.node) return ENOENT;
     if (replaced && holds_draft(c, replaced)) return ENOTEMPTY;
-    const bool stays_private = folder_is_draft(q.node) && !(call->flags & RENAME_EXCLUSIVE);
+    // On one host nobody can meet there, and the program may count on a rename that has returned.
+    const bool is_committed = folder_is_draft(q.node) && c->is_alone && folder_is_complete(q.node->file);
+    const bool stays_private = folder_is_draft(q.node) && !is_committed && !(call->flags & RENAME_EXCLUSIVE);
     if (stays_private) {
+        if (q.node->file->is_synced) folder_publish_closed(c, q.node);  // It takes its new path at once.
+        if (replaced && replaced->is_busy) return CALL_WAITS;
         q.request.handle = q.node->file->handle;
     } else {
         folder_publish_closed(c, NULL);

@@ -9,11 +9,18 @@
 
 // ---- a node's life ----
 
+// tar and its like compare a file's and a folder's times before and after they read it.
 static void set_entry(struct folder_node *node, const struct folder_entry *e)
 {
+    const struct folder_entry before = node->entry;
     node->entry = *e;
     node->entry.name = node->entry.link = NULL;
     if (S_ISLNK(e->mode)) folder_replace_text(&node->link, e->link);
+    if (!node->unseen_ns || e->ctime_ns != node->unseen_ns) return;
+    node->entry.ctime_ns = before.ctime_ns;
+    if (!node->listing) return;
+    node->entry.mtime_ns = before.mtime_ns;
+    node->entry.size = before.size;
 }
 
 // Two contents may share the server's version while a file is changing. They then get a version of this job's own.
@@ -57,6 +64,7 @@ struct folder_node *folder_node_add(struct folder_client *c, struct folder_node 
     if (S_ISDIR(e->mode)) {
         node->listing = folder_allocate(sizeof *node->listing);
         TAILQ_INIT(&node->listing->children);
+        node->listing->disk_mtime_ns = e->mtime_ns;
     }
     if (parent) attach(node, parent);
     return node;
@@ -110,6 +118,13 @@ void folder_node_detach(struct folder_client *c, struct folder_node *top)
     }
 }
 
+// A folder may only have moved, so its files stay until a listing of the folder above lacks it.
+void folder_node_delete(struct folder_client *c, struct folder_node *node)
+{
+    if (!node->listing) folder_cache_drop(c->options.cache, node->entry.id);
+    folder_node_detach(c, node);
+}
+
 void folder_nodes_free(struct folder_client *c)
 {
     for (uint32_t i = 0; i < c->mount_count; i++) folder_node_detach(c, c->mounts[i]);
@@ -124,9 +139,10 @@ void folder_node_move(struct folder_client *c, struct folder_node *node, struct 
     check(!node->is_detached && !parent->is_detached);
     leave_parent(node);
     struct folder_node *replaced = folder_node_child(parent, name);
-    if (replaced) folder_node_detach(c, replaced);
+    if (replaced) folder_node_delete(c, replaced);
     folder_replace_text(&node->name, name);
     attach(node, parent);
+    folder_cache_set_parent(c->options.cache, node->entry.id, parent->entry.id);
 }
 
 void folder_node_revoke(struct folder_client *c, struct folder_node *node, bool ends_name)
@@ -182,7 +198,7 @@ static struct folder_node *find_path(const struct folder_client *c, const char *
 static void remove_name(struct folder_client *c, struct folder_node *node)
 {
     folder_node_revoke(c, node, true);
-    folder_node_detach(c, node);
+    folder_node_delete(c, node);
 }
 
 struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent,
@@ -196,19 +212,46 @@ struct folder_node *folder_node_update(struct folder_client *c, struct folder_no
         return e->mode ? folder_node_add(c, parent, e) : NULL;
     }
     const bool has_changed = e->flags & ENTRY_REVOKED || e->version != node->entry.version;
-    if (has_changed || e->mode != node->entry.mode) folder_node_revoke(c, node, false);
+    const bool has_other_links = (e->flags ^ node->entry.flags) >> ENTRY_LINKS_SHIFT;
+    if (has_changed || has_other_links || e->mode != node->entry.mode) folder_node_revoke(c, node, false);
     if (has_changed || node->entry.flags & ENTRY_REVOKED) node->cache_version = choose_cache_version(c, e);
     set_entry(node, e);
     return node;
 }
 
-static void end_listing(struct folder_client *c, struct folder_listing *listing)
+// The cache may have files that were deleted or changed while no job was there to hear of it.
+static void sweep_cache(struct folder_client *c, const struct folder_node *folder)
 {
+    if (!folder_cache_begin_sweep(c->options.cache, folder->entry.id)) return;
+    for (const struct folder_node *n = TAILQ_FIRST(&folder->listing->children); n; n = TAILQ_NEXT(n, sibling))
+        folder_cache_confirm(c->options.cache, n->entry.id, n->cache_version);
+    folder_cache_end_sweep(c->options.cache, folder->entry.id);
+}
+
+static void end_listing(struct folder_client *c, struct folder_node *folder)
+{
+    struct folder_listing *listing = folder->listing;
     for (struct folder_node *node = TAILQ_FIRST(&listing->children), *next; node; node = next) {
         next = TAILQ_NEXT(node, sibling);
         if (!node->is_seen && !folder_is_private(node)) remove_name(c, node);
     }
+    sweep_cache(c, folder);
     listing->is_complete = listing->is_ordered = true;
+}
+
+// Programs have seen a draft's name since its creation, so its move on the starter's disk changes no time.
+static void take_folder_time(struct folder_client *c, struct folder_node *folder, const struct folder_message *m,
+                             bool has_moved_draft, bool has_changed_name)
+{
+    struct folder_listing *listing = folder->listing;
+    const bool is_new_time = listing->disk_mtime_ns != m->mtime_ns;
+    listing->disk_mtime_ns = m->mtime_ns;
+    // Even a name that came and went can change the order of the others.
+    if (is_new_time && m->type == FOLDER_UPDATE) listing->is_ordered = false;
+    if (is_new_time && has_moved_draft) folder->unseen_ns = m->mtime_ns;
+    if (has_moved_draft || !(is_new_time || has_changed_name)) return;
+    folder->entry.mtime_ns = m->mtime_ns;
+    folder_node_revoke(c, folder, false);
 }
 
 bool folder_nodes_take(struct folder_client *c, const struct folder_message *m)
@@ -217,6 +260,7 @@ bool folder_nodes_take(struct folder_client *c, const struct folder_message *m)
     if (!folder || !folder->listing || folder->entry.id != m->id) return true;  // It has been replaced here already.
     struct folder_listing *listing = folder->listing;
     const bool is_listing = m->type == FOLDER_LISTING;
+    bool has_moved_draft = false, has_changed_name = false;
     if (!is_listing && !listing->is_complete) return true;
     if (m->flags & LISTING_FIRST) {
         listing->is_ordered = false;
@@ -225,17 +269,18 @@ bool folder_nodes_take(struct folder_client *c, const struct folder_message *m)
     for (struct reader r = reader_over(m->data.data, m->data.size); r.at < r.size;) {
         struct folder_entry entry;
         if (!folder_entry_read(&r, &entry) || !folder_name_is_valid(entry.name)) return false;
+        if (!is_listing) {
+            const struct folder_node *known = folder_node_child(folder, entry.name);
+            has_moved_draft = known && folder_is_private(known);
+            has_changed_name = (known ? known->entry.id : 0) != entry.id;
+        }
         struct folder_node *node = folder_node_update(c, folder, &entry);
         if (!node || !is_listing) continue;
         node->is_seen = true;
         TAILQ_REMOVE(&listing->children, node, sibling);
         TAILQ_INSERT_TAIL(&listing->children, node, sibling);
     }
-    if (m->flags & LISTING_LAST) end_listing(c, listing);
-    if (folder->entry.mtime_ns == m->mtime_ns) return true;
-    // Even a name that came and went can change the order of the others.
-    if (!is_listing) listing->is_ordered = false;
-    folder->entry.mtime_ns = m->mtime_ns;
-    folder_node_revoke(c, folder, false);
+    if (m->flags & LISTING_LAST) end_listing(c, folder);
+    take_folder_time(c, folder, m, has_moved_draft, has_changed_name);
     return true;
 }

@@ -1,4 +1,5 @@
 // The times at which the client publishes its drafts, and its fences.
+#include <signal.h>
 #include <sys/param.h>
 
 #include "core/check.h"
@@ -42,7 +43,10 @@ static int finish_publish(struct folder_client *c, const struct folder_question 
         node->cache_version = ++c->numbers;
         // The kernel's pages are still right, unless the handle has joined another host's file.
         const bool is_as_written = entry.size == node->entry.size && entry.mtime_ns == node->entry.mtime_ns;
-        if (is_as_written) node->entry.version = entry.version;
+        if (is_as_written) {
+            node->entry.version = entry.version;
+            node->unseen_ns = entry.ctime_ns;
+        }
     } else {
         node->file->has_lost = true;
         folder_node_revoke(c, node, true);
@@ -56,12 +60,13 @@ static int finish_publish(struct folder_client *c, const struct folder_question 
     return 0;
 }
 
-void folder_publish(struct folder_client *c, struct folder_file *file)
+static void publish_with(struct folder_client *c, struct folder_file *file, uint32_t flags)
 {
     struct folder_question q = {.finish = finish_publish, .node = file->node};
-    q.request = (struct folder_message){.type = FOLDER_PUBLISH, .handle = file->handle, .epoch = file->closed_epoch};
+    q.request = (struct folder_message){
+        .type = FOLDER_PUBLISH, .handle = file->handle, .flags = flags, .epoch = file->closed_epoch};
     if (file->writers) {
-        q.request.flags = PUBLISH_OPEN;
+        q.request.flags |= PUBLISH_OPEN;
         q.request.epoch = c->epoch.number;
     }
     check(!file->node->is_busy);
@@ -70,16 +75,26 @@ void folder_publish(struct folder_client *c, struct folder_file *file)
     (void)folder_ask(c, q);
 }
 
-static bool is_complete(const struct folder_file *draft)
+static bool may_be_torn(const struct folder_file *draft)
 {
-    return !draft->writers && !draft->was_killed && !draft->is_suspect && !draft->node->is_busy;
+    return !draft->writers && (draft->end_signal || draft->is_suspect);
+}
+
+void folder_publish(struct folder_client *c, struct folder_file *file)
+{
+    publish_with(c, file, may_be_torn(file) ? PUBLISH_INTERRUPTED : 0);
+}
+
+bool folder_is_complete(const struct folder_file *draft)
+{
+    return !draft->writers && !may_be_torn(draft) && !draft->node->is_busy;
 }
 
 void folder_publish_closed(struct folder_client *c, const struct folder_node *except)
 {
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
         next = TAILQ_NEXT(draft, link);
-        if (is_complete(draft) && draft->node != except) folder_publish(c, draft);
+        if (folder_is_complete(draft) && draft->node != except) folder_publish(c, draft);
     }
 }
 
@@ -89,7 +104,7 @@ void folder_publish_closed(struct folder_client *c, const struct folder_node *ex
 static uint64_t due_ms_of(const struct folder_client *c, const struct folder_file *draft)
 {
     if (draft->writers) return c->is_alone && !draft->is_shown ? draft->since_ms + SHOW_MS : UINT64_MAX;
-    if (!is_complete(draft) || c->awaits) return UINT64_MAX;
+    if (!folder_is_complete(draft) || c->awaits) return UINT64_MAX;
     if (c->draft_count > DRAFTS_MAX && TAILQ_NEXT(draft, link)) return 0;
     return draft->since_ms + (c->is_alone ? CLOSED_ALONE_MS : CLOSED_MS);
 }
@@ -139,17 +154,34 @@ static uint32_t judge_drafts(struct folder_client *c, enum folder_fence fence)
     uint32_t complete = 0;
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link)) {
         if (fence == FENCE_FAILURE && !c->is_alone && !draft->writers) draft->is_suspect = true;
-        if (fence == FENCE_SUCCESS) draft->was_killed = false;
-        complete += is_complete(draft);
+        complete += folder_is_complete(draft);
     }
     return complete;
+}
+
+// Scripts end their monitors and their pipes' writers by these signals, and those files are whole.
+static bool is_orderly(int signal)
+{
+    return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGPIPE;
+}
+
+// After a command's success, the files of its killed children count too, as do those of daemons that are about to be.
+static void publish_leftovers(struct folder_client *c)
+{
+    for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
+        next = TAILQ_NEXT(draft, link);
+        const bool is_killed = draft->writers || !is_orderly(draft->end_signal);
+        const bool is_wanted = !draft->writers || c->has_level_32;  // An older server would take it for finished.
+        if (is_wanted && !draft->is_suspect && !draft->node->is_busy)
+            publish_with(c, draft, is_killed ? PUBLISH_KILLED : PUBLISH_INTERRUPTED);
+    }
 }
 
 // On a local disk, the other ranks could now read what has been flushed.
 static void note_hidden_drafts(struct folder_client *c)
 {
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link))
-        if (draft->node->entry.size && !draft->is_suspect) folder_note(c, draft->node, NOTICE_STILL_OPEN);
+        if (draft->node->entry.size && !draft->is_suspect && !draft->is_synced) folder_note(c, draft->node, NOTICE_STILL_OPEN);
 }
 
 int folder_call_fence(struct folder_client *c, struct folder_call *call)
@@ -164,6 +196,7 @@ int folder_call_fence(struct folder_client *c, struct folder_call *call)
         return CALL_WAITS;
     }
     folder_publish_closed(c, NULL);
+    if (fence == FENCE_SUCCESS) publish_leftovers(c);
     if (folder_epoch_count(&c->epoch, fence, (uint32_t)call->owner) && !c->is_alone) note_hidden_drafts(c);
     // At a job's end, the server must also have all bytes of the drafts that it will keep.
     const bool is_last = fence == FENCE_END || fence == FENCE_SUCCESS;

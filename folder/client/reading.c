@@ -37,16 +37,19 @@ static bool has_block(const struct folder_node *node, uint64_t block)
 static bool may_cache(const struct folder_client *c, const struct folder_node *node)
 {
     const bool is_written_here = node->file && (node->file->writers || node->file->is_private);
-    const bool has_room = folder_cache_room(c->options.cache) > FOLDER_BLOCK;
+    const bool is_pinned = node->file && node->file->pin.id;
+    const bool has_room = is_pinned || folder_cache_room(c->options.cache) > FOLDER_BLOCK;
     return S_ISREG(node->entry.mode) && !is_written_here && has_room &&
            !(node->entry.flags & (ENTRY_REVOKED | ENTRY_DENIED));
 }
 
-bool folder_is_cached(const struct folder_client *c, const struct folder_node *node)
+bool folder_pin_if_cached(struct folder_client *c, const struct folder_node *node, struct folder_pin *out)
 {
     struct folder_block_key key = key_of(node, 0);
+    if (!may_cache(c, node)) return false;
     while (has_block(node, key.index) && folder_cache_has(c->options.cache, &key)) key.index++;
-    return may_cache(c, node) && !has_block(node, key.index);
+    *out = (struct folder_pin){node->entry.id, node->entry.size};
+    return !has_block(node, key.index) && folder_cache_pin(c->options.cache, out);
 }
 
 // By its handle, or else by its path. Returns an errno.
@@ -65,8 +68,10 @@ static int finish_fetch(struct folder_client *c, const struct folder_question *q
     (void)tdelete(q, &c->fetches, folder_block_compare);
     c->fetching_bytes -= q->request.size + REQUEST_BYTES;
     const bool is_current = q->block.version == q->node->cache_version && reply->mtime_ns == q->node->entry.mtime_ns;
-    if (!reply->error && is_current && reply->data.size == q->request.size)
-        folder_cache_add(c->options.cache, &q->block, reply->data);
+    if (reply->error || !is_current || reply->data.size != q->request.size) return 0;
+    folder_cache_add(c->options.cache, &q->block, reply->data);
+    for (const struct folder_node *n = q->node; n->parent; n = n->parent)
+        if (!folder_cache_set_parent(c->options.cache, n->entry.id, n->parent->entry.id)) break;
     return 0;
 }
 

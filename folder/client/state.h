@@ -17,6 +17,7 @@ struct folder_file {
     struct folder_node *node;
     uint64_t handle;  // 0: none, since the cache has had all its bytes
     bool is_handle_writable, has_locks;
+    struct folder_pin pin;  // of its blocks, while it has no handle
     uint32_t openings, writers;
     uint64_t last_block, blocks_ahead;  // for reading ahead
     // ---- of a draft ----
@@ -24,9 +25,14 @@ struct folder_file {
     int error;        // of such a write
     bool is_draft;    // It is private, and waits to be published.
     bool has_lost;    // against another host's version
-    bool is_shown;
-    bool was_killed;    // Its last closer was, ..
-    bool is_suspect;    // .. or a rank has failed meanwhile. Either may have torn it.
+    bool is_shown;  // The server was asked to put it at its path.
+    bool is_synced;
+    bool was_shown_for_lock, is_locked;  // It stays a draft under its writer's lock if the server has agreed.
+    uint32_t unanswered_writes;
+    uint32_t writer;         // the process that has last opened or written it
+    bool has_writer_closed;  // in good order; a child that has inherited the descriptor may then die as it likes
+    int end_signal;          // It has ended the last closer, ..
+    bool is_suspect;         // .. or a rank has failed meanwhile. Either may have torn it.
     uint64_t since_ms;  // of its opening, or without writers its closing
     uint64_t closed_epoch;
     TAILQ_ENTRY(folder_file) link;
@@ -52,6 +58,8 @@ struct folder_client {
     struct folder_stream stream;
     uint64_t now_ms;
     bool is_alone, is_broken;
+    bool has_level_32;  // the server
+    uint32_t refusals;  // a bit for each that the user has heard of
     struct folder_node *mounts[FOLDER_MOUNTS_MAX];
     uint32_t mount_count;
     TAILQ_HEAD(, folder_node) detached;
@@ -112,6 +120,8 @@ struct folder_node *folder_node_child(const struct folder_node *parent, const ch
 int folder_node_path(const struct folder_node *node, const char *name, char out[PATH_MAX]);
 void folder_node_detach(struct folder_client *c, struct folder_node *node);  // the kernel knows of it
 void folder_node_move(struct folder_client *c, struct folder_node *node, struct folder_node *parent, const char *name);
+// For a name whose file was deleted or replaced: the cache drops that file.
+void folder_node_delete(struct folder_client *c, struct folder_node *node);
 void folder_node_revoke(struct folder_client *c, struct folder_node *node, bool ends_name);
 // Takes the server's entry for a name, unless a draft has that name. Returns the name's node; NULL: none.
 struct folder_node *folder_node_update(struct folder_client *c, struct folder_node *parent,
@@ -127,8 +137,10 @@ int folder_call_lookup(struct folder_client *c, struct folder_call *call);
 int folder_call_getattr(struct folder_client *c, struct folder_call *call);
 int folder_call_setattr(struct folder_client *c, struct folder_call *call);
 int folder_call_readlink(struct folder_client *c, struct folder_call *call);
+int folder_call_open_folder(struct folder_client *c, struct folder_call *call);
 int folder_call_list(struct folder_client *c, struct folder_call *call);
 int folder_call_make(struct folder_client *c, struct folder_call *call);
+int folder_call_link(struct folder_client *c, struct folder_call *call);
 int folder_call_remove(struct folder_client *c, struct folder_call *call);
 int folder_call_rename(struct folder_client *c, struct folder_call *call);
 int folder_call_space(struct folder_client *c, struct folder_call *call);
@@ -144,7 +156,8 @@ int folder_call_release(struct folder_client *c, struct folder_call *call);
 int folder_call_lock(struct folder_client *c, struct folder_call *call);
 
 // ---- reading.c ----
-bool folder_is_cached(const struct folder_client *c, const struct folder_node *node);
+// True: the cache has the whole file, and keeps it until folder_cache_unpin.
+bool folder_pin_if_cached(struct folder_client *c, const struct folder_node *node, struct folder_pin *out);
 void folder_read_ahead_of_open(struct folder_client *c, struct folder_node *node);
 void folder_prefetch_paths(struct folder_client *c, struct slice paths);
 void folder_prefetch_more(struct folder_client *c);
@@ -154,6 +167,7 @@ int folder_call_read(struct folder_client *c, struct folder_call *call);
 // ---- publishing.c ----
 void folder_drafts_add(struct folder_client *c, struct folder_file *file);  // also again, when it is closed
 void folder_drafts_remove(struct folder_client *c, struct folder_file *file);
+bool folder_is_complete(const struct folder_file *draft);  // It is closed, and nothing suggests that it is torn.
 void folder_publish(struct folder_client *c, struct folder_file *file);  // its node is busy until the reply
 void folder_publish_closed(struct folder_client *c, const struct folder_node *except);
 void folder_publish_due(struct folder_client *c);

@@ -6,8 +6,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/param.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "folder/memory.h"
 
@@ -48,7 +46,7 @@ static struct fuse_entry_param describe(const struct folder_mount *m, const stru
     return (struct fuse_entry_param){.ino = folder_node_number(m, node),
                                      .attr = {.st_ino = node->inode,
                                               .st_mode = e->mode,
-                                              .st_nlink = !node->is_detached,
+                                              .st_nlink = node->is_detached ? 0 : 1 + (e->flags >> ENTRY_LINKS_SHIFT),
                                               .st_uid = m->user,
                                               .st_gid = m->group,
                                               .st_size = (off_t)e->size,
@@ -114,15 +112,16 @@ static void send_names(fuse_req_t request, struct folder_node *folder, const str
     free(bytes);
 }
 
+static void answer_open_folder(fuse_req_t request)
+{
+    libfuse.reply_open(request, &(struct fuse_file_info){.fh = (uintptr_t)folder_allocate(sizeof(struct writer))});
+}
+
 // The names are fixed when a program begins to read them.
 static void answer_list(fuse_req_t request, const struct folder_call *call)
 {
     const struct folder_node *folder = call->node;
     struct writer *listing = at_address(call->opening);
-    if (!listing) {
-        libfuse.reply_open(request, &(struct fuse_file_info){.fh = (uintptr_t)folder_allocate(sizeof *listing)});
-        return;
-    }
     clear_names(listing);
     add_name(listing, ".", folder);
     add_name(listing, "..", folder->parent ? folder->parent : folder);
@@ -161,10 +160,12 @@ void folder_operation_answer(const struct folder_call *call, int error)
     const struct fuse_entry_param entry = describe(mount_of(request), call->found ? call->found : call->node);
     switch (call->operation) {
     case CALL_LOOKUP:
+    case CALL_LINK:
     case CALL_MAKE: libfuse.reply_entry(request, &entry); break;
     case CALL_GETATTR:
     case CALL_SETATTR: libfuse.reply_attr(request, &entry.attr, entry.attr_timeout); break;
     case CALL_READLINK: libfuse.reply_readlink(request, call->node->link); break;
+    case CALL_OPEN_FOLDER: answer_open_folder(request); break;
     case CALL_LIST: answer_list(request, call); break;
     case CALL_OPEN:
     case CALL_CREATE: answer_open(request, call, &entry); break;
@@ -247,13 +248,23 @@ static void on_symlink(fuse_req_t request, const char *target, fuse_ino_t parent
     begin_named(request, parent, name, &(struct folder_call){.operation = CALL_MAKE, .mode = S_IFLNK, .data = text});
 }
 
-// inotify reports a change under one name only, so the other would go stale. Disks without hard links give this error.
 static void on_link(fuse_req_t request, fuse_ino_t node, fuse_ino_t parent, const char *name)
 {
-    (void)node;
-    (void)parent;
-    (void)name;
-    libfuse.reply_err(request, EPERM);
+    begin_named(request, parent, name, &(struct folder_call){.operation = CALL_LINK, .other = node_of(request, node)});
+}
+
+static void refuse(fuse_req_t request, fuse_ino_t node, const char *name, enum folder_refusal what, int error)
+{
+    folder_client_refuse(mount_of(request)->client, node_of(request, node), name, what);
+    libfuse.reply_err(request, error);
+}
+
+// Disks without such files give this error.
+static void on_mknod(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode, dev_t device)
+{
+    (void)mode;
+    (void)device;
+    refuse(request, parent, name, REFUSED_SPECIAL_FILE, EPERM);
 }
 
 static void on_unlink(fuse_req_t request, fuse_ino_t parent, const char *name)
@@ -269,11 +280,11 @@ static void on_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
 static void on_rename(fuse_req_t request, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
                       const char *new_name, unsigned flags)
 {
-    struct folder_call call = {.operation = CALL_RENAME, .new_parent = node_of(request, new_parent)};
+    struct folder_call call = {.operation = CALL_RENAME, .other = node_of(request, new_parent)};
     snprintf(call.new_name, sizeof call.new_name, "%s", new_name);  // The kernel has looked it up, so it fits.
     call.flags = flags ? RENAME_EXCLUSIVE : 0;
     if (flags & ~(unsigned)RENAME_NOREPLACE)
-        libfuse.reply_err(request, EINVAL);
+        refuse(request, parent, name, REFUSED_EXCHANGE, EINVAL);
     else
         begin_named(request, parent, name, &call);
 }
@@ -281,7 +292,7 @@ static void on_rename(fuse_req_t request, fuse_ino_t parent, const char *name, f
 static void on_opendir(fuse_req_t request, fuse_ino_t node, struct fuse_file_info *info)
 {
     (void)info;
-    begin(request, node, &(struct folder_call){.operation = CALL_LIST});
+    begin(request, node, &(struct folder_call){.operation = CALL_OPEN_FOLDER});
 }
 
 static void on_readdir(fuse_req_t request, fuse_ino_t node, size_t size, off_t offset, struct fuse_file_info *info)
@@ -309,14 +320,24 @@ static void on_statfs(fuse_req_t request, fuse_ino_t node)
 
 // ---- files ----
 
+// Only a writer's process matters.
+static uint32_t find_writer(fuse_req_t request, uint32_t flags)
+{
+    if ((flags & O_ACCMODE) == O_RDONLY) return 0;
+    return folder_process_of(&mount_of(request)->last_caller, libfuse.req_ctx(request)->pid);
+}
+
 static void on_open(fuse_req_t request, fuse_ino_t node, struct fuse_file_info *info)
 {
-    begin(request, node, &(struct folder_call){.operation = CALL_OPEN, .flags = (uint32_t)info->flags});
+    struct folder_call call = {.operation = CALL_OPEN, .flags = (uint32_t)info->flags};
+    call.process = find_writer(request, call.flags);
+    begin(request, node, &call);
 }
 
 static void on_create(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *info)
 {
     struct folder_call call = {.operation = CALL_CREATE, .flags = (uint32_t)info->flags, .mode = mode};
+    call.process = find_writer(request, call.flags);
     begin_named(request, parent, name, &call);
 }
 
@@ -331,6 +352,7 @@ static void on_write(fuse_req_t request, fuse_ino_t node, const char *bytes, siz
 {
     struct folder_call call = {.operation = CALL_WRITE, .offset = (uint64_t)offset, .flags = (uint32_t)info->flags};
     call.data = (struct slice){(const uint8_t *)bytes, size};
+    call.process = find_writer(request, call.flags);
     begin(request, node, &call);
 }
 
@@ -341,26 +363,22 @@ static void on_fsync(fuse_req_t request, fuse_ino_t node, int data_only, struct 
     begin(request, node, &(struct folder_call){.operation = CALL_FSYNC});
 }
 
-// A dying process waits for the flushes of its files, and by then proc_pid_stat(5) has its exit status.
-static bool is_being_killed(pid_t thread)
+// posix_fallocate then writes the blocks itself.
+static void on_fallocate(fuse_req_t request, fuse_ino_t node, int mode, off_t offset, off_t size,
+                         struct fuse_file_info *info)
 {
-    enum { EXIT_CODE_FIELD = 52, NAME_FIELD = 2 };
-    char text[2048];
-    snprintf(text, sizeof text, "/proc/%d/task/%d/stat", thread, thread);
-    const int fd = open(text, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return false;
-    const ssize_t size = read(fd, text, sizeof text - 1);
-    close(fd);
-    text[MAX(size, 0)] = 0;
-    const char *field = strrchr(text, ')');
-    for (int i = NAME_FIELD; field && i < EXIT_CODE_FIELD; i++) field = strchr(field + 1, ' ');
-    return field && WIFSIGNALED((int)strtol(field, NULL, 10));
+    (void)mode;
+    (void)offset;
+    (void)size;
+    (void)info;
+    refuse(request, node, NULL, REFUSED_FALLOCATE, EOPNOTSUPP);
 }
 
 static void on_flush(fuse_req_t request, fuse_ino_t node, struct fuse_file_info *info)
 {
     struct folder_call call = {.operation = CALL_FLUSH, .owner = info->lock_owner, .flags = info->fh & O_ACCMODE};
-    call.is_killed = call.flags != O_RDONLY && is_being_killed(libfuse.req_ctx(request)->pid);
+    call.process = find_writer(request, call.flags);
+    if (call.flags != O_RDONLY) call.end_signal = folder_end_signal_of(libfuse.req_ctx(request)->pid);
     begin(request, node, &call);
 }
 
@@ -425,6 +443,7 @@ const struct fuse_lowlevel_ops folder_operations = {
     .mkdir = on_mkdir,
     .symlink = on_symlink,
     .link = on_link,
+    .mknod = on_mknod,
     .unlink = on_unlink,
     .rmdir = on_rmdir,
     .rename = on_rename,
@@ -437,6 +456,8 @@ const struct fuse_lowlevel_ops folder_operations = {
     .read = on_read,
     .write = on_write,
     .fsync = on_fsync,
+    .fsyncdir = on_fsync,
+    .fallocate = on_fallocate,
     .flush = on_flush,
     .release = on_release,
     .getlk = on_getlk,

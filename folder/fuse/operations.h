@@ -3,6 +3,7 @@
 #define FOLDER_FUSE_OPERATIONS_H
 
 #include "folder/client/client.h"
+#include "folder/fuse/callers.h"
 #include "folder/fuse/library.h"
 
 // A session's user data.
@@ -13,6 +14,7 @@ struct folder_mount {
     struct folder_node *root;
     uint32_t user, group;
     uint64_t openings;  // so far
+    struct folder_caller last_caller;
 };
 
 extern const struct fuse_lowlevel_ops folder_operations;

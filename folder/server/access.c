@@ -39,7 +39,9 @@ void folder_server_share(struct folder_server *s, const char *path, bool is_writ
         if (rule->is_mount) is_mount = false;
         if (rule->access == RULE_HIDDEN) access = RULE_HIDDEN;
     }
-    add_rule(s, path, access)->is_mount = is_mount;
+    struct folder_rule *added = add_rule(s, path, access);
+    added->is_mount = is_mount;
+    if (is_mount) folder_root_add(s, added->path);
 }
 
 bool folder_access_has_rule_within(const struct folder_server *s, const char *path)
@@ -74,45 +76,72 @@ void folder_access_close(struct folder_server *s)
         free(rule);
     }
     tdestroy(s->secret_ids, free);
+    tdestroy(s->result_ids, free);
 }
 
 // ---- secrets ----
 
-// As FILE in python/mycel/_scripts/_launch_secrets.py. Names without a dot count only for files that exist.
-static bool has_secret_name(const char *name, uint32_t mode)
+// As FILE in python/mycel/_scripts/_launch_secrets.py.
+static bool is_secret_name(const char *name)
 {
-    static const char drafts[] = PASSING_PREFIX "*";
+    static const char *const examples[] = {".env.example", ".env.sample", ".env.template"};
     static const char *const patterns[] = {".env", ".env.*", ".netrc", ".git",          ".git-credentials",
-                                           ".ssh", ".aws",   "token",  "stored_tokens", "kaggle.json",
-                                           drafts};
-    if (name[0] != '.' && (!mode || S_ISDIR(mode))) return false;
+                                           ".ssh", ".aws",   "token",  "stored_tokens", "kaggle.json"};
+    for (size_t i = 0; name[0] == '.' && i < sizeof examples / sizeof *examples; i++)
+        if (strcmp(examples[i], name) == 0) return false;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (patterns[i][0] == name[0] && fnmatch(patterns[i], name, 0) == 0) return true;
-    return false;
+    return folder_name_is_staging(name);
 }
 
-static bool is_known_secret(const struct folder_server *s, uint64_t id)
+static bool has_id(void *const *tree, uint64_t id)
 {
-    return folder_tree_find(&s->secret_ids, &id, folder_compare_numbers);
+    return folder_tree_find(tree, &id, folder_compare_numbers);
+}
+
+static void add_id(void **tree, uint64_t id)
+{
+    if (!id || has_id(tree, id)) return;
+    folder_tree_add(tree, memcpy(folder_allocate(sizeof id), &id, sizeof id), folder_compare_numbers);
+}
+
+// Names without a dot count only for files that exist, and that no host of this job has made.
+static bool has_secret_name(const struct folder_server *s, const char *name, const struct folder_entry *entry)
+{
+    if (!is_secret_name(name)) return false;
+    return name[0] == '.' || (entry->mode && !S_ISDIR(entry->mode) && !has_id(&s->result_ids, entry->id));
+}
+
+void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id)
+{
+    if (is_secret_name(name)) add_id(&s->result_ids, id);
+}
+
+void folder_access_drop_result(struct folder_server *s, const char *path)
+{
+    char located[JOINED_SIZE];
+    if (!s->result_ids || !is_secret_name(strrchr(path, '/') + 1)) return;
+    const uint64_t id = folder_id_of(AT_FDCWD, folder_locate(s, path, located), AT_SYMLINK_NOFOLLOW);
+    uint64_t *item = folder_tree_find(&s->result_ids, &id, folder_compare_numbers);
+    if (item) (void)tdelete(item, &s->result_ids, folder_compare_numbers);
+    free(item);
 }
 
 // The file then stays a secret under its other names, present or later. For a link, its target does.
 static void remember_secret(struct folder_server *s, const struct folder_spot *at)
 {
-    const uint64_t id = folder_id_of(at->folder, at->name, 0);
-    if (!id || is_known_secret(s, id)) return;
-    folder_tree_add(&s->secret_ids, memcpy(folder_allocate(sizeof id), &id, sizeof id), folder_compare_numbers);
+    add_id(&s->secret_ids, folder_id_of(at->folder, at->name, 0));
 }
 
 uint32_t folder_access_flags(struct folder_server *s, const struct folder_spot *at, const struct folder_entry *entry)
 {
     const struct folder_rule *rule = folder_access_rule(s, at->path);
     const enum rule_access access = rule ? rule->access : at->watch->access;
-    if (access == RULE_HIDDEN || (!rule && has_secret_name(at->name, entry->mode))) {
+    if (access == RULE_HIDDEN || (!rule && has_secret_name(s, at->name, entry))) {
         remember_secret(s, at);
         return ENTRY_DENIED;
     }
-    if (is_known_secret(s, entry->id)) return ENTRY_DENIED;
+    if (has_id(&s->secret_ids, entry->id)) return ENTRY_DENIED;
     return access == RULE_READ ? ENTRY_READ_ONLY : 0;
 }
 
@@ -128,13 +157,16 @@ static size_t gunzip_head(int fd, char *out, size_t capacity)
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found)
 {
+    char located[JOINED_SIZE];
     const int error = folder_entry_stat(at->folder, at->name, found);
     if (error) return error;
     if (found->flags & ENTRY_DENIED) return EACCES;
     const uint32_t flags = folder_access_flags(s, at, found);
     const bool has_content = found->mode && !S_ISLNK(found->mode);
-    if (flags & ENTRY_DENIED || (has_content && mycel_secret_describe(at->path, gunzip_head))) {
-        if (s->request->message->type == FOLDER_OPEN) folder_server_note(s, s->request->host, NOTICE_SECRET, at->path);
+    if (flags & ENTRY_DENIED || (has_content && mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head))) {
+        // A host reads and lists ahead by itself.
+        const bool is_programs_call = s->request && (wanted == RULE_WRITE || s->request->message->type == FOLDER_OPEN);
+        if (is_programs_call) folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, 0);
         return EACCES;
     }
     return wanted == RULE_WRITE && flags & ENTRY_READ_ONLY ? EROFS : 0;

@@ -22,18 +22,20 @@ struct folder_change *folder_change_find(const struct folder_spot *at)
     return folder_tree_find(&at->watch->changes, &at->name, folder_compare_texts);
 }
 
-static struct folder_change *find_or_add(const struct folder_spot *at)
+struct folder_change *folder_change_find_or_add(const struct folder_spot *at)
 {
     struct folder_change *change = folder_change_find(at);
     if (change) return change;
     change = folder_allocate(sizeof *change);
     change->name = folder_copy_text(at->name);
+    change->watch = at->watch;
     folder_tree_add(&at->watch->changes, change, folder_compare_texts);
     return change;
 }
 
 static void free_change(void *change)
 {
+    folder_links_remove(change);
     free(((struct folder_change *)change)->name);
     free(change);
 }
@@ -51,7 +53,7 @@ void folder_change_infer(struct folder_server *s, const struct folder_spot *at)
     if (!s->options.own_ranks || folder_entry_stat(at->folder, at->name, &entry)) return;
     const bool is_recent = entry.ctime_ns > s->epoch_began_ns[1] && entry.ctime_ns <= folder_disk_time_ns();
     if (!is_recent || folder_change_find(at)) return;
-    struct folder_change *change = find_or_add(at);
+    struct folder_change *change = folder_change_find_or_add(at);
     change->host = STARTER;
     change->epoch = s->epoch.number - (entry.ctime_ns <= s->epoch_began_ns[0]);
     change->serial = 1;  // any lock may have come after it
@@ -77,16 +79,17 @@ static const struct folder_host *find_author(const struct folder_server *s, cons
 {
     const struct folder_request *r = s->request;
     if (!r || !(mask & r->events)) return NULL;
-    const bool is_target = r->message->type == FOLDER_RENAME && !r->handle && strcmp(path, r->message->target) == 0;
+    const bool is_target = r->message->type == FOLDER_RENAME && strcmp(path, r->message->target) == 0;
     return is_target || strcmp(path, r->path) == 0 ? r->host : NULL;
 }
 
 static void record_change(struct folder_server *s, const struct folder_spot *at, const struct folder_host *author,
                           uint32_t mask)
 {
-    struct folder_change *change = find_or_add(at);
-    s->serial++;
+    struct folder_change *change = folder_change_find_or_add(at);
+    if (mask & ENDS_FILE) folder_links_remove(change);
     if (mask & ENDS_NAME) {
+        folder_removal_add(s, at->path, author ? author->number : STARTER);
         (void)tdelete(change, &at->watch->changes, folder_compare_texts);
         free_change(change);
         return;
@@ -106,7 +109,7 @@ static void tell_hosts(struct folder_server *s, struct folder_spot *at, const st
     uint64_t hosts = at->watch->hosts;
     if (change && mask & OF_CONTENT) hosts &= ~change->revoked;
     if (!hosts) return;
-    at->folder = folder_watch_open(at->watch);
+    at->folder = folder_watch_open(s, at->watch);
     if (at->folder < 0) {  // If the folder has moved, the event for that follows.
         const struct folder_host *first = &s->hosts[__builtin_ctzll(hosts)];
         if (errno != ESTALE) folder_server_fail(s, first, NOTICE_NOT_LISTED, at->watch->path, errno);
@@ -121,22 +124,50 @@ static void tell_hosts(struct folder_server *s, struct folder_spot *at, const st
     close(at->folder);
 }
 
+void folder_update_name(struct folder_server *s, struct folder_watch *watch, const char *name, uint32_t mask)
+{
+    char path[JOINED_SIZE];
+    snprintf(path, sizeof path, "%s/%s", watch->path, name);
+    tell_hosts(s, &(struct folder_spot){.watch = watch, .path = path, .name = name}, NULL, mask);
+}
+
+// Some events come for a file that has no name yet, under one such as "#1234" that no folder has.
+static bool is_of_unnamed_file(struct folder_server *s, const struct inotify_event *event, const char *path)
+{
+    char located[JOINED_SIZE];
+    if (event->name[0] != '#' || event->mask & ENDS_NAME) return false;
+    return !folder_id_of(AT_FDCWD, folder_locate(s, path, located), AT_SYMLINK_NOFOLLOW);
+}
+
 static void take_event(struct folder_server *s, const struct inotify_event *event)
 {
-    char path[PATH_MAX + NAME_MAX + 1];
+    char path[JOINED_SIZE];
+    const uint32_t mask = event->mask;
     struct folder_watch *watch = folder_watch_by_number(s, event->wd);
-    if (event->mask & IN_Q_OVERFLOW) folder_watches_list_again(s);
-    if (!watch || !event->len || strncmp(event->name, PASSING_PREFIX, strlen(PASSING_PREFIX)) == 0) return;
-    snprintf(path, sizeof path, "%s/%s", watch->path, event->name);
-    // Some events come for a draft, too, under a name such as "#1234" that no folder has.
-    if (event->name[0] == '#' && !(event->mask & ENDS_NAME) && !folder_id_of(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW))
+    if (mask & IN_Q_OVERFLOW) folder_watches_list_again(s);
+    if (!watch || !event->len) return;
+    if (folder_name_is_staging(event->name)) {
+        folder_update_name(s, watch, event->name, 0);
         return;
+    }
+    snprintf(path, sizeof path, "%s/%s", watch->path, event->name);
+    if (is_of_unnamed_file(s, event, path)) return;
+
     struct folder_spot at = {.watch = watch, .path = path, .name = event->name};
-    const struct folder_host *author = find_author(s, path, event->mask);
-    const bool has_moved_watches = author && event->mask & IN_MOVED_TO;
-    if (event->mask & ENDS_FILE && !has_moved_watches) folder_watches_drop(s, path);
-    record_change(s, &at, author, event->mask);
-    tell_hosts(s, &at, author, event->mask);
+    const struct folder_host *author = find_author(s, path, mask);
+    const bool has_moved_watches = author && mask & IN_MOVED_TO;
+    if (mask & ENDS_FILE && !has_moved_watches) folder_watches_drop(s, path);
+    if (!author && mask & IN_MODIFY) {
+        folder_access_drop_result(s, path);
+        if (s->options.own_ranks) folder_drafts_overtake(s, path);
+    }
+    s->serial++;
+    if (mask & ENDS_FILE) folder_links_update_others(s, folder_change_find(&at), mask);
+    record_change(s, &at, author, mask);
+    tell_hosts(s, &at, author, mask);
+    folder_links_update_others(s, folder_change_find(&at), mask);
+    struct folder_root *root = author ? folder_root_find(s, path) : NULL;
+    if (root && root->moved_to) root->was_changed = true;
 }
 
 void folder_changes_take(struct folder_server *s)

@@ -1,37 +1,27 @@
-// Drafts on the server. A host's new or truncated file is a file without a name on the starter's disk, so it needs no
-// room on the lender, and outlasts the lender's loss.
+// Drafts on the server. A host's new or truncated file is a draft in a staging folder on the starter's disk, so it needs
+// no room on the lender, and outlasts the lender's loss. Nothing tells a log from a slow checkpoint, so fsync decides.
 //
-//   OPEN -> private -> PUBLISH: it takes its path, or loses against a concurrent version and is kept
-//              |   \-> REMOVE, CLOSE: it is discarded
-//              |   \-> its host is dropped: it is kept
-//            SHOW: it is at its path already, and leaves it again unless it is published
+//   OPEN --> staged --FSYNC, SHOW--> placed: it has its path, and the old file is a *former* in the staging folder
+//              ^                       |     (with O_EXCL it begins here, since programs use that flag as a lock)
+//              +-----------------------+     RENAME while it is unsynced; a lower rank's version comes
+//
+//   In either state it ends by (publishing.c)
+//     PUBLISH         it takes its path for good, and its formers go; or it loses to a lower rank, and is kept
+//     REMOVE, CLOSE   it is deleted with its formers, as its program wants
+//     a dropped host  if it is synced it stays, and its former is kept; otherwise it is kept, and its former returns
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
+#include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "core/check.h"
 #include "folder/server/state.h"
 
-enum { FORMER_BYTES_MAX = 16 << 20 };  // A shown draft displaces no larger file, since only a copy brings that back.
+// A draft that is merely shown displaces no larger file, since a killed server puts nothing back.
+enum { FORMER_BYTES_MAX = 16 << 20 };
 
-// A disk such as NFS has no files without names. Its drafts wait elsewhere, and are copied in the end.
-static int open_unnamed(int folder, mode_t mode)
-{
-    const int flags = O_TMPFILE | O_RDWR | O_CLOEXEC, fd = openat(folder, ".", flags, mode);
-    return fd < 0 && errno == EOPNOTSUPP ? open("/var/tmp", flags, mode) : fd;
-}
-
-// Programs use O_EXCL as a lock, so an empty file takes the name at once.
-static int reserve_path(struct folder_request *r, struct folder_draft *draft)
-{
-    const int fd = folder_open_regular(&r->spot, O_RDONLY | O_CREAT | O_EXCL, r->message->mode & ACCESSPERMS);
-    if (fd < 0) return errno;
-    r->events = IN_CREATE;
-    draft->stand_in = folder_id_of(fd, "", 0);
-    close(fd);
-    return 0;
-}
+// ---- its beginning ----
 
 // A file that is overwritten at home keeps its group, so colleagues can still open it. Only root can keep its owner.
 static void inherit_rights(const struct folder_spot *at, int fd)
@@ -49,166 +39,183 @@ int folder_draft_begin(struct folder_server *s, struct folder_request *r, const 
     if (found->mode && m->flags & OPEN_EXCLUSIVE) return EEXIST;
     if (found->mode && !S_ISREG(found->mode)) return ESTALE;
     if (found->mode && faccessat(r->spot.folder, r->spot.name, W_OK, 0) && errno != ENOENT) return errno;
-    *fd = open_unnamed(r->spot.folder, m->mode & ACCESSPERMS);
-    if (*fd < 0) return errno;
+    if (m->flags & OPEN_EXCLUSIVE) {
+        *fd = folder_open_regular(&r->spot, O_RDWR | O_CREAT | O_EXCL, m->mode & ACCESSPERMS);
+        if (*fd < 0) return errno;
+        r->events = IN_CREATE;
+        draft->is_placed = true;
+    } else {
+        const int error = folder_stage_create(s, &r->spot, m->mode & ACCESSPERMS, &draft->own, fd);
+        if (error) return error;
+    }
     if (found->mode) inherit_rights(&r->spot, *fd);
     draft->is_private = draft->is_wanted = true;
+    draft->id = folder_id_of(*fd, "", 0);
     draft->epoch = m->epoch;
     draft->known = m->flags & OPEN_INFORMED ? s->serial : r->host->known;
-    r->reply.mtime_ns = folder_disk_time_ns();
-    const int error = m->flags & OPEN_EXCLUSIVE ? reserve_path(r, draft) : 0;
-    if (error) close(*fd);
-    return error;
-}
-
-// Another host's change of the request's path, of which the draft's writer can't have known. NULL: there is none.
-static const struct folder_change *find_concurrent(const struct folder_server *s, const struct folder_request *r)
-{
-    const struct folder_change *change = folder_change_find(&r->spot);
-    const struct folder_draft *draft = &r->handle->draft;
-    if (!change || !change->serial || change->host == r->host->number) return NULL;
-    if (change->host == STARTER && !s->options.own_ranks) return NULL;
-    const bool is_known = change->serial <= draft->known || change->readers & folder_host_bit(r->host);
-    const bool follows_change = is_known && !change->is_open;
-    return change->epoch < draft->epoch || follows_change ? NULL : change;
-}
-
-static void forget_stand_in(struct folder_draft *draft)
-{
-    if (draft->former >= 0) close(draft->former);
-    draft->former = -1;
-    draft->stand_in = 0;
-}
-
-// On a local disk, the file that the draft has truncated would go along. Another host's file of that name must stay.
-int folder_draft_leave_path(struct folder_server *s, struct folder_request *r)
-{
-    if (!r->handle->draft.is_wanted) return EINVAL;
-    if (!find_concurrent(s, r) && unlinkat(r->spot.folder, r->spot.name, 0) && errno != ENOENT) return errno;
-    r->events = IN_DELETE;
-    forget_stand_in(&r->handle->draft);
+    (void)folder_reply_size_and_time(r, *fd);
     return 0;
 }
 
-void folder_draft_abandon(struct folder_server *s, struct folder_host *host, struct folder_handle *h)
+// ---- to its path, while it is unfinished ----
+
+static int place_unfinished(struct folder_server *s, struct folder_handle *h, const struct folder_target *t)
 {
-    struct folder_spot at = {.folder = -1};
-    struct folder_entry found, own;
-    if (!folder_entry_stat(h->fd, "", &own) && own.size) folder_file_keep(s, host, NOTICE_UNPUBLISHED, h->path, h->fd);
-    if (!h->draft.stand_in || folder_spot_open(s, h->path, &at)) return;
-    (void)folder_entry_stat(at.folder, at.name, &found);
-    if (found.id == h->draft.stand_in && (found.id == own.id || !found.size)) {
-        (void)unlinkat(at.folder, at.name, 0);
-        const int error = h->draft.former < 0 ? 0 : folder_file_place(h->draft.former, at.folder, at.name);
-        if (error) folder_server_fail(s, host, NOTICE_NOT_SAVED, h->path, error);
+    if (h->draft.is_placed || folder_target_beats(t, h)) return 0;
+    if (folder_target_is_lock_file(t, h) && !t->rival) return folder_draft_join(s, h, t, true);
+    return folder_draft_place(s, h, NULL, t, true);
+}
+
+// Another job may create the path between the look at it and the rename.
+static int inspect_and_place(struct folder_server *s, struct folder_request *r)
+{
+    int error = EEXIST;
+    for (int tries = 0; error == EEXIST && tries < PLACING_TRIES; tries++) {
+        struct folder_target t;
+        error = folder_target_inspect(s, r->handle, &r->spot, &t);
+        if (!error) error = place_unfinished(s, r->handle, &t);
     }
-    close(at.folder);
-}
-
-// ---- to its path ----
-
-static void replace_descriptor(struct folder_handle *h, int fd)
-{
-    close(h->fd);
-    h->fd = fd;
-}
-
-static int rename_to_path(struct folder_request *r)
-{
-    const int error = folder_file_place(r->handle->fd, r->spot.folder, r->spot.name);
-    if (error) return error;
-    r->events |= IN_CREATE | IN_MOVED_TO;
-    // Only writes under its new name make events. It may also be a copy.
-    const int fd = folder_open_regular(&r->spot, O_RDWR, 0);
-    if (fd >= 0) replace_descriptor(r->handle, fd);
-    return 0;
-}
-
-// For a file that others may have open or locked. With `overwrites` false, the handle only joins that file.
-static int write_to_path(struct folder_request *r, const struct folder_entry *own, bool overwrites)
-{
-    const int fd = folder_open_regular(&r->spot, O_RDWR | O_CREAT, own->mode & ACCESSPERMS);
-    if (fd < 0) return errno;
-    if (overwrites) r->events |= IN_CREATE | IN_MODIFY;
-    const int error = overwrites ? folder_file_copy(r->handle->fd, fd) : 0;
-    if (error)
-        close(fd);
-    else
-        replace_descriptor(r->handle, fd);
     return error;
+}
+
+// If its folder has gone, the call succeeds as at home, and the draft's end names that.
+int folder_draft_sync(struct folder_server *s, struct folder_request *r)
+{
+    struct folder_draft *draft = &r->handle->draft;
+    check(draft->is_wanted && !draft->error);
+    draft->is_synced = true;
+    if (draft->is_placed) return 0;
+    const int error = folder_spot_open(s, r->path, &r->spot);
+    if (error) return error == ESTALE ? 0 : error;
+    return inspect_and_place(s, r);
+}
+
+// HDF5 truncates its file and then locks it. A lock publishes a draft, which would tear the old file. So a draft that
+// replaces more than a lock file holds is only shown, and its own inode takes the lock.
+static int show_for_lock(struct folder_server *s, struct folder_request *r, const struct folder_target *t)
+{
+    const struct folder_draft *draft = &r->handle->draft;
+    if (draft->is_placed) return t->found.id == draft->id && folder_former_at_path(draft) ? 0 : EBUSY;
+    const bool is_save = S_ISREG(t->found.mode) && t->found.size > LOCK_FILE_MAX;
+    if (!is_save || t->rival || draft->is_overtaken || folder_target_is_locked(t)) return EBUSY;
+    return folder_draft_place(s, r->handle, NULL, t, true);
 }
 
 int folder_serve_show(struct folder_server *s, struct folder_request *r)
 {
     struct folder_draft *draft = &r->handle->draft;
-    struct folder_entry found;
-    if (!s->options.is_alone || !draft->is_wanted || draft->former >= 0) return EINVAL;
-    int error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
+    struct folder_target t;
+    const bool is_for_lock = r->message->type == FOLDER_SHOW && r->message->flags & SHOW_LOCKED;
+    if (!draft->is_wanted || draft->error || !(s->options.is_alone || is_for_lock)) return EINVAL;
+    const int error = folder_target_inspect(s, r->handle, &r->spot, &t);
     if (error) return error;
-    if (found.size > FORMER_BYTES_MAX) return EFBIG;
-    if (found.mode && found.id != draft->stand_in) {
-        draft->former = folder_open_regular(&r->spot, O_RDONLY, 0);
-        if (draft->former < 0) return errno;
-    }
-    error = rename_to_path(r);
-    if (!error) draft->stand_in = folder_id_of(r->handle->fd, "", 0);
-    return error;
+    if (is_for_lock) return show_for_lock(s, r, &t);
+    if (draft->is_placed) return 0;
+    if (t.found.size > FORMER_BYTES_MAX) return EFBIG;
+    // An empty draft may be a lock file's, and all processes must lock one inode.
+    draft->waits_to_show = t.found.size && !folder_size_of(r->handle->fd);
+    return draft->waits_to_show ? 0 : inspect_and_place(s, r);
 }
 
-// The lowest rank wins, and the other version is kept if it differs. True: the draft has won.
-static bool settle_conflict(struct folder_server *s, struct folder_request *r)
+void folder_draft_show_if_due(struct folder_server *s, struct folder_request *r)
 {
-    const struct folder_change *rival = find_concurrent(s, r);
-    const int theirs = rival ? folder_open_regular(&r->spot, O_RDONLY, 0) : -1;
-    if (!rival || theirs < 0) return true;
-    const bool has_won = r->host->number < rival->host;
-    if (!folder_files_are_equal(s, r->handle->fd, theirs)) {
-        if (has_won)
-            folder_file_keep(s, &s->hosts[rival->host], NOTICE_CONFLICT, r->path, theirs);
-        else
-            folder_file_keep(s, r->host, NOTICE_CONFLICT, r->path, r->handle->fd);
-    }
-    close(theirs);
-    return has_won;
+    if (!r->handle->draft.waits_to_show) return;
+    r->handle->draft.waits_to_show = false;
+    if (folder_spot_open(s, r->path, &r->spot) == 0) (void)folder_serve_show(s, r);
 }
 
-static int publish(struct folder_server *s, struct folder_request *r)
+// The starter's ranks write straight to the disk, so one that saves the same path writes into a placed draft's inode.
+// That version is the lowest rank's, and the draft's further bytes mustn't mix with it.
+void folder_drafts_overtake(struct folder_server *s, const char *path)
 {
-    struct folder_entry found, own;
-    int error = folder_entry_stat(r->handle->fd, "", &own);
-    if (!error) error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
-    if (error || found.id == own.id) return error;
-    const struct folder_change *change = folder_change_find(&r->spot);
-    const bool is_concurrent = find_concurrent(s, r);
-    // An empty draft may be a lock file, and all hosts must lock one inode.
-    const bool is_in_use = !own.size || (change && change->is_open && !is_concurrent);
-    const bool can_write = !found.mode || (S_ISREG(found.mode) && found.mode & S_IWUSR);
-    const bool keeps_inode = is_in_use && can_write && !r->handle->draft.was_renamed;
-    if (keeps_inode && is_concurrent && r->message->flags & PUBLISH_OPEN) return write_to_path(r, &own, false);
-    if (!settle_conflict(s, r)) {
-        r->reply.flags = PUBLISH_LOST;
-        return 0;
+    for (struct folder_handle *h = LIST_FIRST(&s->drafts); h; h = LIST_NEXT(h, draft_link)) {
+        struct folder_draft *draft = &h->draft;
+        struct folder_spot at = {.folder = -1};
+        int fd = -1;
+        if (!draft->is_placed || strcmp(h->path, path) != 0 || folder_spot_open(s, path, &at)) continue;
+        if (folder_id_of(at.folder, at.name, AT_SYMLINK_NOFOLLOW) == draft->id) {
+            draft->is_placed = false;
+            draft->is_overtaken = true;
+            const int error = folder_stage_create(s, &at, S_IRUSR | S_IWUSR, &draft->own, &fd);
+            if (error) draft->error = error;
+        }
+        close(at.folder);
+        if (fd < 0) continue;
+        close(h->fd);
+        h->fd = fd;
+        draft->id = folder_id_of(fd, "", 0);
     }
-    const bool is_kept = is_concurrent && found.size;  // by a link to its inode
-    return keeps_inode && !is_kept ? write_to_path(r, &own, true) : rename_to_path(r);
 }
 
-// Its writer may have gone on long ago, so an error ends the job.
-int folder_serve_publish(struct folder_server *s, struct folder_request *r)
+// ---- its removal and its rename ----
+
+// On a local disk, the file that the draft has truncated would go along. Another host's file of that name must stay.
+static bool owns_old_file(const struct folder_target *t, const struct folder_draft *draft)
+{
+    return t->found.mode && !t->rival && !draft->is_overtaken;
+}
+
+int folder_draft_remove(struct folder_server *s, struct folder_request *r)
 {
     struct folder_handle *h = r->handle;
+    struct folder_target t;
     if (!h->draft.is_wanted) return EINVAL;
-    int error = h->draft.error ? h->draft.error : folder_spot_open(s, r->path, &r->spot);
-    if (!error) error = publish(s, r);
-    const bool has_lost_folder = error == ESTALE || error == ENOENT;
-    if (error && !has_lost_folder) {
-        folder_server_fail(s, r->host, NOTICE_NOT_SAVED, r->path, error);
+    const int error = folder_target_inspect(s, h, &r->spot, &t);
+    if (error) return error;
+    if (owns_old_file(&t, &h->draft) && unlinkat(r->spot.folder, r->spot.name, 0) && errno != ENOENT) return errno;
+    r->events = IN_DELETE;
+    const bool was_taken_away = h->draft.is_placed && !t.found.mode;
+    folder_draft_discard(h);
+    return was_taken_away ? ENOENT : 0;
+}
+
+// The old file stays a former until the draft is finished.
+static int take_old_file_along(struct folder_server *s, struct folder_request *r, const struct folder_target *from)
+{
+    struct folder_staged old;
+    if (!owns_old_file(from, &r->handle->draft)) return 0;
+    r->events |= IN_DELETE | IN_MOVE;
+    if (!S_ISREG(from->found.mode) || !from->found.size) return unlinkat(r->spot.folder, r->spot.name, 0) ? errno : 0;
+    const int error = folder_stage_move(s, &r->spot, &old);
+    if (!error) folder_former_add(&r->handle->draft, &old, r->path);
+    return error;
+}
+
+// A synced draft has its new path when the call returns. Any other waits in the staging folder, so that hosts which
+// save under one temporary name don't meet there.
+static int move_draft(struct folder_server *s, struct folder_request *r, const struct folder_target *from,
+                      const struct folder_target *to)
+{
+    struct folder_handle *h = r->handle;
+    const bool takes_path = h->draft.is_synced && !h->draft.error && !folder_target_beats(to, h);
+    int error = h->draft.is_placed ? 0 : take_old_file_along(s, r, from);
+    if (error) return error;
+    if (takes_path) return folder_draft_place(s, h, &r->spot, to, false);
+    return h->draft.is_placed ? folder_draft_withdraw(s, h, &r->spot, false) : 0;
+}
+
+int folder_draft_rename(struct folder_server *s, struct folder_request *r, const struct folder_spot *to)
+{
+    struct folder_handle *h = r->handle;
+    struct folder_target source, target;
+    if (!h->draft.is_wanted) return EINVAL;
+    if (strcmp(r->path, to->path) == 0) return 0;
+    if (faccessat(to->folder, ".", W_OK, 0)) return errno;
+    int error = folder_target_inspect(s, h, &r->spot, &source);
+    if (!error) error = folder_target_inspect(s, h, to, &target);
+    if (error) return error;
+    if (h->draft.is_placed && source.found.id != h->draft.id) return ENOENT;  // Somebody has taken it away.
+
+    struct folder_former *former = folder_former_at_path(&h->draft);
+    const bool was_renamed = h->draft.was_renamed;
+    h->draft.was_renamed = true;
+    error = move_draft(s, r, &source, &target);
+    if (error) {
+        h->draft.was_renamed = was_renamed;
         return error;
     }
-    if (has_lost_folder) folder_draft_abandon(s, r->host, h);
-    forget_stand_in(&h->draft);
-    h->draft.is_wanted = false;
-    h->draft.is_private = error || r->reply.flags & PUBLISH_LOST;
-    r->reply.id = folder_id_of(h->fd, "", 0);
-    return error;
+    if (former) former->path = folder_copy_text(r->path);
+    folder_replace_text(&h->path, to->path);
+    folder_access_add_result(s, to->name, h->draft.id);
+    return 0;
 }

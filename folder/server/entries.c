@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
@@ -61,6 +62,7 @@ int folder_entry_stat(int folder, const char *name, struct folder_entry *out)
     out->version = hash_numbers(out->size, (uint64_t)out->mtime_ns, out->ctime_ns);
     const int64_t tick_ns = st.stx_ctime.tv_nsec ? SECOND_NS / 10 : 2 * SECOND_NS;  // of the disk's times, at most
     if (out->ctime_ns < folder_disk_time_ns() - tick_ns) out->flags |= ENTRY_SETTLED;
+    if (S_ISREG(out->mode) && st.stx_nlink > 1) out->flags |= MIN(st.stx_nlink - 1, UINT16_MAX) << ENTRY_LINKS_SHIFT;
     if (!S_ISREG(out->mode) && !S_ISDIR(out->mode) && !S_ISLNK(out->mode)) {  // A pipe wouldn't lead to this machine.
         out->mode = S_IFREG;
         out->flags = ENTRY_DENIED;
@@ -75,12 +77,39 @@ int folder_reopen(int fd, int flags)
     return open(path, flags | O_CLOEXEC);
 }
 
+bool folder_path_of(int fd, char out[PATH_MAX])
+{
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    const ssize_t size = readlink(path, out, PATH_MAX - 1);
+    out[MAX(size, 0)] = 0;
+    return size > 0;
+}
+
+bool folder_name_is_staging(const char *name)
+{
+    return strncmp(name, STAGING_PREFIX, strlen(STAGING_PREFIX)) == 0;
+}
+
+// A program at home couldn't sync a folder that it may not read, either. Some network disks sync none.
+int folder_sync_names(int folder)
+{
+    const int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return errno == EACCES ? 0 : errno;
+    const int error = fsync(fd) && errno != EINVAL ? errno : 0;
+    close(fd);
+    return error;
+}
+
 void folder_entry_describe(struct folder_server *s, const struct folder_host *host, const struct folder_spot *at,
                            uint32_t flags, struct writer *out)
 {
     char link[PATH_MAX];
     struct folder_entry entry;
-    struct folder_change *change = folder_change_find(at);
+    if (folder_name_is_staging(at->name)) {  // Hosts learn only that its folder's time has changed.
+        folder_entry_write(out, &(struct folder_entry){.name = at->name});
+        return;
+    }
     const int error = folder_entry_stat(at->folder, at->name, &entry);
     if (error == EACCES) {
         entry = (struct folder_entry){.name = at->name, .mode = S_IFREG, .flags = ENTRY_DENIED};
@@ -95,6 +124,9 @@ void folder_entry_describe(struct folder_server *s, const struct folder_host *ho
         link[MAX(size, 0)] = 0;  // If it has just been replaced, an update follows.
         entry.link = link;
     }
+    const bool has_other_names = entry.flags >> ENTRY_LINKS_SHIFT;
+    if (has_other_names && !(entry.flags & (ENTRY_READ_ONLY | ENTRY_DENIED))) folder_links_add(s, at, entry.id);
+    struct folder_change *change = folder_change_find(at);
     if (change && flags & ENTRY_REVOKED)
         change->revoked |= folder_host_bit(host);
     else if (change)

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -15,16 +16,17 @@ static void close_lock(struct folder_lock *lock)
     free(lock);
 }
 
-void folder_handle_close(struct folder_host *host, struct folder_handle *h)
+// A draft that is still wanted is abandoned. Its own locks end first, so that only others' can hold it at its path.
+void folder_handle_close(struct folder_server *s, struct folder_handle *h)
 {
     for (struct folder_lock *lock = LIST_FIRST(&h->locks), *next; lock; lock = next) {
         next = LIST_NEXT(lock, link);
         close_lock(lock);
     }
-    (void)tdelete(h, &host->handles_by_number, folder_compare_numbers);
+    if (h->draft.is_wanted) folder_draft_abandon(s, h);
+    (void)tdelete(h, &h->host->handles_by_number, folder_compare_numbers);
     LIST_REMOVE(h, link);
     close(h->fd);
-    if (h->draft.former >= 0) close(h->draft.former);
     free(h->path);
     free(h);
 }
@@ -56,11 +58,28 @@ static int open_in_place(struct folder_request *r, const struct folder_entry *fo
     return error;
 }
 
+// The kernel refuses a shared mapping without asking the client, so only SQLite's name for that file tells of it.
+static bool is_shared_memory(const struct folder_request *r)
+{
+    const char *ending = strrchr(r->spot.name, '-');
+    return r->message->flags == (OPEN_WRITE | OPEN_CREATE) && ending && strcmp(ending, "-shm") == 0;
+}
+
+static struct folder_handle *add_handle(struct folder_request *r)
+{
+    struct folder_handle *h = folder_allocate(sizeof *h);
+    h->number = r->message->handle;
+    h->host = r->host;
+    LIST_INSERT_HEAD(&r->host->handles, h, link);
+    folder_tree_add(&r->host->handles_by_number, h, folder_compare_numbers);
+    return h;
+}
+
 // A handle that is open already keeps its locks.
 int folder_serve_open(struct folder_server *s, struct folder_request *r)
 {
     const uint32_t wanted = r->message->flags;
-    struct folder_draft draft = {.former = -1};
+    struct folder_draft draft = {0};
     struct folder_entry found;
     struct folder_handle *h = r->handle;
     int fd = -1;
@@ -69,36 +88,43 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     if (error) return error;
     error = wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(r, &found, wanted, &fd);
     if (error) return error;
+
     struct folder_change *change = folder_change_find(&r->spot);
     if (change && !wanted) change->readers |= folder_host_bit(r->host);
+    if (!found.mode || draft.is_wanted) folder_access_add_result(s, r->spot.name, folder_id_of(fd, "", 0));
+    if (is_shared_memory(r)) folder_server_note(s, r->host, NOTICE_REFUSED, r->path, REFUSED_SHARED_MEMORY);
     if (h) {
         r->events |= h->is_writable ? IN_CLOSE_WRITE : 0;
         close(h->fd);
     } else {
-        h = folder_allocate(sizeof *h);
-        h->number = r->message->handle;
-        LIST_INSERT_HEAD(&r->host->handles, h, link);
-        folder_tree_add(&r->host->handles_by_number, h, folder_compare_numbers);
+        h = add_handle(r);
     }
     h->fd = fd;
     h->is_writable = wanted & (OPEN_WRITE | OPEN_DRAFT);
+    h->may_write = !(folder_access_flags(s, &r->spot, &found) & ENTRY_READ_ONLY);
+    h->is_name_synced = false;
+    const bool starts_anew = wanted & (OPEN_TRUNCATE | OPEN_EXCLUSIVE | OPEN_DRAFT);
+    h->extends_restored = h->is_writable && !starts_anew && folder_is_restored(s, r->path, &found);
     h->draft = draft;
+    if (draft.is_wanted) LIST_INSERT_HEAD(&s->drafts, h, draft_link);
     folder_replace_text(&h->path, r->path);
     return 0;
 }
 
 int folder_serve_close(struct folder_server *s, struct folder_request *r)
 {
-    (void)s;
-    if (r->handle->is_writable && !r->handle->draft.is_private) r->events = IN_CLOSE_WRITE;
-    folder_handle_close(r->host, r->handle);
+    struct folder_handle *h = r->handle;
+    const bool has_written = h->is_writable && folder_handle_is_visible(h);
+    if (has_written || !LIST_EMPTY(&h->locks)) r->events = IN_CLOSE_WRITE;
+    if (h->draft.is_wanted) folder_draft_discard(h);
+    folder_handle_close(s, h);
     r->handle = NULL;
     return 0;
 }
 
 // ---- bytes ----
 
-static int add_size_and_time(struct folder_request *r, int fd)
+int folder_reply_size_and_time(struct folder_request *r, int fd)
 {
     struct folder_entry entry;
     const int error = folder_entry_stat(fd, "", &entry);
@@ -117,7 +143,7 @@ static int read_range(struct folder_server *s, struct folder_request *r, int fd)
         size += (size_t)n;
     }
     r->reply.data = (struct slice){s->data, size};
-    return add_size_and_time(r, fd);
+    return folder_reply_size_and_time(r, fd);
 }
 
 int folder_serve_read(struct folder_server *s, struct folder_request *r)
@@ -125,6 +151,7 @@ int folder_serve_read(struct folder_server *s, struct folder_request *r)
     struct folder_entry found;
     int fd = -1;
     if (r->message->size > sizeof s->data) return EINVAL;
+    if (r->handle && r->handle->draft.is_overtaken) return ESTALE;
     if (r->handle) return r->handle->draft.error ? r->handle->draft.error : read_range(s, r, r->handle->fd);
     int error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
@@ -148,20 +175,30 @@ static int write_range(int fd, const struct folder_message *m)
 
 int folder_serve_write(struct folder_server *s, struct folder_request *r)
 {
-    (void)s;
-    struct folder_draft *draft = &r->handle->draft;
-    const int error = draft->error ? draft->error : write_range(r->handle->fd, r->message);
-    if (draft->is_private)
-        draft->error = error;
-    else
-        r->events = IN_MODIFY;
-    return error ? error : add_size_and_time(r, r->handle->fd);
+    struct folder_handle *h = r->handle;
+    const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
+    if (h->draft.is_private) h->draft.error = error;
+    if (folder_handle_is_visible(h)) r->events = IN_MODIFY;
+    if (error) return error;
+    if (h->extends_restored) folder_server_tell(s, r->host, NOTICE_APPENDED, r->path, NULL, 0);
+    h->extends_restored = false;
+    folder_draft_show_if_due(s, r);
+    return folder_reply_size_and_time(r, h->fd);
 }
 
+// A file gets its name by a rename here, where a program at home would have created it. So its folder is synced, too.
 int folder_serve_fsync(struct folder_server *s, struct folder_request *r)
 {
-    (void)s;
-    return fsync(r->handle->fd) ? errno : r->handle->draft.error;
+    struct folder_handle *h = r->handle;
+    if (!h) return r->message->handle ? EBADF : folder_serve_folder_sync(s, r);
+    int error = fsync(h->fd) ? errno : h->draft.error;
+    if (h->draft.is_private) h->draft.error = error;
+    if (!error && h->draft.is_wanted) error = folder_draft_sync(s, r);
+    if (error || h->is_name_synced || !folder_handle_is_visible(h)) return error;
+    if (folder_spot_open(s, r->path, &r->spot)) return 0;  // Its folder has gone.
+    error = folder_sync_names(r->spot.folder);
+    h->is_name_synced = !error;
+    return error;
 }
 
 // ---- locks ----
@@ -172,7 +209,10 @@ static struct folder_lock *find_or_open_lock(struct folder_handle *h, const stru
     struct folder_lock *lock = LIST_FIRST(&h->locks);
     while (lock && lock->owner != m->owner) lock = LIST_NEXT(lock, link);
     if (lock) return lock;
-    const int fd = folder_reopen(h->fd, h->is_writable ? O_RDWR : O_RDONLY);
+    // A process's range locks share this descriptor, and it may later open the file for writing, as SQLite does.
+    const bool may_need_writing = h->is_writable || (h->may_write && m->flags & LOCK_RANGE);
+    int fd = may_need_writing ? folder_reopen(h->fd, O_RDWR) : -1;
+    if (fd < 0) fd = folder_reopen(h->fd, O_RDONLY);
     if (fd < 0) return NULL;
     lock = folder_allocate(sizeof *lock);
     *lock = (struct folder_lock){.owner = m->owner, .opening = m->id, .fd = fd};

@@ -23,13 +23,40 @@ static int set_attributes(int fd, bool is_writable, const struct folder_message 
     return 0;
 }
 
+static int set_by_handle(struct folder_request *r)
+{
+    struct folder_handle *h = r->handle;
+    if (!h->is_writable) return EBADF;
+    if (h->draft.is_overtaken && h->draft.error) return h->draft.error;  // Its descriptor is still the winner's file.
+    if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
+    const int error = set_attributes(h->fd, true, r->message);
+    return error ? error : folder_reply_size_and_time(r, h->fd);
+}
+
+// tar, rsync and `cp -a` set the times and the mode of the folder that they fill. A new mode could open all of the
+// project to this machine's other users, so it is only named.
+static int set_on_mount(struct folder_server *s, struct folder_request *r, const struct folder_rule *rule)
+{
+    const struct folder_root *root = folder_root_find(s, r->path);
+    struct folder_message times = *r->message;
+    struct folder_entry found;
+    if (rule->access != RULE_WRITE) return EPERM;
+    if (!root || folder_entry_stat(root->folder, "", &found)) return ESTALE;
+    if (times.flags & SET_MODE && (times.mode ^ found.mode) & ACCESSPERMS) {
+        folder_server_note(s, r->host, NOTICE_REFUSED, r->path, REFUSED_MOUNT_MODE);
+        return EPERM;
+    }
+    times.flags &= SET_MTIME | SET_MTIME_NOW;
+    return set_attributes(root->folder, false, &times);
+}
+
 int folder_serve_set(struct folder_server *s, struct folder_request *r)
 {
     const struct folder_rule *rule = folder_access_rule(s, r->path);
     struct folder_entry found;
-    if (!r->handle || !r->handle->draft.is_private) r->events = IN_MODIFY | IN_ATTRIB;
-    if (r->handle) return r->handle->is_writable ? set_attributes(r->handle->fd, true, r->message) : EBADF;
-    if (rule && rule->is_mount) return EPERM;
+    if (!r->handle || folder_handle_is_visible(r->handle)) r->events = IN_MODIFY | IN_ATTRIB;
+    if (r->handle) return set_by_handle(r);
+    if (rule && rule->is_mount) return set_on_mount(s, r, rule);
     int error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
     if (error) return error;
@@ -51,6 +78,7 @@ int folder_serve_make(struct folder_server *s, struct folder_request *r)
                                         : symlinkat(m->target, r->spot.folder, r->spot.name);
     if (failed) return errno;
     r->events = IN_CREATE;
+    folder_access_add_result(s, r->spot.name, folder_id_of(r->spot.folder, r->spot.name, AT_SYMLINK_NOFOLLOW));
     return 0;
 }
 
@@ -62,35 +90,47 @@ static int check_removal(struct folder_server *s, const struct folder_spot *at)
     return !error && folder_access_has_rule_within(s, at->path) ? EBUSY : error;
 }
 
-int folder_serve_remove(struct folder_server *s, struct folder_request *r)
+static int remove_name(struct folder_server *s, struct folder_request *r)
 {
-    int error = check_removal(s, &r->spot);
+    int error = folder_spot_open(s, r->path, &r->spot);
+    if (!error) error = check_removal(s, &r->spot);
     if (error) return error;
-    if (r->handle) {
-        error = folder_draft_leave_path(s, r);
-        if (!error) r->handle->draft.is_wanted = false;
-        return error;
-    }
+    if (r->handle) return folder_draft_remove(s, r);
     if (unlinkat(r->spot.folder, r->spot.name, S_ISDIR(r->message->mode) ? AT_REMOVEDIR : 0)) return errno;
     r->events = IN_DELETE;
     return 0;
 }
 
-static int rename_draft(struct folder_server *s, struct folder_request *r, const struct folder_spot *to)
+// The winner's event may have come since this request began.
+int folder_serve_remove(struct folder_server *s, struct folder_request *r)
 {
-    if (faccessat(to->folder, ".", W_OK, 0)) return errno;
-    const int error = folder_draft_leave_path(s, r);
-    if (error) return error;
-    folder_replace_text(&r->handle->path, to->path);
-    r->handle->draft.was_renamed = true;
-    return 0;
+    const int error = remove_name(s, r);
+    if (error != ENOENT && error != ESTALE) return error;
+    r->events = 0;
+    folder_changes_take(s);
+    return folder_removal_is_by_rank(s, r->host, r->path) ? 0 : error;
+}
+
+// Otherwise a crash of this machine could leave an empty file in the place of a whole one.
+static int sync_before_replacing(const struct folder_spot *from, const struct folder_spot *to)
+{
+    if (!folder_id_of(to->folder, to->name, AT_SYMLINK_NOFOLLOW)) return 0;
+    const int fd = folder_open_regular(from, O_RDONLY, 0);
+    if (fd < 0) return 0;  // It is no file, or the rename will fail.
+    const int error = fsync(fd) ? errno : 0;
+    close(fd);
+    return error;
 }
 
 static int rename_published(struct folder_server *s, struct folder_request *r, const struct folder_spot *to)
 {
     const unsigned flags = r->message->flags & RENAME_EXCLUSIVE ? RENAME_NOREPLACE : 0;
     if (strcmp(r->path, to->path) == 0) return 0;
+    const uint64_t id = folder_id_of(r->spot.folder, r->spot.name, AT_SYMLINK_NOFOLLOW);
+    const int error = sync_before_replacing(&r->spot, to);
+    if (error) return error;
     if (renameat2(r->spot.folder, r->spot.name, to->folder, to->name, flags)) return errno;
+    folder_access_add_result(s, to->name, id);
     r->events = IN_MOVE;
     folder_watches_move(s, r->path, to->path);
     for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
@@ -108,17 +148,17 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r)
     int error = check_removal(s, &r->spot);
     if (!error) error = folder_spot_open(s, r->message->target, &to);
     if (!error) error = check_removal(s, &to);
-    if (!error) error = r->handle ? rename_draft(s, r, &to) : rename_published(s, r, &to);
+    if (!error) error = r->handle ? folder_draft_rename(s, r, &to) : rename_published(s, r, &to);
     if (to.folder >= 0) close(to.folder);
     return error;
 }
 
 int folder_serve_space(struct folder_server *s, struct folder_request *r)
 {
-    const struct folder_rule *rule = folder_access_rule(s, r->path);
+    const struct folder_root *root = folder_root_find(s, r->path);
     struct statvfs disk;
-    if (!rule || !rule->is_mount) return EINVAL;
-    if (statvfs(rule->path, &disk)) return errno;
+    if (!root) return EINVAL;
+    if (fstatvfs(root->folder, &disk)) return errno;
     r->reply.size = disk.f_blocks * disk.f_frsize & INT64_MAX;
     r->reply.offset = disk.f_bavail * disk.f_frsize & INT64_MAX;
     return 0;

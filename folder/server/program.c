@@ -1,12 +1,16 @@
 // The server's process, a child of the job's command (python/mycel/_ranks/_mount_server.py).
 //
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
-//             "listener": descriptor, "base": path, "kept": name, "prefetch": [path..]}
-//   stdout   a line for each notice: its number, the host's, an errno, and in hex the path and the kept copy's
+//             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
+//             "restored": [path in hex..], "traces": boolean}
+//   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
+//            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <poll.h>
 #include <signal.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,15 +40,25 @@ static void print_hex(const char *text)
     for (; text && *text; text++) printf("%02x", (unsigned char)*text);
 }
 
-static void notify(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,
+static void notify(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *second,
                    int error)
 {
     (void)context;
     printf("%d %u %d", notice, host, error);
     print_hex(path);
-    print_hex(kept);
+    print_hex(second);
     putchar('\n');
     (void)fflush(stdout);
+}
+
+// The loop flushes these lines before it waits.
+static void trace(void *context, uint32_t host, const struct folder_message *request, const char *path, int error)
+{
+    (void)context;
+    printf("%s %u %d", folder_type_name(request->type), host, error);
+    print_hex(path);
+    print_hex(request->target);
+    printf(" %" PRIu64 " %" PRIu64 "\n", request->offset, request->data.size ? request->data.size : request->size);
 }
 
 static void pass_fence(void *context, uint64_t tag)
@@ -61,6 +75,19 @@ static bool add_folders(struct program *p, json_t *rows)
         int is_writable;
         if (json_unpack(json_array_get(rows, i), "[sb]", &path, &is_writable) || strlen(path) >= PATH_MAX) return false;
         folder_server_share(p->server, path, is_writable);
+    }
+    return true;
+}
+
+// A file's name needn't be UTF-8, as JSON's texts are.
+static bool guard_restored(struct program *p, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char path[PATH_MAX] = "";
+        const char *digits = json_string_value(json_array_get(rows, i));
+        if (!digits || sodium_hex2bin((uint8_t *)path, sizeof path - 1, digits, strlen(digits), NULL, NULL, NULL))
+            return false;
+        folder_server_guard_restored(p->server, path);
     }
     return true;
 }
@@ -95,12 +122,14 @@ static void ask_to_prefetch(struct program *p, const json_t *rows)
 static const char *open_program(struct program *p, json_t *settings)
 {
     static const char invalid[] = "invalid settings";
-    struct folder_server_options options = {.context = p, .notify = notify, .pass_fence = pass_fence};
-    json_t *folders, *hosts, *prefetch;
-    int ranks, listener;
-    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s}", "folders", &folders, "hosts", &hosts, "prefetch",
-                    &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base, "kept", &options.kept))
+    struct folder_server_options options = {.job = "job", .context = p, .notify = notify, .pass_fence = pass_fence};
+    json_t *folders, *hosts, *prefetch, *restored = NULL;
+    int ranks, listener, traces = false;
+    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s, s?s, s?o, s?b}", "folders", &folders, "hosts", &hosts,
+                    "prefetch", &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base, "kept",
+                    &options.kept, "job", &options.job, "restored", &restored, "traces", &traces))
         return invalid;
+    if (traces) options.trace = trace;
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
     options.own_ranks = (uint32_t)ranks;
     options.is_alone = !ranks && json_array_size(hosts) == 1;
@@ -108,7 +137,7 @@ static const char *open_program(struct program *p, json_t *settings)
     p->server = folder_server_open(&options);
     if (!p->server && errno == EMFILE) return "Linux allows no further watcher: raise fs.inotify.max_user_instances";
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
-    if (!add_folders(p, folders) || !add_hosts(p, hosts)) return invalid;
+    if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     ask_to_prefetch(p, prefetch);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};
     p->polled[POLL_EVENTS] = (struct pollfd){.fd = folder_server_events(p->server)};
@@ -158,6 +187,7 @@ static bool serve(struct program *p)
         int timeout_ms = rests ? EVENTS_REST_MS : TICK_MS;
         p->polled[POLL_EVENTS].events = rests ? 0 : POLLIN;
         if (write_hosts(p)) timeout_ms = 0;
+        (void)fflush(stdout);
         if (poll(p->polled, POLL_HOSTS + p->host_count, timeout_ms) < 0) continue;
         if (p->polled[POLL_COMMAND].revents) return true;
         read_hosts(p);

@@ -1,8 +1,10 @@
 // Hosts, the dispatch of their requests, and fences (server.h).
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -26,17 +28,24 @@ struct folder_wait {
     TAILQ_ENTRY(folder_wait) link;
 };
 
-void folder_server_note(struct folder_server *s, struct folder_host *host, enum folder_notice notice, const char *path)
+void folder_server_tell(struct folder_server *s, const struct folder_host *host, enum folder_notice notice,
+                        const char *path, const char *second, int error)
+{
+    s->options.notify(s->options.context, notice, (uint32_t)host->number, path, second, error);
+}
+
+void folder_server_note(struct folder_server *s, struct folder_host *host, enum folder_notice notice, const char *path,
+                        int detail)
 {
     if (host->notes == HOST_NOTES_MAX) return;
     host->notes++;
-    s->options.notify(s->options.context, notice, (uint32_t)host->number, path, NULL, 0);
+    folder_server_tell(s, host, notice, path, NULL, detail);
 }
 
 void folder_server_fail(struct folder_server *s, const struct folder_host *host, enum folder_notice notice,
                         const char *path, int error)
 {
-    if (!s->has_failed) s->options.notify(s->options.context, notice, (uint32_t)host->number, path, NULL, error);
+    if (!s->has_failed) folder_server_tell(s, host, notice, path, NULL, error);
     s->has_failed = true;
 }
 
@@ -116,8 +125,9 @@ static int serve_await(struct folder_server *s, struct folder_request *r)
 
 static int serve_note(struct folder_server *s, struct folder_request *r)
 {
-    if (r->message->mode >= NOTICE_SECRET) return EINVAL;
-    folder_server_note(s, r->host, (enum folder_notice)r->message->mode, r->path);
+    const struct folder_message *m = r->message;
+    if (m->mode >= NOTICE_SECRET || m->flags >= REFUSED_COUNT) return EINVAL;
+    folder_server_note(s, r->host, (enum folder_notice)m->mode, r->path, (int)m->flags);
     return 0;
 }
 
@@ -132,17 +142,17 @@ enum {
 static const struct {
     int (*serve)(struct folder_server *s, struct folder_request *r);  // NULL: the traits do all
     unsigned traits;
-} kinds[FOLDER_ACK] = {
+} kinds[FOLDER_TYPE_COUNT] = {
     [FOLDER_LIST] = {folder_serve_list, 0},
     [FOLDER_STAT] = {NULL, NEEDS_SPOT | GIVES_ENTRY},
     [FOLDER_OPEN] = {folder_serve_open, NEEDS_SPOT | GIVES_ENTRY},
     [FOLDER_READ] = {folder_serve_read, 0},
     [FOLDER_WRITE] = {folder_serve_write, NEEDS_HANDLE},
-    [FOLDER_FSYNC] = {folder_serve_fsync, NEEDS_HANDLE},
+    [FOLDER_FSYNC] = {folder_serve_fsync, 0},
     [FOLDER_CLOSE] = {folder_serve_close, NEEDS_HANDLE},
     [FOLDER_SET] = {folder_serve_set, 0},
     [FOLDER_MAKE] = {folder_serve_make, NEEDS_SPOT | GIVES_ENTRY},
-    [FOLDER_REMOVE] = {folder_serve_remove, NEEDS_SPOT | REPLIES_FIRST},
+    [FOLDER_REMOVE] = {folder_serve_remove, REPLIES_FIRST},
     [FOLDER_RENAME] = {folder_serve_rename, NEEDS_SPOT | REPLIES_FIRST},
     [FOLDER_SHOW] = {folder_serve_show, NEEDS_HANDLE | NEEDS_SPOT},
     [FOLDER_PUBLISH] = {folder_serve_publish, NEEDS_HANDLE | GIVES_ENTRY},
@@ -152,6 +162,7 @@ static const struct {
     [FOLDER_AWAIT] = {serve_await, 0},
     [FOLDER_FENCE] = {serve_fence, 0},
     [FOLDER_NOTE] = {serve_note, NEEDS_SPOT},
+    [FOLDER_LINK] = {folder_serve_link, NEEDS_SPOT | GIVES_ENTRY},
 };
 
 static void send_reply(struct folder_server *s, struct folder_request *r, unsigned traits)
@@ -184,6 +195,7 @@ static void serve_request(struct folder_server *s, struct folder_host *host, con
     int error = traits & NEEDS_HANDLE && !r.handle ? EBADF : 0;
     if (!error && traits & NEEDS_SPOT) error = folder_spot_open(s, r.path, &r.spot);
     if (!error && kinds[m->type].serve) error = kinds[m->type].serve(s, &r);
+    if (s->options.trace) s->options.trace(s->options.context, (uint32_t)host->number, m, r.path, MAX(error, 0));
     if (error != ANSWERS_LATER) {
         r.reply.error = (uint32_t)error;
         send_reply(s, &r, traits);
@@ -205,7 +217,7 @@ static void serve_host(struct folder_server *s, struct folder_host *host)
     while (!s->has_failed && folder_server_takes_requests(&host->stream)) {
         const enum core_err err = folder_stream_next(&host->stream, &m);
         if (err == CORE_ERR_WOULD_BLOCK) return;
-        if (err || m.type > FOLDER_ACK)
+        if (err || (m.type > FOLDER_ACK && m.type != FOLDER_LINK))
             folder_server_fail(s, host, NOTICE_BAD_REQUEST, "", EPROTO);
         else if (m.type == FOLDER_ACK)
             host->acknowledged = m.id;
@@ -236,6 +248,7 @@ struct folder_server *folder_server_open(const struct folder_server_options *opt
     struct folder_server *s = folder_allocate(sizeof *s);
     s->options = *options;
     s->events = events;
+    s->base = open(options->base, O_PATH | O_DIRECTORY | O_CLOEXEC);
     s->serial = 1;
     s->epoch.ranks = options->own_ranks;
     s->epoch_began_ns[0] = s->epoch_began_ns[1] = folder_disk_time_ns();
@@ -254,6 +267,7 @@ int folder_server_events(const struct folder_server *s)
 struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks)
 {
     struct writer mounts = {0};
+    const uint32_t flags = HELLO_LEVEL_32 | (s->options.is_alone ? HELLO_ALONE : 0);
     check(s->host_count < FOLDER_HOSTS_MAX && folder_name_is_valid(name));
     struct folder_host *host = &s->hosts[s->host_count];
     *host = (struct folder_host){.number = (int)s->host_count++, .name = folder_copy_text(name)};
@@ -266,7 +280,7 @@ struct folder_stream *folder_server_add_host(struct folder_server *s, const char
         folder_entry_write(&mounts, &entry);
     }
     folder_stream_send(&host->stream, &(struct folder_message){.type = FOLDER_HELLO,
-                                                               .flags = s->options.is_alone ? HELLO_ALONE : 0,
+                                                               .flags = flags,
                                                                .size = ranks,
                                                                .data = {mounts.data, mounts.size}});
     free(mounts.data);
@@ -277,25 +291,26 @@ void folder_server_drop_host(struct folder_server *s, uint32_t number)
 {
     struct folder_host *host = &s->hosts[number];
     host->is_dropped = true;
-    for (struct folder_handle *h; (h = LIST_FIRST(&host->handles));) {
-        if (h->draft.is_wanted) folder_draft_abandon(s, host, h);
-        folder_handle_close(host, h);
-    }
+    folder_changes_take(s);
+    for (struct folder_handle *h; (h = LIST_FIRST(&host->handles));) folder_handle_close(s, h);
     folder_stream_free(&host->stream);
 }
 
 void folder_server_close(struct folder_server *s)
 {
-    for (uint32_t i = 0; i < s->host_count; i++) {
-        folder_server_drop_host(s, i);
-        free(s->hosts[i].name);
-    }
+    for (uint32_t i = 0; i < s->host_count; i++) folder_server_drop_host(s, i);
+    check(LIST_EMPTY(&s->drafts));
+    folder_stages_close(s);
+    folder_roots_close(s);
+    for (uint32_t i = 0; i < s->host_count; i++) free(s->hosts[i].name);
     for (struct folder_wait *wait = TAILQ_FIRST(&s->waits), *next; wait; wait = next) {
         next = TAILQ_NEXT(wait, link);
         free(wait);
     }
     folder_watches_drop(s, "/");
     folder_access_close(s);
+    folder_restored_free(s);
+    if (s->base >= 0) close(s->base);
     close(s->events);
     free(s);
 }

@@ -7,16 +7,21 @@
 //   2. A folder is watched before it is listed, and inotify's events are taken before each request and each fence.
 //      So a host's stream has every change that precedes a reply, unless that file is already revoked there.
 //   3. A fence passes once each host has acknowledged all earlier updates, or is dropped.
-//   4. A draft has no name until it is published whole, or shown. It never replaces a lower host's concurrent change.
+//   4. A draft takes its path only when it is published, synced or shown. It never replaces a lower host's concurrent
+//      change.
 //   5. After a failure no request is answered, and no fence passes.
+//   6. A draft, and a file that an unfinished draft has replaced, always has a name: its path, one in a staging folder,
+//      or one in the kept folder. Only a host's own removal or finished save deletes it.
+//   7. The reply to FSYNC comes once the bytes and the path's name are on the disk, unless a lower host's version stays.
+//      A synced draft leaves its path only for another save.
+//   8. An abandoned draft that was never synced gives its path back to the file that it had replaced.
+//   9. A renamed file is synced before it replaces another.
+//  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
 #ifndef FOLDER_SERVER_SERVER_H
 #define FOLDER_SERVER_SERVER_H
 
 #include "folder/fence.h"
 #include "folder/wire.h"
-
-#define FOLDER_KEPT_BYTES (UINT64_C(4) << 30)
-enum { FOLDER_KEPT_FILES = 1000 };
 
 struct folder_server;
 
@@ -25,17 +30,22 @@ struct folder_server_options {
     bool is_alone;        // the job has one host
     const char *base;     // the working folder
     const char *kept;     // a name in it, for the folder of unpublished files
+    const char *job;      // a short text for the names of its staging folders
     uint32_t kept_umask;  // for the folders in there; the process has none, since a host applies its own
     void *context;
-    // `kept` is the path of the file's copy below `base`, or NULL.
-    void (*notify)(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,
+    // `second` is an absolute path, for most notices that of the kept file, or NULL.
+    void (*notify)(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *second,
                    int error);
     void (*pass_fence)(void *context, uint64_t tag);
+    // For each request, after its work. May be NULL.
+    void (*trace)(void *context, uint32_t host, const struct folder_message *request, const char *path, int error);
 };
 
 struct folder_server *folder_server_open(const struct folder_server_options *options);  // NULL and errno
 // The path has no links, and comes after those that hold it. It is a mount unless it lies within an earlier one.
 void folder_server_share(struct folder_server *s, const char *path, bool is_writable);
+// An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
+void folder_server_guard_restored(struct folder_server *s, const char *path);
 // After all folders, in the order of the hosts' ranks. The name is that of its folder for unpublished files.
 struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks);
 void folder_server_drop_host(struct folder_server *s, uint32_t host);  // keeps its drafts, and frees its locks

@@ -14,7 +14,6 @@
 enum {
     EVENTS = IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE | IN_MOVE | IN_CREATE | IN_DELETE | IN_EXCL_UNLINK,
     LISTING_BYTES = 256 << 10,
-    JOINED_SIZE = PATH_MAX + NAME_MAX + 1,
 };
 
 static int compare_numbers(const void *a, const void *b)
@@ -34,14 +33,32 @@ static struct folder_watch *find_by_path(const struct folder_server *s, const ch
 }
 
 // Whatever links have come into the path, only the folder that was checked has its id.
-int folder_watch_open(const struct folder_watch *watch)
+static int open_where_last_seen(struct folder_server *s, const struct folder_watch *watch)
 {
-    const int fd = open(watch->path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    char located[JOINED_SIZE];
+    const int fd = open(folder_locate(s, watch->path, located), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd >= 0 && folder_id_of(fd, "", 0) == watch->id) return fd;
     const bool has_moved = fd >= 0 || errno == ENOENT || errno == ENOTDIR || errno == ELOOP;
     if (fd >= 0) close(fd);
     if (has_moved) errno = ESTALE;
     return -1;
+}
+
+int folder_watch_open(struct folder_server *s, const struct folder_watch *watch)
+{
+    const int fd = open_where_last_seen(s, watch);
+    if (fd >= 0 || errno != ESTALE) return fd;
+    struct folder_root *root = folder_root_find(s, watch->path);
+    if (root && folder_root_follow(s, root)) return open_where_last_seen(s, watch);
+    errno = ESTALE;
+    return -1;
+}
+
+static bool is_in_place(struct folder_server *s, const struct folder_watch *watch)
+{
+    const int fd = folder_watch_open(s, watch);
+    if (fd >= 0) close(fd);
+    return fd >= 0;
 }
 
 int folder_spot_open(struct folder_server *s, const char *path, struct folder_spot *out)
@@ -54,7 +71,7 @@ int folder_spot_open(struct folder_server *s, const char *path, struct folder_sp
     snprintf(above, sizeof above, "%.*s", (int)(slash - path), path);
     struct folder_watch *watch = find_by_path(s, above);
     if (!watch) return ESTALE;
-    *out = (struct folder_spot){.watch = watch, .folder = folder_watch_open(watch), .path = path, .name = slash + 1};
+    *out = (struct folder_spot){.watch = watch, .folder = folder_watch_open(s, watch), .path = path, .name = slash + 1};
     return out->folder < 0 ? errno : 0;
 }
 
@@ -115,7 +132,7 @@ void folder_watches_move(struct folder_server *s, const char *from, const char *
 static int add_watch(struct folder_server *s, struct folder_watch wanted, struct folder_watch **out)
 {
     char by_descriptor[32];
-    const int fd = folder_watch_open(&wanted);
+    const int fd = folder_watch_open(s, &wanted);
     if (fd < 0) return errno;
     snprintf(by_descriptor, sizeof by_descriptor, "/proc/self/fd/%d", fd);
     wanted.number = inotify_add_watch(s->events, by_descriptor, EVENTS);
@@ -123,9 +140,7 @@ static int add_watch(struct folder_server *s, struct folder_watch wanted, struct
     close(fd);
     if (wanted.number < 0) return error;
     const struct folder_watch *twin = folder_watch_by_number(s, wanted.number);
-    if (twin) {  // It has just been moved here, or a bind mount gives it two paths.
-        return folder_id_of(AT_FDCWD, twin->path, AT_SYMLINK_NOFOLLOW) == twin->id ? EMLINK : ESTALE;
-    }
+    if (twin) return is_in_place(s, twin) ? EMLINK : ESTALE;  // A bind mount gives it two paths, or it has just moved.
     wanted.path = folder_copy_text(wanted.path);
     *out = memcpy(folder_allocate(sizeof wanted), &wanted, sizeof wanted);
     TAILQ_INSERT_TAIL(&s->watches, *out, link);
@@ -141,7 +156,8 @@ static int check_and_watch(struct folder_server *s, struct folder_request *r, st
     int error;
     if (rule && rule->access == RULE_HIDDEN) return EACCES;
     if (rule && rule->is_mount) {
-        error = folder_entry_stat(AT_FDCWD, r->path, &found);
+        const struct folder_root *root = folder_root_find(s, r->path);
+        error = root ? folder_entry_stat(root->folder, "", &found) : ESTALE;
     } else {
         error = folder_spot_open(s, r->path, &r->spot);
         if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
@@ -161,16 +177,27 @@ static void send_entries(struct folder_host *host, struct folder_message *listin
     entries->size = 0;
 }
 
+// NULL and errno.
+static DIR *open_for_listing(struct folder_server *s, const struct folder_watch *watch)
+{
+    const int found = folder_watch_open(s, watch);
+    if (found < 0) return NULL;
+    const int fd = folder_reopen(found, O_RDONLY | O_DIRECTORY);
+    const int error = errno;
+    close(found);
+    errno = error;
+    return fd < 0 ? NULL : fdopendir(fd);
+}
+
 // `flags` are for each entry.
 static int send_listing(struct folder_server *s, struct folder_host *host, struct folder_watch *watch, uint32_t flags)
 {
     char path[JOINED_SIZE];
     struct folder_entry own;
     struct writer entries = {0};
-    DIR *folder = opendir(watch->path);
+    DIR *folder = open_for_listing(s, watch);
     if (!folder) return errno;
     int error = folder_entry_stat(dirfd(folder), "", &own);
-    if (!error && own.id != watch->id) error = ESTALE;
     struct folder_message listing = {
         .type = FOLDER_LISTING, .flags = LISTING_FIRST, .path = watch->path, .id = own.id, .mtime_ns = own.mtime_ns};
     while (!error) {
@@ -178,8 +205,7 @@ static int send_listing(struct folder_server *s, struct folder_host *host, struc
         const struct dirent *found = readdir(folder);
         error = errno;
         if (!found) break;
-        const bool is_passing = strncmp(found->d_name, PASSING_PREFIX, strlen(PASSING_PREFIX)) == 0;
-        if (!folder_name_is_valid(found->d_name) || is_passing) continue;
+        if (!folder_name_is_valid(found->d_name) || folder_name_is_staging(found->d_name)) continue;
         snprintf(path, sizeof path, "%s/%s", watch->path, found->d_name);
         const struct folder_spot at = {.watch = watch, .folder = dirfd(folder), .path = path, .name = found->d_name};
         if (!watch->hosts) folder_change_infer(s, &at);
@@ -212,13 +238,23 @@ int folder_serve_list(struct folder_server *s, struct folder_request *r)
     return judge_listing(s, r->host, r->path, error);
 }
 
+int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r)
+{
+    const struct folder_watch *watch = find_by_path(s, r->path);
+    const int folder = watch ? folder_watch_open(s, watch) : -1;
+    if (folder < 0) return watch ? errno : ESTALE;
+    const int error = folder_sync_names(folder);
+    close(folder);
+    return error;
+}
+
 // After inotify's queue has overflowed. A host sees in the listing above which folders are others than before.
 void folder_watches_list_again(struct folder_server *s)
 {
     s->serial++;
     for (struct folder_watch *watch = TAILQ_FIRST(&s->watches), *next; watch; watch = next) {
         next = TAILQ_NEXT(watch, link);
-        if (folder_id_of(AT_FDCWD, watch->path, AT_SYMLINK_NOFOLLOW) != watch->id) {
+        if (!is_in_place(s, watch)) {
             drop_watch(s, watch);
             continue;
         }

@@ -118,7 +118,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
     else if (all->self->options->store == NODE_STORE_NONE)
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");
-    else if (tasks_disk_is_full(all))
+    else if (tasks_disk_is_full(all) && !t->outlasts_drain)  // A running job's files are on its starter's disk.
         snprintf(why, TASK_WHY_SIZE, "%s", disk_full);
     else if (spec->tail.gpu_memory && all->devices->looked == DEVICES_LOOKING)
         snprintf(why, TASK_WHY_SIZE, "is still looking for its GPUs");

@@ -101,7 +101,7 @@ struct task {
     struct core_hash run;
     struct core_hash list;  // of such entries; zero: this is the whole task
     struct core_id owner;   // the member that created it
-    bool outlasts_drain;    // its worker has a job's ranks, for which a drain waits
+    bool outlasts_drain;    // its worker has a job's ranks, for which a drain waits, and which a full disk doesn't end
     char folder[TASKS_PATH];
     enum { TASK_NEW, TASK_FETCHING, TASK_READY } state;
     struct task_inputs inputs;

@@ -1,5 +1,6 @@
 // Requests of two hostile hosts to the server of a mounted folder. Whatever they ask, they read no secret and nothing
 // outside, and change neither these nor a read-only folder.
+#include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
@@ -105,9 +106,9 @@ static void ask(struct folder_server *s, struct folder_stream *const hosts[2], s
     char path[PATH_SIZE], target[PATH_SIZE];
     uint64_t id = 0;
     for (uint64_t i = 0; i < REQUESTS_MAX && folder_server_run(s, i) && in->at < in->size && !in->failed; i++) {
-        const uint8_t type = read_u8(in), small = read_u8(in);
+        const uint8_t type = read_u8(in), small = read_u8(in), kind = type % (FOLDER_ACK + 2);
         struct folder_message m = {
-            .type = type % (FOLDER_ACK + 1), .path = path, .target = target, .handle = small & 3};
+            .type = kind > FOLDER_ACK ? FOLDER_LINK : kind, .path = path, .target = target, .handle = small & 3};
         m.id = id = read_replies(hosts[1], secret, read_replies(hosts[0], secret, id));
         m.epoch = m.owner = small >> 2 & 1;
         m.size = m.data.size = small >> 3 & 3 ? 32 : 0;
@@ -133,7 +134,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     make_files(secret, before);
     snprintf(project, sizeof project, "%s", inside("project"));
     struct folder_server *s = folder_server_open(&(struct folder_server_options){
-        .is_alone = read_u8(&in) & 1, .base = project, .kept = "kept", .notify = ignore_notice});
+        .is_alone = read_u8(&in) & 1, .base = project, .kept = "kept", .job = "job", .notify = ignore_notice});
     check(s);
     folder_server_share(s, project, true);
     folder_server_share(s, inside("project/fixed"), false);
@@ -148,6 +149,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     check(rmdir(inside("outside")) == 0 && rmdir(inside("project/fixed")) == 0 && rmdir(inside("project/.git")) == 0);
     while (nftw(project, open_up, 16, FTW_PHYS) > 0) continue;
-    check(nftw(project, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 && rmdir(top) == 0);
+    check(nftw(project, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0);
+    // Files stay beside the mount if a host has blocked the kept folder in it.
+    check(nftw(inside("kept"), remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT);
+    check(rmdir(top) == 0);
     return 0;
 }

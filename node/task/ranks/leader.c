@@ -23,6 +23,7 @@
 #include "sched/gang_shares.h"
 
 enum { CAUSE_SIZE = 480, QUIET_MS = 1000 };  // a shorter wait isn't reported
+enum { LAST_SAVE_MS = 35000 };  // the ranks' 30 s, and the way of their last files
 
 struct job_host {
     struct core_id id;
@@ -44,6 +45,8 @@ struct ranks_job {
     struct job_queue_entry entry;  // if it takes turns
     bool stands_in;                // Its session is a waiter's (queue.h).
     bool is_cancelled;
+    bool saves_at_stop;  // Its command ends the ranks in order when it hears that this peer is stopping.
+    uint64_t stop_ms;    // when it has heard that; 0: it hasn't
     uint64_t look_ms;  // when it looks for further hosts
     struct gang_policy policy;
     struct job_host hosts[GANG_CANDIDATES_MAX];
@@ -369,6 +372,21 @@ bool ranks_job_cancel(struct ranks *all, const char *digits)
     return j;
 }
 
+void ranks_jobs_await_saves(void *own)
+{
+    struct ranks *all = own;
+    struct runtime *rt = all->parts->rt;
+    rt->awaits_saves = false;
+    for (struct ranks_job *j = all->jobs; j; j = j->next) {
+        if (!j->saves_at_stop || j->stands_in || j->gang.phase != GANG_PLACED) continue;
+        if (!j->stop_ms) {
+            j->stop_ms = rt->now_ms;
+            session_send(j->session, json_pack("{s:s}", "state", "stopping"));
+        }
+        rt->awaits_saves |= rt->now_ms < j->stop_ms + LAST_SAVE_MS;
+    }
+}
+
 bool ranks_job_is_placed(const struct ranks *all, const char *digits)
 {
     const struct ranks_job *j = find_job(all, digits);
@@ -493,6 +511,7 @@ void verb_ranks_place(void *own, struct session *s)
         return;
     }
     j->policy.may_restart = json_is_true(json_object_get(s->request, "may_restart"));
+    j->saves_at_stop = session_flag(s, "saves_at_stop");
     j->number = registry_number_attempt(all, s);
     j->lasting = ranks_lasting_id(&all->parts->self->key.id, j->number);
     j->id = ranks_job_id(&all->parts->self->key.id, j->number);

@@ -20,7 +20,8 @@ The command runs an attempt
     _placement, _waiting    the request for places, and the wait in the queue
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
     _keys                   the keys of the ranks' torch.distributed.Store
-    _mount_server           the server of the mounted folders
+    _mount_server           the server of the mounted folders; _mount_notices has the texts of its notices
+    _staging, _restored     the files that a dead server has left, and those that a restart mustn't continue
     _output, _deleted       the rounds that copy --output, and the rescue of deleted files
     _endings, _growth       network drops, the halt before a stop, and --grow
 

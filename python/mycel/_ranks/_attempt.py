@@ -6,6 +6,7 @@ Invariants
   1. No rank starts before all hosts are prepared. A loss until then uses up no restart.
   2. The first cause ends the attempt, and only it is shown.
   3. The status is 0 only if all ranks have ended with 0, and all their files are here.
+  4. However the attempt ends, its ranks have --shutdown-timeout between their signal and SIGKILL, for a last save.
 """
 import asyncio
 import contextlib
@@ -26,6 +27,7 @@ from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
+from mycel._ranks._mount_notices import Kind
 from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
 from mycel._ranks._output import THIS_MACHINE, Output
@@ -33,15 +35,17 @@ from mycel._ranks._paths import name_kept_folder, shorten
 from mycel._ranks._payload import store_program
 from mycel._ranks._placement import Placement
 from mycel._ranks._progress import GroupState, Progress, Report
+from mycel._ranks._restored import Restored
 from mycel._ranks._survey import Host
 from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
-GRACE_SECONDS = 3  # from SIGTERM to SIGKILL, after a failure
 TICK_SECONDS = 2
 SLOW_START_SECONDS, UNJOINED_SECONDS = 5, 300
 MAX_MISSED = 5  # files that are named
 CANCELLED = 128 + signal.SIGINT
+NOT_AT_PATH = "not all of its files are at their paths"
+APPENDED = "a restart has appended to a file that lacked the job's earlier bytes"
 
 
 @dataclasses.dataclass
@@ -56,7 +60,7 @@ class Outcome:
     grows: bool = False  # the next attempt uses up no restart
     failed: Node | None = None  # the host of the rank that has failed
     lost: list[str] = dataclasses.field(default_factory=list)  # members' ids
-    stop: tuple[int, float] = (signal.SIGTERM, GRACE_SECONDS)  # the ranks' signal, and the seconds until SIGKILL
+    stop_signal: int = signal.SIGTERM  # for the ranks
 
 
 class Attempt:
@@ -78,8 +82,10 @@ class Attempt:
         self._started = 0.0
         self._has_joined = False
         self._signal = 0
-        self._is_cancelled = False
+        self._is_cancelled = self._is_peer_stopping = False
         self._drops = _endings.Drops()
+        self._restored = Restored(job.restored)
+        self._has_restarted_ranks = False  # by a launcher in the command
 
     @property
     def _world_size(self) -> int:
@@ -121,7 +127,7 @@ class Attempt:
         hosts = plan.hosts if plan.is_local else plan.candidates
         rows = [_plan.describe_row(host, plan.has_cards) for host in hosts]
         request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
-                   "replaces": replaces, "gpu_memory": self._options.gpu_memory}
+                   "replaces": replaces, "gpu_memory": self._options.gpu_memory, "saves_at_stop": not plan.is_local}
         request |= _recorder.describe_job(self._options)
         if plan.runs_once:
             request |= {"runs_once": True, "gpus": self._options.gpus}
@@ -162,6 +168,9 @@ class Attempt:
             case "cancelled":
                 self._is_cancelled = True
                 self._end(Outcome(CANCELLED, "the job was cancelled", is_final=True))
+            case "stopping":  # The peer waits for the end of the attempt, since it carries the lenders' last saves.
+                self._job.has_lost_peer = self._is_peer_stopping = True
+                self._end(Outcome(text="this machine's peer has stopped", is_final=not self._options.max_restarts))
             case "ended" if self._options.max_restarts and isinstance(answer["error"], NoPeer):
                 self._job.has_lost_peer = True
                 self._end(Outcome(text="this machine's peer has stopped"))
@@ -379,7 +388,7 @@ class Attempt:
     async def _serve_mounts(self, lenders: list[Node]) -> None:
         assert self._placement and self._job.payload
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id)) for node in lenders]
-        server = MountServer(clients, self._job.payload.lacks, self._lose_mounts)
+        server = MountServer(clients, self._restored, self._job.payload.lacks, self._lose_mounts)
         await server.start(self._options, self.id, self._placement.home, own_ranks=lenders[0].ranks.start)
         self._mount_server = server
 
@@ -430,7 +439,7 @@ class Attempt:
         seconds = self._options.shutdown_timeout
         await _endings.halt(self._nodes, seconds, "the job can grow", self._is_interrupted)
         text = f"the job starts again to grow by {_plan.names_of(hosts)}, which uses up no restart"
-        self._end(Outcome(text=text, grows=True, stop=(signal.SIGTERM, seconds)))
+        self._end(Outcome(text=text, grows=True))
 
     def _begin_ranks(self) -> None:
         """Resets the bookkeeping for the ranks that are about to start."""
@@ -488,8 +497,7 @@ class Attempt:
             for node in self._nodes:
                 node.close()
         self._signal = number
-        stop = number, self._options.shutdown_timeout
-        self._end(Outcome(128 + number, f"the job was ended by {number.name}", is_final=True, stop=stop))
+        self._end(Outcome(128 + number, f"the job was ended by {number.name}", is_final=True, stop_signal=number))
 
     async def _let_others_run_on(self, failed: Node | None) -> None:
         """Stops the failed host's ranks, and halts the others, which may be in the middle of the only checkpoint."""
@@ -499,15 +507,15 @@ class Attempt:
         halting = asyncio.create_task(_endings.halt(others, seconds, cause, self._is_interrupted))
         if failed:
             with contextlib.suppress(LineEnded):
-                await failed.line.ask("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+                await failed.line.ask("stop", number=signal.SIGTERM, seconds=seconds, spares_command=True)
         await halting
 
     async def _wind_up(self, outcome: Outcome) -> None:
         """Stops the ranks, prints the outcome, and fetches the lenders' last files."""
-        if not outcome.is_final and not outcome.grows:
+        if not (outcome.is_final or outcome.grows or self._is_peer_stopping):
             await self._let_others_run_on(outcome.failed)
         log.debug("stopping the ranks, and fetching their last files")
-        number, seconds = outcome.stop
+        number, seconds = outcome.stop_signal, self._options.shutdown_timeout
         stops = [node.line.ask("stop", number=number, seconds=seconds) for node in self._nodes]
         await asyncio.gather(*stops, return_exceptions=True)
         sys.stdout.flush()
@@ -526,6 +534,28 @@ class Attempt:
             except (LineEnded, OSError) as error:
                 say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1
+
+    def _judge_files(self, outcome: Outcome) -> None:
+        """Forbids the status 0 if a file isn't at its path, or if any attempt has continued the wrong version."""
+        faults = dict(self._mount_server.faults) if self._mount_server else {}
+        appended = self._mount_server.appended if self._mount_server else set()
+        if outcome.has_run and any(node.host.is_local for node in self._nodes):
+            for path, is_certain in self._restored.find_own_appends():
+                if path in appended:
+                    continue
+                if is_certain:
+                    faults[Kind.APPENDED] = self._restored.describe_append("this machine", path)
+                    say(faults[Kind.APPENDED])
+                else:
+                    say("warning: " + self._restored.describe_append("this machine", path, "may have appended"))
+        self._job.restored = self._restored.encode()
+        self._job.has_wrong_append |= Kind.APPENDED in faults
+        if self._has_restarted_ranks:  # As after a restart of the job, the failed ranks' files are only named.
+            faults.pop(Kind.UNPUBLISHED, None)
+        if not outcome.status and (faults or self._job.has_wrong_append):
+            outcome.status = 1
+            outcome.text = "the job has failed, since " + (APPENDED if self._job.has_wrong_append else NOT_AT_PATH)
+            say(outcome.text)
 
     async def run(self, replaces: str) -> Outcome:
         """Runs the attempt to its end. `replaces` is the id of the attempt whose places it takes over, or empty."""
@@ -553,9 +583,10 @@ class Attempt:
                 outcome.is_final = True
                 if outcome.grows or outcome.waiting_request:
                     outcome.status = 128 + (self._signal or signal.SIGINT)
-            return outcome
         finally:
             for node in self._nodes:
                 node.close()
             if self._mount_server:
                 await self._mount_server.stop()
+        self._judge_files(outcome)
+        return outcome

@@ -22,6 +22,8 @@ class Job:
     created: float = dataclasses.field(default_factory=time.time)
     restarts: int = 0
     has_lost_peer: bool = False  # This machine's peer has stopped, and the job hasn't yet waited for it.
+    restored: str = ""  # the paths that failed attempts have put back, as _restored.py encodes them
+    has_wrong_append: bool = False  # An attempt has continued one of those.
     logs: str = ""  # the folder of the ranks' log files
     payload: Payload | None = None  # None until a plan has another host
     figures: Figures = dataclasses.field(default_factory=Figures)

@@ -7,7 +7,10 @@ KEPT_PREFIX = "mycel-kept-"
 
 def shorten(path: str) -> str:
     """Returns a relative path if it lies in the working folder, and otherwise an absolute one."""
-    relative = os.path.relpath(path)
+    try:
+        relative = os.path.relpath(path)
+    except FileNotFoundError:  # The user has deleted the working folder.
+        return path
     return os.path.abspath(path) if relative.startswith("..") else relative
 
 

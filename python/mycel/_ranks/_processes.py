@@ -25,6 +25,7 @@ MAX_ECHOED_BYTES = 16 << 20
 ERROR_FILE, MAX_ERROR_BYTES = "TORCHELASTIC_ERROR_FILE", 16 << 20  # PyTorch's `@record` writes it
 LAST_OUTPUT_SECONDS = 2  # a rank's daemon may keep its pipes open
 CHILDREN_SECONDS, LOOK_SECONDS = 30, 0.1  # for the processes that a command leaves behind
+TERM_SECONDS = 2  # from their SIGTERM to their SIGKILL
 
 
 def show_cards(indexes: list[int]) -> dict[str, str]:
@@ -184,16 +185,19 @@ class RankProcess:
 
         They may still be writing the command's results, as after `exec > >(tee log)`.
         """
-        end = time.monotonic() + CHILDREN_SECONDS
+        end, has_warned = time.monotonic() + CHILDREN_SECONDS, False
         while not self._is_killed:
             names = _name_living(self._process.pid)
             if not names:
                 break
-            if time.monotonic() > end:
+            if time.monotonic() > end + TERM_SECONDS and has_warned:
+                break
+            if time.monotonic() > end and not has_warned:
+                has_warned = True
                 self._line.tell("warn", local_rank=self._local_rank,
                                 text=f"killing {', '.join(names)}, {CHILDREN_SECONDS} s after the command's end, so "
                                      "files may be missing or cut off. A script waits for its children by `wait`")
-                self.send_signal(signal.SIGKILL)
+                self.send_signal(signal.SIGTERM)  # A mount takes a monitor's log for whole after this signal.
             await asyncio.sleep(LOOK_SECONDS)
         self.send_signal(signal.SIGKILL)
 

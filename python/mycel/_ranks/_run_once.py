@@ -19,7 +19,7 @@ from typing import Any
 
 from mycel._ranks import _plan, _recorder
 from mycel._ranks._arguments import MAX_HOST_RANKS
-from mycel._ranks._attempt import GRACE_SECONDS, Attempt, Outcome
+from mycel._ranks._attempt import Attempt, Outcome
 from mycel._ranks._console import MAX_TAIL, STDERR, STDOUT, plain
 from mycel._ranks._exports import Exports
 from mycel._ranks._job import Job
@@ -209,7 +209,8 @@ class CommandAttempt(Attempt):
 
     async def _stop_ranks(self) -> None:
         """Stops the launch's ranks, but not the command. A host that doesn't answer is lost, which ends the attempt."""
-        asks = [node.line.ask("stop", number=signal.SIGTERM, seconds=GRACE_SECONDS, spares_command=True)
+        seconds = self._options.shutdown_timeout
+        asks = [node.line.ask("stop", number=signal.SIGTERM, seconds=seconds, spares_command=True)
                 for node in self._nodes]
         await asyncio.gather(*asks, return_exceptions=True)
 
@@ -258,6 +259,7 @@ class CommandAttempt(Attempt):
         for node in working:
             node.start_launched(self.id, working, words, restart, launch)
         status = await self._launch_status
+        self._has_restarted_ranks |= bool(restart) and not status
         if self._failed_node and not self._outcome.done():
             await self._let_others_run_on(self._failed_node)
         if not self._outcome.done():

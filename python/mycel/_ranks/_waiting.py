@@ -10,7 +10,7 @@ from mycel._ranks._plan import Plan
 from mycel._ranks._survey import Host
 
 PREFIX, HISTORY, PLACES = "MYCEL_JOB_", "MYCEL_JOB_HISTORY", "MYCEL_JOB_PLACES"
-LASTING_FIELDS = ("run_id", "created", "restarts", "unfit", "unsuited")  # of a Job
+LASTING_FIELDS = ("run_id", "created", "restarts", "unfit", "unsuited", "restored", "has_wrong_append")  # of a Job
 _FIRST_VARIABLES = dict(os.environ)  # before --env changes them
 
 

@@ -15,7 +15,8 @@ VARIABLE = re.compile(f"(.*_)?({'|'.join(ENDINGS)})")
 # --eos_token and the like are a tokenizer's.
 OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wandb|secret)[-_.]?(token|key)|secret|password"
                     r"|(github|gitlab|openai|neptune|comet|mlflow|kaggle|slack|telegram)[-_.]?(token|key)))", re.IGNORECASE)
-FILE = re.compile(r"\.env(\..*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token|stored_tokens|kaggle\.json")
+FILE = re.compile(r"\.env(\.(?!(example|sample|template)\Z).*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token"
+                  r"|stored_tokens|kaggle\.json")
 TOKEN_LEAST = 16  # characters; shorter values may occur by chance
 MIN_WARNED_LENGTH = 4  # characters; shorter values occur nearly everywhere
 SWITCHES = ("true", "false", "none")  # values of variables such as HF_HUB_DISABLE_IMPLICIT_TOKEN

@@ -160,7 +160,7 @@ def mounted_saves_never_tear(world: World) -> None:
             with open("model", "w") as file:
                 file.write("half")
                 file.flush()
-                os.fsync(file.fileno())
+                os.statvfs(".")  # The answer follows the bytes' arrival.
                 print("saving")
                 exec(sys.argv[1])
         barrier()

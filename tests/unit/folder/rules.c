@@ -221,6 +221,274 @@ static void an_old_checkpoint_goes_only_after_the_new_one_has_come(void **state)
     expect(disk_has(world.project, "new", text("2")));
 }
 
+// ---- saves ----
+
+static const struct folder_call syncing = {.operation = CALL_FSYNC}, success = {.operation = CALL_FENCE, .mode = FENCE_SUCCESS};
+
+static int call_on(struct lender *l, struct folder_call call)
+{
+    return perform(l, &call, NULL);
+}
+
+static void begin_save(struct lender *l, const char *name, struct slice bytes, struct opened *f)
+{
+    expect(!open_file(l, name, O_WRONLY | O_CREAT | O_TRUNC, f) && !write_at(f, 0, bytes));
+}
+
+static void synced_saves_under_one_temporary_name_leave_the_lowest_ranks(void **state)
+{
+    struct opened first, second;
+    job_begin(LENDERS, 1 << 30);
+    begin_save(cleo, "model.tmp", text("of cleo"), &first);
+    expect(!use_file(&first, syncing, NULL) && disk_has(world.project, "model.tmp", text("of cleo")));
+    begin_save(ben, "model.tmp", text("of ben"), &second);
+    expect(!use_file(&second, syncing, NULL) && disk_has(world.project, "model.tmp", text("of ben")));
+    close_file(&first, false);
+    close_file(&second, false);
+    expect(!change_name(cleo, renaming, "model.tmp", "model") && !change_name(ben, renaming, "model.tmp", "model"));
+    expect(collective() && disk_has(world.project, "model", text("of ben")));
+    expect(disk_has(world.top, "kept/cleo/project/model", text("of cleo")) && lender_has(cleo, "model", text("of ben")));
+
+    // Rank 0 truncates ben's inode, and is still writing when ben goes on.
+    begin_save(ben, "model.tmp", text("ben's second"), &first);
+    expect(!use_file(&first, syncing, NULL));
+    const int own = open(join(world.project, "model.tmp"), O_WRONLY | O_TRUNC);
+    expect(write(own, "of rank", 7) == 7 && !write_at(&first, 0, text("BEN")));
+    close_file(&first, false);
+    expect(!change_name(ben, renaming, "model.tmp", "model") && write(own, " 0", 2) == 2 && close(own) == 0);
+    expect(rename(join(world.project, "model.tmp"), join(world.project, "model")) == 0 && collective());
+    expect(disk_has(world.project, "model", text("of rank 0")) && lender_has(ben, "model", text("of rank 0")));
+    expect(world.notices[NOTICE_CONFLICT] == 2 && !world.notices[NOTICE_UNPUBLISHED]);
+}
+
+static void a_killed_save_spares_the_one_just_before_it(void **state)
+{
+    struct opened f;
+    job_begin(1, 1 << 30);
+    lender_save(ben, "model", text("whole"));
+    begin_save(ben, "model", text("ha"), &f);
+    close_file(&f, true);
+    expect(!call_on(ben, success) && disk_has(world.project, "model", text("whole")));
+    expect(disk_has(world.top, "kept/ben/project/model", text("ha")) && world.notices[NOTICE_UNPUBLISHED] == 1);
+}
+
+static void a_killed_child_tears_no_file_that_its_parent_has_closed(void **state)
+{
+    struct opened f;
+    disk_save("log", text("old"));
+    job_begin(1, 1 << 30);
+    expect(!open_file(ben, "log", O_WRONLY | O_TRUNC, &f));
+    expect(!use_file(&f, (struct folder_call){.operation = CALL_WRITE, .data = text("new"), .process = 7}, NULL));
+    expect(!use_file(&f, (struct folder_call){.operation = CALL_FLUSH, .process = 7}, NULL));
+    expect(!use_file(&f, (struct folder_call){.operation = CALL_FLUSH, .process = 8, .end_signal = SIGKILL}, NULL));
+    expect(!use_file(&f, (struct folder_call){.operation = CALL_RELEASE}, NULL) && !call_on(ben, success));
+    expect(disk_has(world.project, "log", text("new")) && !world.notices[NOTICE_UNFINISHED]);
+}
+
+static void drafts_outlast_the_deletion_of_their_project(void **state)
+{
+    struct opened shown, staged;
+    job_begin(1, 1 << 30);
+    begin_save(ben, "log", text("rows"), &shown);
+    pass_time(2000);
+    begin_save(ben, "model", text("weights"), &staged);
+    expect(remove(join(world.project, "log")) == 0 && rmdir(world.project) == 0 && mkdir(world.project, 0755) == 0);
+    close_file(&shown, false);
+    close_file(&staged, false);
+    expect(!call_on(ben, success) && world.notices[NOTICE_UNPUBLISHED] == 2);
+    expect(disk_has(world.top, "kept/ben/project/log", text("rows")));
+    expect(disk_has(world.top, "kept/ben/project/model", text("weights")));
+}
+
+static void a_job_follows_its_project_and_names_a_new_one_at_that_path(void **state)
+{
+    char moved[TOP_SIZE + 16];
+    snprintf(moved, sizeof moved, "%s/paper", world.top);
+    make_folder("data");
+    disk_save("data/a", text("input"));
+    job_begin(1, 1 << 30);
+    expect(rename(world.project, moved) == 0 && mkdir(world.project, 0755) == 0);
+    lender_save(ben, "result", text("output"));
+    expect(lender_has(ben, "data/a", text("input")) && !call_on(ben, success));
+    expect(disk_has(moved, "result", text("output")) && world.notices[NOTICE_MOVED] == 1);
+    job_end();
+    assert_int_equal(world.notices[NOTICE_SUPPLANTED], 1);
+    job_begin(1, 1 << 30);
+}
+
+static void only_ranks_of_one_job_are_forgiven_a_second_removal(void **state)
+{
+    make_folder("d");
+    disk_save("d/a", text(""));
+    disk_save("b", text(""));
+    job_begin(LENDERS, 1 << 30);
+    expect(lender_has(cleo, "d/a", text("")) && lender_has(cleo, "b", text("")));
+    cleo->is_lost = true;  // Its line stalls.
+    expect(!change_name(ben, removal, "b", NULL) && !change_name(ben, removal, "d/a", NULL));
+    expect(!change_name(ben, (struct folder_call){.operation = CALL_REMOVE, .mode = S_IFDIR}, "d", NULL));
+    cleo->is_lost = false;
+    expect(!change_name(cleo, removal, "d/a", NULL) && !change_name(cleo, removal, "b", NULL));
+    assert_int_equal(change_name(cleo, removal, "never", NULL), ENOENT);
+}
+
+// ---- as at home ----
+
+static struct folder_entry stat_on(struct lender *l, const char *path)
+{
+    struct folder_call call = {0};
+    struct folder_node *node;
+    expect(!walk(l, path, &call, &node) && node);
+    expect(!call_on(l, (struct folder_call){.operation = CALL_GETATTR, .node = node}));
+    return node->entry;
+}
+
+static void publishing_changes_no_time_that_a_program_has_seen(void **state)
+{
+    struct writer names = {0};
+    make_folder("run");
+    job_begin(1, 1 << 30);
+    lender_save(ben, "run/model", text("weights"));
+    const struct folder_entry before[] = {stat_on(ben, "run"), stat_on(ben, "run/model")};
+    await_settled("run");
+    pass_time(1000);
+    expect(disk_has(world.project, "run/model", text("weights")));
+    folder_client_mount(ben->client, 0)->listing->is_ordered = false;
+    expect(!perform(ben, &(struct folder_call){.operation = CALL_LIST, .node = folder_client_mount(ben->client, 0)}, &names));
+    const struct folder_entry after[] = {stat_on(ben, "run"), stat_on(ben, "run/model")};
+    for (size_t i = 0; i < 2; i++) {
+        expect(before[i].mtime_ns == after[i].mtime_ns && before[i].ctime_ns == after[i].ctime_ns);
+        expect(before[i].size == after[i].size);
+    }
+    disk_save("run/other", text(""));
+    pass_time(0);
+    expect(stat_on(ben, "run").mtime_ns > before[0].mtime_ns);
+    free(names.data);
+}
+
+static int link_on(struct lender *l, const char *from, const char *to)
+{
+    struct folder_call call = {.operation = CALL_LINK}, source = {0};
+    struct folder_node *node;
+    expect(!walk(l, from, &source, &call.other) && !walk(l, to, &call, &node));
+    return call_on(l, call);
+}
+
+static void hard_links_show_each_others_changes(void **state)
+{
+    struct opened f;
+    make_folder("d");
+    make_folder("fixed");
+    disk_save("fixed/a", text("read-only"));
+    disk_save(".env", text("secret"));
+    job_begin(LENDERS, 1 << 30);
+    lender_save(ben, "first", text("1"));
+    expect(!link_on(ben, "first", "d/second") && collective() && lender_has(cleo, "d/second", text("1")));
+    assert_int_equal(stat_on(ben, "first").flags >> ENTRY_LINKS_SHIFT, 1);
+    expect(!open_file(ben, "first", O_WRONLY | O_APPEND, &f));
+    for (const char *const *all = (const char *const[]){"12", "122", NULL}; *all; all++)
+        expect(!write_at(&f, 0, text("2")) && collective() && lender_has(cleo, "d/second", text(*all)));
+    close_file(&f, false);
+    assert_int_equal(link_on(ben, "first", "d/second"), EEXIST);
+    assert_int_equal(link_on(ben, "fixed/a", "free"), EXDEV);
+    assert_int_equal(link_on(ben, ".env", "free"), EACCES);
+    assert_int_equal(link_on(ben, "first", "fixed/b"), EROFS);
+    expect(!change_name(ben, removal, "first", NULL) && collective());
+    assert_int_equal(stat_on(cleo, "d/second").flags >> ENTRY_LINKS_SHIFT, 0);
+}
+
+static void a_readers_process_may_later_lock_for_writing(void **state)
+{
+    struct folder_call lock = {.operation = CALL_LOCK, .flags = LOCK_RANGE, .mode = F_RDLCK};
+    struct opened reader, writer;
+    disk_save("base", text("rows"));
+    job_begin(1, 1 << 30);
+    expect(!open_file(ben, "base", O_RDONLY, &reader) && !use_file(&reader, lock, NULL));
+    expect(!open_file(ben, "base", O_RDWR, &writer));
+    writer.number = reader.number;
+    lock.mode = F_WRLCK;
+    assert_int_equal(use_file(&writer, lock, NULL), 0);
+}
+
+static void examples_and_a_jobs_own_results_are_no_secrets(void **state)
+{
+    struct opened f;
+    disk_save(".env.example", text("KEY="));
+    job_begin(1, 1 << 30);
+    lender_save(ben, "token", text("a b"));
+    lender_save(ben, "words", text("c"));
+    expect(!change_name(ben, renaming, "words", "stored_tokens") && !call_on(ben, success));
+    expect(lender_has(ben, ".env.example", text("KEY=")) && lender_has(ben, "token", text("a b")));
+    expect(lender_has(ben, "stored_tokens", text("c")) && !change_name(ben, removal, "stored_tokens", NULL));
+    disk_save("token", text("the user's secret"));
+    pass_time(0);
+    assert_int_equal(open_file(ben, "token", O_RDONLY, &f), EACCES);
+}
+
+static void syncing_a_folder_lists_nothing_again(void **state)
+{
+    for (int i = 0; i < 200; i++) disk_save((char[]){(char)('a' + i / 20), (char)('a' + i % 20), 0}, text(""));
+    job_begin(1, 1 << 30);
+    struct folder_node *folder = folder_client_mount(ben->client, 0);
+    lender_save(ben, "model", text("weights"));
+    const uint64_t before = ben->received_bytes;
+    expect(!call_on(ben, (struct folder_call){.operation = CALL_OPEN_FOLDER, .node = folder}));
+    expect(!call_on(ben, (struct folder_call){.operation = CALL_FSYNC, .node = folder}));
+    expect(disk_has(world.project, "model", text("weights")) && ben->received_bytes - before < 2000);
+}
+
+// ---- the cache ----
+
+static void a_cached_open_file_outlasts_its_name_and_other_reads(void **state)
+{
+    const struct slice bytes = {large, 300000}, other = {large + 1, sizeof large - 1};
+    struct opened f;
+    disk_save("data", bytes);
+    disk_save("shard", other);
+    await_settled("shard");
+    job_begin(1, 6 * FOLDER_BLOCK);
+    expect(lender_has(ben, "data", bytes));
+    forget_inodes(ben);
+    expect(!open_file(ben, "data", O_RDONLY, &f) && unlink(join(world.project, "data")) == 0);
+    expect(lender_has(ben, "shard", other) && are_equal(read_all(&f), bytes));
+}
+
+static const char *sought;
+
+static int holds_sought(const char *path, const struct stat *st, int kind, struct FTW *place)
+{
+    static char bytes[FILE_MAX];
+    const int fd = open(path, O_RDONLY);
+    const ssize_t size = read(fd, bytes, sizeof bytes);
+    close(fd);
+    return size > 0 && memmem(bytes, (size_t)size, sought, strlen(sought));
+}
+
+static bool bens_disk_has(const char *letters)
+{
+    sought = letters;
+    return nftw(join(world.top, "ben"), holds_sought, 4, 0) == 1;
+}
+
+static void the_cache_drops_files_that_are_deleted_during_a_job_or_between_two(void **state)
+{
+    static const char *const names[] = {"staying file", "during a job", "between jobs", "d/e/in a folder", "overwritten"};
+    make_folder("d");
+    make_folder("d/e");
+    for (size_t i = 0; i < 5; i++) disk_save(names[i], text(names[i]));
+    await_settled(names[4]);
+    job_begin(1, 1 << 30);
+    for (size_t i = 0; i < 5; i++) expect(lender_has(ben, names[i], text(names[i])) && bens_disk_has(names[i]));
+    expect(remove(join(world.project, names[1])) == 0);
+    pass_time(0);
+    expect(!bens_disk_has(names[1]));
+    job_end();
+    expect(remove(join(world.project, names[2])) == 0 && !nftw(join(world.project, "d"), remove_one, 4, FTW_DEPTH));
+    disk_save(names[4], text("anew"));
+    job_begin(1, 1 << 30);
+    expect(!lender_has(ben, "absent", text("")));
+    for (size_t i = 0; i < 5; i++) assert_int_equal(bens_disk_has(names[i]), i == 0);
+}
+
 static _Atomic uint64_t last_revoked;
 
 static void revoke_in_order(const struct folder_revocation *r)
@@ -256,6 +524,19 @@ int main(void)
         IN_WORLD(an_overflow_of_events_revokes_everything),
         IN_WORLD(one_host_shows_its_log_and_its_loss_restores_the_old_file),
         IN_WORLD(an_old_checkpoint_goes_only_after_the_new_one_has_come),
+        IN_WORLD(synced_saves_under_one_temporary_name_leave_the_lowest_ranks),
+        IN_WORLD(a_killed_save_spares_the_one_just_before_it),
+        IN_WORLD(a_killed_child_tears_no_file_that_its_parent_has_closed),
+        IN_WORLD(drafts_outlast_the_deletion_of_their_project),
+        IN_WORLD(a_job_follows_its_project_and_names_a_new_one_at_that_path),
+        IN_WORLD(only_ranks_of_one_job_are_forgiven_a_second_removal),
+        IN_WORLD(publishing_changes_no_time_that_a_program_has_seen),
+        IN_WORLD(hard_links_show_each_others_changes),
+        IN_WORLD(a_readers_process_may_later_lock_for_writing),
+        IN_WORLD(examples_and_a_jobs_own_results_are_no_secrets),
+        IN_WORLD(syncing_a_folder_lists_nothing_again),
+        IN_WORLD(a_cached_open_file_outlasts_its_name_and_other_reads),
+        IN_WORLD(the_cache_drops_files_that_are_deleted_during_a_job_or_between_two),
         cmocka_unit_test(the_revoker_keeps_the_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,6 +56,8 @@ static struct {
     bool has_failed, is_interrupted;
     uint32_t lender_count, notices[NOTICE_BAD_REQUEST + 1];
     struct lender lenders[LENDERS];
+    void (*take_notice)(enum folder_notice notice, const char *path, const char *second);  // These two may be NULL.
+    void (*take_request)(const struct folder_message *request, const char *path, int error);
 } world;
 
 __attribute__((noreturn)) static void fail_seed(const char *condition, int line)
@@ -82,10 +85,16 @@ static inline const char *join(const char *folder, const char *name)
 
 // ---- callbacks ----
 
-static void on_notice(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *kept,
+static void on_notice(void *context, enum folder_notice notice, uint32_t host, const char *path, const char *second,
                       int error)
 {
     world.notices[notice]++;
+    if (world.take_notice) world.take_notice(notice, path, second);
+}
+
+static void on_request(void *context, uint32_t host, const struct folder_message *request, const char *path, int error)
+{
+    if (world.take_request) world.take_request(request, path, error);
 }
 
 static void on_fence(void *context, uint64_t tag)
@@ -134,7 +143,7 @@ static void on_answer(void *context, const struct folder_call *call, int error)
     if (error) return;
     if (call->found || call->operation == CALL_REMOVE) give_name(context, call->found, call->node, call->name);
     if (call->operation == CALL_RENAME)
-        give_name(context, named ? named->node : NULL, call->new_parent, call->new_name);
+        give_name(context, named ? named->node : NULL, call->other, call->new_name);
     if (call->operation == CALL_READ) folder_append(a->data, call->data.data, call->data.size);
     if (call->operation != CALL_LIST) return;
     for (struct folder_node *n = TAILQ_FIRST(&call->node->listing->children); n; n = TAILQ_NEXT(n, sibling))
@@ -302,10 +311,15 @@ static inline int write_at(const struct opened *f, uint64_t offset, struct slice
     return use_file(f, (struct folder_call){.operation = CALL_WRITE, .offset = offset, .data = bytes}, NULL);
 }
 
+static inline void close_by_signal(const struct opened *f, int signal)
+{
+    (void)use_file(f, (struct folder_call){.operation = CALL_FLUSH, .end_signal = signal}, NULL);
+    (void)use_file(f, (struct folder_call){.operation = CALL_RELEASE}, NULL);
+}
+
 static inline void close_file(const struct opened *f, bool is_killed)
 {
-    (void)use_file(f, (struct folder_call){.operation = CALL_FLUSH, .is_killed = is_killed}, NULL);
-    (void)use_file(f, (struct folder_call){.operation = CALL_RELEASE}, NULL);
+    close_by_signal(f, is_killed ? SIGKILL : 0);
 }
 
 static inline struct slice read_all(const struct opened *f)
@@ -327,7 +341,7 @@ static inline int change_name(struct lender *l, struct folder_call call, const c
     struct folder_node *node;
     int error = to ? walk(l, to, &target, &node) : 0;
     if (!error) error = walk(l, path, &call, &node);
-    call.new_parent = target.node;
+    call.other = target.node;
     memcpy(call.new_name, target.name, sizeof call.new_name);
     return error ? error : perform(l, &call, NULL);
 }
@@ -396,6 +410,8 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
                                                                       .is_alone = lenders == 1,
                                                                       .base = world.top,
                                                                       .kept = "kept",
+ .job = "job",
+ .trace = on_request,
                                                                       .notify = on_notice,
                                                                       .pass_fence = on_fence});
     expect(world.server);

@@ -1,0 +1,130 @@
+"""Notices of the mounted folders' server (folder/wire.h), and their texts for the user."""
+import enum
+import errno
+import os
+from typing import NamedTuple
+
+from mycel._ranks._paths import shorten
+
+
+class Kind(enum.IntEnum):
+    """The kinds of notices, as enum folder_notice.
+
+    Those before STAGING are hints, and those from NOT_SAVED on end the job.
+    """
+
+    OUTWARD_LINK = 0
+    STILL_OPEN = 1
+    REFUSED = 2
+    SECRET = 3
+    STAGING = 4
+    MOVED = 5
+    CONFLICT = 6
+    UNFINISHED = 7
+    UNPUBLISHED = 8
+    APPENDED = 9
+    SUPPLANTED = 10
+    NOT_SAVED = 11
+    NOT_LISTED = 12
+    BAD_REQUEST = 13
+
+
+# In the order of enum folder_refusal. Each follows the member's name.
+REFUSALS = (
+    "can't share the memory of {} in a mount, which SQLite's WAL needs. Use PRAGMA journal_mode=DELETE, or set PRAGMA "
+    "locking_mode=EXCLUSIVE first",
+    "can't make {} in a mount, since a named pipe or a socket wouldn't lead to this machine. Make it in $TMPDIR",
+    "can't reserve room for {} in a mount. posix_fallocate then writes the blocks itself, and truncate sets a size",
+    "can't exchange {} with another name in a mount. Use plain renames",
+    "can't change the mode of the mounted folder {} itself. Fill a folder inside it, or don't preserve modes",
+)
+
+
+class Notice(NamedTuple):
+    """A line of the server's output. `error` is a value of errno, or for REFUSED an index of REFUSALS."""
+
+    kind: Kind
+    member: str
+    error: int
+    path: str
+    second: str  # for most kinds, the kept file; empty: there is none
+
+
+def _describe_secret(member: str, path: str) -> str:
+    name = os.path.basename(path)
+    if name == ".git":
+        return f"note: {member} may not make or change the repository {path}. Clone it at home, or into $TMPDIR"
+    refusal = f"note: {member} may not open {path}, since it may hold a secret"
+    if name == ".env":
+        return (f"{refusal}. Pass its variables by --env, and let python-dotenv skip it by --env "
+                "PYTHON_DOTENV_DISABLED=1")
+    return f"{refusal}. --env passes a variable; if it is an earlier result, rename or remove it at home"
+
+
+def _describe_kept(notice: Notice) -> str:
+    if notice.second:
+        return f"is in {shorten(notice.second)}"
+    if notice.error:
+        return f"can't be kept: {os.strerror(notice.error)}"
+    return "is still empty"
+
+
+def _describe_conflict(notice: Notice, path: str) -> str:
+    fate = _describe_kept(notice)
+    if notice.error == errno.ESTALE:
+        fate = "was overwritten by it"
+        if notice.second:
+            fate += f", except for its later bytes in {shorten(notice.second)}"
+    return (f"warning: several hosts have saved different versions of {path} at once. The lowest rank's stays, "
+            f"and {notice.member}'s {fate}")
+
+
+def _describe_unfinished(notice: Notice, path: str) -> str:
+    text = f"warning: {notice.member}'s writer of {path} was ended before it closed that file, so it may be incomplete"
+    if notice.second:
+        return f"{text}. The version before it is in {shorten(notice.second)}"
+    if notice.error:
+        return f"{text}. It can't be put aside: {os.strerror(notice.error)}"
+    return text
+
+
+def _describe_failure(notice: Notice, path: str) -> str:
+    member, cause = notice.member, os.strerror(notice.error)
+    match notice.kind:
+        case Kind.NOT_SAVED:
+            return f"{member}'s file {path} can't be saved on this machine: {cause}"
+        case Kind.NOT_LISTED if notice.error == errno.ENOSPC:
+            return f"{path} can't be mounted, since Linux watches no more folders: raise fs.inotify.max_user_watches"
+        case Kind.NOT_LISTED if notice.error == errno.EMLINK:
+            return f"{path} can't be mounted, since that folder has two paths in the mounts"
+        case Kind.NOT_LISTED:
+            return f"{path} can't be listed for {member}: {cause}"
+    return f"{member} has broken the rules of the mounted folders: {cause}"
+
+
+def describe(notice: Notice) -> str:
+    """Returns the text for any notice but STAGING and APPENDED. It may have a member's control characters."""
+    member, path = notice.member, shorten(notice.path or ".")
+    match notice.kind:
+        case Kind.OUTWARD_LINK:
+            target = os.path.realpath(notice.path)
+            folder = target if os.path.isdir(target) else os.path.dirname(target)
+            return f"warning: {member} has followed the link {path}, and lacks its target: add --mount {folder}"
+        case Kind.STILL_OPEN:
+            return f"note: {member} is still writing {path}, and other hosts see that only once it is closed or synced"
+        case Kind.REFUSED:
+            return f"note: {member} {REFUSALS[notice.error].format(path)}"
+        case Kind.SECRET:
+            return _describe_secret(member, path)
+        case Kind.MOVED:
+            return f"note: {notice.path} has moved to {notice.second}, and the job goes on there"
+        case Kind.CONFLICT:
+            return _describe_conflict(notice, path)
+        case Kind.UNFINISHED:
+            return _describe_unfinished(notice, path)
+        case Kind.UNPUBLISHED:
+            return (f"{member}'s version of {path} may be incomplete, or has lost its folder, so it hasn't taken that "
+                    f"path. It {_describe_kept(notice)}")
+        case Kind.SUPPLANTED:
+            return f"another folder has taken the path {notice.path}, and the job's files are in {notice.second}"
+    return _describe_failure(notice, path)
