@@ -121,7 +121,7 @@ enum {
     ENTRY_REPLACED = 2,  // It is another file than before, even if it has the same id.
     ENTRY_SETTLED = 4,   // Its last change is so old that any further one gives another version.
     ENTRY_DENIED = 8,
-    ENTRY_READ_ONLY = 16,  // by a mount's `:ro`
+    ENTRY_READ_ONLY = 16,    // by a mount's `:ro`
     ENTRY_LINKS_SHIFT = 16,  // The upper half counts a regular file's other names.
 };
 

@@ -1,4 +1,4 @@
-"""A mounted folder between two hosts at 1 Gbit/s: starts, fences, small files and a large one. Needs root.
+"""A mounted folder between two hosts at 1 Gbit/s: saves, starts, fences, small files and a large one. Needs root.
 
 Rank 0 idles on the starter, and rank 1 measures in the lender's sandbox, without PyTorch. An epoch opens and reads
 every file once, in shuffled order; the first one counts from the command's start, less an empty job's time. tar sends
@@ -10,6 +10,7 @@ import os
 import pathlib
 import re
 import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -45,6 +46,21 @@ def fences():
 for work in sys.argv[1:] if rank else ():
     began = time.perf_counter()
     globals()[work]()
+    print("took", time.perf_counter() - began)
+"""
+# It prints the seconds of each save, of which the first also lists the folder.
+SYNCED_SAVES = """
+import os, time
+for _ in range(6):
+    began = time.perf_counter()
+    with open("many/model.part", "wb") as file:
+        file.write(bytes(1 << 20))
+        file.flush()
+        os.fsync(file.fileno())
+    os.replace("many/model.part", "many/model")
+    folder = os.open("many", os.O_RDONLY)
+    os.fsync(folder)
+    os.close(folder)
     print("took", time.perf_counter() - began)
 """
 # Runs a command with a TCP connection as its input on host 2, or as its output on host 1.
@@ -104,6 +120,12 @@ class Hosts:
             self._note_memory()
         return [time.monotonic() - began, *map(float, re.findall(r"took (\S+)", job.ends(0)))]
 
+    def time_program(self, program: str) -> list[float]:
+        """The seconds that it prints as the lender's command."""
+        job = Job(self._world, self._starter, self._python, "--trust", "ben", "--host", "ben", "--", "python", "-c",
+                  program, verb="job run")
+        return [float(seconds) for seconds in re.findall(r"took (\S+)", job.ends(0))]
+
 
 def read_all(folder: pathlib.Path) -> None:
     """Brings the files into the starter's page cache, so that tar and the mount begin alike."""
@@ -142,6 +164,20 @@ def measure_small_files(world: World, hosts: Hosts, count: int) -> None:
     hosts.lab.run("lab", "hosts", "delay", "none")
 
 
+def measure_synced_saves(world: World, hosts: Hosts, count: int) -> None:
+    (hosts.project / "many").mkdir()
+    for number in range(count):
+        (hosts.project / f"many/{number}").touch()
+    output = subprocess.check_output([sys.executable, "-c", SYNCED_SAVES], cwd=hosts.project, text=True)
+    at_home = [float(line.split()[1]) for line in output.splitlines()]
+    hand_over(world, str(hosts.project))
+    os.sync()
+    first, *later = hosts.time_program(SYNCED_SAVES)
+    print_row(f"a save of 1 MB that syncs a folder of {count:,} files: later, first",
+              f"{statistics.median(later):.3f}, {first:.3f} s", f"at home: {statistics.median(at_home):.3f} s")
+    shutil.rmtree(hosts.project / "many")
+
+
 def measure_large_file(hosts: Hosts, size: int) -> None:
     with (hosts.project / "large").open("wb") as file:
         for _ in range(size >> 20):
@@ -161,5 +197,6 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     print_head("work", "mounted", "beside it")
     with open_world("mount", args.binary) as world:
         hosts = Hosts(world)
+        measure_synced_saves(world, hosts, args.files)
         measure_large_file(hosts, args.megabytes * 10**6)
         measure_small_files(world, hosts, args.files)

@@ -277,12 +277,12 @@ void folder_cache_add(struct folder_cache *c, const struct folder_block_key *key
     struct segment *segment = TAILQ_LAST(&c->segments, segments);
     if (!segment || segment->data_bytes > c->room_bytes / SEGMENTS) segment = open_segment(c, c->last_number + 1);
     const struct cache_block block = {.key = *key,
-                                .segment = segment,
-                                .offset = segment->data_bytes,
-                                .checksum = checksum_of(key, bytes),
-                                .record_offset = segment->index_bytes,
-                                .size = (uint32_t)bytes.size,
-                                .is_checked = true};
+                                      .segment = segment,
+                                      .offset = segment->data_bytes,
+                                      .checksum = checksum_of(key, bytes),
+                                      .record_offset = segment->index_bytes,
+                                      .size = (uint32_t)bytes.size,
+                                      .is_checked = true};
     struct writer w = writer_over(record, sizeof record);
     const uint64_t numbers[] = {key->id, key->version, key->index, block.offset, block.checksum};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) write_u64(&w, numbers[i]);
@@ -366,6 +366,16 @@ void folder_cache_drop(struct folder_cache *c, uint64_t id)
 bool folder_cache_set_parent(struct folder_cache *c, uint64_t id, uint64_t parent_id)
 {
     return cache_tree_set_parent(&c->tree, id, parent_id);
+}
+
+uint32_t folder_cache_count_children(const struct folder_cache *c, uint64_t folder_id, uint32_t most)
+{
+    uint32_t count = 0;
+    const struct cache_item *folder = cache_tree_find(&c->tree, folder_id);
+    if (!folder) return 0;
+    for (const struct cache_item *n = LIST_FIRST(&folder->children); n && count < most; n = LIST_NEXT(n, sibling))
+        count++;
+    return count;
 }
 
 bool folder_cache_begin_sweep(struct folder_cache *c, uint64_t folder_id)

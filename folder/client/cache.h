@@ -46,6 +46,8 @@ void folder_cache_unpin(struct folder_cache *c, struct folder_pin *pin);  // if 
 void folder_cache_drop(struct folder_cache *c, uint64_t id);  // a file, or all files below a folder
 // Notes the folder of a cached file, or of a folder above one. False: there is no such news.
 bool folder_cache_set_parent(struct folder_cache *c, uint64_t id, uint64_t parent_id);
+// The files and folders in that folder of which the cache has anything, up to `most`.
+uint32_t folder_cache_count_children(const struct folder_cache *c, uint64_t folder_id, uint32_t most);
 // A sweep drops all in a folder that isn't confirmed between its beginning and its end. False: nothing is cached there.
 bool folder_cache_begin_sweep(struct folder_cache *c, uint64_t folder_id);
 void folder_cache_confirm(struct folder_cache *c, uint64_t id, uint64_t version);

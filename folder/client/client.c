@@ -81,13 +81,26 @@ bool folder_reply_entry(struct folder_client *c, const struct folder_message *re
 // ---- calls ----
 
 static int (*const operations[CALL_COUNT])(struct folder_client *c, struct folder_call *call) = {
-    [CALL_LOOKUP] = folder_call_lookup,     [CALL_GETATTR] = folder_call_getattr, [CALL_SETATTR] = folder_call_setattr,
-    [CALL_READLINK] = folder_call_readlink, [CALL_LIST] = folder_call_list,       [CALL_MAKE] = folder_call_make,
-    [CALL_REMOVE] = folder_call_remove,     [CALL_RENAME] = folder_call_rename,   [CALL_OPEN] = folder_call_open,
-    [CALL_CREATE] = folder_call_create,     [CALL_READ] = folder_call_read,       [CALL_WRITE] = folder_call_write,
-    [CALL_FSYNC] = folder_call_fsync,       [CALL_FLUSH] = folder_call_flush,     [CALL_RELEASE] = folder_call_release,
-    [CALL_LOCK] = folder_call_lock,         [CALL_SPACE] = folder_call_space,     [CALL_FENCE] = folder_call_fence,
-    [CALL_OPEN_FOLDER] = folder_call_open_folder, [CALL_LINK] = folder_call_link,
+    [CALL_LOOKUP] = folder_call_lookup,
+    [CALL_GETATTR] = folder_call_getattr,
+    [CALL_SETATTR] = folder_call_setattr,
+    [CALL_READLINK] = folder_call_readlink,
+    [CALL_LIST] = folder_call_list,
+    [CALL_MAKE] = folder_call_make,
+    [CALL_REMOVE] = folder_call_remove,
+    [CALL_RENAME] = folder_call_rename,
+    [CALL_OPEN] = folder_call_open,
+    [CALL_CREATE] = folder_call_create,
+    [CALL_READ] = folder_call_read,
+    [CALL_WRITE] = folder_call_write,
+    [CALL_FSYNC] = folder_call_fsync,
+    [CALL_FLUSH] = folder_call_flush,
+    [CALL_RELEASE] = folder_call_release,
+    [CALL_LOCK] = folder_call_lock,
+    [CALL_SPACE] = folder_call_space,
+    [CALL_FENCE] = folder_call_fence,
+    [CALL_OPEN_FOLDER] = folder_call_open_folder,
+    [CALL_LINK] = folder_call_link,
 };
 
 // True: the call has ended, and is freed.

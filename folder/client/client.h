@@ -12,7 +12,7 @@
 //   4. The server gets ACK, and a program its lock, only after the kernel has dropped all that was revoked before.
 //   5. Drafts are published in the order of their closing, and before any later change or unlock that others can see.
 //   6. No call fails for want of the server. It waits.
-//   7. An open file stays readable, whatever happens to its name: it has a handle, or its blocks are pinned in the cache.
+//   7. An open file stays readable without its name: it has a handle, or its blocks are pinned in the cache.
 //   8. A draft's move to its path changes no time that a program has seen.
 #ifndef FOLDER_CLIENT_CLIENT_H
 #define FOLDER_CLIENT_CLIENT_H
@@ -51,32 +51,33 @@ struct folder_listing {
     void *by_name;
     int64_t disk_mtime_ns;  // the folder's, as the server has last told it
     bool is_complete;
-    bool is_ordered;  // as on the starter's disk, which alone knows the place of a new name
-    uint32_t misses;  // small files that weren't in the cache when they were opened
+    bool was_entered;  // by a program
+    bool is_ordered;   // as on the starter's disk, which alone knows the place of a new name
+    uint32_t misses;   // small files that weren't in the cache when they were opened
 };
 
 // The calls of FUSE, and fences.       their arguments beside `node`     their result
 enum folder_operation {
-    CALL_LOOKUP,    // name                              found
-    CALL_GETATTR,   //
-    CALL_SETATTR,   // flags of SET, mode, size, mtime_ns
-    CALL_READLINK,  //
+    CALL_LOOKUP,       // name                              found
+    CALL_GETATTR,      //
+    CALL_SETATTR,      // flags of SET, mode, size, mtime_ns
+    CALL_READLINK,     //
     CALL_OPEN_FOLDER,  //
-    CALL_LIST,      //                                   the node's children are in order
-    CALL_MAKE,      // name, mode, a link's target as data   found
-    CALL_LINK,      // name, and the existing file as other   found
-    CALL_REMOVE,    // name, mode
-    CALL_RENAME,    // name, the new folder as other, new_name, flags of RENAME
-    CALL_OPEN,      // flags of open(2), process         is_direct, keeps_pages
-    CALL_CREATE,    // the same, name, mode              the same, and found
-    CALL_READ,      // offset, size                      data
-    CALL_WRITE,     // offset, data, flags of open(2), process
-    CALL_FSYNC,     // also of a folder
-    CALL_FLUSH,     // owner, process, end_signal, flags of open(2)
-    CALL_RELEASE,   // opening, flags of open(2)
-    CALL_LOCK,      // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
-    CALL_SPACE,     //                                   size, and the free bytes as offset
-    CALL_FENCE,     // no node; mode as enum folder_fence, owner as the local rank
+    CALL_LIST,         //                                   the node's children are in order
+    CALL_MAKE,         // name, mode, a link's target as data   found
+    CALL_LINK,         // name, and the existing file as other   found
+    CALL_REMOVE,       // name, mode
+    CALL_RENAME,       // name, the new folder as other, new_name, flags of RENAME
+    CALL_OPEN,         // flags of open(2), process         is_direct, keeps_pages
+    CALL_CREATE,       // the same, name, mode              the same, and found
+    CALL_READ,         // offset, size                      data
+    CALL_WRITE,        // offset, data, flags of open(2), process
+    CALL_FSYNC,        // also of a folder
+    CALL_FLUSH,        // owner, process, end_signal, flags of open(2)
+    CALL_RELEASE,      // opening, flags of open(2)
+    CALL_LOCK,         // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
+    CALL_SPACE,        //                                   size, and the free bytes as offset
+    CALL_FENCE,        // no node; mode as enum folder_fence, owner as the local rank
     CALL_COUNT,
 };
 
@@ -89,7 +90,7 @@ struct folder_call {
     uint64_t offset, size, owner, opening;
     int64_t mtime_ns;
     struct slice data;
-    bool blocks;     // It waits for its lock.
+    bool blocks;       // It waits for its lock.
     uint32_t process;  // the caller's ID; 0: unknown
     int end_signal;    // that is ending the process that closes; 0: none
     // ---- results ----
@@ -129,7 +130,8 @@ void folder_client_call(struct folder_client *c, const struct folder_call *call)
 // CALL_LOOKUP for a name in a listing. NULL: the name is missing, or that call would have to wait.
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name);
 // Tells the user that an operation on the node, or on a name in it, doesn't work in a mount. `name` may be NULL.
-void folder_client_refuse(struct folder_client *c, const struct folder_node *node, const char *name, enum folder_refusal what);
+void folder_client_refuse(struct folder_client *c, const struct folder_node *node, const char *name,
+                          enum folder_refusal what);
 void folder_client_forget(struct folder_client *c, struct folder_node *node, uint64_t lookups);
 
 #endif

@@ -52,6 +52,7 @@ int folder_need_child(struct folder_client *c, struct folder_call *call, struct 
     if (!parent->listing) return ENOTDIR;
     if (parent->is_detached) return ESTALE;
     if (!parent->listing->is_complete) return ask_listing(c, call, parent);
+    folder_list_ahead(c, parent);
     return *child && (*child)->is_busy ? CALL_WAITS : 0;
 }
 

@@ -181,7 +181,8 @@ static void publish_leftovers(struct folder_client *c)
 static void note_hidden_drafts(struct folder_client *c)
 {
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link))
-        if (draft->node->entry.size && !draft->is_suspect && !draft->is_synced) folder_note(c, draft->node, NOTICE_STILL_OPEN);
+        if (draft->node->entry.size && !draft->is_suspect && !draft->is_synced)
+            folder_note(c, draft->node, NOTICE_STILL_OPEN);
 }
 
 int folder_call_fence(struct folder_client *c, struct folder_call *call)

@@ -13,6 +13,8 @@ enum {
     SMALL_FILE = 512 << 10,
     MISSES_BEFORE_AHEAD = 3,  // in a folder; a script and its settings aren't a data set
     FILES_AHEAD_MAX = 64,
+    FOLDERS_AHEAD_MAX = 64,    // in a folder
+    SMALL_FOLDER_FILES = 256,  // cached ones; a data set's folder is slow to list
 };
 
 // A file or a folder in the queue.
@@ -206,6 +208,33 @@ void folder_read_ahead_of_open(struct folder_client *c, struct folder_node *node
         node = TAILQ_NEXT(node, sibling);
     }
     c->ahead_bytes += c->fetching_bytes - before;
+}
+
+static int finish_listing_ahead(struct folder_client *c, const struct folder_question *q,
+                                const struct folder_message *reply)
+{
+    (void)c;
+    (void)reply;
+    q->node->is_busy = false;
+    return 0;
+}
+
+// An import enters hundreds of folders, one round trip after the other. The cache knows those of the jobs before.
+void folder_list_ahead(struct folder_client *c, struct folder_node *folder)
+{
+    uint32_t asked = 0;
+    if (folder->listing->was_entered) return;
+    folder->listing->was_entered = true;
+    if (!folder_cache_count_children(c->options.cache, folder->entry.id, 1)) return;
+    for (struct folder_node *n = TAILQ_FIRST(&folder->listing->children); n && asked < FOLDERS_AHEAD_MAX;
+         n = TAILQ_NEXT(n, sibling)) {
+        const struct folder_question q = {.finish = finish_listing_ahead, .node = n, .request.type = FOLDER_LIST};
+        if (!n->listing || n->listing->is_complete || n->is_busy || n->entry.flags & ENTRY_DENIED) continue;
+        const uint32_t cached = folder_cache_count_children(c->options.cache, n->entry.id, SMALL_FOLDER_FILES);
+        if (!cached || cached == SMALL_FOLDER_FILES) continue;
+        n->is_busy = folder_ask_about(c, n, NULL, q) == CALL_WAITS;
+        asked++;
+    }
 }
 
 // The window doubles while the reads follow each other, and closes at a jump.

@@ -25,7 +25,7 @@ struct folder_file {
     int error;        // of such a write
     bool is_draft;    // It is private, and waits to be published.
     bool has_lost;    // against another host's version
-    bool is_shown;  // The server was asked to put it at its path.
+    bool is_shown;    // The server was asked to put it at its path.
     bool is_synced;
     bool was_shown_for_lock, is_locked;  // It stays a draft under its writer's lock if the server has agreed.
     uint32_t unanswered_writes;
@@ -33,7 +33,7 @@ struct folder_file {
     bool has_writer_closed;  // in good order; a child that has inherited the descriptor may then die as it likes
     int end_signal;          // It has ended the last closer, ..
     bool is_suspect;         // .. or a rank has failed meanwhile. Either may have torn it.
-    uint64_t since_ms;  // of its opening, or without writers its closing
+    uint64_t since_ms;       // of its opening, or without writers its closing
     uint64_t closed_epoch;
     TAILQ_ENTRY(folder_file) link;
 };
@@ -159,6 +159,7 @@ int folder_call_lock(struct folder_client *c, struct folder_call *call);
 // True: the cache has the whole file, and keeps it until folder_cache_unpin.
 bool folder_pin_if_cached(struct folder_client *c, const struct folder_node *node, struct folder_pin *out);
 void folder_read_ahead_of_open(struct folder_client *c, struct folder_node *node);
+void folder_list_ahead(struct folder_client *c, struct folder_node *folder);  // when a program looks into it
 void folder_prefetch_paths(struct folder_client *c, struct slice paths);
 void folder_prefetch_more(struct folder_client *c);
 void folder_prefetches_free(struct folder_client *c);

@@ -163,7 +163,8 @@ int folder_access_check(struct folder_server *s, const struct folder_spot *at, e
     if (found->flags & ENTRY_DENIED) return EACCES;
     const uint32_t flags = folder_access_flags(s, at, found);
     const bool has_content = found->mode && !S_ISLNK(found->mode);
-    if (flags & ENTRY_DENIED || (has_content && mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head))) {
+    if (flags & ENTRY_DENIED ||
+        (has_content && mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head))) {
         // A host reads and lists ahead by itself.
         const bool is_programs_call = s->request && (wanted == RULE_WRITE || s->request->message->type == FOLDER_OPEN);
         if (is_programs_call) folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, 0);

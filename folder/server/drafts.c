@@ -1,5 +1,5 @@
-// Drafts on the server. A host's new or truncated file is a draft in a staging folder on the starter's disk, so it needs
-// no room on the lender, and outlasts the lender's loss. Nothing tells a log from a slow checkpoint, so fsync decides.
+// Drafts on the server. A host's new or truncated file is a draft in a staging folder on the starter's disk, so it
+// needs no room on the lender, and outlasts the lender's loss. Only fsync tells a log from a slow checkpoint.
 //
 //   OPEN --> staged --FSYNC, SHOW--> placed: it has its path, and the old file is a *former* in the staging folder
 //              ^                       |     (with O_EXCL it begins here, since programs use that flag as a lock)

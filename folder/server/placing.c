@@ -222,7 +222,8 @@ static int rename_to_target(struct folder_server *s, struct folder_handle *h, co
     const int folder = is_placed ? from->folder : folder_staged_folder(&h->draft.own);
     const char *name = is_placed ? from->name : h->draft.own.name;
     // Another job may be creating a lock file of that name.
-    if (!t->found.mode && !h->draft.was_renamed) return folder_rename_exclusively(folder, name, t->at->folder, t->at->name);
+    if (!t->found.mode && !h->draft.was_renamed)
+        return folder_rename_exclusively(folder, name, t->at->folder, t->at->name);
     if (t->found.mode && h->draft.was_renamed && fsync(h->fd)) return errno;
     if (old) return replace_and_stage(s, folder, name, t->at, old);
     return renameat(folder, name, t->at->folder, t->at->name) ? errno : 0;
@@ -237,7 +238,8 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
     struct folder_handle *holder = find_holder(s, t);
     const bool is_file = S_ISREG(t->found.mode);
     const bool has_loser = !holder && t->rival && is_file && !folder_target_equals(s, t, h->fd);
-    const bool stages_old = holder || has_loser || (spares_old && is_file && t->found.size);
+    const bool has_former = spares_old && is_file && t->found.size;
+    const bool stages_old = holder || has_loser || has_former;
 
     int error = draft->is_placed ? 0 : folder_draft_rescue(s, h, t->at);
     if (!error) error = rename_to_target(s, h, from, t, stages_old ? &old : NULL);
@@ -257,7 +259,7 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
     } else if (has_loser) {
         check(t->rival->host > h->host->number);
         folder_staged_keep(s, &s->hosts[t->rival->host], NOTICE_CONFLICT, t->at->path, &old, 0);
-    } else if (stages_old) {
+    } else if (has_former) {
         folder_former_add(draft, &old, NULL);
     }
     return 0;

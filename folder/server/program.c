@@ -125,9 +125,9 @@ static const char *open_program(struct program *p, json_t *settings)
     struct folder_server_options options = {.job = "job", .context = p, .notify = notify, .pass_fence = pass_fence};
     json_t *folders, *hosts, *prefetch, *restored = NULL;
     int ranks, listener, traces = false;
-    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s, s?s, s?o, s?b}", "folders", &folders, "hosts", &hosts,
-                    "prefetch", &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base, "kept",
-                    &options.kept, "job", &options.job, "restored", &restored, "traces", &traces))
+    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s, s?s, s?o, s?b}", "folders", &folders, "hosts",
+                    &hosts, "prefetch", &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base,
+                    "kept", &options.kept, "job", &options.job, "restored", &restored, "traces", &traces))
         return invalid;
     if (traces) options.trace = trace;
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;

@@ -28,7 +28,8 @@ struct folder_root *folder_root_find(struct folder_server *s, const char *path)
 bool folder_root_follow(struct folder_server *s, struct folder_root *root)
 {
     char now[PATH_MAX];
-    if (!folder_path_of(root->folder, now) || folder_id_of(AT_FDCWD, now, AT_SYMLINK_NOFOLLOW) != root->id) return false;
+    if (!folder_path_of(root->folder, now) || folder_id_of(AT_FDCWD, now, AT_SYMLINK_NOFOLLOW) != root->id)
+        return false;
     if (strcmp(now, root->moved_to ? root->moved_to : root->path) == 0) return false;
     folder_replace_text(&root->moved_to, now);
     folder_server_tell(s, s->hosts, NOTICE_MOVED, root->path, now, 0);

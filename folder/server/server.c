@@ -279,10 +279,9 @@ struct folder_stream *folder_server_add_host(struct folder_server *s, const char
         if (rule->access != RULE_WRITE) entry.flags |= ENTRY_READ_ONLY;
         folder_entry_write(&mounts, &entry);
     }
-    folder_stream_send(&host->stream, &(struct folder_message){.type = FOLDER_HELLO,
-                                                               .flags = flags,
-                                                               .size = ranks,
-                                                               .data = {mounts.data, mounts.size}});
+    folder_stream_send(&host->stream,
+                       &(struct folder_message){
+                           .type = FOLDER_HELLO, .flags = flags, .size = ranks, .data = {mounts.data, mounts.size}});
     free(mounts.data);
     return &host->stream;
 }

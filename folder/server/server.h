@@ -12,8 +12,8 @@
 //   5. After a failure no request is answered, and no fence passes.
 //   6. A draft, and a file that an unfinished draft has replaced, always has a name: its path, one in a staging folder,
 //      or one in the kept folder. Only a host's own removal or finished save deletes it.
-//   7. The reply to FSYNC comes once the bytes and the path's name are on the disk, unless a lower host's version stays.
-//      A synced draft leaves its path only for another save.
+//   7. The reply to FSYNC comes once the bytes and the path's name are on the disk, unless a lower host's version
+//      stays. A synced draft leaves its path only for another save.
 //   8. An abandoned draft that was never synced gives its path back to the file that it had replaced.
 //   9. A renamed file is synced before it replaces another.
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.

@@ -1,6 +1,6 @@
 // Staging folders, in which drafts and the files that they replace wait under a name, and the move from there to the
 // kept folder. No rename leaves a file system, so each gets a staging folder of its own at its first draft. It lies
-// beside the mount, where no rank's listing has it, or else as high inside as the user may write. Hosts can't reach one.
+// beside the mount, where no rank's listing has it, or else as high inside as the user may write. No host reaches one.
 //
 // The server holds a lock on the file .gitignore in it, whose comment names the working folder. The job's command
 // recovers a folder whose lock is free (python/mycel/_ranks/_staging.py).

@@ -92,12 +92,12 @@ struct folder_former {
 struct folder_draft {
     bool is_private;  // Its writer doesn't wait for replies, so its first `error` stays.
     int error;
-    bool is_wanted;      // It waits to be published.
-    bool is_placed;      // It has taken its path already.
+    bool is_wanted;       // It waits to be published.
+    bool is_placed;       // It has taken its path already.
     bool had_empty_file;  // Its path had one, or a lock file. That needs no former.
-    bool is_synced;      // by its program, at least once
-    bool is_overtaken;   // The starter's rank has overwritten its inode, so it has only its later bytes.
-    bool waits_to_show;  // until it has a byte
+    bool is_synced;       // by its program, at least once
+    bool is_overtaken;    // The starter's rank has overwritten its inode, so it has only its later bytes.
+    bool waits_to_show;   // until it has a byte
     bool was_renamed;
     uint64_t id;
     uint64_t epoch, known;     // at its opening: the host's epoch, and the latest change that it had heard of
@@ -170,17 +170,17 @@ struct folder_server {
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
-    int base;  // a descriptor of the working folder
+    int base;    // a descriptor of the working folder
     int events;  // inotify
     TAILQ_HEAD(, folder_watch) watches;
     void *watches_by_path, *watches_by_number;
-    void *inodes;    // of files with several names, by id
-    void *restored;  // by path
+    void *inodes;                                  // of files with several names, by id
+    void *restored;                                // by path
     struct folder_removal removals[REMOVALS_MAX];  // a ring of the latest ones
     uint64_t removal_count;
     LIST_HEAD(, folder_handle) drafts;  // the wanted ones
     SLIST_HEAD(, folder_stage) stages;
-    uint64_t numbered_names;  // so far
+    uint64_t numbered_names;        // so far
     uint8_t data[FOLDER_DATA_MAX];  // for a reply or a copy
 };
 

@@ -23,7 +23,7 @@
 #include "sched/gang_shares.h"
 
 enum { CAUSE_SIZE = 480, QUIET_MS = 1000 };  // a shorter wait isn't reported
-enum { LAST_SAVE_MS = 35000 };  // the ranks' 30 s, and the way of their last files
+enum { LAST_SAVE_MS = 35000 };               // the ranks' 30 s, and the way of their last files
 
 struct job_host {
     struct core_id id;
@@ -47,7 +47,7 @@ struct ranks_job {
     bool is_cancelled;
     bool saves_at_stop;  // Its command ends the ranks in order when it hears that this peer is stopping.
     uint64_t stop_ms;    // when it has heard that; 0: it hasn't
-    uint64_t look_ms;  // when it looks for further hosts
+    uint64_t look_ms;    // when it looks for further hosts
     struct gang_policy policy;
     struct job_host hosts[GANG_CANDIDATES_MAX];
     enum gang_phase reported;

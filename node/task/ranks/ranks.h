@@ -126,7 +126,7 @@ void verb_ranks_grow(void *own, struct session *s);
 void ranks_jobs_pin(const struct ranks *all);  // the links to the hosts of patient jobs
 void ranks_job_told(struct ranks *all, const struct core_id *from, const struct message_ranks_tell *m);
 bool ranks_job_cancel(struct ranks *all, const char *digits);  // false: this peer leads no such job
-void ranks_jobs_await_saves(void *own);  // the hook `going` of node/driver.h
+void ranks_jobs_await_saves(void *own);                        // the hook `going` of node/driver.h
 bool ranks_job_is_placed(const struct ranks *all, const char *digits);
 void ranks_job_evict(struct ranks *all, const char *digits);  // It loses its places at once.
 void ranks_jobs_list(const struct ranks *all, struct work_list *l);

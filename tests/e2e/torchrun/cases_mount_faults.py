@@ -118,7 +118,8 @@ def usual_file_operations_work_or_are_named(world: World) -> None:
         os.link("out/token", "out/twin")
         with open("out/token", "a") as file:
             file.write("1")
-        print("linked", open("out/twin").read(), os.stat("out/token").st_nlink, os.path.samefile("out/token", "out/twin"))
+        is_one_file = os.path.samefile("out/token", "out/twin")
+        print("linked", open("out/twin").read(), os.stat("out/token").st_nlink, is_one_file)
         with open("out/model", "wb") as file:
             file.write(os.urandom(500000))
         subprocess.run(["tar", "-I", "sh -c 'sleep 1; gzip'", "-cf", "out.tgz", "out"], check=True)
@@ -194,7 +195,7 @@ def jobs_outlast_a_lenders_full_disk(world: World) -> None:
         write(world, "data", "x" * (30 << 20))
         job = lab.start("sh", "-ec", "echo training; until [ -e go ]; do sleep .1; done; wc -c data; cksum data")
         job.says("training")
-        subprocess.run(["sh", "-c", 'cat /dev/zero >"$0"', world.path("ben/download")], capture_output=True, check=False)
+        subprocess.run(["cp", "--sparse=never", "/dev/zero", world.path("ben")], capture_output=True, check=False)
         Job(world, lab.anna, world.path("python"), "--trust", "ben", "--host", "ben", "--dry-run", "--", "true",
             verb="job run").says("its disk is nearly full")
         write(world, "go", "")

@@ -17,9 +17,9 @@ static struct {
     // Before a rename that replaces a file.
     void (*check_replacement)(const char *name, bool is_source_synced);
     bool is_full, are_lenders_full;
-    bool is_like_nfs;      // It has no files without names, and renames take no flags.
-    uint32_t calls_left;   // until the server dies; 0: it doesn't
-    bool is_dead;          // Nothing that the server still tries has an effect.
+    bool is_like_nfs;     // It has no files without names, and renames take no flags.
+    uint32_t calls_left;  // until the server dies; 0: it doesn't
+    bool is_dead;         // Nothing that the server still tries has an effect.
     // What a loss of power would leave: files by their inodes, with their sizes, and the project's names.
     struct synced {
         char name[32];  // empty for a file's bytes

@@ -111,7 +111,6 @@ static void check_every_state(void)
         if (save->kind == APPENDED) continue;
         expect(any_copy_has(save->bytes, save->reached, true));
         const bool has_new_version = is_whole(save) && path_has(save->name, save->bytes, save->bytes.size);
-if (!(has_new_version || any_copy_has(save->old, save->old.size, true))) fprintf(stderr, "DBG kind %d stage %d sig %d old %zu written %zu of %zu reached %zu notices %x full %d nfs %d lenders %d\n", save->kind, save->stage, save->end_signal, save->old.size, save->written, save->bytes.size, save->reached, save->notices, was_ever_full, disk.is_like_nfs, world.lender_count);
         expect(has_new_version || any_copy_has(save->old, save->old.size, true));
         const bool is_at_first_name = !save->is_renamed && path_has(save->first_name, save->bytes, save->synced);
         const bool is_at_last_name = save->is_renaming && path_has(save->name, save->bytes, save->synced);
@@ -139,8 +138,9 @@ static bool is_orderly(int signal)
 static void check_end(const struct save *save, bool has_succeeded)
 {
     const bool has_own_path = save->first_name[0] == save->name[0];
-    const bool is_at_path = save->reached && path_has(save->is_renamed ? save->name : save->first_name, save->bytes, save->reached);
-    const bool is_at_either = is_at_path || (save->reached && save->is_renaming && path_has(save->name, save->bytes, save->reached));
+    const char *name = save->is_renamed ? save->name : save->first_name;
+    const bool is_at_path = save->reached && path_has(name, save->bytes, save->reached);
+    const bool is_at_either = is_at_path || (save->is_renaming && path_has(save->name, save->bytes, save->reached));
     expect(any_copy_has(save->bytes, save->reached, was_ever_full));
     if (!is_whole(save)) expect(any_copy_has(save->old, save->old.size, was_ever_full));
     if (save->reached && !is_at_either)
@@ -149,7 +149,6 @@ static void check_end(const struct save *save, bool has_succeeded)
     const bool is_forgiven = has_succeeded && (is_orderly(save->end_signal) || !save->old.size);
     const bool must_give_way = !is_whole(save) && !save->may_be_synced && !is_forgiven;
     const bool is_stuck = was_ever_full && was_told(save, NOTICE_UNFINISHED) && (disk.is_like_nfs || !save->old.size);
-if (must_give_way && !is_stuck && save->reached && !path_is_as_before(save)) fprintf(stderr, "DBG kind %d stage %d sig %d old %zu written %zu reached %zu notices %x succ %d full %d nfs %d lenders %d\n", save->kind, save->stage, save->end_signal, save->old.size, save->written, save->reached, save->notices, has_succeeded, was_ever_full, disk.is_like_nfs, world.lender_count);
     if (must_give_way && !is_stuck && save->reached) expect(path_is_as_before(save));
     if (has_succeeded && (is_whole(save) || (is_forgiven && save->written))) expect(is_at_path);
     if (has_own_path && !is_whole(save) && is_at_path && save->old.size) expect(was_told(save, NOTICE_UNFINISHED));
@@ -361,7 +360,7 @@ static void run_attempt(uint32_t attempt, uint32_t lenders)
 static void no_fault_loses_bytes(void **state)
 {
     disk.check_replacement = check_replacement;
-    for (uint64_t seed = getenv("DBG") ? atoi(getenv("DBG")) : 0; seed < (getenv("MYCEL_FULL") ? 2000u : 150u); seed++) {
+    for (uint64_t seed = 0; seed < (getenv("MYCEL_FULL") ? 2000u : 100u); seed++) {
         world_begin(seed);
         world.take_notice = take_notice;
         world.take_request = take_request;

@@ -223,7 +223,8 @@ static void an_old_checkpoint_goes_only_after_the_new_one_has_come(void **state)
 
 // ---- saves ----
 
-static const struct folder_call syncing = {.operation = CALL_FSYNC}, success = {.operation = CALL_FENCE, .mode = FENCE_SUCCESS};
+static const struct folder_call syncing = {.operation = CALL_FSYNC},
+                                success = {.operation = CALL_FENCE, .mode = FENCE_SUCCESS};
 
 static int call_on(struct lender *l, struct folder_call call)
 {
@@ -247,7 +248,8 @@ static void synced_saves_under_one_temporary_name_leave_the_lowest_ranks(void **
     close_file(&second, false);
     expect(!change_name(cleo, renaming, "model.tmp", "model") && !change_name(ben, renaming, "model.tmp", "model"));
     expect(collective() && disk_has(world.project, "model", text("of ben")));
-    expect(disk_has(world.top, "kept/cleo/project/model", text("of cleo")) && lender_has(cleo, "model", text("of ben")));
+    expect(disk_has(world.top, "kept/cleo/project/model", text("of cleo")) &&
+           lender_has(cleo, "model", text("of ben")));
 
     // Rank 0 truncates ben's inode, and is still writing when ben goes on.
     begin_save(ben, "model.tmp", text("ben's second"), &first);
@@ -353,7 +355,8 @@ static void publishing_changes_no_time_that_a_program_has_seen(void **state)
     pass_time(1000);
     expect(disk_has(world.project, "run/model", text("weights")));
     folder_client_mount(ben->client, 0)->listing->is_ordered = false;
-    expect(!perform(ben, &(struct folder_call){.operation = CALL_LIST, .node = folder_client_mount(ben->client, 0)}, &names));
+    expect(!perform(ben, &(struct folder_call){.operation = CALL_LIST, .node = folder_client_mount(ben->client, 0)},
+                    &names));
     const struct folder_entry after[] = {stat_on(ben, "run"), stat_on(ben, "run/model")};
     for (size_t i = 0; i < 2; i++) {
         expect(before[i].mtime_ns == after[i].mtime_ns && before[i].ctime_ns == after[i].ctime_ns);
@@ -471,7 +474,8 @@ static bool bens_disk_has(const char *letters)
 
 static void the_cache_drops_files_that_are_deleted_during_a_job_or_between_two(void **state)
 {
-    static const char *const names[] = {"staying file", "during a job", "between jobs", "d/e/in a folder", "overwritten"};
+    static const char *const names[] = {"staying file", "during a job", "between jobs", "d/e/in a folder",
+                                        "overwritten"};
     make_folder("d");
     make_folder("d/e");
     for (size_t i = 0; i < 5; i++) disk_save(names[i], text(names[i]));

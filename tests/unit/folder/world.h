@@ -142,8 +142,7 @@ static void on_answer(void *context, const struct folder_call *call, int error)
     a->call = *call;
     if (error) return;
     if (call->found || call->operation == CALL_REMOVE) give_name(context, call->found, call->node, call->name);
-    if (call->operation == CALL_RENAME)
-        give_name(context, named ? named->node : NULL, call->other, call->new_name);
+    if (call->operation == CALL_RENAME) give_name(context, named ? named->node : NULL, call->other, call->new_name);
     if (call->operation == CALL_READ) folder_append(a->data, call->data.data, call->data.size);
     if (call->operation != CALL_LIST) return;
     for (struct folder_node *n = TAILQ_FIRST(&call->node->listing->children); n; n = TAILQ_NEXT(n, sibling))
@@ -410,8 +409,8 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
                                                                       .is_alone = lenders == 1,
                                                                       .base = world.top,
                                                                       .kept = "kept",
- .job = "job",
- .trace = on_request,
+                                                                      .job = "job",
+                                                                      .trace = on_request,
                                                                       .notify = on_notice,
                                                                       .pass_fence = on_fence});
     expect(world.server);
