@@ -68,15 +68,18 @@ enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpu
     return err;
 }
 
-void sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE])
+bool sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE])
 {
     static const char *const words[] = {"/bin/true", NULL};
+    static const char mounts[] = "/tmp/trial/mount\n" FUSE_MOUNTS_WATCHED "/tmp/trial";
     const struct sandbox_order order = {
-        .folder = folder, .words = words, .fuse_mounts = "/tmp/trial", .cancelled = cancelled};
-    char cause[SANDBOX_WHY_SIZE];
+        .folder = folder, .words = words, .fuse_mounts = mounts, .cancelled = cancelled};
+    char cause[SANDBOX_WHY_SIZE], log[PATH_MAX];
     const bool mounts_itself = !holder_socket() && !unconfined_is_on();
-    if (mounts_itself && !fuse_mounts_have_device(why)) return;
+    if (mounts_itself && !fuse_mounts_have_device(why)) return false;
     const enum core_err err = run_short(order, cause);
+    snprintf(log, sizeof log, "%s" HOME_OVERLAY_LOG, folder);
+    const bool has_overlay = !err && access(log, F_OK) == 0;
     folder_remove(folder);
     if (!err)
         why[0] = 0;
@@ -84,4 +87,5 @@ void sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char w
         memcpy(why, cause, sizeof cause);
     else
         snprintf(why, SANDBOX_WHY_SIZE, "can't try a mount: %.100s", cause);
+    return has_overlay;
 }

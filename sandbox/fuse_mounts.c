@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/nsfs.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -49,36 +50,64 @@ static bool refuse_path(const char *path, const char *cause, char why[SANDBOX_WH
     return false;
 }
 
+static const char *add_point(struct fuse_mount_points *out, const char *path)
+{
+    if (out->home.size) return "it follows the home";
+    if (out->count == FUSE_MOUNTS_MAX) return "the job has too many mounts";
+    const char *objection = find_objection(out, path);
+    if (!objection) memcpy(out->paths[out->count++], path, strlen(path) + 1);
+    return objection;
+}
+
+static const char *add_watched(struct fuse_mount_points *out, const char *path)
+{
+    static const char too_long[] = "the paths in the home are too long";
+    const bool is_home = !out->home.size;
+    if (is_home && covers_sandbox(path)) return "it would cover the sandbox's own files";
+    if (!home_overlay_add(&out->home, path)) return too_long;
+    for (uint32_t i = 0; is_home && i < out->count; i++) {
+        if (path_is_within(path, out->paths[i])) return "it overlaps another mount";
+        if (!home_overlay_add(&out->home, out->paths[i])) return too_long;
+    }
+    return NULL;
+}
+
 bool fuse_mounts_read(struct fuse_mount_points *out, const char *list, char why[SANDBOX_WHY_SIZE])
 {
-    for (out->count = 0; out->count < FUSE_MOUNTS_MAX;) {
+    out->count = 0;
+    out->home = (struct home_overlay){0};
+    for (;;) {
+        char path[SANDBOX_FOLDER_SIZE];
+        const bool is_watched = out->count && list[0] == FUSE_MOUNTS_WATCHED[0];
+        list += is_watched;
         const size_t size = strcspn(list, "\n");
-        char *path = out->paths[out->count];
-        if (size >= SANDBOX_FOLDER_SIZE) return refuse_path("a folder", "its path is too long", why);
+        if (size >= sizeof path) return refuse_path("a folder", "its path is too long", why);
         memcpy(path, list, size);
         path[size] = 0;
         if (!path_is_clean(path)) return refuse_path("a folder", "its path isn't clean and absolute", why);
-        const char *objection = find_objection(out, path);
+        const char *objection = is_watched ? add_watched(out, path) : add_point(out, path);
         if (objection) return refuse_path(path, objection, why);
-        out->count++;
         if (!list[size]) return true;
         list += size + 1;
     }
-    snprintf(why, SANDBOX_WHY_SIZE, "can't mount more than %d folders", FUSE_MOUNTS_MAX);
-    return false;
 }
 
 // ---- the descriptors' way to the program ----
 
 union descriptor_message {
     struct cmsghdr head;
-    uint8_t bytes[CMSG_SPACE(FUSE_MOUNTS_MAX * sizeof(int))];
+    uint8_t bytes[CMSG_SPACE((FUSE_MOUNTS_MAX + 1) * sizeof(int))];
 };
+
+static size_t measure_descriptors(const struct fuse_devices *devices)
+{
+    return (devices->count + (devices->home.size != 0)) * sizeof(int);
+}
 
 // The sandbox's shell waits for a line (bwrap.c). It would drop descriptors that came with that line.
 static void send_devices(int socket, struct fuse_devices *devices)
 {
-    const size_t size = devices->count * sizeof(int);
+    const size_t size = measure_descriptors(devices);
     union descriptor_message control = {.bytes = {0}};
     control.head = (struct cmsghdr){.cmsg_len = CMSG_LEN(size), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
     memcpy(control.bytes + CMSG_LEN(0), devices->descriptors, size);
@@ -95,10 +124,10 @@ bool fuse_mounts_receive(struct fuse_devices *out)
     struct iovec numbers = {out, offsetof(struct fuse_devices, descriptors)};
     struct msghdr message = {
         .msg_iov = &numbers, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
-    const ssize_t size = recvmsg(FUSE_MOUNTS_FD, &message, MSG_CMSG_CLOEXEC);
+    const ssize_t size = recvmsg(FUSE_MOUNTS_FD, &message, MSG_CMSG_CLOEXEC | MSG_WAITALL);
     close(FUSE_MOUNTS_FD);
-    if (size != (ssize_t)numbers.iov_len || control.head.cmsg_len != CMSG_LEN(out->count * sizeof(int))) return false;
-    memcpy(out->descriptors, control.bytes + CMSG_LEN(0), out->count * sizeof(int));
+    if (size != (ssize_t)numbers.iov_len || control.head.cmsg_len != CMSG_LEN(measure_descriptors(out))) return false;
+    memcpy(out->descriptors, control.bytes + CMSG_LEN(0), measure_descriptors(out));
     return true;
 }
 
@@ -147,6 +176,54 @@ static bool mount_devices(const struct fuse_devices *devices, struct fuse_mount_
     return true;
 }
 
+// Makes the home's folder, and mounts the overlay's lower layer. An existing folder may hold lent ones, which the
+// overlay would hide.
+static bool prepare_home(const struct home_overlay *home, int device)
+{
+    char path[SANDBOX_FOLDER_SIZE];
+    struct stat st;
+    memcpy(path, home->paths, strlen(home->paths) + 1);
+    const bool is_new = lstat(path, &st) != 0 && errno == ENOENT;
+    return is_new && enter_folder(path) && home_overlay_mount_lower(home, device);
+}
+
+// Answers for the home's lower layer until the other end of the pipe closes.
+static void answer_for_home(const struct home_overlay *home, int device, int pipe_end)
+{
+    struct pollfd polled[] = {{.fd = pipe_end}, {.fd = device, .events = POLLIN}};
+    (void)fcntl(device, F_SETFL, O_NONBLOCK);
+    while (!polled[0].revents) {
+        if (poll(polled, 2, -1) <= 0 || !polled[1].revents) continue;
+        if (!home_overlay_answer(home, device, -1)) break;
+    }
+    (void)fcntl(device, F_SETFL, 0);
+}
+
+// FUSE names callers as the mounting process sees them. That has our memory, so it ends before the program runs.
+static bool mount_inside(struct fuse_devices *devices, struct fuse_mount_points *points, struct progress *progress)
+{
+    struct home_overlay *home = &devices->home;
+    const int home_device = devices->descriptors[devices->count];
+    int ends[2], status;
+    if (home->size && !prepare_home(home, home_device)) home->size = 0;
+    if (pipe(ends)) return false;
+    const pid_t inside = fork();
+    if (inside < 0) return false;
+    if (inside == 0) {
+        if (home->size) {
+            close(home_device);  // invariant 1
+            home_overlay_mount(home);
+        }
+        _exit(mount_devices(devices, points, progress) ? 0 : errno);
+    }
+    close(ends[1]);
+    if (home->size) answer_for_home(home, home_device, ends[0]);
+    if (waitpid(inside, &status, 0) < 0) return false;
+    if (access(HOME_OVERLAY_LOG, F_OK)) home->size = 0;
+    errno = WEXITSTATUS(status);
+    return status == 0;
+}
+
 static void mount_all(const char *namespaces, struct fuse_mount_points *points, uint64_t shared_bytes, int socket,
                       struct progress *progress)
 {
@@ -157,8 +234,11 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
 
     // Linux wants the device opened in the mount's user namespace, and the sandbox's /dev lacks it.
     struct fuse_devices devices = {.user = geteuid(), .group = getegid(), .count = points->count};
+    devices.home = points->home;
+    devices.home.user = devices.user;
+    devices.home.group = devices.group;
     progress->step = STEP_DEVICE;
-    for (uint32_t i = 0; i < points->count; i++) {
+    for (size_t i = 0; i < measure_descriptors(&devices) / sizeof(int); i++) {
         devices.descriptors[i] = open(DEVICE, O_RDWR);
         if (devices.descriptors[i] < 0) return;
     }
@@ -170,13 +250,7 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
     progress->step = STEP_MOUNT;
     if (mount("shm", "/dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, size)) return;
 
-    // FUSE names callers as the mounting process sees them. That has our memory, so it ends before the program runs.
-    const pid_t inside = fork();
-    if (inside == 0) _exit(mount_devices(&devices, points, progress) ? 0 : errno);
-    int status;
-    if (inside < 0 || waitpid(inside, &status, 0) < 0) return;
-    errno = WEXITSTATUS(status);
-    if (status) return;
+    if (!mount_inside(&devices, points, progress)) return;
     send_devices(socket, &devices);
     progress->step = STEP_DONE;
 }

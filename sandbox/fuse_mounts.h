@@ -5,7 +5,8 @@
 //
 // Invariants
 //   1. Only the sandbox keeps the descriptors. A process that waits for an answer survives SIGKILL while one is open.
-//   2. No symbolic link leads to a mount point, and none lies inside another. So mounting waits for no answer.
+//   2. No symbolic link leads to a mount point, and none lies inside another. So mounting waits for no answer of the
+//      program. The child itself answers for the home overlay (home_overlay.h), until it has mounted all.
 //   3. The child creates no user namespace, since Ubuntu's AppArmor would then take its capabilities.
 #ifndef SANDBOX_FUSE_MOUNTS_H
 #define SANDBOX_FUSE_MOUNTS_H
@@ -13,19 +14,25 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "sandbox/home_overlay.h"
 #include "sandbox/reach.h"
 
-enum { FUSE_MOUNTS_MAX = 32, FUSE_MOUNTS_FD = 5 };  // the program finds its descriptors in this socket
+enum { FUSE_MOUNTS_MAX = 96, FUSE_MOUNTS_FD = 5 };  // the program finds its descriptors in this socket
+
+// Marks a list's last lines, from 1.8 on: the home of the overlay, and then further folders of its lower layer.
+#define FUSE_MOUNTS_WATCHED "?"
 
 struct fuse_mount_points {
     char paths[FUSE_MOUNTS_MAX][SANDBOX_FOLDER_SIZE];
     uint32_t count;
+    struct home_overlay home;
 };
 
 struct fuse_devices {
     uint32_t user, group;  // the program's, as the user namespace of the mounts knows them
     uint32_t count;
-    int descriptors[FUSE_MOUNTS_MAX];  // in the order of the mount points
+    struct home_overlay home;
+    int descriptors[FUSE_MOUNTS_MAX + 1];  // in the order of the mount points, and then the home's, if it has a size
 };
 
 // ---- False: `why` continues a sentence that begins with this machine's name ----

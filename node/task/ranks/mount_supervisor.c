@@ -1,6 +1,7 @@
 // The supervisor: the first program in a sandbox with mounts (mounts.h).
 //
 //   supervisor --+-- client (folder/programs.h)
+//                +-- the server of the home's lower layer (sandbox/home_overlay.h)
 //                +-- reaper -- agent -- ranks
 //
 // Invariants
@@ -64,15 +65,24 @@ static int run_reaper(char **command)
     return exit_status_of(status);
 }
 
-static bool open_descriptors(struct folder_mount_options *options)
+// It returns only after a failure.
+static int serve_home(const struct fuse_devices *devices)
+{
+    (void)prctl(PR_SET_NAME, "mycel-home");
+    (void)signal(SIGXFSZ, SIG_IGN);
+    const int log = open(HOME_OVERLAY_LOG, O_WRONLY | O_CLOEXEC);
+    while (home_overlay_answer(&devices->home, devices->descriptors[devices->count], log)) continue;
+    return EXIT_FAILURE;
+}
+
+static bool open_descriptors(struct folder_mount_options *options, struct fuse_devices *devices)
 {
     static const struct sockaddr_un fences = {.sun_family = AF_UNIX, .sun_path = "/tmp/fences"};
-    struct fuse_devices devices;
-    if (!fuse_mounts_receive(&devices)) return false;
-    memcpy(options->devices, devices.descriptors, devices.count * sizeof *devices.descriptors);
-    options->device_count = devices.count;
-    options->user = devices.user;
-    options->group = devices.group;
+    if (!fuse_mounts_receive(devices)) return false;
+    memcpy(options->devices, devices->descriptors, devices->count * sizeof *devices->descriptors);
+    options->device_count = devices->count;
+    options->user = devices->user;
+    options->group = devices->group;
     options->in = open("/" MOUNT_PIPE_IN, O_RDONLY | O_CLOEXEC);
     options->out = open("/" MOUNT_PIPE_OUT, O_WRONLY | O_CLOEXEC);
     options->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
@@ -90,7 +100,8 @@ int mount_supervisor_main(char **words)
         return core_error_exit(CORE_ERR_USAGE);
     }
     struct folder_mount_options options = {.cache = "/task/" MOUNT_CACHE, .cache_bytes = strtoull(words[0], NULL, 10)};
-    if (!open_descriptors(&options)) {
+    struct fuse_devices devices;
+    if (!open_descriptors(&options, &devices)) {
         warn("can't take over the mounted folders");
         return EXIT_FAILURE;
     }
@@ -98,7 +109,9 @@ int mount_supervisor_main(char **words)
     unsetenv("LD_LIBRARY_PATH");      // it was only for this program
     mask_sigterm(SIG_BLOCK);
 
-    const pid_t client = fork();
+    const pid_t home = devices.home.size ? fork() : getpid();
+    if (home == 0) _exit(serve_home(&devices));
+    const pid_t client = home > 0 ? fork() : -1;
     if (client == 0) {
         (void)prctl(PR_SET_NAME, "mycel-folder");
         _exit(folder_mount_run(&options));

@@ -44,7 +44,7 @@ static void run_trial(struct worker_job *job, struct worker *thread)
     char folder[TASKS_PATH];
     home_file(&t->all->parts->rt->home, "tasks/try-mount", folder);
     if (folder_has_library())
-        sandbox_try_mount(folder, &job->cancelled, t->outcome);
+        t->has_had_overlay = sandbox_try_mount(folder, &job->cancelled, t->outcome);
     else
         snprintf(t->outcome, sizeof t->outcome, "has no libfuse3 (apt install fuse3, or dnf install fuse3-libs)");
 }
@@ -55,6 +55,7 @@ static void finish_trial(struct worker_job *job)
     if (!t->thread.started) return;  // the peer stops
     worker_stop(&t->thread);
     memcpy(t->obstacle, t->outcome, sizeof t->obstacle);
+    t->watches_homes = t->has_had_overlay;
     t->ended_ms = t->all->parts->rt->now_ms;
     answer_deferred(t);
 }

@@ -37,6 +37,8 @@ struct mount_trial {
     uint64_t began_ms, ended_ms;       // of the latest one; 0: there was none
     char outcome[SANDBOX_WHY_SIZE];    // the thread's
     char obstacle[SANDBOX_WHY_SIZE];   // the latest outcome; "": it has mounted
+    bool has_had_overlay;              // the thread's
+    bool watches_homes;                // the latest trial has had a home overlay
     struct deferred_survey *deferred;  // these wait for the outcome
     bool is_answering;                 // they are being answered
 };

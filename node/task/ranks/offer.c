@@ -95,6 +95,7 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || is_changing);
     json_t *offer = json_pack("{s:o, s:b}", "why", json_path(is_allowed ? "" : why), "may_return", may_return);
     json_object_set_new(offer, "no_mount", json_path(mount_trial_obstacle(all, member)));
+    json_object_set_new(offer, "watches_homes", json_boolean(all->mount_trial.watches_homes));
     if (!is_allowed) return offer;
     script_cards_explain(tasks, no_card);
     const bool has_unused_gpus = script_cards_lent(tasks) & ~ranks_cards_for(all, member);

@@ -193,14 +193,15 @@ def a_lender_refuses_bad_mount_points(world: World) -> None:
     anna, _ = mesh(world, 2, python)
     refused = {("/",): "sandbox's own", ("/tmp",): "sandbox's own", ("/a", "/usr/lib"): "sandbox's own",
                ("/a/b", "/a"): "overlaps", ("/a/../usr",): "isn't clean", ("/a", ""): "isn't clean",
-               tuple(f"/{n}" for n in range(33)): "more than 32", ("/tmp/calls/a",): "in the way",
+               tuple(f"/{n}" for n in range(97)): "too many mounts", ("/tmp/calls/a",): "in the way",
+               ("/a", "?/a/home"): "overlaps", ("/a", "?/usr"): "sandbox's own", ("/a", "?/b", "/c"): "follows",
                (world.folder,): "cover its --lend-python", (f"{python}/lib/new",): "read-only"}
     for points, reason in refused.items():
         with Place(anna, points) as place:
             place.agent.ends(reason)
             place.folder.ends()
-    with Place(anna, tuple(f"/{n}" for n in range(32))) as place:
-        equal(place.agent.value("open('/proc/mounts').read().count(' fuse ')"), 32, "the mounts")
+    with Place(anna, tuple(f"/{n}" for n in range(96))) as place:
+        equal(place.agent.value("open('/proc/mounts').read().count(' fuse ')"), 96, "the mounts")
 
 
 @case
