@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "node/folder_glob.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/conf.h"
 #include "tools/cli/verbs.h"
 #include "tools/job/supervisor.h"
 
@@ -28,6 +30,22 @@ static bool may_detach(const char *const *given, size_t count)
     for (size_t i = 0; i < count && strcmp(given[i], "--") != 0; i++)
         if (strlen(given[i]) >= strlen("--de") && strncmp(given[i], "--detach", strlen(given[i])) == 0) return true;
     return false;
+}
+
+// Hands Python the key `mount` of mycel.conf, a line for each folder (python/mycel/_ranks/_mounts.py).
+static bool export_usual_mounts(const struct call *call)
+{
+    static struct conf conf;
+    static char lines[CONF_TEXT_MAX + 1];  // The file had them with their newlines.
+    char error[ARGS_ERROR_SIZE];
+    size_t size = 0;
+    conf_open(&conf, &command_table);
+    if (conf_read(&conf, call->home, error)) fprintf(stderr, "mycel: warning: %s\n", error);
+    const struct conf_line *line;
+    for (size_t i = 0; (line = conf_of(&conf, &conf_mount, i)); i++)
+        size += (size_t)snprintf(lines + size, sizeof lines - size, "%s\n", line->value);
+    conf_close(&conf);
+    return setenv("MYCEL_JOB_MOUNTS", lines, 1) == 0;
 }
 
 // The package that came with this program goes before an installed one, so the environment needn't have any.
@@ -53,7 +71,8 @@ static int become_python(struct call *call, const char *verb, const char *const 
     if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
     if (call->out.json && may_detach(given, given_count)) words[count++] = "--json";
     for (size_t i = 0; i < given_count; i++) words[count++] = given[i];
-    if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) execvp(words[0], (char **)(uintptr_t)words);
+    if (export_usual_mounts(call) && setenv("MYCEL_PROGRAM", call->program, 1) == 0)
+        execvp(words[0], (char **)(uintptr_t)words);
     output_error(&call->out, core_error_name(CORE_ERR_NOT_FOUND),
                  "cannot start %s: %s; activate an environment with Python", words[0], strerror(errno));
     globfree(&package);

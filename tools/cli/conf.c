@@ -12,6 +12,10 @@
 
 static const char system_file[] = "/etc/mycel/mycel.conf";
 
+// The only key that isn't a flag of the peer. It gives away a person's files, so only that person may set it.
+const struct flag conf_mount = {
+    "mount", 0, FLAG_TEXT, "DIR[:ro]", "folder that all your jobs mount; only in the home's own file", true};
+
 // ---- keys ----
 
 static const struct flag *find_key(const struct conf *conf, const char *name)
@@ -49,6 +53,7 @@ void conf_open(struct conf *conf, const struct command_table *table)
     for (size_t i = 0; i < table->common_count; i++)
         if (strcmp(table->common[i].name, "quiet") == 0 || strcmp(table->common[i].name, "verbose") == 0)
             add_key(conf, &table->common[i]);
+    add_key(conf, &conf_mount);
 }
 
 void conf_close(struct conf *conf)
@@ -154,6 +159,8 @@ static enum core_err take_line(struct conf *conf, enum conf_from from, const cha
     }
     const struct flag *key = find_key(conf, name);
     if (!key) return unknown_key(conf, where, name, error);
+    if (key == &conf_mount && from != CONF_HOME)
+        return args_refuse(error, "%s'mount' is only valid in a person's own mycel.conf; remove the line", where);
     struct conf_line taken = {.key = key, .value = unquoted(trimmed(value)), .from = from, .line = number};
     return add_line(conf, taken, where, error);
 }
@@ -210,7 +217,7 @@ static enum core_err read_environment(struct conf *conf, char error[ARGS_ERROR_S
         char name[64], where[80];
         const char *value = getenv(conf_variable(name, conf->keys[i]));
         size_t size = value ? strlen(value) + 1 : 0;
-        if (size <= 1) continue;
+        if (size <= 1 || conf->keys[i] == &conf_mount) continue;
         if (size > CONF_TEXT_MAX - used) return args_refuse(error, "%s is too long; unset it", name);
         char *rest = memcpy(text + used, value, size), *part;
         used += size;

@@ -40,7 +40,9 @@ struct conf {
     char *text[CONF_FROM_COUNT];                      // text that `lines` points into; freed by conf_close
 };
 
-// The keys: flags of up, join and init, and the flags of all commands that control the amount of output.
+extern const struct flag conf_mount;  // folders that all of a person's jobs mount
+
+// The keys: flags of up, join and init, the flags of all commands that control the amount of output, and conf_mount.
 void conf_open(struct conf *conf, const struct command_table *table);
 void conf_close(struct conf *conf);
 

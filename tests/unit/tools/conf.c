@@ -181,6 +181,21 @@ static void example_holds_every_key(void **state)
     free(text);
 }
 
+static void only_the_homes_file_lists_mounts(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(parse(w, CONF_CLUSTER, "mount = ~/data\n"), CORE_ERR_USAGE);
+    assert_non_null(strstr(w->error, "own mycel.conf"));
+    assert_int_equal(parse(w, CONF_SYSTEM, "mount = ~/data\n"), CORE_ERR_USAGE);
+    setenv("MYCEL_MOUNT", "/data", 1);
+    assert_int_equal(conf_read(&w->conf, w->home, w->error), CORE_ERR_OK);
+    unsetenv("MYCEL_MOUNT");
+    assert_null(conf_of(&w->conf, &conf_mount, 0));
+    assert_int_equal(parse(w, CONF_HOME, "mount = ~/my runs\nmount = /data:ro\n"), CORE_ERR_OK);
+    assert_string_equal(value_of(w, "mount", 0), "~/my runs");
+    assert_string_equal(value_of(w, "mount", 1), "/data:ro");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -188,6 +203,7 @@ int main(void)
         cmocka_unit_test(refusals_name_line_and_remedy),
         cmocka_unit_test_setup_teardown(first_who_says_wins, make, drop),
         cmocka_unit_test_setup_teardown(files_that_are_no_such_file, make, drop),
+        cmocka_unit_test_setup_teardown(only_the_homes_file_lists_mounts, make, drop),
         cmocka_unit_test_setup_teardown(example_holds_every_key, make, drop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
