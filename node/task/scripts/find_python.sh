@@ -1,16 +1,30 @@
 #!/bin/sh
-# Starts a lender's agent for `mycel job run` with the first Python that works there: a mounted one, or the system's.
+# Starts a lender's agent for `mycel job run`: find_python.sh -S START ARGUMENT...
+#
+# The system's Python comes first if the agent has its bytecode, since it needs no fetching. The mounts follow from the
+# last one on: that is the job's environment, and earlier ones may hold any Python among the user's tools.
+works='import sys; sys.exit(sys.version_info < (3, 10))'
+fits='import importlib.util as u, os, sys
+has_bytecode = os.path.exists(u.cache_from_source(sys.argv[1]))
+sys.exit(not (has_bytecode and all(map(u.find_spec, ("asyncio", "json", "_ctypes", "zlib")))))'
+
 try() {
-    python=$1
-    shift
-    "$python" -S -c 'import sys; sys.exit(sys.version_info < (3, 10))' 2>/dev/null && exec "$python" "$@" 3<&-
+    python=$1 test=$2
+    shift 2
+    "$python" -S -c "$test" "$2" 2>/dev/null && exec "$python" "$@"
 }
 
+mounted=
 if [ -r /proc/self/mounts ]; then
-    while read -r source folder _ <&3; do
-        [ "$source" = mycel ] && try "$(printf %b "$folder")/bin/python3" "$@"
-    done 3</proc/self/mounts
+    while read -r source folder _; do
+        [ "$source" = mycel ] && mounted="$folder $mounted"
+    done </proc/self/mounts
 fi
-try python3 "$@"
+set -f
+try python3 "$fits" "$@"
+for folder in $mounted; do
+    try "$(printf %b "$folder")/bin/python3" "$works" "$@"
+done
+try python3 "$works" "$@"
 echo "it has no Python 3.10 or newer, and yours doesn't run there" >&2
 exit 1

@@ -35,7 +35,7 @@ _publications: collections.deque[list[float]] = collections.deque(maxlen=1024)  
 @contextlib.contextmanager
 def short_address(path: str) -> Iterator[str]:
     """An address for a socket's path, which may be too long for one."""
-    folder = os.open(os.path.dirname(path), os.O_PATH)
+    folder = os.open(os.path.dirname(path), os.O_RDONLY)  # Some of conda's Pythons lack O_PATH.
     try:
         if len(os.fsencode(path)) <= MAX_ADDRESS_BYTES:
             yield path
