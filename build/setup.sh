@@ -8,6 +8,8 @@ NVCC_12_VERSION=12.4.131 # for the cards before sm_75
 GPU_HEADERS="nvidia-cuda-runtime==13.2.86 nvidia-cuda-crt==13.5.37 nvidia-cuda-cccl==13.3.5.0.6 triton==3.9.0" # the last has HIP's
 LIBRARY_HEADERS="nvidia-cublas==13.4.3.11 nvidia-curand==10.4.2.66"
 RATTLER_VERSION=0.30.0
+UV_VERSION=0.12.21
+CONDA_VERSION=26.7.3
 BIOME_VERSION=2.4.10 # conda-forge's, as the next
 LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.0" # conda-forge's; the third has headers
 RUFF_VERSION=0.17.8
@@ -259,6 +261,11 @@ setup_conda() {
 # conda-forge's Python in .cache/conda-python, for tests/conda-python. It has the version of .venv, so the fetched packages fit.
 setup_conda_python() {
     setup_conda conda-python "python=$(.venv/bin/python -c 'import sys; print(*sys.version_info[:2], sep=".")')"
+}
+
+# uv and conda in .cache/managers, for the cases of jobs that call them.
+setup_python_managers() {
+    setup_conda managers "uv=$UV_VERSION" "conda=$CONDA_VERSION"
 }
 
 # The programs that build/style/tidy.py and lint.py call, and import-linter.

@@ -40,6 +40,7 @@ fetch_for_deep_cases() {
     setup_witness || echo "Go or litewitness cannot be fetched: the cases of witnesses will be left out" >&2
     setup_promtool || echo "promtool cannot be fetched: a case of the metrics will be left out" >&2
     setup_conda_python || echo "conda-forge's Python cannot be fetched: its cases will fail" >&2
+    setup_python_managers || echo "uv and conda cannot be fetched: their cases will fail" >&2
     fetch_suites || echo "others' tests of executors cannot be fetched, and will fail" >&2
     setup_ptxas || echo "ptxas cannot be fetched: a case of the kernels' examples will be left out" >&2
 }

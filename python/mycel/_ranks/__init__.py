@@ -13,6 +13,8 @@ The command plans the job
     _probe, _torch_version  a host's PyTorch and GPUs, and the supported versions
     _payload, _mounts       the files that other hosts get, and the folders that they mount
     _environment            the user's project, Python and variables, for `job run`
+    _tools, _tool_folder    the user's tools that come along, and the folder through which single files are mounted
+    _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
     _job                    the state that outlasts an attempt
 
 The command runs an attempt
@@ -29,12 +31,14 @@ The command reports
     _console, _log          the ranks' output, and the log of -v
     _recorder, _figures     the job's record, and its figures for `mycel top`
     _progress, _remedies    advice on slow jobs, and on failures
+    _unmounted, _caches     the paths that lenders miss or write outside of the mounts, and those that don't count
     _edits                  the warning of files that have changed since the submission
     _wording, _paths        counts, lists and paths in messages
 
 An agent
     _agent, _processes      its messages, and its child processes
     _mirror                 the sent files in a lender's sandbox
+    _missed, _strays        the paths that the job misses there, and the files that it writes outside of the mounts
     _exports                the variables that a launcher passes to its ranks
 
 Both ends of a line

@@ -1,9 +1,10 @@
 """A host's agent, which starts its ranks and stands between them and the command. It ends them when its line ends.
 
-    the command   probe, look, offer, piece, settle, try_environment    before the start, on a lender
+    the command   probe, look, offer, piece, settle, try_environment, interpreters    before the start, on a lender
                   verbose, start, halt, stop
                   start_command, close_output, launch_fence, launch_output    for `job run` (_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
+                  unmounted                            while the job runs (_unmounted.py)
                   last_fence, strays, fetch            at the end
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
@@ -24,7 +25,8 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _exports, _fences, _halt, _log, _probe, _processes, _rank, _transfer
+from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
+from mycel._ranks import _transfer
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -50,6 +52,7 @@ class Agent:
         self._address = f"{scratch}/agent"  # of the socket that ranks call
         self._inbox = _transfer.Inbox(os.getcwd())
         self._mirror: Mirror | None = None
+        self._strays: dict[str, _strays.Stray] = {}  # at the end
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
         self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
@@ -71,6 +74,8 @@ class Agent:
             "piece": self._inbox.add_piece,
             "settle": self._on_settle,
             "try_environment": self._on_try_environment,
+            "interpreters": self._on_interpreters,
+            "unmounted": self._on_unmounted,
             "start_command": self._on_start_command,
             "close_output": self._on_close_output,
             "launch_output": self._on_launch_output,
@@ -123,6 +128,8 @@ class Agent:
         self._inbox.clear()
         os.chdir(mirror.root + around.working_folder)
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.pop("PYTHONPATH", "")]
+        if around.runs_once:  # This agent may run in any of the mounted Pythons.
+            self._python = shutil.which("python3") or self._python
         os.environ.update(mirror.variables())
         if not around.runs_once:
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
@@ -133,6 +140,9 @@ class Agent:
         """Adopts the starter's mounted Python, and reports whether it runs on this host."""
         self._python = needs["python"]
         return {"why": _probe.try_environment(**needs), "libc": platform.libc_ver()[1]}
+
+    def _on_interpreters(self, folders: list[str]) -> dict[str, str]:
+        return {folder: _pythons.describe_interpreter(folder) for folder in folders}
 
     # ---- the command of `job run` ----
 
@@ -396,15 +406,22 @@ class Agent:
         kind = _fences.END if has_failed else _fences.SUCCESS
         await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
+    async def _on_unmounted(self, offset: int) -> dict[str, object]:
+        """Reports the missed paths from that offset in their log on, and a stray of each folder."""
+        assert self._mirror
+        strays = await asyncio.to_thread(self._mirror.strays.find, has_ended=False)
+        return _missed.read(offset) | {"rows": _strays.sample(strays)}
+
     def _on_strays(self) -> dict[str, _transfer.Entries]:
         """Lists the files that ranks have written outside of the shared folders."""
         assert self._mirror
-        return {"rows": self._mirror.find_strays()}
+        self._strays = self._mirror.strays.find(has_ended=True)
+        return {"rows": {name: stray.entry for name, stray in self._strays.items()}}
 
     async def _on_fetch(self, rows: _transfer.Rows) -> None:
         """Sends the stray files that the command has chosen."""
-        assert self._mirror
-        await _transfer.send(self._line, self._mirror.root, _transfer.read_entries(rows))
+        for name, entry in _transfer.read_entries(rows).items():
+            await _transfer.send(self._line, self._strays[name].root, {name: entry})
 
     async def run(self) -> str:
         """Serves the command and the ranks until the line ends, and then kills its children. Returns the cause."""

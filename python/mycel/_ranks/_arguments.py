@@ -10,7 +10,7 @@ from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
 from mycel._scheduler._calls import UNITS
 from mycel._ranks import _environment, _names
-from mycel._ranks._mounts import Mounts
+from mycel._ranks._mounts import Mounts, list_usual
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
 from mycel._workers._world import is_within
@@ -234,10 +234,10 @@ def _apply_mounts(options: Options) -> None:
 
     Below a mount, --send only prefetches, and --output only makes its folder.
     """
-    mounts = options.mounts = Mounts(options.mount)
+    mounts = options.mounts = Mounts(options.mount + list_usual(options.mount))
+    mounts.check_count()
     if options.runs_once:
         _environment.add_mounts(mounts, options.script)
-    mounts.check_count()
     for path in options.outputs:
         if mounts.holds(path) and not mounts.is_writable(path):
             raise UsageError(f"--output names {path}, which is mounted read-only")

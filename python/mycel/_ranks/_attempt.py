@@ -424,7 +424,13 @@ class Attempt:
         self._record_start()
         self._begin_ranks()
         self._start_processes()
-        await asyncio.gather(self._watch(), self._spread_output(), self._grow())
+        watches = [node.watch_unmounted(self._own_start) for node in lenders]
+        await asyncio.gather(self._watch(), self._spread_output(), self._grow(), *watches)
+
+    @property
+    def _own_start(self) -> float | None:
+        """The start of this machine's ranks, if it has any."""
+        return self._started if any(node.host.is_local for node in self._nodes) else None
 
     def _record_start(self) -> None:
         hosts = [{"peer": node.host.name, "id": node.host.id, "busy": len(node.ranks)} for node in self._nodes]
@@ -521,7 +527,6 @@ class Attempt:
         sys.stdout.flush()
         if outcome.text:
             say(outcome.text)
-        has_own_ranks = any(node.host.is_local for node in self._nodes)
         for node in self._nodes:
             if node.host.is_local or node.host.id in outcome.lost:
                 continue
@@ -530,10 +535,12 @@ class Attempt:
                     await node.line.ask("last_fence")
                 if self._output:
                     await self._output.publish(node.number, pushes=False)
-                await node.fetch_strays(name_kept_folder(self.id), self._started if has_own_ranks else None)
+                await node.fetch_strays(name_kept_folder(self.id), self._own_start)
             except (LineEnded, OSError) as error:
                 say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1
+        if self._job.unmounted:
+            self._job.unmounted.tell_lost()
 
     def _judge_files(self, outcome: Outcome) -> None:
         """Forbids the status 0 if a file isn't at its path, or if any attempt has continued the wrong version."""

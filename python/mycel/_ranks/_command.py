@@ -17,6 +17,7 @@ from mycel._ranks._job import Job
 from mycel._ranks._log import log
 from mycel._ranks._output import Output
 from mycel._ranks._run_once import CommandAttempt
+from mycel._ranks._unmounted import Unmounted
 from mycel._ranks._waiting import Waiting
 from mycel._ranks._wording import MAX_NAMED, counted
 from mycel._scripts import _launch_modules
@@ -114,6 +115,8 @@ class Command:
         if payload.mounts:
             for line in payload.mounts.describe():
                 say(line)
+        for line in payload.tools.describe() if payload.tools else ():
+            say(line)
         if sizes or not (payload.mounts or self._options.runs_once):
             say("sent to these hosts alone: " + ", ".join(f"{name} ({amount(size)})" for name, size in sizes.items()))
         has_copies = self._options.outputs or not payload.mounts.holds(".")
@@ -150,8 +153,15 @@ class Command:
                 job.payload = _payload.CommandPayload(self._options)
             else:
                 job.payload = _payload.Payload(self._options)
-            if not self._waiting.history.has_told_payload:
-                self._tell_payload(job.payload)
+            job.unmounted = Unmounted(job.payload)
+        shortage = _plan.fit_tools(plan, job.payload, self._options)
+        if not self._waiting.history.has_told_payload:
+            self._waiting.history.has_told_payload = True
+            self._tell_payload(job.payload)
+            for line in _plan.describe_surroundings(plan, job.payload, self._options):
+                say(line)
+        if shortage:
+            say(shortage)
         bare = [host for host in plan.hosts if host.needs_packages]
         if bare:
             size = sum(_launch_modules.sizes_of(job.payload.packages).values())
@@ -250,6 +260,8 @@ class Command:
                 self._lost.clear()
                 self._job.restarts += 1
                 say(f"restart {self._job.restarts} of {self._options.max_restarts}")
+            elif self._job.payload and self._job.payload.tools and self._job.payload.tools.give_way(outcome.text):
+                continue
             self._lost += outcome.lost
 
     def run(self) -> int:

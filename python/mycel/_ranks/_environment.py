@@ -20,17 +20,27 @@ import urllib.parse
 from collections.abc import Iterator
 
 from mycel._ranks import _probe
-from mycel._ranks._mounts import Mounts, is_system
+from mycel._ranks._mounts import Mounts, holds_home, is_system
 from mycel._scripts import _launch_hub, _launch_secrets
-from mycel._workers._world import is_within
 
 # These describe the starter's machine or login. A host has its own.
 MACHINE_VARIABLE = re.compile(
     r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL(?!_PACK$)|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
     r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME|PROXY|proxy)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL"
     r"|DISPLAY|XAUTHORITY|HOSTNAME|TMPDIR|TMP|TEMP|PWD|OLDPWD|SHLVL|MAIL|LS_COLORS|_")
+# A login, its desktop or mycel itself sets these, so the plan doesn't name them.
+LOGIN_VARIABLE = re.compile(
+    r"SSH_(AUTH_SOCK|AGENT_\w+|CLIENT|CONNECTION|TTY|ASKPASS\w*)|TMUX(_PANE|_TMPDIR|_PLUGIN_MANAGER_PATH)?"
+    r"|XDG_(\w+_(HOME|DIRS?)|SESSION_\w+|CURRENT_DESKTOP|MENU_PREFIX|SEAT\w*|VTNR|ACTIVATION_TOKEN)"
+    r"|DBUS_(SESSION|STARTER)_\w+|WAYLAND_DISPLAY|GNOME_(TERMINAL|SHELL|DESKTOP|SETUP|KEYRING)_\w+"
+    r"|KDE_(FULL_SESSION|SESSION_\w+|APPLICATIONS_AS_SCOPE)|SYSTEMD_EXEC_PID|SUDO_(USER|UID|GID|COMMAND|HOME|TTY)"
+    r"|WSL_(DISTRO_NAME|INTEROP)|MYCEL_(PROGRAM|JOB_\w+|HOME|CONF|LIBRARY)|BASH_FUNC_(_?module\w*|ml|which|scl)%%"
+    r"|XAUTHORITY|HOSTNAME|PWD|OLDPWD|SHLVL|LS_COLORS|_")
+# A login sets these to a path or a display. Any other value is a script's setting.
+LOGIN_VALUES = {"TMPDIR": "/", "TMP": "/", "TEMP": "/", "MAIL": "/", "DISPLAY": ":"}
 # These belong to the activated environment, so a host with its own doesn't get them.
 ENVIRONMENT_VARIABLE = re.compile(r"PATH|LD_.*|VIRTUAL_ENV.*|_?CONDA_.*|PYTHONHOME|CUDA_(HOME|PATH)|ROCM_(HOME|PATH)")
+ACTIVATION_VARIABLE = re.compile(r"PATH|VIRTUAL_ENV.*|_CONDA_.*|CONDA_(PREFIX.*|DEFAULT_ENV|SHLVL|.*EXE|PROMPT_.*)")
 SECRET_VARIABLE = re.compile(r"(.*_)?(KEY|APIKEY|PASS|PASSWD|PASSPHRASE|CREDENTIALS?|AUTH|PAT)|.*(PASSWORD|SECRET).*")
 SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
 # A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
@@ -52,29 +62,29 @@ def has_input() -> bool:
     return not os.isatty(0) and int.from_bytes(unread, sys.byteorder) != 0
 
 
-def _may_mount_unasked(folder: str) -> bool:
+def may_mount_unasked(folder: str) -> bool:
     real = os.path.realpath(folder)
-    holds_home = is_within(os.path.realpath(os.path.expanduser("~")), real)
-    return os.path.isdir(real) and not is_system(real) and not holds_home
+    return os.path.isdir(real) and not is_system(real) and not holds_home(real)
 
 
 def find_project() -> str:
     """The Git repository's root, or else the working folder, as a relative path. Empty: neither may be mounted."""
     here = pathlib.Path.cwd()
     for folder in (here, *here.parents):
-        if (folder / ".git").exists() and _may_mount_unasked(str(folder)):
+        if (folder / ".git").exists() and may_mount_unasked(str(folder)):
             return os.path.relpath(folder)
-    return "." if _may_mount_unasked(".") else ""
+    return "." if may_mount_unasked(".") else ""
 
 
 # ---- folders ----
 
-def _find_editable_packages() -> Iterator[str]:
-    """Yields the source folders of the packages that `pip install -e` has installed."""
-    for package in importlib.metadata.distributions():
-        origin = json.loads(package.read_text("direct_url.json") or "{}")
-        if origin.get("dir_info", {}).get("editable"):
-            yield urllib.parse.unquote(urllib.parse.urlparse(origin["url"]).path)
+def find_editable_packages(sites: list[str]) -> Iterator[str]:
+    """Yields the source folders of the packages that `pip install -e` has installed into these folders."""
+    for package in importlib.metadata.distributions(path=sites):
+        with contextlib.suppress(OSError, ValueError):
+            origin = json.loads(package.read_text("direct_url.json") or "{}")
+            if origin.get("dir_info", {}).get("editable"):
+                yield urllib.parse.unquote(urllib.parse.urlparse(origin["url"]).path)
 
 
 def _find_installations(program: str) -> Iterator[str]:
@@ -113,17 +123,14 @@ def add_mounts(mounts: Mounts, command: str) -> None:
     environment = [sys.prefix, sys.base_prefix, *_find_installations(sys.executable)]
     if site.USER_SITE in sys.path:
         environment += [site.getusersitepackages(), f"{site.getuserbase()}/bin"]
-    for folder in filter(_may_mount_unasked, environment):
+    for folder in filter(may_mount_unasked, environment):
         mounts.add_environment(folder)
-    further = [*sys.path, *_find_editable_packages()]
+    further = [*sys.path, *find_editable_packages(sys.path)]
     for path in filter(os.path.exists, [program, *_find_kernel_tools(program)]):
         further += [*_find_installations(path), *_find_libraries(path)]
-    own_python = os.path.join(find_project() or ".", ".venv/bin/python")  # for `uv run`
-    if os.path.exists(own_python):
-        further += _find_installations(os.path.abspath(own_python))
     # Without the answers to `accelerate config`, its launcher would train with other settings, and end well.
     further.append(os.path.join(_launch_hub.variables()["HF_HOME"], "accelerate"))
-    for folder in filter(_may_mount_unasked, further):
+    for folder in filter(may_mount_unasked, further):
         mounts.add_needed(folder)
 
 
@@ -162,6 +169,22 @@ def _is_secret(name: str) -> bool:
 
 def list_secret_variables() -> list[str]:
     return sorted(name for name in os.environ if _is_secret(name) and not MACHINE_VARIABLE.fullmatch(name))
+
+
+def list_machine_variables() -> list[str]:
+    """Returns those that stay on this machine although the user may have set them for the command."""
+    names = []
+    for name, value in sorted(os.environ.items()):
+        is_usual = LOGIN_VARIABLE.fullmatch(name) or (name in LOGIN_VALUES and LOGIN_VALUES[name] in value)
+        if MACHINE_VARIABLE.fullmatch(name) and not is_usual:
+            names.append(name)
+    return names
+
+
+def list_environment_variables() -> list[str]:
+    """Returns those that a host with its own environment doesn't get, beyond what every activation sets."""
+    return sorted(name for name in os.environ
+                  if ENVIRONMENT_VARIABLE.fullmatch(name) and not ACTIVATION_VARIABLE.fullmatch(name))
 
 
 def collect_variables(with_environment: bool) -> dict[str, str]:

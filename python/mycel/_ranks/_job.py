@@ -8,6 +8,7 @@ from mycel._ranks._arguments import Options
 from mycel._ranks._figures import Figures
 from mycel._ranks._growth import Growth
 from mycel._ranks._payload import Payload
+from mycel._ranks._unmounted import Unmounted
 from mycel._scripts._launch import say
 
 
@@ -26,6 +27,7 @@ class Job:
     has_wrong_append: bool = False  # An attempt has continued one of those.
     logs: str = ""  # the folder of the ranks' log files
     payload: Payload | None = None  # None until a plan has another host
+    unmounted: Unmounted | None = None  # with the payload
     figures: Figures = dataclasses.field(default_factory=Figures)
     # Attempts record here what they have found out about members, so that the next plan avoids it.
     unfit: dict[str, str] = dataclasses.field(default_factory=dict)  # why a member can't take part, by its id

@@ -9,12 +9,11 @@ import hashlib
 import json
 import os
 import pathlib
-import shutil
 import stat
-from collections.abc import Iterator
 
-from mycel._ranks import _transfer
+from mycel._ranks import _missed, _transfer
 from mycel._ranks._replica import Replica
+from mycel._ranks._strays import Strays
 from mycel._ranks._transfer import FILE, Entries, Entry
 from mycel._scripts import _launch_libraries, _launch_member, _launch_paths
 from mycel._workers._world import is_within
@@ -37,7 +36,11 @@ class Surroundings:
     variables: dict[str, str]
     stand_ins: dict[str, str]  # for tokens
     unsent_variables: list[str]
+    real_home: str
+    caches: list[str]  # of _caches.py
     runs_once: bool = False
+    tool_folders: list[str] = dataclasses.field(default_factory=list)  # for a PATH that isn't the starter's
+    uv_shim: str = ""  # of _uv.py
 
 
 def _is_unchanged(path: str, entry: Entry | None) -> bool:
@@ -52,27 +55,6 @@ def _is_reusable(path: str, entry: Entry) -> bool:
     return _is_unchanged(path, entry) and os.lstat(path).st_mode == stat.S_IFREG | entry.mode
 
 
-def _list_root_files(temporary_folder: str) -> Iterator[str]:
-    """Yields the files on the sandbox's writable root and in its /tmp, except those in `temporary_folder`.
-
-    These two take all paths outside of the mounts and the mirror.
-    """
-    if _launch_paths.PRIVATE_ROOT not in os.environ or not os.path.exists("/proc/self/mounts"):
-        return
-    skipped = {"/var/cache"}  # It has no results, and fontconfig fills it for each plot.
-    for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines():
-        point = row.split()[1].decode("unicode_escape").encode("latin-1")  # Linux writes a space as \040.
-        skipped.add(os.fsdecode(point))
-    skipped.discard("/tmp")
-    skipped.add(temporary_folder)
-    for folder, folders, leaves in os.walk("/"):
-        folders[:] = [name for name in folders if os.path.join(folder, name) not in skipped]
-        for leaf in leaves:
-            path = os.path.join(folder, leaf)
-            if not os.path.islink(path) and os.path.isfile(path):
-                yield path
-
-
 def _resolve_argument(word: str) -> str:
     """Returns the real path of an argument such as /PATH or --flag=/PATH."""
     if not word.startswith("/"):
@@ -83,18 +65,18 @@ def _resolve_argument(word: str) -> str:
 class Mirror:
     """A lender's copy of the `entries` that the command offers. Call `reuse_kept`, and then `settle`.
 
-    `scratch` is the agent's folder within /tmp. A command of `job run` has its TMPDIR there, so its other files in /tmp
-    count as results: many READMEs say `--output_dir /tmp/model`.
+    `scratch` is the agent's folder within /tmp. The job has its TMPDIR there, so its other files in /tmp count as
+    results: many READMEs say `--output_dir /tmp/model`.
     """
+
+    strays: Strays  # from `settle` on
 
     def __init__(self, surroundings: Surroundings, entries: Entries, scratch: str) -> None:
         self.surroundings, self._entries = surroundings, entries
         self.root, self._kept = os.path.abspath("starter"), os.path.abspath("kept")
-        self._root_files: set[str] = set()  # before the ranks began
-        self._temporary_folder = "/tmp"  # Its files don't come back.
+        self._scratch = scratch
         self._temporary_variables = {"TMPDIR": os.environ.get("TMPDIR", "/tmp")}
-        if surroundings.runs_once:
-            self._temporary_folder = scratch
+        if surroundings.runs_once or _launch_paths.PRIVATE_ROOT in os.environ:
             self._temporary_variables = dict.fromkeys(("TMPDIR", "CUDA_CACHE_PATH"), f"{scratch}/job-tmp")
 
     def _kept_path(self, name: str) -> str:
@@ -157,11 +139,19 @@ class Mirror:
             self._link_lent(folder)
         for path, real in sorted(around.mounts.items()):
             self._link_mount(path, real)
-        for folder in (around.working_folder, around.path_variables["HOME"]):
-            os.makedirs(self.root + folder, exist_ok=True)
+        for folder in (around.working_folder, around.real_home, around.path_variables["HOME"]):
+            if not os.path.islink(self.root + folder):
+                os.makedirs(self.root + folder, exist_ok=True)
         os.makedirs(self._temporary_variables["TMPDIR"], exist_ok=True)
-        _launch_paths.link_into_root(self.root)
-        self._root_files = set(_list_root_files(self._temporary_folder))
+        if around.uv_shim:
+            shim = pathlib.Path(self._scratch, "bin/uv")
+            shim.parent.mkdir()
+            shim.write_bytes(os.fsencode(around.uv_shim))
+            shim.chmod(0o755)
+        overlays = [around.real_home] if _missed.is_logged() else []
+        _launch_paths.link_into_root(self.root, overlays)
+        caches = [cache for cache in around.caches if not is_within(around.working_folder, cache)]
+        self.strays = Strays(self.root, ["/tmp", *overlays], [self._scratch, _missed.LOG, *around.outputs, *caches])
 
     def make_replicas(self) -> dict[str, Replica]:
         """Returns a replica for each folder of --output.
@@ -188,44 +178,21 @@ class Mirror:
     def variables(self) -> dict[str, str]:
         """Returns the variables for this host's processes. Those from the starter win."""
         around = self.surroundings
-        paths = {name: self.locate(path) for name, path in around.path_variables.items()}
+        paths = dict(around.path_variables)
+        if not _missed.is_logged():  # The overlay must see the lookups.
+            paths = {name: self.locate(path) for name, path in paths.items()}
         own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
                "PWD": self.locate(around.working_folder), **self._temporary_variables}
+        if around.tool_folders:  # behind the lent environment, and before the system
+            lent, *system = os.get_exec_path()
+            own["PATH"] = os.pathsep.join([lent, *around.tool_folders, *system])
         if around.mounts:  # All hosts would write the same files, each after a round trip.
             own["PYTHONDONTWRITEBYTECODE"] = "1"
         without_network = {}
         if not around.has_network:
             offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
             without_network = offline | around.stand_ins | {"WANDB_MODE": "offline"}
-        return without_network | paths | own | around.variables
-
-    def find_strays(self) -> Entries:
-        """The files that ranks have written outside of --output and of the libraries' caches."""
-        for path in set(_list_root_files(self._temporary_folder)) - self._root_files:
-            os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
-            shutil.move(path, self.root + path)
-        around = self.surroundings
-        caches = dict(around.path_variables)
-        home = self.root + caches.pop("HOME")
-        outputs = {self.root + path for path in around.outputs}
-        skipped = {self.root + path for path in [*around.outputs, *caches.values()]}
-
-        def is_searched(path: str) -> bool:
-            if path.endswith("__pycache__") or not os.access(path, os.X_OK):
-                return False
-            parent, _, leaf = path.rpartition("/")
-            is_cache = path in skipped or (parent == home and leaf.startswith("."))  # such as ~/.triton
-            holds_script = is_within(self.root + around.working_folder, path) and path not in outputs
-            return holds_script or not is_cache
-
-        found = {}
-        for folder, folders, leaves in os.walk(self.root):
-            folders[:] = [name for name in folders if is_searched(f"{folder}/{name}")]
-            for leaf in leaves:
-                if leaf.endswith(".lock"):
-                    continue
-                path = f"{folder}/{leaf}"
-                name, state = os.path.relpath(path, self.root), os.lstat(path)
-                if stat.S_ISREG(state.st_mode) and not _is_unchanged(path, self._entries.get(name)):
-                    found[name] = _transfer.file_entry(state)
-        return found
+        variables = without_network | paths | own | around.variables
+        if around.uv_shim:
+            variables["PATH"] = f"{self._scratch}/bin:{variables.get('PATH', os.environ['PATH'])}"
+        return variables

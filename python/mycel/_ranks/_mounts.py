@@ -7,15 +7,17 @@ from collections.abc import Iterator
 
 from mycel._base import _secret_files
 from mycel._base._errors import LimitReached, UsageError
+from mycel._ranks import _caches, _tool_folder
 from mycel._ranks._paths import shorten
 from mycel._scripts import _launch_hub, _launch_secrets
 from mycel._workers._world import is_within
 
-MAX_MOUNTS = 32  # as in folder/programs.h
+MAX_MOUNTS = 32  # without the user's environment and tools; a lender of 1.7 takes no more with them
+MAX_POINTS = 96  # with them, as in folder/programs.h
+USUAL_MOUNTS = "MYCEL_JOB_MOUNTS"  # the lines of the key `mount` in mycel.conf (tools/torchrun.c)
 # A sandbox has its own files there (sandbox/fuse_mounts.c).
 SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64")
 SYSTEM_PARENTS = ("/", "/tmp", "/opt")
-HUB_CACHES = ("HF_HUB_CACHE", "HF_DATASETS_CACHE", "HF_MODULES_CACHE")
 
 
 def is_system(path: str) -> bool:
@@ -39,6 +41,36 @@ def _check_folder(named: str, is_writable: bool) -> None:
         raise UsageError(f"{named} can't be mounted, since it holds {secret or 'secrets'}")
 
 
+def _parse_flag(flag: str) -> tuple[str, bool]:
+    """Returns the folder of DIR[:ro], and whether it is writable."""
+    return os.path.expanduser(flag.removesuffix(":ro").removesuffix(":rw")), not flag.endswith(":ro")
+
+
+def holds_home(folder: str) -> bool:
+    return is_within(os.path.realpath(os.path.expanduser("~")), os.path.realpath(folder))
+
+
+def list_usual(flags: list[str]) -> list[str]:
+    """Returns the mounts of the user's mycel.conf, except the folders that `flags` name. Raises UsageError."""
+    given = {os.path.realpath(_parse_flag(flag)[0]) for flag in flags}
+    usual = []
+    for line in os.environ.get(USUAL_MOUNTS, "").splitlines():
+        named, is_writable = _parse_flag(line)
+        try:
+            if not os.path.isabs(named):
+                raise UsageError("expected a path that begins with / or ~")
+            if holds_home(named):
+                raise UsageError("it holds your home, which only a job's own --mount shares")
+            if not os.path.isdir(named):
+                raise UsageError("it is no folder")
+            _check_folder(named, is_writable)
+        except UsageError as error:
+            raise UsageError(f"invalid 'mount = {line}' in mycel.conf: {error}") from None
+        if os.path.realpath(named) not in given:
+            usual.append(line)
+    return usual
+
+
 class Mounts:
     """A job's mounted folders; false if it has none.
 
@@ -49,15 +81,17 @@ class Mounts:
         self.folders: dict[str, bool] = {}  # whether each is writable, by its real path
         self.aliases: dict[str, str] = {}  # real paths, by the paths with links that the user knows them under
         for flag in flags:
-            named = os.path.expanduser(flag.removesuffix(":ro").removesuffix(":rw"))
-            is_writable = not flag.endswith(":ro")
+            named, is_writable = _parse_flag(flag)
             _check_folder(named, is_writable)
             self.add(named, is_writable)
         self._named = dict(self.folders)  # those that the plan lists: all but Hugging Face's caches
         self._has_hub = False
         self._environment: set[str] = set()  # those that a host with its own Python doesn't need
+        self.tools: list[str] = []  # those that only the user's tools need, the most needed first (_tools.py)
         if flags:
             self._add_hub_caches()
+        if self.is_writable(_tool_folder.name_parent()):  # Its hard links lead to files that no mount may hold.
+            self.folders[_tool_folder.name_parent()] = False
 
     def check_count(self) -> None:
         if len(self.points) > MAX_MOUNTS:
@@ -97,6 +131,30 @@ class Mounts:
                 self._environment.add(real)
             self.folders[real] = self._named[real] = False
 
+    def add_tool(self, path: str, is_first: bool = False) -> None:
+        """Like `add_needed`, for a folder that doesn't count as a mount, and that the job may have to do without."""
+        real = os.path.realpath(path)
+        self._add_aliases(path)
+        if not self.holds(path):
+            self.folders[real] = False
+            self.tools.insert(0 if is_first else len(self.tools), real)
+
+    def drop_tool(self, folder: str) -> None:
+        self.tools.remove(folder)
+        del self.folders[folder]
+
+    def fit_tools(self, most: int, most_bytes: int) -> list[str]:
+        """Drops the last tools while there are too many points, or their list is too long. Returns those."""
+        dropped = []
+        while self.tools and (len(self.points) > most or len(os.fsencode("\n".join(self.points))) > most_bytes):
+            dropped.append(self.tools[-1])
+            self.drop_tool(self.tools[-1])
+        return dropped
+
+    def list_writable(self) -> list[str]:
+        """Returns the writable folders that the user has named, with the project."""
+        return [folder for folder, is_writable in self._named.items() if is_writable]
+
     def _add_hub_caches(self) -> None:
         """Adds Hugging Face's caches, with their present models read-only.
 
@@ -104,7 +162,7 @@ class Mounts:
         """
         variables = _launch_hub.variables()
         is_used = os.path.isdir(variables["HF_HOME"]) or importlib.util.find_spec("huggingface_hub")
-        for name in HUB_CACHES:
+        for name in _caches.HUB_VARIABLES:
             cache = variables[name]
             if is_used:
                 with contextlib.suppress(OSError):
@@ -157,7 +215,14 @@ class Mounts:
             paths = [path for path in self._named if self._named[path] == is_writable]
             if paths:
                 rights.append(f"{verb} all in {', '.join(paths)}")
-        yield f"mounted: while they hold their places, these hosts can {', and '.join(rights)}, except secret files"
+        if rights:
+            yield f"mounted: while they hold their places, these hosts can {', and '.join(rights)}, except secret files"
+        if self.holds(os.path.expanduser("~")):
+            change = ""
+            if self.is_writable(os.path.expanduser("~")):
+                change = ", and change your shell's start files, such as .bashrc"
+            yield ("warning: your whole home is mounted. These hosts can read the credentials that mycel doesn't know, "
+                   f"such as .kube/config{change}. Mount only the folders that the job needs")
         if self._has_hub:
             cache = shorten(os.path.dirname(_launch_hub.variables()["HF_HUB_CACHE"]))
             yield (f"mounted: Hugging Face's cache {cache}, without tokens. Its present models are read-only, "

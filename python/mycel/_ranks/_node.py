@@ -1,31 +1,41 @@
 """One host of an attempt, as the command sees it: its agent, its files, and the variables of its ranks."""
 import asyncio
+import collections
 import contextlib
 import os
 import socket
 import subprocess
 import sys
 import tempfile
+import time
 from typing import Any
 
 from mycel._base._errors import Error
-from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer
+from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer, _unmounted
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._job import Job
-from mycel._ranks._line import Handlers, Line
+from mycel._ranks._line import Handlers, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._paths import name_member_folder, shorten
-from mycel._ranks._wording import MAX_NAMED, counted
+from mycel._ranks._wording import MAX_NAMED, counted, list_some
 from mycel._scripts._launch import amount, say
 from mycel._workers._world import is_within
 
 WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
 MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
 ANY_PYTHON = "-"
+WATCHED_MARK = "?"  # as in sandbox/fuse_mounts.h
+LOOK_SECONDS, MAX_LOOK_SECONDS = 2, 60  # between two searches for strays
+LOOK_SHARE = 0.05  # of the time, which these may take
 
 
 class Unfit(Exception):
     """A host can't take part. Its text continues a sentence that begins with the member's name."""
+
+
+def _is_written(path: str, since: float | None) -> bool:
+    """Tells whether this machine has written a path since that time, if any."""
+    return since is not None and os.path.exists(path) and os.stat(path).st_ctime >= since
 
 
 class Node:
@@ -43,6 +53,7 @@ class Node:
         self._inbox = _transfer.Inbox(".")
         if job.options.outputs:
             self._inbox.parent = _output.inbox_parent(job.options.outputs[0])
+        self._missed_offset = 0  # in the lender's log of missed paths
         self._cleanup = contextlib.ExitStack()
 
     async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers) -> None:
@@ -68,12 +79,19 @@ class Node:
         if self._options.verbose:
             self.line.tell("verbose")
 
+    def _list_watched(self) -> list[str]:
+        return self._job.payload.list_watched() if self._job.payload and self.host.watches_homes else []
+
     def _worker_words(self) -> list[str]:
         """Returns the words that tell a lender's peer which sandbox and which Python the agent needs."""
         reach = _survey.reach_of(self._options)
         if self._options.mounts:
             points = self._options.mounts.select_points(with_environment=not self.host.lent_cause)
-            words = [MOUNTED_WORKER_WORD, reach, "\n".join(points)]
+            lines = "\n".join(points)
+            for folder in self._list_watched():
+                if len(os.fsencode(reach + lines + folder)) < _survey.MAX_WORD_BYTES:
+                    lines += f"\n{WATCHED_MARK}{folder}"
+            words = [MOUNTED_WORKER_WORD, reach, lines]
         else:
             words = [WORKER_WORD, reach]
         if self._options.runs_once and not self.host.lent_cause:
@@ -157,7 +175,18 @@ class Node:
         await self.line.ask("settle", names=list(wanted))
         if self._options.runs_once and not self.host.lent_cause and _environment.is_activated():
             await self._try_environment()
+        await self._protect_environments()
         self.activity = ""
+
+    async def _protect_environments(self) -> None:
+        """Raises Unfit if the lender lacks the Python of an environment that it may write. The next attempt may not."""
+        tools = self._job.payload and self._job.payload.tools
+        if not tools or not tools.interpreters:
+            return
+        exposed = tools.protect(await self.line.ask("interpreters", folders=list(tools.interpreters)))
+        if exposed:
+            raise Unfit(f"lacks the Python of {list_some(list(map(shorten, exposed)))}. The job gets that environment "
+                        "read-only, since uv would delete it")
 
     async def _try_environment(self) -> None:
         """Raises Unfit if the user's mounted environment doesn't run on the lender."""
@@ -250,32 +279,73 @@ class Node:
                        cards=[(index, card.pci) for index, card in enumerate(self._cards)],
                        folders=self._common_folders(nodes), **launch)
 
+    # ---- a lender's paths outside of the mounts ----
+
+    async def _report_unmounted(self) -> _transfer.Entries:
+        """Names the paths that the lender has missed since the last call, and returns a sample of its strays."""
+        assert self._job.unmounted
+        report = await self.line.ask("unmounted", offset=self._missed_offset)
+        self._missed_offset = int(report["offset"])
+        self._job.unmounted.tell_missed(self.host.name, [str(path) for path in report["missed"]])
+        if not report["is_complete"] and self._list_watched():
+            self._job.unmounted.tell_unwatched(self.host.name)
+        return _transfer.read_entries(report["rows"])
+
+    async def watch_unmounted(self, since: float | None) -> None:
+        """Names missed paths and strays until it is cancelled. `since` is as for `fetch_strays`."""
+        assert self._job.unmounted
+        pause = float(LOOK_SECONDS)
+        while True:
+            await asyncio.sleep(pause)
+            began = time.monotonic()
+            try:
+                paths = [f"/{name}" for name in await self._report_unmounted()]
+            except LineEnded:
+                return
+            pause = max(LOOK_SECONDS, min((time.monotonic() - began) / LOOK_SHARE, MAX_LOOK_SECONDS))
+            self._job.unmounted.tell_written(self.host.name, [path for path in paths if not _is_written(path, since)])
+
+    def _choose_strays(self, listed: _transfer.Entries, since: float | None) -> _transfer.Entries:
+        """Returns the strays to fetch, and names the others."""
+        wanted = {}
+        left: dict[str, list[str]] = collections.defaultdict(list)  # by the reason
+        for name, entry in listed.items():
+            if entry.kind != _transfer.FILE:
+                left["links aren't kept"].append(name)
+            elif _is_written(f"/{name}", since):
+                left["this machine's ranks have written the same paths"].append(name)
+            elif _unmounted.is_login_file(f"/{name}"):
+                left["such files hold secrets"].append(name)
+            else:
+                wanted[name] = entry
+        for reason, names in left.items():
+            paths = list_some(sorted(shorten(f"/{name}") for name in names))
+            say(f"note: {self.host.name}'s {plain(paths)} won't come back, since {reason}")
+        return wanted
+
     async def fetch_strays(self, folder: str, since: float | None) -> None:
         """Keeps the files that its ranks wrote outside of --output, unless this machine's ranks wrote them, too.
 
         `since` is the start of this machine's ranks, or None if it has none.
         """
-        def is_written_here(name: str) -> bool:
-            return since is not None and os.path.exists(f"/{name}") and os.stat(f"/{name}").st_ctime >= since
-
-        listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
-        wanted = {}
-        for name, entry in listed.items():
-            if entry.kind == _transfer.FILE and not is_written_here(name):
-                wanted[name] = entry
+        assert self._job.unmounted
+        await self._report_unmounted()
+        wanted = self._choose_strays(_transfer.read_entries((await self.line.ask("strays"))["rows"]), since)
         await self.line.ask("fetch", rows=wanted)
         for name in sorted(wanted.keys() - self._inbox.paths.keys()):
             _output.warn_of_unreadable(f"/{name}", self.host.name)
             del wanted[name]
-        if not wanted:
-            return
         top = os.path.join(folder, name_member_folder(self.host.name))
         names = {name: shorten(f"/{name}") for name in wanted}
         for name, entry in wanted.items():
             self._inbox.place(name, entry, os.path.join(top, names[name].lstrip("/")))
+        self._job.unmounted.settle(self.host.name)
+        if not wanted:
+            return
         shown = ", ".join(sorted(names.values())[:MAX_NAMED])
         if len(names) > MAX_NAMED:
             shown += ", ..."
         shared = "the mounted folders" if self._options.mounts else "--output"
         say(f"only ranks on {self.host.name} wrote {plain(shown)}, outside of {shared}. "
-            f"{top} has {counted(len(names), 'file')}")
+            f"{top} has {counted(len(names), 'file')}. To get such files at their paths, "
+            + self._job.unmounted.advise(f"/{name}" for name in wanted))

@@ -16,10 +16,12 @@ from py_compile import PycInvalidationMode
 from mycel._base import _version
 from mycel._base._library import library
 from mycel._mesh import Mesh
-from mycel._ranks import _environment, _transfer
+from mycel._ranks import _caches, _environment, _transfer
 from mycel._ranks._arguments import Options
+from mycel._ranks._mounts import is_system
 from mycel._ranks._output import is_secret, warn_of_unreadable
 from mycel._ranks._paths import KEPT_PREFIX
+from mycel._ranks._tools import Tools
 from mycel._scheduler import _tasks
 from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
 from mycel._shipping import _imports, _packages
@@ -38,6 +40,9 @@ TORCH_SETTINGS = frozenset({
     "TORCH_LOGS", "TORCH_CPP_LOG_LEVEL", "TORCH_SHOW_CPP_STACKTRACES", "TORCH_DISABLE_ADDR2LINE",
 })
 ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
+# A lender reports only the first missing name of a path, so it has these folders of the home from the start.
+WATCHED_FOLDERS = (".cache", ".config", ".local/share", ".conda", ".mamba")
+MAX_WATCHED_LENGTH = 255  # A lender refuses paths of 1024 bytes.
 
 
 def _is_shared(variable: str) -> bool:
@@ -99,6 +104,8 @@ class Payload:
 
     `groups` has the files, by the labels under which the plan lists them.
     """
+
+    tools: Tools | None = None  # only for `job run`
 
     def __init__(self, options: Options) -> None:
         self._options, self.mounts = options, options.mounts
@@ -191,9 +198,9 @@ class Payload:
     def lacks(self, path: str) -> bool:
         """Whether this machine has the path, and the other hosts don't."""
         whole = _launch._absolute(path)
-        is_system = any(is_within(str(whole), top) for top in ("/usr", "/bin", "/dev", "/proc", "/sys", sys.prefix))
-        is_system |= whole == pathlib.Path("/tmp")
-        return os.path.exists(whole) and not is_system and self._travels(whole) and whole not in self._present
+        is_everywhere = any(is_within(str(whole), top) for top in ("/usr", "/bin", "/dev", "/proc", "/sys", sys.prefix))
+        is_everywhere |= whole == pathlib.Path("/tmp")
+        return os.path.exists(whole) and not is_everywhere and self._travels(whole) and whole not in self._present
 
     def entries(self) -> _transfer.Entries:
         """Returns the present state of the files and folders to send, by their paths from the root."""
@@ -206,6 +213,37 @@ class Payload:
                 entries[name] = _transfer.file_entry(path.stat())
         return entries
 
+    def list_watched(self) -> list[str]:
+        """Returns the home and those of its folders in which a lender reports missed names, beside the mounts' parents.
+
+        It is empty if no lender can or need do so. The folders don't depend on what this machine has.
+        """
+        home = os.path.realpath(os.path.expanduser("~"))
+        is_common = any(is_within(home, os.path.realpath(folder)) for folder in self.common_folders)
+        is_copied = any(is_within(home, str(path)) for path in itertools.chain(*self.groups.values()))
+        if not self.mounts or is_common or is_copied or is_system(home) or not home.isprintable():
+            return []
+        if home != os.path.expanduser("~") and (self.groups or self._options.outputs):
+            return []  # The mirror has these below the home's other path.
+        folders = [f"{home}/{name}" for name in WATCHED_FOLDERS] + self._list_partial_folders()
+        # A lender links each of these as a whole, so it mustn't have them already.
+        linked = [*self._list_sent(), *self.common_folders]
+        if not is_within(home, os.getcwd()):
+            linked.append(os.getcwd())
+        watched = [home]
+        for folder in dict.fromkeys(folders):
+            is_linked = any(is_within(folder, path) for path in linked)
+            if is_within(folder, home) and folder.isprintable() and len(folder) < MAX_WATCHED_LENGTH and not is_linked:
+                watched.append(folder)
+        return list(dict.fromkeys(watched))
+
+    def _list_sent(self) -> list[str]:
+        return [os.path.abspath(os.path.expanduser(path)) for path in self._options.send]
+
+    def _list_partial_folders(self) -> list[str]:
+        """Returns the folders of which the other hosts get single entries."""
+        return [os.path.dirname(path) for path in [*self._options.outputs, *self.mounts.aliases]]
+
     def surroundings(self, with_environment: bool) -> dict[str, object]:
         """Returns fields of `Surroundings` in _mirror.py, for a host that does or doesn't mount the environment."""
         shared = {name: value for name, value in os.environ.items() if _is_shared(name)}
@@ -214,7 +252,18 @@ class Payload:
                 "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
                 "unsent_variables": _launch_variables.list_unsent(),
-                "mounts": self.mounts.aliases | {point: point for point in points}}
+                "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
+                "caches": _caches.list_folders(_launch_hub.variables())}
+
+    def _list_links(self, points: list[str]) -> dict[str, str]:
+        """Returns the links of a host's mirror, each with its target."""
+        links: dict[str, str] = self.mounts.aliases | {point: point for point in points}
+        home = os.path.expanduser("~")
+        real = os.path.realpath(home)
+        if home == real or not self.list_watched():
+            return links
+        moved = {real + path.removeprefix(home): target for path, target in links.items() if is_within(path, home)}
+        return {path: target for path, target in moved.items() if path != target} | links | {home: real}
 
     @functools.cached_property
     def packages(self) -> _launch_modules.Packages:
@@ -245,11 +294,23 @@ class CommandPayload(Payload):
         withheld = [name for name in _environment.list_secret_variables() if name not in passed]
         if withheld:
             self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret")
+        withheld = [name for name in _environment.list_machine_variables() if name not in passed]
+        if withheld:
+            self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}, since such names describe a "
+                                 "machine; --env NAME passes one")
+        self.tools = Tools(options)
+
+    def _list_partial_folders(self) -> list[str]:
+        return [*map(os.path.dirname, self._list_sent()), *super()._list_partial_folders()]
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
+        assert self.tools
         variables = _environment.collect_variables(with_environment) | dict(self._options.reach.env)
-        return super().surroundings(with_environment) | {"variables": variables, "unsent_variables": [],
-                                                         "runs_once": True}
+        if self.tools.uv.skips_sync:
+            variables["UV_NO_SYNC"] = "1"
+        own = {"variables": variables, "unsent_variables": [], "runs_once": True,
+               "tool_folders": self.tools.path_folders, "uv_shim": self.tools.uv.shim}
+        return super().surroundings(with_environment) | own
 
 
 def _library_path() -> pathlib.Path:

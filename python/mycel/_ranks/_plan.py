@@ -2,17 +2,21 @@
 import collections
 import dataclasses
 import heapq
+import os
 import sys
 from collections.abc import Iterator
 
 from mycel._base._errors import LimitReached
 from mycel._ranks import _environment, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
-from mycel._ranks._survey import Host, judge_torch
+from mycel._ranks._mounts import MAX_MOUNTS, MAX_POINTS
+from mycel._ranks._payload import Payload
+from mycel._ranks._survey import LEVEL_1_8, MAX_WORD_BYTES, Host, judge_torch, reach_of
 from mycel._ranks._wording import MAX_NAMED, counted, list_some
 from mycel._scripts._launch import amount
 
 MAX_CANDIDATES = 96  # as in sched/gang.h
+WATCHED_BYTES = 500  # of a worker's words, which the tools leave for the watched folders
 
 
 class Alert(str):
@@ -176,6 +180,25 @@ def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> 
     return Plan(candidates[:MAX_CANDIDATES], [host for host in hosts if host.why], least, most, has_cards)
 
 
+def fit_tools(plan: Plan, payload: Payload, options: Options) -> str:
+    """Drops the user's tools that not all lenders have room for. Returns a warning, or an empty text."""
+    lenders = [host for host in plan.hosts if not host.is_local]
+    unable = [host for host in lenders if not host.can_mount]
+    old = [host for host in lenders if host.level < LEVEL_1_8]
+    most, cause = MAX_POINTS, "a job has no room for further folders"
+    if unable:
+        most, cause = 0, f"{names_of(unable)} can't mount"
+    elif old:
+        most, cause = MAX_MOUNTS, f"mycel 1.7 on {names_of(old)} mounts only {MAX_MOUNTS} folders"
+    room = MAX_WORD_BYTES - len(os.fsencode(reach_of(options) + os.path.expanduser("~"))) - WATCHED_BYTES
+    dropped = payload.mounts.fit_tools(most, room)
+    if len(payload.mounts.points) > most:
+        raise LimitReached(f"the job needs {len(payload.mounts.points)} mounts with its environment, but {cause}")
+    if not dropped or not payload.tools:
+        return ""
+    return f"warning: other hosts don't get {list_some(list(map(payload.tools.name, dropped)))}, since {cause}"
+
+
 # ---- the plan's text ----
 
 def _count_alike(names: list[str]) -> list[str]:
@@ -267,6 +290,29 @@ def describe_command(plan: Plan, options: Options) -> Iterator[str]:
         by_environment[_describe_environment(host)].append(host)
     for environment, alike in by_environment.items():
         yield f"  {names_of(alike)}: {environment}"
+
+
+def describe_surroundings(plan: Plan, payload: Payload, options: Options) -> Iterator[str]:
+    """Yields the lines about what differs on the plan's lenders, beyond their files."""
+    lenders = [host for host in plan.hosts if not host.is_local]
+    lent = [host for host in lenders if host.lent_cause]
+    withheld = [name for name in _environment.list_environment_variables() if name not in dict(options.reach.env)]
+    if lent and withheld:
+        yield f"note: {name_each(lent)} doesn't get {', '.join(withheld)}, since it uses its lent environment"
+    if not options.reach.network and "WANDB_MODE" not in os.environ:
+        yield "note: without --network, other hosts run wandb and Hugging Face's libraries offline (WANDB_MODE=offline)"
+    if not (options.runs_once or payload.mounts) or payload.mounts.holds(os.path.expanduser("~")):
+        return
+    causes = collections.defaultdict(list)
+    for host in lenders:
+        if not payload.list_watched():
+            causes["the job mounts no folder" if not payload.mounts else "the home is copied or lent"].append(host)
+        elif host.level < LEVEL_1_8:
+            causes["that needs mycel 1.8"].append(host)
+        elif not host.watches_homes:
+            causes["that needs Linux 5.11, and a disk that can hold an overlay"].append(host)
+    for cause, hosts in causes.items():
+        yield f"note: paths in your home that the job misses on {names_of(hosts)} go unnoticed, since {cause}"
 
 
 def describe_others(plan: Plan) -> Iterator[str]:

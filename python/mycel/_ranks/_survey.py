@@ -23,7 +23,8 @@ from mycel._scripts._launch_member import LIBRARIES
 from mycel._shipping import _reach
 
 LEVEL = 30  # of members that run ranks (gossip/level.h)
-LEVEL_1_7 = 31
+LEVEL_1_7, LEVEL_1_8 = 31, 32
+MAX_WORD_BYTES = 7000  # of a worker's reach and mounts; all its words have 8192 (jobs/task/task.h)
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
 STARTING_SECONDS, RETRY_SECONDS = 30, 0.1
@@ -61,6 +62,9 @@ class Host:
     needs_packages: bool = False  # it gets the user's Python and packages through the store
     lends_python: bool = False
     lent_cause: str = ""  # the reason why `job run` takes that in place of the user's environment
+    level: int = 0
+    can_mount: bool = False
+    watches_homes: bool = False  # it reports the paths that a job misses in its home
     may_rest: bool = False  # it stops lending while its owner needs the machine
     bits_per_second: float = 0
     ranks: int = 0
@@ -137,6 +141,7 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
     if options.mounts and offer["no_mount"]:
         host.why = plain(offer["no_mount"])
         return
+    host.can_mount, host.watches_homes = offer.get("no_mount") == "", bool(offer.get("watches_homes"))
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
     if options.runs_once:
@@ -276,7 +281,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             continue
         if row["helper"] and not row["self"] and row["id"] not in trusted | named:  # another person's peer
             continue
-        host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"])
+        host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"], level=row["level"])
         host.shares_machine = row["same_host"] and not row["self"]
         if named and host.id not in named:
             if not host.is_local:

@@ -2,14 +2,15 @@
 import contextlib
 import os
 import pathlib
+from collections.abc import Sequence
 
 PRIVATE_ROOT = "MYCEL_PRIVATE_ROOT"  # Members set it from 1.6 on, unless they have no sandbox.
 OWN_MOUNTS = ("/tmp", "/dev/shm", "/")
 
 
-def _link(place: pathlib.Path, target: pathlib.Path) -> None:
+def _link(place: pathlib.Path, target: pathlib.Path, mounts: Sequence[str]) -> None:
     """No rename leaves its mount, so the link never lands in a lent folder."""
-    mount = next(one for one in OWN_MOUNTS if place.is_relative_to(one))
+    mount = next(one for one in mounts if place.is_relative_to(one))
     draft = pathlib.Path(mount, f".mycel-link-{os.getpid()}")
     with contextlib.suppress(OSError):
         draft.symlink_to(target)
@@ -19,16 +20,16 @@ def _link(place: pathlib.Path, target: pathlib.Path) -> None:
             draft.unlink(missing_ok=True)
 
 
-def _link_entries(folder: pathlib.Path, mirrored: pathlib.Path) -> None:
+def _link_entries(folder: pathlib.Path, mirrored: pathlib.Path, mounts: Sequence[str]) -> None:
     for target in list(mirrored.iterdir()):
         place = folder / target.name
         if not os.path.lexists(place):
-            _link(place, target)
+            _link(place, target, mounts)
         elif target.is_dir() and os.path.isdir(place) and not place.samefile(target):
-            _link_entries(place, target)
+            _link_entries(place, target, mounts)
 
 
-def link_into_root(mirror: str) -> None:
+def link_into_root(mirror: str, overlays: Sequence[str] = ()) -> None:
     """Gives all that the mirror has its path at the starter. The system's files and lent folders stay as they are."""
     if PRIVATE_ROOT in os.environ:
-        _link_entries(pathlib.Path("/"), pathlib.Path(mirror))
+        _link_entries(pathlib.Path("/"), pathlib.Path(mirror), [*overlays, *OWN_MOUNTS])

@@ -116,6 +116,11 @@ def jobs_cross_to_1_7_and_back(world: World) -> None:
         job.ends(0, f"rank 1 on {lender}", "rank 0 reads from rank 1", "rank 1 reads from rank 0", "rank 1 gathers 7 8")
         shutil.rmtree(world.path("project/out"))
     equal(table.read_text().split(), ["head", "ben", "anna"], "the table")
+    tool = write(world, f"{world.env['HOME']}/bin/tool", "#!/bin/sh\necho the tool runs")
+    tool.chmod(0o755)
+    hand_over(world, world.env["HOME"])
+    Job(world, ben, python, "--trust=anna", "--host=anna", "--", "sh", "-c", "tool", verb="job run",
+        PATH=f"{python}/bin:{tool.parent}:/usr/bin:/bin").ends(0, "the tool runs", "since that needs mycel 1.8")
     for peer in (anna, ben):
         equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")
 

@@ -1,0 +1,24 @@
+"""The caches that a job's hosts fill for themselves. Their files don't come back, and their absence isn't reported.
+
+A folder belongs here only if its program refills it, and no user keeps results there. docs/reference/jobs.md has the
+list.
+"""
+import os
+from collections.abc import Mapping
+
+HUB_VARIABLES = ("HF_HUB_CACHE", "HF_DATASETS_CACHE", "HF_MODULES_CACHE")
+IN_HOME = (".triton", ".nv", ".cupy", ".config/miopen", ".npm", ".conda/pkgs", ".conda/environments.txt",
+           ".mamba/pkgs")
+IN_CACHE_FOLDER = ("pip", "uv", "conda", "mamba", "ccache", "go-build", "fontconfig", "matplotlib", "mesa_shader_cache",
+                   "miopen", "comgr", "torch/kernels", "torch_extensions", "huggingface/xet", "mycel")
+BYTECODE = "__pycache__"
+
+
+def list_folders(variables: Mapping[str, str]) -> list[str]:
+    """Returns their absolute paths. `variables` are the starter's, from `variables` in _launch_hub.py."""
+    home = variables["HOME"]
+    folders = ["/var/cache", *(variables[name] for name in HUB_VARIABLES)]
+    folders += [f"{home}/{name}" for name in IN_HOME]
+    for cache in {variables["XDG_CACHE_HOME"], f"{home}/.cache"}:
+        folders += [f"{cache}/{name}" for name in IN_CACHE_FOLDER]
+    return folders + [os.path.realpath(folder) for folder in folders]

@@ -1,0 +1,96 @@
+"""Strays: the files that a job writes on a lender, outside of its mounts, of --output and of the caches."""
+import contextlib
+import os
+import pathlib
+import re
+import stat
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from mycel._ranks import _caches, _transfer
+from mycel._ranks._transfer import LINK, Entries, Entry
+from mycel._scripts import _launch_paths
+
+MAX_SAMPLED = 1000
+# Without mounts, a sandbox's /dev/shm is its /tmp. These are PyTorch's, NCCL's, OpenMP's and Python's shared memory.
+SHARED_MEMORY = re.compile(r"/tmp/(torch_\d+_\d+\w*|nccl-\w+|cuda\.shm\..*|__KMP_\w+|psm_\w+|sem\.[^/]*|pym-[^/]*)")
+
+
+class Stray(NamedTuple):
+    root: str  # The file is at its name below this folder.
+    entry: Entry
+
+
+def _list_mount_points() -> set[str]:
+    points = set()
+    for row in pathlib.Path("/proc/self/mounts").read_bytes().splitlines():
+        point = row.split()[1].decode("unicode_escape").encode("latin-1")  # Linux writes a space as \040.
+        points.add(os.fsdecode(point))
+    return points
+
+
+def _walk(top: str, skipped: set[str], unlocks: bool) -> Iterator[tuple[str, os.stat_result]]:
+    """Yields all but folders, while the job may be changing them. With `unlocks`, it also opens closed folders."""
+    folders = [top]
+    while folders:
+        paths = []
+        with contextlib.suppress(OSError), os.scandir(folders.pop()) as listed:
+            paths = [one.path for one in listed if one.name != _caches.BYTECODE and one.path not in skipped]
+        for path in paths:
+            try:
+                state = os.lstat(path)
+            except OSError:
+                continue
+            if not stat.S_ISDIR(state.st_mode):
+                yield path, state
+                continue
+            if unlocks and not os.access(path, os.R_OK | os.X_OK):
+                with contextlib.suppress(OSError):
+                    os.chmod(path, stat.S_IRWXU)
+            folders.append(path)
+
+
+def _identify(state: os.stat_result) -> tuple[int, int]:
+    return state.st_size, state.st_mtime_ns
+
+
+class Strays:
+    """A search for strays, which compares with the files at its creation. A stray's name is its path at the starter.
+
+    They lie in the `mirror`, on the sandbox's writable root, or in its `own_mounts`, such as /tmp. The folders in
+    `skipped` don't count in any of these.
+    """
+
+    def __init__(self, mirror: str, own_mounts: list[str], skipped: list[str]) -> None:
+        self._skipped = {mirror: {mirror + path for path in skipped}}  # by the roots to search
+        if _launch_paths.PRIVATE_ROOT in os.environ and os.path.exists("/proc/self/mounts"):
+            self._skipped["/"] = _list_mount_points().difference(own_mounts).union(skipped)
+        self._before: dict[str, tuple[int, int]] = {}
+        for root, skipped_there in self._skipped.items():
+            self._before |= {path: _identify(state) for path, state in _walk(root, skipped_there, unlocks=False)}
+
+    def find(self, has_ended: bool) -> dict[str, Stray]:
+        """Returns the new and changed files and links. Pipes, sockets and empty lock files hold nothing to keep."""
+        found = {}
+        for root, skipped in self._skipped.items():
+            for path, state in _walk(root, skipped, unlocks=has_ended):
+                if self._before.get(path) == _identify(state) or (path.endswith(".lock") and not state.st_size):
+                    continue
+                if SHARED_MEMORY.fullmatch(path):
+                    continue
+                name = path.removeprefix(root).lstrip("/")
+                if stat.S_ISREG(state.st_mode):
+                    found[name] = Stray(root, _transfer.file_entry(state))
+                elif stat.S_ISLNK(state.st_mode):
+                    found[name] = Stray(root, Entry(LINK))
+        return found
+
+
+def sample(strays: dict[str, Stray]) -> Entries:
+    """Returns the largest file of each folder, for the outermost folders."""
+    largest: dict[str, str] = {}
+    for name in sorted(strays, key=lambda name: strays[name].entry.size):
+        if strays[name].entry.kind != LINK:
+            largest[os.path.dirname(name)] = name
+    names = sorted(largest.values(), key=lambda name: name.count("/"))[:MAX_SAMPLED]
+    return {name: strays[name].entry for name in names}
