@@ -18,6 +18,7 @@ enum folder_fence {
     FENCE_SOME_RANKS = 'S',  // before any other exchange
     FENCE_LAUNCH = 'L',      // on all hosts, before and after a launch; it has their number of ranks in place of a rank
     FENCE_FAILURE = 'F',     // A rank has failed, so its host's closed drafts may be torn.
+    FENCE_STOP = 'T',        // The ranks are about to get a signal, which may cut the saves that are open.
     FENCE_END = 'E',         // All ranks of the host have ended, ..
     FENCE_SUCCESS = '0',     // .. or all with status 0, which makes the files of their killed children count, too.
 };

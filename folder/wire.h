@@ -89,6 +89,7 @@ enum folder_notice {
     NOTICE_STAGING,       // The path is a new staging folder.
     NOTICE_MOVED,         // The user has moved a mount to the second path.
     NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
+    NOTICE_DISPLACED,     // A host's save has replaced another program's bytes. The second path has those.
     NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
     NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0.
     NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.

@@ -123,8 +123,10 @@ static struct segment *open_segment(struct folder_cache *c, uint64_t number)
     return segment;
 }
 
+// After a crash, a record may lack its bytes, and later blocks take their place. Its hole would then damage those.
 static void read_index(struct folder_cache *c, struct segment *segment)
 {
+    uint64_t end = 0;  // of the last block
     const size_t batch = sizeof c->checked / RECORD_SIZE * RECORD_SIZE;
     for (uint64_t at = 0; at < segment->index_bytes; at += batch) {
         struct reader r = reader_over(c->checked, MIN(batch, segment->index_bytes - at));
@@ -137,8 +139,11 @@ static void read_index(struct folder_cache *c, struct segment *segment)
             block.offset = read_u64(&r);
             block.checksum = read_u64(&r);
             block.size = read_u32(&r);
-            const bool is_valid = block.size && block.size <= FOLDER_BLOCK && block.offset < segment->data_bytes;
-            if (is_valid) remember_block(c, &block);
+            const bool has_bytes =
+                block.offset < segment->data_bytes && block.size <= segment->data_bytes - block.offset;
+            if (!block.size || block.size > FOLDER_BLOCK || block.offset < end || !has_bytes) continue;
+            end = block.offset + block.size;
+            remember_block(c, &block);
         }
     }
 }

@@ -33,7 +33,7 @@ struct folder_node {
     char *link;
     uint64_t inode;          // for stat; it never changes
     uint64_t cache_version;  // of its blocks
-    int64_t unseen_ns;       // time of its latest change on the starter's disk that only moved a draft of this host
+    int64_t unseen_ns;       // time of a change on the starter's disk that programs know, or mustn't notice
     uint64_t lookups;        // that the kernel hasn't forgotten
     uint32_t references;     // from its parent, calls, requests, openings and queues
     uint8_t mount;

@@ -87,6 +87,7 @@ static void take_handle(struct folder_client *c, struct folder_node *node, const
     node->entry.ctime_ns = reply->mtime_ns;
     file->is_private = true;
     file->is_shown = file->is_synced = file->was_shown_for_lock = file->is_locked = file->is_suspect = false;
+    file->was_open_at_stop = false;
     file->end_signal = 0;
     folder_drafts_add(c, file);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "core/path.h"
@@ -248,9 +249,10 @@ static void take_folder_time(struct folder_client *c, struct folder_node *folder
     listing->disk_mtime_ns = m->mtime_ns;
     // Even a name that came and went can change the order of the others.
     if (is_new_time && m->type == FOLDER_UPDATE) listing->is_ordered = false;
-    if (is_new_time && has_moved_draft) folder->unseen_ns = m->mtime_ns;
+    if (is_new_time) folder->unseen_ns = m->mtime_ns;
     if (has_moved_draft || !(is_new_time || has_changed_name)) return;
     folder->entry.mtime_ns = m->mtime_ns;
+    folder->entry.ctime_ns = MAX(folder->entry.ctime_ns, m->mtime_ns);
     folder_node_revoke(c, folder, false);
 }
 

@@ -82,7 +82,7 @@ static bool may_be_torn(const struct folder_file *draft)
 
 void folder_publish(struct folder_client *c, struct folder_file *file)
 {
-    publish_with(c, file, may_be_torn(file) ? PUBLISH_INTERRUPTED : 0);
+    publish_with(c, file, may_be_torn(file) || file->was_open_at_stop ? PUBLISH_INTERRUPTED : 0);
 }
 
 bool folder_is_complete(const struct folder_file *draft)
@@ -154,6 +154,7 @@ static uint32_t judge_drafts(struct folder_client *c, enum folder_fence fence)
     uint32_t complete = 0;
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link)) {
         if (fence == FENCE_FAILURE && !c->is_alone && !draft->writers) draft->is_suspect = true;
+        if (fence == FENCE_STOP && draft->writers) draft->was_open_at_stop = true;
         complete += folder_is_complete(draft);
     }
     return complete;
@@ -189,7 +190,7 @@ int folder_call_fence(struct folder_client *c, struct folder_call *call)
 {
     const enum folder_fence fence = (enum folder_fence)call->mode;
     const uint32_t complete = judge_drafts(c, fence);
-    if (fence == FENCE_FAILURE) return 0;
+    if (fence == FENCE_FAILURE || fence == FENCE_STOP) return 0;
     if (fence == FENCE_ALL_RANKS && complete && !call->has_awaited) {
         c->awaits++;
         (void)folder_ask(c,

@@ -31,6 +31,7 @@ struct folder_file {
     uint32_t unanswered_writes;
     uint32_t writer;         // the process that has last opened or written it
     bool has_writer_closed;  // in good order; a child that has inherited the descriptor may then die as it likes
+    bool was_open_at_stop;   // An exception from the signal's handler may then have closed it.
     int end_signal;          // It has ended the last closer, ..
     bool is_suspect;         // .. or a rank has failed meanwhile. Either may have torn it.
     uint64_t since_ms;       // of its opening, or without writers its closing

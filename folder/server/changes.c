@@ -157,10 +157,8 @@ static void take_event(struct folder_server *s, const struct inotify_event *even
     const struct folder_host *author = find_author(s, path, mask);
     const bool has_moved_watches = author && mask & IN_MOVED_TO;
     if (mask & ENDS_FILE && !has_moved_watches) folder_watches_drop(s, path);
-    if (!author && mask & IN_MODIFY) {
-        folder_access_drop_result(s, path);
-        if (s->options.own_ranks) folder_drafts_overtake(s, path);
-    }
+    if (mask & IN_MODIFY && !author) folder_access_drop_result(s, path);
+    if (mask & IN_MODIFY) folder_drafts_note_write(s, path, author);
     s->serial++;
     if (mask & ENDS_FILE) folder_links_update_others(s, folder_change_find(&at), mask);
     record_change(s, &at, author, mask);

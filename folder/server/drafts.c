@@ -2,7 +2,7 @@
 // needs no room on the lender, and outlasts the lender's loss. Only fsync tells a log from a slow checkpoint.
 //
 //   OPEN --> staged --FSYNC, SHOW--> placed: it has its path, and the old file is a *former* in the staging folder
-//              ^                       |     (with O_EXCL it begins here, since programs use that flag as a lock)
+//              ^                       |     (it begins here with O_EXCL, and on one host if its path is free)
 //              +-----------------------+     RENAME while it is unsynced; a lower rank's version comes
 //
 //   In either state it ends by (publishing.c)
@@ -39,17 +39,21 @@ int folder_draft_begin(struct folder_server *s, struct folder_request *r, const 
     if (found->mode && m->flags & OPEN_EXCLUSIVE) return EEXIST;
     if (found->mode && !S_ISREG(found->mode)) return ESTALE;
     if (found->mode && faccessat(r->spot.folder, r->spot.name, W_OK, 0) && errno != ENOENT) return errno;
-    if (m->flags & OPEN_EXCLUSIVE) {
+    // Programs use O_EXCL as a lock. On one host, a new file harms nothing, and other jobs must find it as at home.
+    if (m->flags & OPEN_EXCLUSIVE || (s->options.is_alone && !found->mode)) {
         *fd = folder_open_regular(&r->spot, O_RDWR | O_CREAT | O_EXCL, m->mode & ACCESSPERMS);
-        if (*fd < 0) return errno;
+        if (*fd < 0 && (errno != EEXIST || m->flags & OPEN_EXCLUSIVE)) return errno;
+        draft->is_placed = *fd >= 0;
+    }
+    if (draft->is_placed) {
         r->events = IN_CREATE;
-        draft->is_placed = true;
     } else {
         const int error = folder_stage_create(s, &r->spot, m->mode & ACCESSPERMS, &draft->own, fd);
         if (error) return error;
     }
+    folder_truncation_note(s, &r->spot, found, &draft->truncated);
     if (found->mode) inherit_rights(&r->spot, *fd);
-    draft->is_private = draft->is_wanted = true;
+    draft->is_private = draft->is_wanted = draft->has_unsynced_bytes = true;
     draft->id = folder_id_of(*fd, "", 0);
     draft->epoch = m->epoch;
     draft->known = m->flags & OPEN_INFORMED ? s->serial : r->host->known;
@@ -59,9 +63,11 @@ int folder_draft_begin(struct folder_server *s, struct folder_request *r, const 
 
 // ---- to its path, while it is unfinished ----
 
-static int place_unfinished(struct folder_server *s, struct folder_handle *h, const struct folder_target *t)
+static int place_unfinished(struct folder_server *s, struct folder_handle *h, struct folder_target *t)
 {
     if (h->draft.is_placed || folder_target_beats(t, h)) return 0;
+    const int error = folder_target_take_appends(s, h, t);
+    if (error) return error;
     if (folder_target_is_lock_file(t, h) && !t->rival) return folder_draft_join(s, h, t, true);
     return folder_draft_place(s, h, NULL, t, true);
 }
@@ -84,7 +90,9 @@ int folder_draft_sync(struct folder_server *s, struct folder_request *r)
     struct folder_draft *draft = &r->handle->draft;
     check(draft->is_wanted && !draft->error);
     draft->is_synced = true;
+    draft->has_unsynced_bytes = false;
     if (draft->is_placed) return 0;
+    folder_changes_take(s);  // fsync takes time.
     const int error = folder_spot_open(s, r->path, &r->spot);
     if (error) return error == ESTALE ? 0 : error;
     return inspect_and_place(s, r);
@@ -126,24 +134,35 @@ void folder_draft_show_if_due(struct folder_server *s, struct folder_request *r)
 
 // The starter's ranks write straight to the disk, so one that saves the same path writes into a placed draft's inode.
 // That version is the lowest rank's, and the draft's further bytes mustn't mix with it.
-void folder_drafts_overtake(struct folder_server *s, const char *path)
+static void overtake(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at)
+{
+    struct folder_draft *draft = &h->draft;
+    int fd = -1;
+    draft->is_placed = false;
+    draft->is_overtaken = true;
+    const int error = folder_stage_create(s, at, S_IRUSR | S_IWUSR, &draft->own, &fd);
+    if (error) {
+        draft->error = error;
+        return;
+    }
+    close(h->fd);
+    h->fd = fd;
+    draft->id = folder_id_of(fd, "", 0);
+}
+
+void folder_drafts_note_write(struct folder_server *s, const char *path, const struct folder_host *author)
 {
     for (struct folder_handle *h = LIST_FIRST(&s->drafts); h; h = LIST_NEXT(h, draft_link)) {
-        struct folder_draft *draft = &h->draft;
         struct folder_spot at = {.folder = -1};
-        int fd = -1;
-        if (!draft->is_placed || strcmp(h->path, path) != 0 || folder_spot_open(s, path, &at)) continue;
-        if (folder_id_of(at.folder, at.name, AT_SYMLINK_NOFOLLOW) == draft->id) {
-            draft->is_placed = false;
-            draft->is_overtaken = true;
-            const int error = folder_stage_create(s, &at, S_IRUSR | S_IWUSR, &draft->own, &fd);
-            if (error) draft->error = error;
+        const bool is_concerned = h->draft.is_placed && h->host != author && strcmp(h->path, path) == 0;
+        if (!is_concerned || folder_spot_open(s, path, &at)) continue;
+        if (folder_id_of(at.folder, at.name, AT_SYMLINK_NOFOLLOW) == h->draft.id) {
+            if (!author && s->options.own_ranks)
+                overtake(s, h, &at);
+            else
+                h->draft.is_shared = true;
         }
         close(at.folder);
-        if (fd < 0) continue;
-        close(h->fd);
-        h->fd = fd;
-        draft->id = folder_id_of(fd, "", 0);
     }
 }
 
@@ -169,6 +188,18 @@ int folder_draft_remove(struct folder_server *s, struct folder_request *r)
     return was_taken_away ? ENOENT : 0;
 }
 
+// A rank of the starter may save the target during the sync, and must then count as a rival.
+int folder_draft_sync_renamed(struct folder_server *s, struct folder_handle *h, const char *target)
+{
+    char located[JOINED_SIZE];
+    if (!h->draft.has_unsynced_bytes || h->draft.error) return 0;
+    if (!folder_id_of(AT_FDCWD, folder_locate(s, target, located), AT_SYMLINK_NOFOLLOW)) return 0;
+    if (fsync(h->fd)) return errno;
+    h->draft.has_unsynced_bytes = false;
+    folder_changes_take(s);
+    return 0;
+}
+
 // The old file stays a former until the draft is finished.
 static int take_old_file_along(struct folder_server *s, struct folder_request *r, const struct folder_target *from)
 {
@@ -177,7 +208,7 @@ static int take_old_file_along(struct folder_server *s, struct folder_request *r
     r->events |= IN_DELETE | IN_MOVE;
     if (!S_ISREG(from->found.mode) || !from->found.size) return unlinkat(r->spot.folder, r->spot.name, 0) ? errno : 0;
     const int error = folder_stage_move(s, &r->spot, &old);
-    if (!error) folder_former_add(&r->handle->draft, &old, r->path);
+    if (!error) (void)folder_former_add(&r->handle->draft, &old, r->path);
     return error;
 }
 

@@ -9,6 +9,8 @@
 
 #include "folder/server/state.h"
 
+enum { LEASE_TRIES = 1000, LEASE_RETRY_US = 1000 };  // Another job's server holds a lease for a moment (sharing.c).
+
 static void close_lock(struct folder_lock *lock)
 {
     LIST_REMOVE(lock, link);
@@ -34,7 +36,13 @@ void folder_handle_close(struct folder_server *s, struct folder_handle *h)
 int folder_open_regular(const struct folder_spot *at, int flags, mode_t mode)
 {
     struct stat st;
-    const int fd = openat(at->folder, at->name, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, mode);
+    int fd = -1;
+    for (int tries = 0; fd < 0 && tries < LEASE_TRIES; tries++) {
+        fd = openat(at->folder, at->name, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, mode);
+        if (fd >= 0 || errno != EWOULDBLOCK) break;
+        (void)usleep(LEASE_RETRY_US);
+        errno = EWOULDBLOCK;
+    }
     if (fd < 0 || (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))) return fd;
     close(fd);
     errno = ESTALE;
@@ -65,6 +73,17 @@ static bool is_shared_memory(const struct folder_request *r)
     return r->message->flags == (OPEN_WRITE | OPEN_CREATE) && ending && strcmp(ending, "-shm") == 0;
 }
 
+// uv marks its cache by an empty file .git, which it opens for writing. That is harmless while it gets no byte.
+static bool is_git_marker(struct folder_server *s, const struct folder_request *r)
+{
+    struct folder_entry found;
+    const uint32_t wanted = r->message->flags;
+    if (strcmp(r->spot.name, ".git") != 0 || wanted & ~(uint32_t)(OPEN_WRITE | OPEN_CREATE) || r->handle) return false;
+    if (r->spot.watch->access != RULE_WRITE || folder_access_rule(s, r->path)) return false;
+    if (folder_entry_stat(r->spot.folder, r->spot.name, &found)) return false;
+    return found.mode ? S_ISREG(found.mode) && !found.size && !(found.flags & ENTRY_DENIED) : wanted & OPEN_CREATE;
+}
+
 static struct folder_handle *add_handle(struct folder_request *r)
 {
     struct folder_handle *h = folder_allocate(sizeof *h);
@@ -73,6 +92,21 @@ static struct folder_handle *add_handle(struct folder_request *r)
     LIST_INSERT_HEAD(&r->host->handles, h, link);
     folder_tree_add(&r->host->handles_by_number, h, folder_compare_numbers);
     return h;
+}
+
+// The handle stands for /dev/null, so it can neither write nor read what the user puts there later.
+static int open_git_marker(struct folder_request *r)
+{
+    const int marker = folder_open_regular(&r->spot, O_RDONLY | O_CREAT, r->message->mode & DEFFILEMODE);
+    if (marker < 0) return errno;
+    close(marker);
+    r->events = IN_CREATE;
+    const int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return errno;
+    struct folder_handle *h = add_handle(r);
+    h->fd = fd;
+    h->path = folder_copy_text(r->path);
+    return 0;
 }
 
 // A handle that is open already keeps its locks.
@@ -84,6 +118,7 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     int fd = -1;
     if (!r->message->handle || (h && h->draft.is_private)) return EINVAL;
+    if (is_git_marker(s, r)) return open_git_marker(r);
     int error = folder_access_check(s, &r->spot, wanted ? RULE_WRITE : RULE_READ, &found);
     if (error) return error;
     error = wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(r, &found, wanted, &fd);
@@ -178,6 +213,7 @@ int folder_serve_write(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
     if (h->draft.is_private) h->draft.error = error;
+    h->draft.has_unsynced_bytes = true;
     if (folder_handle_is_visible(h)) r->events = IN_MODIFY;
     if (error) return error;
     if (h->extends_restored) folder_server_tell(s, r->host, NOTICE_APPENDED, r->path, NULL, 0);

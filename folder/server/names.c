@@ -29,6 +29,7 @@ static int set_by_handle(struct folder_request *r)
     if (!h->is_writable) return EBADF;
     if (h->draft.is_overtaken && h->draft.error) return h->draft.error;  // Its descriptor is still the winner's file.
     if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
+    if (r->message->flags & SET_SIZE) h->draft.has_unsynced_bytes = true;
     const int error = set_attributes(h->fd, true, r->message);
     return error ? error : folder_reply_size_and_time(r, h->fd);
 }
@@ -145,7 +146,10 @@ static int rename_published(struct folder_server *s, struct folder_request *r, c
 int folder_serve_rename(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot to = {.folder = -1};
-    int error = check_removal(s, &r->spot);
+    const bool takes_path = r->handle && r->handle->draft.is_wanted && r->handle->draft.is_synced;
+    int error = takes_path ? folder_draft_sync_renamed(s, r->handle, r->message->target) : 0;
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
+    if (!error) error = check_removal(s, &r->spot);
     if (!error) error = folder_spot_open(s, r->message->target, &to);
     if (!error) error = check_removal(s, &to);
     if (!error) error = r->handle ? folder_draft_rename(s, r, &to) : rename_published(s, r, &to);

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/param.h>
 #include <sys/sendfile.h>
@@ -46,7 +45,12 @@ int folder_target_inspect(struct folder_server *s, struct folder_handle *h, cons
     *out = (struct folder_target){.at = at};
     const int error = folder_access_check(s, at, RULE_WRITE, &out->found);
     if (error) return error;
-    if (out->found.id != h->draft.id) out->rival = find_rival(s, h, at);
+    if (out->found.id != h->draft.id) {
+        const struct folder_change *change = folder_change_find(at);
+        const bool is_outsiders = change && change->host == STARTER && !s->options.own_ranks;
+        out->rival = find_rival(s, h, at);
+        out->has_others_bytes = is_outsiders && change->serial > h->draft.truncated.serial && out->found.size;
+    }
     const bool is_deleted = fstat(h->fd, &st) == 0 && !st.st_nlink;
     if (is_deleted && out->rival) h->draft.is_placed = false;
     return 0;
@@ -80,18 +84,6 @@ bool folder_target_equals(struct folder_server *s, const struct folder_target *t
     return is_equal;
 }
 
-// flock has no test, so this holds the lock for a moment.
-bool folder_target_is_locked(const struct folder_target *t)
-{
-    struct flock range = {.l_type = F_WRLCK};
-    const int fd = folder_open_regular(t->at, O_RDONLY, 0);
-    if (fd < 0) return false;
-    const bool has_range_lock = fcntl(fd, F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
-    const bool has_lock = has_range_lock || (flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK);
-    close(fd);
-    return has_lock;
-}
-
 bool folder_target_can_be_joined(const struct folder_target *t, const struct folder_handle *h)
 {
     const bool is_writable = S_ISREG(t->found.mode) && t->found.mode & S_IWUSR;
@@ -103,17 +95,19 @@ bool folder_target_is_lock_file(const struct folder_target *t, const struct fold
 {
     const bool are_small = t->found.size <= LOCK_FILE_MAX && folder_size_of(h->fd) <= LOCK_FILE_MAX;
     if (!t->found.mode || !are_small || !folder_target_can_be_joined(t, h)) return false;
-    return !t->found.size || (!t->rival && folder_target_is_locked(t));
+    if (t->rival || t->has_others_bytes) return !t->found.size;
+    return !t->found.size || folder_target_is_locked(t);
 }
 
 // ---- replaced files ----
 
-void folder_former_add(struct folder_draft *draft, const struct folder_staged *file, const char *path)
+struct folder_former *folder_former_add(struct folder_draft *draft, const struct folder_staged *file, const char *path)
 {
     struct folder_former *former = folder_allocate(sizeof *former);
     former->file = *file;
     folder_replace_text(&former->path, path);
     SLIST_INSERT_HEAD(&draft->formers, former, link);
+    return former;
 }
 
 struct folder_former *folder_former_at_path(const struct folder_draft *draft)
@@ -193,7 +187,7 @@ static int restage(struct folder_server *s, struct folder_handle *h, const struc
                    : folder_stage_create_near(s, h->path, S_IRUSR | S_IWUSR, &copy, &fd);
     if (error) return error;
     error = copy_file(h->fd, fd);
-    if (!error && h->draft.is_synced && fsync(fd)) error = errno;
+    if (!error && (h->draft.is_synced || h->draft.was_renamed) && fsync(fd)) error = errno;
     if (error) {
         close(fd);
         folder_staged_delete(&copy);
@@ -224,7 +218,8 @@ static int rename_to_target(struct folder_server *s, struct folder_handle *h, co
     // Another job may be creating a lock file of that name.
     if (!t->found.mode && !h->draft.was_renamed)
         return folder_rename_exclusively(folder, name, t->at->folder, t->at->name);
-    if (t->found.mode && h->draft.was_renamed && fsync(h->fd)) return errno;
+    const bool must_sync = t->found.mode && h->draft.was_renamed && h->draft.has_unsynced_bytes;
+    if (must_sync && fsync(h->fd)) return errno;
     if (old) return replace_and_stage(s, folder, name, t->at, old);
     return renameat(folder, name, t->at->folder, t->at->name) ? errno : 0;
 }
@@ -238,7 +233,10 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
     struct folder_handle *holder = find_holder(s, t);
     const bool is_file = S_ISREG(t->found.mode);
     const bool has_loser = !holder && t->rival && is_file && !folder_target_equals(s, t, h->fd);
-    const bool has_former = spares_old && is_file && t->found.size;
+    // A rename replaces a file at home, too. A truncation would have left it to its other writers.
+    const bool may_be_others = is_file && !draft->was_renamed && !holder && !t->rival;
+    const bool is_others = may_be_others && (t->has_others_bytes || folder_target_has_writer(s, t));
+    const bool has_former = is_others || (spares_old && is_file && t->found.size);
     const bool stages_old = holder || has_loser || has_former;
 
     int error = draft->is_placed ? 0 : folder_draft_rescue(s, h, t->at);
@@ -260,7 +258,7 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
         check(t->rival->host > h->host->number);
         folder_staged_keep(s, &s->hosts[t->rival->host], NOTICE_CONFLICT, t->at->path, &old, 0);
     } else if (has_former) {
-        folder_former_add(draft, &old, NULL);
+        folder_former_add(draft, &old, NULL)->is_others = is_others;
     }
     return 0;
 }

@@ -22,12 +22,18 @@ void folder_draft_discard(struct folder_handle *h)
     LIST_REMOVE(h, draft_link);
 }
 
-// True: it had any.
-static bool keep_formers(struct folder_server *s, struct folder_handle *h)
+// Keeps those that hold other programs' bytes, and with `keeps_all` the rest, too. True: it has named the draft as
+// unfinished.
+static bool keep_formers(struct folder_server *s, struct folder_handle *h, bool keeps_all)
 {
-    for (struct folder_former *former = SLIST_FIRST(&h->draft.formers); former; former = SLIST_NEXT(former, link))
-        folder_staged_keep(s, h->host, NOTICE_UNFINISHED, former->path ? former->path : h->path, &former->file, 0);
-    return !SLIST_EMPTY(&h->draft.formers);
+    bool has_named = false;
+    for (struct folder_former *former = SLIST_FIRST(&h->draft.formers); former; former = SLIST_NEXT(former, link)) {
+        const enum folder_notice why = former->is_others ? NOTICE_DISPLACED : NOTICE_UNFINISHED;
+        if (!keeps_all && !former->is_others) continue;
+        folder_staged_keep(s, h->host, why, former->path ? former->path : h->path, &former->file, 0);
+        has_named |= !former->is_others;
+    }
+    return has_named;
 }
 
 // `at` is NULL if its folder has gone.
@@ -67,7 +73,7 @@ static void keep_without_folder(struct folder_server *s, struct folder_handle *h
 static bool must_leave_path(const struct folder_target *t, const struct folder_handle *h)
 {
     const struct folder_draft *draft = &h->draft;
-    if (!draft->is_placed || draft->is_synced || t->found.id != draft->id) return false;
+    if (!draft->is_placed || draft->is_synced || draft->is_shared || t->found.id != draft->id) return false;
     if (folder_former_at_path(draft)) return true;
     return !(draft->had_empty_file && !t->found.size) && !folder_target_is_locked(t);
 }
@@ -108,31 +114,30 @@ void folder_draft_abandon(struct folder_server *s, struct folder_handle *h)
     else
         abandon_at(s, h, &t);
     if (at.folder >= 0) close(at.folder);
-    (void)keep_formers(s, h);
+    (void)keep_formers(s, h, true);
     folder_draft_discard(h);
 }
 
 // ---- publishing ----
 
 // True if others may have the path's file open or locked, so that the draft's bytes must go into its inode.
-static bool must_keep_inode(const struct folder_request *r, const struct folder_target *t)
+static bool must_keep_inode(const struct folder_server *s, const struct folder_request *r,
+                            const struct folder_target *t)
 {
     const struct folder_handle *h = r->handle;
-    const struct folder_change *change = folder_change_find(t->at);
     const uint64_t size = folder_size_of(h->fd);
     if (folder_target_is_lock_file(t, h)) return true;
     const bool is_unfinished = r->message->flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED);
-    const bool has_loser = t->rival && t->found.size;
+    const bool has_loser = (t->rival && t->found.size) || t->has_others_bytes;
     if (is_unfinished || has_loser || !folder_target_can_be_joined(t, h)) return false;
-    const bool is_being_written = change && change->is_open && t->found.mode;
     const bool is_being_locked = r->message->flags & PUBLISH_OPEN && size <= LOCK_FILE_MAX;
-    return !size || is_being_locked || (is_being_written && size <= FOLDER_DATA_MAX);
+    return !size || is_being_locked || (size <= FOLDER_DATA_MAX && folder_target_has_writer(s, t));
 }
 
 static bool would_tear(const struct folder_request *r, const struct folder_target *t)
 {
     const struct folder_draft *draft = &r->handle->draft;
-    if (!(r->message->flags & PUBLISH_KILLED) || draft->is_synced) return false;
+    if (!(r->message->flags & PUBLISH_KILLED) || draft->is_synced || draft->is_shared) return false;
     return draft->is_placed ? folder_former_at_path(draft) != NULL : t->found.size > 0;
 }
 
@@ -141,7 +146,7 @@ static int publish(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     const uint32_t flags = r->message->flags;
     struct folder_target t;
-    const int error = folder_target_inspect(s, h, &r->spot, &t);
+    int error = folder_target_inspect(s, h, &r->spot, &t);
     if (error) return error;
     if (would_tear(r, &t)) {
         r->reply.flags = PUBLISH_LOST;
@@ -150,21 +155,27 @@ static int publish(struct folder_server *s, struct folder_request *r)
     }
     if (h->draft.is_placed) return 0;
     // An empty draft may be a lock file, and all hosts must lock one inode.
-    const bool shares_lock_file = t.rival && flags & PUBLISH_OPEN && !folder_size_of(h->fd);
+    const bool shares_lock_file = (t.rival || t.has_others_bytes) && flags & PUBLISH_OPEN && !folder_size_of(h->fd);
     if (shares_lock_file && folder_target_can_be_joined(&t, h)) return folder_draft_join(s, h, &t, false);
     if (folder_target_beats(&t, h)) {
         r->reply.flags = PUBLISH_LOST;
         keep_loser(s, h, &t);
         return 0;
     }
-    if (must_keep_inode(r, &t)) return folder_draft_join(s, h, &t, true);
-    return folder_draft_place(s, h, NULL, &t, flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED));
+    error = folder_target_take_appends(s, h, &t);
+    if (error) return error;
+    if (must_keep_inode(s, r, &t)) return folder_draft_join(s, h, &t, true);
+    const bool is_unfinished = flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED);
+    error = folder_draft_place(s, h, NULL, &t, is_unfinished);
+    // The user may write the file, but not replace it, as another user's in a sticky folder.
+    const bool is_forbidden = (error == EPERM || error == EACCES) && t.found.mode && !is_unfinished;
+    return is_forbidden && folder_target_can_be_joined(&t, h) ? folder_draft_join(s, h, &t, true) : error;
 }
 
-static void name_unfinished(struct folder_server *s, struct folder_request *r)
+static void keep_and_name(struct folder_server *s, struct folder_request *r)
 {
     struct folder_handle *h = r->handle;
-    if (!(r->message->flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED)) || keep_formers(s, h)) return;
+    if (keep_formers(s, h, r->message->flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED))) return;
     const bool may_be_torn = r->message->flags & PUBLISH_KILLED && h->draft.is_placed && folder_size_of(h->fd);
     if (may_be_torn) folder_server_tell(s, h->host, NOTICE_UNFINISHED, h->path, NULL, 0);
 }
@@ -174,7 +185,9 @@ int folder_serve_publish(struct folder_server *s, struct folder_request *r)
 {
     struct folder_handle *h = r->handle;
     if (!h->draft.is_wanted) return EINVAL;
-    int error = h->draft.error ? h->draft.error : folder_spot_open(s, r->path, &r->spot);
+    int error = h->draft.error;
+    if (!error && h->draft.was_renamed && !h->draft.is_placed) error = folder_draft_sync_renamed(s, h, r->path);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = EEXIST;
     for (int tries = 0; error == EEXIST && tries < PLACING_TRIES; tries++) error = publish(s, r);
     const bool has_lost_folder = error == ESTALE || error == ENOENT;
@@ -185,7 +198,7 @@ int folder_serve_publish(struct folder_server *s, struct folder_request *r)
     if (has_lost_folder) {
         folder_draft_abandon(s, h);
     } else {
-        name_unfinished(s, r);
+        keep_and_name(s, r);
         folder_draft_discard(h);
     }
     h->draft.is_private = error || r->reply.flags & PUBLISH_LOST;

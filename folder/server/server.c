@@ -153,7 +153,7 @@ static const struct {
     [FOLDER_SET] = {folder_serve_set, 0},
     [FOLDER_MAKE] = {folder_serve_make, NEEDS_SPOT | GIVES_ENTRY},
     [FOLDER_REMOVE] = {folder_serve_remove, REPLIES_FIRST},
-    [FOLDER_RENAME] = {folder_serve_rename, NEEDS_SPOT | REPLIES_FIRST},
+    [FOLDER_RENAME] = {folder_serve_rename, REPLIES_FIRST},
     [FOLDER_SHOW] = {folder_serve_show, NEEDS_HANDLE | NEEDS_SPOT},
     [FOLDER_PUBLISH] = {folder_serve_publish, NEEDS_HANDLE | GIVES_ENTRY},
     [FOLDER_LOCK] = {folder_serve_lock, NEEDS_HANDLE},

@@ -342,8 +342,9 @@ void folder_staged_keep(struct folder_server *s, const struct folder_host *host,
     const struct folder_server_options *o = &s->options;
     const bool is_below_base = o->base[1] && path[0] && path_is_within(path, o->base);
     const bool replaces = why == NOTICE_CONFLICT;
+    const bool is_former = why == NOTICE_UNFINISHED || why == NOTICE_DISPLACED;
     check(file->stage);
-    snprintf(inside, sizeof inside, "%s/%s%s%s", o->kept, host->name, why == NOTICE_UNFINISHED ? REPLACED_SUFFIX : "",
+    snprintf(inside, sizeof inside, "%s/%s%s%s", o->kept, host->name, is_former ? REPLACED_SUFFIX : "",
              is_below_base ? path + strlen(o->base) : path);
     if (!folder_id_of(file->stage->folder, file->name, AT_SYMLINK_NOFOLLOW)) {  // The user has deleted it.
         folder_server_tell(s, host, why, path, NULL, ENOENT);

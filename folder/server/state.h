@@ -84,8 +84,16 @@ struct folder_staged {
 // A file that an unfinished draft has replaced, or has taken along in a rename.
 struct folder_former {
     struct folder_staged file;
-    char *path;  // NULL: the draft's
+    char *path;      // NULL: the draft's
+    bool is_others;  // Another program has written to it since the draft began, or still may.
     SLIST_ENTRY(folder_former) link;
+};
+
+// The file that a program at home would have truncated when it opened its draft.
+struct folder_truncation {
+    uint64_t serial;    // of the latest change before
+    uint64_t id, size;  // id 0: there was none
+    uint64_t end_hash;  // of its last bytes
 };
 
 // drafts.c has its states.
@@ -98,7 +106,10 @@ struct folder_draft {
     bool is_synced;       // by its program, at least once
     bool is_overtaken;    // The starter's rank has overwritten its inode, so it has only its later bytes.
     bool waits_to_show;   // until it has a byte
+    bool is_shared;       // Another program has written to it at its path, so it stays there.
     bool was_renamed;
+    bool has_unsynced_bytes;
+    struct folder_truncation truncated;
     uint64_t id;
     uint64_t epoch, known;     // at its opening: the host's epoch, and the latest change that it had heard of
     struct folder_staged own;  // unless it is placed
@@ -124,6 +135,7 @@ struct folder_target {
     const struct folder_spot *at;
     struct folder_entry found;
     const struct folder_change *rival;  // another host's, of which the draft's writer can't have known; NULL: none
+    bool has_others_bytes;              // A program outside of the job has written to it since the draft's opening.
 };
 
 struct folder_removal {
@@ -305,7 +317,10 @@ int folder_draft_sync(struct folder_server *s, struct folder_request *r);
 void folder_draft_show_if_due(struct folder_server *s, struct folder_request *r);  // after a write
 int folder_draft_remove(struct folder_server *s, struct folder_request *r);
 int folder_draft_rename(struct folder_server *s, struct folder_request *r, const struct folder_spot *to);
-void folder_drafts_overtake(struct folder_server *s, const char *path);  // The starter's rank has written to it.
+// For each write to a path. `author` NULL: it comes from the starter's machine.
+void folder_drafts_note_write(struct folder_server *s, const char *path, const struct folder_host *author);
+// Syncs a renamed draft, and then takes the changes that came meanwhile. Call it before any spot is opened.
+int folder_draft_sync_renamed(struct folder_server *s, struct folder_handle *h, const char *target);
 int folder_serve_show(struct folder_server *s, struct folder_request *r);
 
 // ---- publishing.c ---- each function ends a wanted draft
@@ -319,7 +334,6 @@ int folder_target_inspect(struct folder_server *s, struct folder_handle *h, cons
                           struct folder_target *out);
 bool folder_target_beats(const struct folder_target *t, const struct folder_handle *h);  // by a lower rank
 bool folder_target_equals(struct folder_server *s, const struct folder_target *t, int fd);
-bool folder_target_is_locked(const struct folder_target *t);
 bool folder_target_can_be_joined(const struct folder_target *t, const struct folder_handle *h);
 // True if the file may serve as a lock, so that it must keep its inode.
 bool folder_target_is_lock_file(const struct folder_target *t, const struct folder_handle *h);
@@ -332,9 +346,18 @@ int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, cons
                           bool restores_former);
 // Gives the draft a name in a staging folder again, by a copy, if somebody has deleted its name. `at` may be NULL.
 int folder_draft_rescue(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at);
-void folder_former_add(struct folder_draft *draft, const struct folder_staged *file, const char *path);
+struct folder_former *folder_former_add(struct folder_draft *draft, const struct folder_staged *file, const char *path);
 struct folder_former *folder_former_at_path(const struct folder_draft *draft);  // NULL: it has replaced nothing there
 uint64_t folder_size_of(int fd);
+
+// ---- sharing.c ----
+bool folder_target_is_locked(const struct folder_target *t);
+// True if some process has it open for writing.
+bool folder_target_has_writer(const struct folder_server *s, const struct folder_target *t);
+void folder_truncation_note(struct folder_server *s, const struct folder_spot *at, const struct folder_entry *found,
+                            struct folder_truncation *out);
+// Adds to the draft what other programs have appended to the target since its opening, and updates the target.
+int folder_target_take_appends(struct folder_server *s, struct folder_handle *h, struct folder_target *t);
 
 // ---- staging.c ----
 // Makes an empty file, with the group and the ACL that it would have at that spot.
@@ -347,7 +370,7 @@ int folder_stage_link(struct folder_server *s, const struct folder_spot *at, str
 int folder_stage_move(struct folder_server *s, const struct folder_spot *at, struct folder_staged *out);
 int folder_staged_folder(const struct folder_staged *file);  // a descriptor
 void folder_staged_delete(struct folder_staged *file);       // if there is one
-// Moves the host's version of the path, or with NOTICE_UNFINISHED the one that it has replaced, to the kept folder, and
+// Moves the host's version of the path, or a former, to the kept folder, and
 // tells the user.
 void folder_staged_keep(struct folder_server *s, const struct folder_host *host, enum folder_notice why,
                         const char *path, struct folder_staged *file, int detail);

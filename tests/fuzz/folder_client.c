@@ -56,12 +56,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct folder_node *found = NULL;
     struct folder_client *c = folder_client_open(
         &(struct folder_client_options){.cache = cache, .context = &found, .answer = answer, .revoke = drop});
-    send_message(c, (struct folder_message){.type = FOLDER_HELLO},
+    send_message(c, (struct folder_message){.type = FOLDER_HELLO, .flags = size % 2 ? HELLO_LEVEL_32 : 0},
                  &(struct folder_entry){.mode = S_IFDIR, .name = "/m"});
     for (struct reader in = reader_over(data, size); folder_client_run(c, in.at, 0) && !in.failed;) {
         const uint8_t choice = read_u8(&in);
         struct folder_call call = {.operation = calls[choice % 8], .name = "a"};
         call.node = found && choice & 8 ? found : folder_client_mount(c, 0);
+        if (choice & 32 && found && S_ISREG(found->entry.mode)) {
+            call.operation = CALL_LINK;
+            call.other = found;
+            call.name[0] = 'b';
+        } else if (choice & 64 && call.node->listing) {
+            call.operation = CALL_FSYNC;
+        }
         if (choice == UINT8_MAX)
             folder_stream_receive(folder_client_stream(c), read_slice(&in, size));
         else if (choice & 16)

@@ -33,6 +33,7 @@ from mycel._ranks._mirror import Mirror, Surroundings
 from mycel._ranks._replica import Replica
 
 PUBLISH_SECONDS = 2
+STOP_FENCE_SECONDS = 1  # A mount of 1.7 asks the starter, which may be out of reach.
 
 
 def _free_port() -> int:
@@ -326,6 +327,9 @@ class Agent:
             for command in commands:
                 command.send_signal(number)
 
+        if self._has_mounts and not all(process.ended.is_set() for process in self._ranks + commands):
+            fence = asyncio.ensure_future(asyncio.to_thread(_fences.pass_fence, self._home, _fences.STOP))
+            await asyncio.wait([fence], timeout=STOP_FENCE_SECONDS)
         interrupt(number)
         self._end_halt()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)

@@ -2,7 +2,7 @@
 import os
 import socket
 
-ALL_RANKS, SOME_RANKS, LAUNCH, FAILURE, END, SUCCESS = b"A", b"S", b"L", b"F", b"E", b"0"
+ALL_RANKS, SOME_RANKS, LAUNCH, FAILURE, STOP, END, SUCCESS = b"A", b"S", b"L", b"F", b"T", b"E", b"0"
 
 _idle: list[socket.socket] = []  # A fence has a connection to itself, so any thread or signal handler may pass one.
 os.register_at_fork(after_in_child=_idle.clear)

@@ -20,13 +20,14 @@ class Kind(enum.IntEnum):
     STAGING = 4
     MOVED = 5
     CONFLICT = 6
-    UNFINISHED = 7
-    UNPUBLISHED = 8
-    APPENDED = 9
-    SUPPLANTED = 10
-    NOT_SAVED = 11
-    NOT_LISTED = 12
-    BAD_REQUEST = 13
+    DISPLACED = 7
+    UNFINISHED = 8
+    UNPUBLISHED = 9
+    APPENDED = 10
+    SUPPLANTED = 11
+    NOT_SAVED = 12
+    NOT_LISTED = 13
+    BAD_REQUEST = 14
 
 
 # In the order of enum folder_refusal. Each follows the member's name.
@@ -80,7 +81,7 @@ def _describe_conflict(notice: Notice, path: str) -> str:
 
 
 def _describe_unfinished(notice: Notice, path: str) -> str:
-    text = f"warning: {notice.member}'s writer of {path} was ended before it closed that file, so it may be incomplete"
+    text = f"warning: {notice.member}'s writer of {path} was ended while that file was open, so it may be incomplete"
     if notice.second:
         return f"{text}. The version before it is in {shorten(notice.second)}"
     if notice.error:
@@ -120,10 +121,13 @@ def describe(notice: Notice) -> str:
             return f"note: {notice.path} has moved to {notice.second}, and the job goes on there"
         case Kind.CONFLICT:
             return _describe_conflict(notice, path)
+        case Kind.DISPLACED:
+            return (f"warning: {member} has saved {path} while another program was writing it. That program's version "
+                    f"{_describe_kept(notice)}")
         case Kind.UNFINISHED:
             return _describe_unfinished(notice, path)
         case Kind.UNPUBLISHED:
-            return (f"{member}'s version of {path} may be incomplete, or has lost its folder, so it hasn't taken that "
+            return (f"{member}'s version of {path} may be incomplete, or has lost its place, so it hasn't taken that "
                     f"path. It {_describe_kept(notice)}")
         case Kind.SUPPLANTED:
             return f"another folder has taken the path {notice.path}, and the job's files are in {notice.second}"

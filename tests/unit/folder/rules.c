@@ -290,11 +290,11 @@ static void a_killed_child_tears_no_file_that_its_parent_has_closed(void **state
 static void drafts_outlast_the_deletion_of_their_project(void **state)
 {
     struct opened shown, staged;
+    disk_save("model", text("old"));
     job_begin(1, 1 << 30);
     begin_save(ben, "log", text("rows"), &shown);
-    pass_time(2000);
     begin_save(ben, "model", text("weights"), &staged);
-    expect(remove(join(world.project, "log")) == 0 && rmdir(world.project) == 0 && mkdir(world.project, 0755) == 0);
+    expect(nftw(world.project, remove_one, 4, FTW_DEPTH) == 0 && mkdir(world.project, 0755) == 0);
     close_file(&shown, false);
     close_file(&staged, false);
     expect(!call_on(ben, success) && world.notices[NOTICE_UNPUBLISHED] == 2);
@@ -333,6 +333,88 @@ static void only_ranks_of_one_job_are_forgiven_a_second_removal(void **state)
     assert_int_equal(change_name(cleo, removal, "never", NULL), ENOENT);
 }
 
+static void an_exception_after_the_stop_signal_spares_the_old_checkpoint(void **state)
+{
+    struct opened f;
+    disk_save("model", text("whole"));
+    disk_save("last", text("older"));
+    job_begin(1, 1 << 30);
+    begin_save(ben, "model", text("half"), &f);
+    expect(!call_on(ben, (struct folder_call){.operation = CALL_FENCE, .mode = FENCE_STOP}));
+    close_file(&f, false);
+    lender_save(ben, "last", text("saved by a handler"));
+    pass_time(1000);
+    expect(disk_has(world.top, "kept/ben.replaced/project/model", text("whole")));
+    expect(disk_has(world.project, "last", text("saved by a handler")) && world.notices[NOTICE_UNFINISHED] == 1);
+}
+
+// ---- other programs ----
+
+static int open_to_append(const char *name)
+{
+    return open(join(world.project, name), O_WRONLY | O_CREAT | O_APPEND, 0644);
+}
+
+static void disk_append(const char *name, const char *letters)
+{
+    const int fd = open_to_append(name);
+    expect(write(fd, letters, strlen(letters)) > 0 && close(fd) == 0);
+}
+
+static void others_appends_during_a_save_stay(void **state)
+{
+    struct opened f;
+    disk_save("old table", text("an earlier run's rows;"));
+    job_begin(1, 1 << 30);
+    for (const char *const *name = (const char *const[]){"old table", "new table", NULL}; *name; name++) {
+        begin_save(ben, *name, text("head;"), &f);
+        pass_time(0);
+        disk_append(*name, "row;");
+        close_file(&f, false);
+        pass_time(1000);
+        expect(disk_has(world.project, *name, text("head;row;")) && lender_has(ben, *name, text("head;row;")));
+    }
+
+    const int appender = open_to_append("old table");
+    lender_save(ben, "old table", text("anew;"));
+    pass_time(1000);
+    expect(write(appender, "late;", 5) == 5 && close(appender) == 0);
+    expect(disk_has(world.project, "old table", text("anew;late;")) && !world.notices[NOTICE_DISPLACED]);
+}
+
+static void others_saves_are_neither_put_back_nor_deleted(void **state)
+{
+    struct opened f;
+    disk_save("a", text("old"));
+    disk_save("b", text("old"));
+    job_begin(1, 1 << 30);
+    begin_save(ben, "a", text("of ben"), &f);
+    pass_time(0);
+    disk_save("a", text("of another job"));
+    close_file(&f, false);
+    begin_save(ben, "b", text("of ben"), &f);
+    pass_time(3000);
+    expect(disk_has(world.project, "a", text("of ben")) && world.notices[NOTICE_DISPLACED] == 1);
+    expect(disk_has(world.top, "kept/ben.replaced/project/a", text("of another job")));
+    disk_save("b", text("of another job"));
+    lose(ben);
+    expect(disk_has(world.project, "b", text("of another job")));
+    expect(disk_has(world.top, "kept/ben.replaced/project/b", text("old")));
+}
+
+static void a_host_may_make_an_empty_git_marker_but_give_it_no_byte(void **state)
+{
+    struct opened f;
+    job_begin(1, 1 << 30);
+    for (int turn = 0; turn < 2; turn++) {
+        expect(!open_file(ben, ".git", O_WRONLY | O_CREAT, &f));
+        assert_int_equal(write_at(&f, 0, text("gitdir: elsewhere")), EBADF);
+        close_file(&f, false);
+    }
+    assert_int_equal(open_file(ben, ".git", O_WRONLY | O_TRUNC, &f), EACCES);
+    expect(disk_has(world.project, ".git", text("")));
+}
+
 // ---- as at home ----
 
 static struct folder_entry stat_on(struct lender *l, const char *path)
@@ -348,7 +430,9 @@ static void publishing_changes_no_time_that_a_program_has_seen(void **state)
 {
     struct writer names = {0};
     make_folder("run");
+    disk_save("run/model", text("old"));
     job_begin(1, 1 << 30);
+    lender_save(ben, "run/new", text(""));
     lender_save(ben, "run/model", text("weights"));
     const struct folder_entry before[] = {stat_on(ben, "run"), stat_on(ben, "run/model")};
     await_settled("run");
@@ -541,6 +625,10 @@ int main(void)
         IN_WORLD(syncing_a_folder_lists_nothing_again),
         IN_WORLD(a_cached_open_file_outlasts_its_name_and_other_reads),
         IN_WORLD(the_cache_drops_files_that_are_deleted_during_a_job_or_between_two),
+        IN_WORLD(an_exception_after_the_stop_signal_spares_the_old_checkpoint),
+        IN_WORLD(others_appends_during_a_save_stay),
+        IN_WORLD(others_saves_are_neither_put_back_nor_deleted),
+        IN_WORLD(a_host_may_make_an_empty_git_marker_but_give_it_no_byte),
         cmocka_unit_test(the_revoker_keeps_the_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
