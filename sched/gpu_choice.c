@@ -7,6 +7,8 @@
 #define GIB           (UINT64_C(1) << 30)
 #define DESKTOP_BYTES (2 * GIB)
 
+enum { UNLINKED = 1 << 24 };  // a distance that outweighs those of all pairs by PCI together
+
 // As numbered in the header.
 enum gpu_class { CLASS_FREE, CLASS_SHARED, CLASS_FILLED, CLASS_BOOKED_BY_OTHER, CLASS_BOOKED_HERE };
 
@@ -42,14 +44,14 @@ static enum gpu_class class_of(const struct sched_gpu *g)
     return CLASS_FREE;
 }
 
-// The class is the upper half, and the order within it the lower one. Memory counts in whole GiB, so that a small
-// difference doesn't outweigh nearness.
+// The class is in the highest bits, and the order within it in the lower half. Memory counts in whole GiB, so that a
+// small difference doesn't outweigh nearness.
 static uint64_t cost_of(const struct sched_gpu *g)
 {
     const enum gpu_class class = class_of(g);
     uint32_t order = 2 * g->workers + (g->other_booking != SCHED_UNBOOKED);
     if (class == CLASS_FILLED || class == CLASS_BOOKED_BY_OTHER) order = UINT32_MAX - (uint32_t)(free_bytes(g) / GIB);
-    return (uint64_t) class << 32 | order;
+    return (uint64_t) class << 33 | (uint64_t)g->is_spare << 32 | order;
 }
 
 static uint64_t find_cheapest(const struct sched_gpus *host, uint64_t set)
@@ -116,6 +118,14 @@ static uint32_t gpu_distance(const struct sched_topology *t, const struct sched_
     return nodes * (SCHED_MAX_BRIDGES + 1) + SCHED_MAX_BRIDGES - shared;
 }
 
+// `a` and `b` are sets whose first GPUs count. Partitions of one card have the same place.
+static bool are_linked(const struct sched_gpus *host, uint64_t a, uint64_t b)
+{
+    const struct sched_pci *from = first_gpu(host, a)->place, *to = first_gpu(host, b)->place;
+    if (first_gpu(host, a)->linked & first_of(b)) return true;
+    return from && to && (from == to || from->linked >> (to - host->topology->pci) & 1);
+}
+
 // The distances from each GPU of one set to each of another, without those below a bound.
 struct distances {
     uint64_t sum, least;
@@ -127,8 +137,8 @@ static struct distances measure_distances(const struct sched_gpus *host, uint64_
     struct distances d = {.least = UINT64_MAX};
     for (; one; one &= one - 1) {
         for (uint64_t rest = other; rest; rest &= rest - 1) {
-            const uint64_t distance =
-                gpu_distance(host->topology, first_gpu(host, one)->place, first_gpu(host, rest)->place);
+            uint64_t distance = gpu_distance(host->topology, first_gpu(host, one)->place, first_gpu(host, rest)->place);
+            if (!are_linked(host, one, rest)) distance += UNLINKED;
             if (distance < bound) continue;
             if (distance < d.least) d.nearest_pairs = 0;
             d.sum += distance;

@@ -7,8 +7,9 @@
 //   3. those that other programs fill, the most free memory first
 //   4. those that another peer has booked alone, likewise
 //   5. those that this peer has booked alone
-// Among equals it gets GPUs near each other: behind one PCI switch, else on one memory node, else on near nodes. Among
-// equally near sets it gets the one farthest from the GPUs that are left, so that larger work finds those together.
+// Among equals it gets GPUs near each other: linked by NVLink or XGMI, else behind one PCI switch, else on one memory
+// node, else on near nodes. Among equally near sets it gets the one farthest from the GPUs that are left, so that
+// larger work finds those together. In each class a spare GPU comes last.
 #ifndef SCHED_GPU_CHOICE_H
 #define SCHED_GPU_CHOICE_H
 
@@ -20,6 +21,8 @@ enum sched_booking { SCHED_UNBOOKED, SCHED_BOOKED_SHARED, SCHED_BOOKED_ALONE };
 // A GPU as one peer sees it. Memory whose use is unknown counts as free.
 struct sched_gpu {
     const struct sched_pci *place;  // NULL: unknown
+    uint64_t linked;                // the GPUs that its driver says NVLink or XGMI joins it to, beside its place's
+    bool is_spare;                  // It is a processor's graphics beside a discrete GPU.
     enum sched_booking own_booking;
     enum sched_booking other_booking;  // the strongest of the host's other peers
     uint64_t other_turn_ms;            // of the first job that waits for it at another peer; 0: there is none

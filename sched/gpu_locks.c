@@ -34,6 +34,14 @@ void sched_gpu_locks_add(struct sched_gpu_locks *l, const char *folder, const ch
     l->gpu[l->count++] = (struct sched_gpu_lock){.offset = offset_of(address)};
 }
 
+void sched_gpu_locks_rename(struct sched_gpu_locks *l, uint32_t gpu, const char *address)
+{
+    check(gpu < l->count);
+    sched_gpu_locks_set(l, gpu, SCHED_UNBOOKED);
+    sched_gpu_locks_set_turn(l, gpu, 0);
+    l->gpu[gpu].offset = offset_of(address);
+}
+
 void sched_gpu_locks_close(struct sched_gpu_locks *l)
 {
     if (l->count && l->folder >= 0) close(l->folder);

@@ -26,6 +26,8 @@ struct sched_gpu_locks {
 
 // Adds the next GPU. All peers must give it the same `address`, but for the letters' case.
 void sched_gpu_locks_add(struct sched_gpu_locks *l, const char *folder, const char *address);
+// Gives a GPU the address that was unknown when it was added. It loses its booking and its turn.
+void sched_gpu_locks_rename(struct sched_gpu_locks *l, uint32_t gpu, const char *address);
 void sched_gpu_locks_close(struct sched_gpu_locks *l);
 void sched_gpu_locks_look(struct sched_gpu_locks *l);
 void sched_gpu_locks_set(struct sched_gpu_locks *l, uint32_t gpu, enum sched_booking booking);

@@ -185,6 +185,9 @@ const struct sched_pci *sched_topology_pci(const struct sched_topology *t, const
 {
     for (uint32_t i = 0; i < t->pci_count; i++)
         if (!strcasecmp(t->pci[i].address, address)) return &t->pci[i];
+    const char *function = strrchr(address, '.');
+    for (uint32_t i = 0; function && i < t->pci_count; i++)
+        if (!strncasecmp(t->pci[i].address, address, (size_t)(function + 1 - address))) return &t->pci[i];
     return NULL;
 }
 

@@ -64,6 +64,7 @@ struct sched_pci {
     uint64_t nodes;                       // bitmap of the nearest memory nodes; all of them if the machine doesn't say
     struct sched_cpus near;               // nearest usable cpus; all of them if the machine doesn't say
     uint16_t bridges[SCHED_MAX_BRIDGES];  // its way from the host bridge down: each bridge's number from 1, then 0
+    uint64_t linked;                      // bitmap of the entries of `pci` that NVLink or XGMI joins it to
 };
 
 struct sched_facts {
@@ -106,7 +107,8 @@ void sched_topology_close(struct sched_topology *t);
 
 // The memory available to this process: the machine's, or the cgroup's limit if that is lower.
 uint64_t sched_topology_memory(const struct sched_topology *t);
-// The PCI device at `address` ("0000:3b:00.0", case ignored); NULL: there is none.
+// The PCI device at `address` ("0000:3b:00.0", case ignored); NULL: there is none. Partitions of an MI300 have further
+// functions, which the bus doesn't know, and get their card.
 const struct sched_pci *sched_topology_pci(const struct sched_topology *t, const char *address);
 
 static inline bool sched_cpus_has(const struct sched_cpus *s, uint32_t cpu)

@@ -320,6 +320,7 @@ enum core_err topology_extract(hwloc_topology_t tree, bool here, struct sched_to
     if (!err) extract_distances(&x);
     if (!err) err = extract_cpus(&x);
     if (!err) extract_pci(&x);
+    if (!err) topology_extract_links(tree, t);
     if (!err) extract_network(&x);
     hwloc_bitmap_free(x.usable);
     return err;

@@ -11,5 +11,6 @@
 CORE_MUST_USE enum core_err topology_extract(hwloc_topology_t tree, bool here, struct sched_topology *t);
 // Is a PCI device of this vendor and class (two bytes: 0x0302) a processor that we may compute on?
 bool topology_is_gpu(unsigned vendor, unsigned class_id);
+void topology_extract_links(hwloc_topology_t tree, struct sched_topology *t);  // after its GPUs
 
 #endif

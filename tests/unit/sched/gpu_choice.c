@@ -116,6 +116,39 @@ static void a_jobs_gpus_share_a_socket(void **state)
     sched_topology_close(t);
 }
 
+static void linked_gpus_go_before_near_ones(void **state)
+{
+    struct sched_topology *t = machine_open("server-4gpu-nvlink");
+    struct sched_gpus host = gpus_of(t);
+    assert_int_equal(choose(&host, 0x7, 2), 0x5);
+    assert_int_equal(choose(&host, 0xb, 2), 0xa);
+    assert_int_equal(choose(&host, 0x7, 1), 0x2);  // which leaves a linked pair
+    sched_topology_close(t);
+
+    // A driver tells of a link across the sockets.
+    t = machine_open("server-2x64-8gpu");
+    host = gpus_of(t);
+    host.gpu[1].linked = 0x40;
+    host.gpu[6].linked = 0x02;
+    assert_int_equal(choose(&host, 0xff, 2), 0x42);
+    sched_topology_close(t);
+}
+
+static void partitions_have_their_cards_place(void **state)
+{
+    struct sched_topology *t = machine_open("apu-mi300a");
+    assert_ptr_equal(sched_topology_pci(t, "0000:81:00.5"), &t->pci[2]);
+    assert_null(sched_topology_pci(t, "0000:81:01.0"));
+    assert_null(sched_topology_pci(t, ""));
+    sched_topology_close(t);
+}
+
+static void a_spare_gpu_comes_last(void **state)
+{
+    const struct sched_gpus host = {.gpu = {{.is_spare = true}}};
+    assert_int_equal(choose(&host, 0x7, 2), 0x6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +157,9 @@ int main(void)
         cmocka_unit_test(a_job_that_waits_for_outsiders_holds_up_no_other),
         cmocka_unit_test(near_groups_are_taken_and_left_whole),
         cmocka_unit_test(a_jobs_gpus_share_a_socket),
+        cmocka_unit_test(linked_gpus_go_before_near_ones),
+        cmocka_unit_test(partitions_have_their_cards_place),
+        cmocka_unit_test(a_spare_gpu_comes_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
