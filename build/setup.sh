@@ -10,6 +10,7 @@ LIBRARY_HEADERS="nvidia-cublas==13.4.3.11 nvidia-curand==10.4.2.66"
 RATTLER_VERSION=0.30.0
 UV_VERSION=0.12.21
 CONDA_VERSION=26.7.3
+ROCR_VERSION=6.3.3   # conda-forge's
 BIOME_VERSION=2.4.10 # conda-forge's, as the next
 LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.0" # conda-forge's; the third has headers
 RUFF_VERSION=0.17.8
@@ -130,6 +131,28 @@ has_gpu() {
         [ ! -e "${MYCEL_SYSTEM:-}$file" ] || return 0
     done
     [ -n "${MYCEL_CUDA_LIBRARY:-}${MYCEL_HIP_LIBRARY:-}" ]
+}
+
+# Ubuntu's AppArmor stops bubblewrap until root loads its profile (node/doctor/apparmor_cure.h). This offers to do that.
+offer_apparmor_profile() {
+    local command answer=""
+    local commands=("sudo apt install bubblewrap apparmor-profiles"
+        "sudo install -m 0644 /usr/share/apparmor/extra-profiles/bwrap-userns-restrict /etc/apparmor.d/"
+        "sudo apparmor_parser -r /etc/apparmor.d/bwrap-userns-restrict")
+    local as_user=()
+    grep -qsx 1 "${MYCEL_SYSTEM:-}/proc/sys/kernel/apparmor_restrict_unprivileged_userns" || return 0
+    # Root is exempt, but its sandboxes run as nobody.
+    [ "$(id -u)" != 0 ] || as_user=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+    ! "${as_user[@]}" bwrap --unshare-user --unshare-all --ro-bind / / true 2>/dev/null || return 0
+    say "AppArmor restricts namespaces here, so this machine can't run other members' tasks and jobs"
+    echo "These commands load bubblewrap's profile, which allows its sandbox for all users:"
+    printf '  %s\n' "${commands[@]}"
+    [ ! -t 0 ] || read -r -p "Run them now? [y/N] " answer || true
+    [[ $answer == [yY]* ]] || { echo "Going on without. You can run them later."; return 0; }
+    for command in "${commands[@]}"; do
+        [ "$(id -u)" != 0 ] || command=${command#sudo }
+        $command || { echo "'$command' failed; going on without a sandbox" >&2; return 0; }
+    done
 }
 
 # Prints those of the packages that aren't installed, nor one that provides them, as libmsgpack-c-dev does libmsgpack-dev after
@@ -341,6 +364,22 @@ fetch_aarch64() {
     (cd "$folder/debs" && apt-get "${apt[@]}" download $AARCH64_PACKAGES) || return 1
     local deb
     for deb in "$folder"/debs/*.deb; do dpkg-deb -x "$deb" "$folder/root" || return 1; done
+}
+
+# The vendors' real libraries, for tests/fake/modules. They are unpacked, and not installed.
+setup_rocr() { setup_conda rocr "rocr-runtime=$ROCR_VERSION"; }
+setup_nvidia() { cached nvidia "libcuda1 libnvidia-ml1" fetch_nvidia; }
+
+# From Debian's section non-free, with lists of their own.
+fetch_nvidia() {
+    local folder=$PWD/.cache/nvidia source deb
+    # shellcheck disable=SC2016
+    source=$(apt-get indextargets --format '$(REPO_URI) $(RELEASE)' 'Label: Debian' | grep -v -- '-[a-z]*$' | head -1)
+    [ -n "$source" ] && mkdir -p "$folder/lists/partial" && echo "deb $source non-free" >"$folder/sources.list" || return 1
+    local apt=(-qq -oDir::Etc::SourceList="$folder/sources.list" -oDir::Etc::SourceParts=/dev/null
+        -oDir::State::Lists="$folder/lists" -oDir::Cache="$folder" -oAPT::Sandbox::User=root)
+    apt-get "${apt[@]}" update && (cd "$folder" && apt-get "${apt[@]}" download libcuda1 libnvidia-ml1) || return 1
+    for deb in "$folder"/*.deb; do dpkg-deb -x "$deb" "$folder/root" && rm "$deb" || return 1; done
 }
 
 # promtool out of Debian's package of Prometheus, which is not installed: it would run a service here.

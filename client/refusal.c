@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 
-_Static_assert(REFUSAL_STARTING == 6 && REFUSAL_LACKS_PYTHON == 10 && REFUSALS == 16,
+_Static_assert(REFUSAL_STARTING == 6 && REFUSAL_LACKS_PYTHON == 10 && REFUSALS == 18,
                "as python/mycel/_base/_refusals.py");
 
 static const char *const words[REFUSALS] = {
@@ -24,6 +24,8 @@ static const char *const words[REFUSALS] = {
     [REFUSAL_NO_VECTOR] = "no program gave a vector",
     [REFUSAL_CANCELLED_JOB] = "has cancelled the job",
     [REFUSAL_OWNERS_TASKS] = "runs its owner's tasks",
+    [REFUSAL_GPU_WITHDRAWN] = "has withdrawn its GPU",
+    [REFUSAL_APPARMOR] = "has no working sandbox, since AppArmor restricts namespaces",
 };
 
 const char *refusal_words(enum task_refusal refusal)

@@ -22,6 +22,8 @@ enum task_refusal {
     REFUSAL_NO_VECTOR,
     REFUSAL_CANCELLED_JOB,  // `mycel torchrun` leaves this member out of its restarts
     REFUSAL_OWNERS_TASKS,
+    REFUSAL_GPU_WITHDRAWN,  // A job that hasn't started yet goes elsewhere.
+    REFUSAL_APPARMOR,
     REFUSALS
 };
 

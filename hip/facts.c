@@ -91,28 +91,38 @@ bool hip_gpu_name_parse(const char *name, bool *amd, uint32_t *index)
     return false;
 }
 
+void hip_device_find(bool amd, uint32_t index, struct hip_found *f)
+{
+    struct gpu_context gpu;
+    *f = (struct hip_found){0};
+    snprintf(f->name, sizeof f->name, "%s:%u", vendors[amd].name, index);
+    f->usable = !gpu_context_open(&gpu, amd, index, NULL, f->why, sizeof f->why);
+    f->facts = gpu.facts;
+    if (f->usable) gpu_context_close(&gpu);
+}
+
+uint32_t hip_vendor_find(bool amd, struct hip_found *found, uint32_t capacity)
+{
+    char why[HIP_WHY_SIZE] = "";
+    uint32_t devices, count = 0;
+    const enum core_err err = gpu_context_count(amd, &devices, why, sizeof why);
+    if (!devices && *why && capacity) {  // reports a driver that doesn't work
+        struct hip_found *f = found + count++;
+        *f = (struct hip_found){.forbidden = err == CORE_ERR_REFUSED};
+        strncpy(f->name, vendors[amd].name, sizeof f->name - 1);
+        memcpy(f->why, why, sizeof f->why);
+    }
+    for (uint32_t i = 0; i < devices && count < capacity; i++) hip_device_find(amd, i, found + count++);
+    return count;
+}
+
 uint32_t hip_devices_find(struct hip_found *found, uint32_t capacity)
 {
-    uint32_t count = 0;
-    for (size_t v = 0; v < sizeof vendors / sizeof *vendors; v++) {
-        char why[HIP_WHY_SIZE] = "";
-        uint32_t devices;
-        const enum core_err err = gpu_context_count(vendors[v].amd, &devices, why, sizeof why);
-        if (!devices && *why && count < capacity) {  // reports a driver that doesn't work
-            struct hip_found *f = found + count++;
-            *f = (struct hip_found){.forbidden = err == CORE_ERR_REFUSED};
-            strncpy(f->name, vendors[v].name, sizeof f->name - 1);
-            memcpy(f->why, why, sizeof f->why);
-        }
-        for (uint32_t i = 0; i < devices && count < capacity; i++) {
-            struct hip_found *f = found + count++;
-            struct gpu_context gpu;
-            *f = (struct hip_found){0};
-            snprintf(f->name, sizeof f->name, "%s:%u", vendors[v].name, i);
-            f->usable = !gpu_context_open(&gpu, vendors[v].amd, i, NULL, f->why, sizeof f->why);
-            f->facts = gpu.facts;
-            if (f->usable) gpu_context_close(&gpu);
-        }
-    }
-    return count;
+    const uint32_t of_nvidia = hip_vendor_find(false, found, capacity);
+    return of_nvidia + hip_vendor_find(true, found + of_nvidia, capacity - of_nvidia);
+}
+
+bool hip_found_is_missing(const struct hip_found *f)
+{
+    return !f->usable && !f->facts.name[0] && strchr(f->name, ':');
 }

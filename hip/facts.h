@@ -48,6 +48,10 @@ struct hip_found {
 
 // The GPUs of this machine, usable or not, NVIDIA's first; returns how many (at most `capacity`). Opens each: slow.
 uint32_t hip_devices_find(struct hip_found *found, uint32_t capacity);
+uint32_t hip_vendor_find(bool amd, struct hip_found *found, uint32_t capacity);  // those of one vendor
+void hip_device_find(bool amd, uint32_t index, struct hip_found *found);         // one of them
+// True for a GPU that its driver counts, but can't open: it is full, held by another program, or broken.
+bool hip_found_is_missing(const struct hip_found *f);
 // Reads a GPU's name: "nvidia:1" is device 1 of NVIDIA's driver, "nvidia" its device 0. False for anything else.
 bool hip_gpu_name_parse(const char *name, bool *amd, uint32_t *index);
 // The CPU with so many threads; 0 means 1. False, and `out` is unchanged, if MYCEL_ISA names no set that it has.

@@ -89,6 +89,12 @@ static bool take_display(struct node_options *o, const json_t *value)
     return json_is_boolean(value);
 }
 
+static bool take_amd_nodes(struct node_options *o, const json_t *value)
+{
+    o->lends_amd_nodes = json_is_true(value);
+    return json_is_boolean(value);
+}
+
 static bool take_python(struct node_options *o, const json_t *value)
 {
     const char *folder = json_string_value(value);
@@ -168,6 +174,7 @@ static const struct {
     {"lend_folders", "lend-folder", "a list of at most 16 folders", take_folders},
     {"lend_network", "lend-network", "true or false", take_network},
     {"lend_display", "lend-display", "true or false", take_display},
+    {"lend_amd_nodes", "lend-amd-nodes", "true or false", take_amd_nodes},
     {"lend_python", "lend-python", "a folder, or none", take_python},
     {"when", "when", "always or idle", take_when},
     {"cpus", "cpus", "a number above 0", take_cpus},
@@ -217,7 +224,7 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
     json_t *folders = json_array();
     for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s}", "lend",
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b}", "lend",
                      nothing || o->no_models ? "none"
                      : tasks && render       ? "tasks,render"
                      : tasks                 ? "tasks"
@@ -228,7 +235,8 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
                      o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
                      "gpus", o->gpus ? o->gpus : "all", "share",
                      (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "lend_display",
-                     o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none");
+                     o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none", "lend_amd_nodes",
+                     o->lends_amd_nodes);
 }
 
 // ---- the home ----

@@ -161,6 +161,8 @@ static void write_lend_argument(FILE *to, const char *name, const json_t *value)
         fprintf(to, " --lend-gpu %s", json_is_true(value) ? "yes" : "no");
     else if (strcmp(name, "lend_display") == 0)
         write_lend_word(to, "--lend-display", json_is_true(value) ? "yes" : "no");
+    else if (strcmp(name, "lend_amd_nodes") == 0)
+        write_lend_word(to, "--lend-amd-nodes", json_is_true(value) ? "yes" : "no");
     else if (strcmp(name, "lend_python") == 0)
         write_lend_word(to, "--lend-python", setting_text(value));
     else if (strcmp(name, "lend_network") == 0)

@@ -145,14 +145,14 @@ static void add_system(struct bwrap *b)
     }
 }
 
-static void add_etc(struct bwrap *b, const char *host_name, bool network)
+static void add_etc(struct bwrap *b, const char *host_name, bool network, bool gpus)
 {
     glob_t found;
     etc_find_shown(&found);
     for (size_t i = 0; i < found.gl_pathc; i++)
         add_all(b, (const char *const[]){"--ro-bind-try", found.gl_pathv[i], found.gl_pathv[i], NULL});
     globfree(&found);
-    b->failed |= !etc_files_make(&b->etc, host_name, network);
+    b->failed |= !etc_files_make(&b->etc, host_name, network, gpus);
     for (size_t i = 0; i < b->etc.count; i++) {
         char fd[16];
         snprintf(fd, sizeof fd, "%d", BWRAP_ETC_FD + (int)i);
@@ -250,7 +250,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     const bool has_root = prepare_root(o);
     if (has_root) add_bind(b, "--bind", folder, "root", "/");
     add_system(b);
-    add_etc(b, host_name, o->reach && o->reach->network);
+    add_etc(b, host_name, o->reach && o->reach->network, o->gpus);
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (!o->gpus || !add_gpus(b, o)) add_topology(b);

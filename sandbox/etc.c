@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "sandbox/network.h"
@@ -47,7 +48,38 @@ static int begin_file(struct etc_files *files, const char *path)
     return files->fds[files->count++] = memfd_create("etc", MFD_CLOEXEC);
 }
 
-bool etc_files_make(struct etc_files *files, const char *host_name, bool network)
+bool etc_names_interface(const char *text)
+{
+    static const char *const names[] = {"NCCL_SOCKET_IFNAME",
+                                        "NCCL_SOCKET_FAMILY",
+                                        "NCCL_OOB_NET_IFNAME",
+                                        "NCCL_IB_HCA",
+                                        "NCCL_COMM_ID",
+                                        "NCCL_RAS_ADDR",
+                                        "NCCL_NET"};
+    const size_t size = strcspn(text, "= \t\n");
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (size == strlen(names[i]) && strncmp(text, names[i], size) == 0) return true;
+    return false;
+}
+
+static void copy_nccl_settings(struct etc_files *files, const char *path)
+{
+    struct stat st;
+    const bool is_public = stat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_mode & S_IROTH;
+    FILE *file = is_public ? fopen(path, "re") : NULL;
+    char *line = NULL;
+    size_t room = 0;
+    if (!file) return;
+    const int to = begin_file(files, path);
+    while (getline(&line, &room, file) > 0)
+        if (!etc_names_interface(line + strspn(line, " \t"))) dprintf(to, "%s", line);
+    dprintf(to, "\n");  // An empty file would count as a failure.
+    free(line);
+    fclose(file);
+}
+
+bool etc_files_make(struct etc_files *files, const char *host_name, bool network, bool gpus)
 {
     const bool root = geteuid() == 0;
     const unsigned uid = root ? SANDBOX_UID : getuid(), gid = root ? SANDBOX_UID : getgid();
@@ -62,6 +94,10 @@ bool etc_files_make(struct etc_files *files, const char *host_name, bool network
         dprintf(resolver, "nameserver " NETWORK_NAME_SERVER "\n");
         copy_lines(resolver, "/etc/resolv.conf", "search");
         copy_lines(resolver, "/etc/resolv.conf", "domain");
+    }
+    if (gpus) {
+        copy_nccl_settings(files, "/etc/nccl.conf");
+        copy_nccl_settings(files, "/etc/rccl.conf");
     }
     for (size_t i = 0; i < files->count; i++)
         if (lseek(files->fds[i], 0, SEEK_CUR) <= 0 || lseek(files->fds[i], 0, SEEK_SET)) return false;

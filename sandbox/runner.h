@@ -26,7 +26,7 @@ extern const uint64_t runner_image_size;
 // Started under any other name than RUNNER_PATH, the same program is a watchdog (lease.h), and its words are a command
 // to run. That gets the descriptors below the timer's. The watchdog exits with its status, or by WATCHDOG_EXPIRED.
 #define WATCHDOG_NAME "lease-watchdog"
-enum { WATCHDOG_TIMER_FD = 10, WATCHDOG_EXPIRED = SIGALRM };
+enum { WATCHDOG_TIMER_FD = 12, WATCHDOG_EXPIRED = SIGALRM };
 int watchdog_run(char *const *words);
 
 #endif

@@ -20,6 +20,7 @@
 
 #include "core/file.h"
 #include "core/nice.h"
+#include "sandbox/apparmor.h"
 #include "sandbox/bwrap.h"
 #include "sandbox/calls.h"
 #include "sandbox/folder.h"
@@ -390,7 +391,7 @@ static void say_why(const struct sandbox_order *o, int status, char why[SANDBOX_
     line[n > 0 ? n : 0] = 0;
     line[strcspn(line, "\n")] = 0;
     if (line[0])
-        snprintf(why, SANDBOX_WHY_SIZE, "%s", line);
+        snprintf(why, SANDBOX_WHY_SIZE, apparmor_explains(line) ? APPARMOR_CAUSE " (%.80s)" : "%s", line);
     else if (WIFEXITED(status) && WEXITSTATUS(status) == COULD_NOT)
         snprintf(why, SANDBOX_WHY_SIZE, "the system denies this process namespaces or limits");
     else

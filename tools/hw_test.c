@@ -7,10 +7,13 @@
 #include "node/clock.h"
 #include "node/compute/hw.h"
 #include "node/lending.h"
+#include "node/task/gpus/job_trial.h"
 #include "node/task/kernel/kernel_trial.h"
+#include "sandbox/apparmor.h"
 #include "tools/cli/client.h"
 #include "tools/hw.h"
 #include "tools/hw_programs.h"
+#include "tools/lend.h"
 #include "tools/application.h"
 
 enum { INDENT = 12, LINE_SIZE = 1024 };
@@ -171,6 +174,27 @@ static void print_device(const json_t *d)
                   "in repro-fp32");
 }
 
+static void print_jobs(const json_t *jobs)
+{
+    bool is_restricted = false;
+    size_t i;
+    json_t *job;
+    if (json_array_size(jobs)) printf("\njobs:\n");
+    json_array_foreach((json_t *)jobs, i, job)
+    {
+        const char *state = field_text(job, "state", ""), *why = field_text(job, "why", "");
+        char line[LINE_SIZE] = "its driver starts in a job's sandbox, and shows this GPU alone";
+        if (strcmp(state, "passed") != 0)
+            snprintf(line, sizeof line, "%s: %s", strcmp(state, "failed") == 0 ? "FAILED" : state, why);
+        print_line(field_text(job, "device", ""), line);
+        if (field_text(job, "remedy", NULL)) print_line("", field_text(job, "remedy", ""));
+        is_restricted |= strstr(why, APPARMOR_CAUSE) != NULL;
+    }
+    if (!is_restricted) return;
+    printf("This allows the sandbox:\n");
+    lend_print_apparmor_cure(stdout);
+}
+
 static void print_pytorch(const json_t *trial, bool has_gpu)
 {
     const char *state = field_text(trial, "state", ""), *why = field_text(trial, "why", "");
@@ -216,6 +240,7 @@ static void print_report(const struct call *call, const json_t *hw)
         print_device(json_array_get(devices, i));
         unstored = unstored || (i && field_true(trial, "passed") && !field_true(trial, "stored"));
     }
+    print_jobs(json_object_get(test, "jobs"));
     print_pytorch(json_object_get(test, "pytorch"), json_array_size(devices) > 1);
     printf("\n%s in %.0f s%s\n", field_true(test, "passed") ? "passed" : "FAILED", field_number(test, "seconds", 0),
            json_array_size(devices) > 1 ? "" : "; no GPU was found");
@@ -246,6 +271,7 @@ int command_hw_test(struct call *call)
     kernel_trial_add(hw);
     json_t *lending = client_ask_quietly(call->home, "lend", NULL, CLIENT_PATIENCE_MS);
     if (!lending) lending = lending_read_last(call->home);
+    job_trial_add(hw, field_true(lending, "hides_amd_nodes"));
     hw_programs_add(hw, call->program, lending);
     json_decref(lending);
     json_object_set_new(json_object_get(hw, "test"), "seconds",

@@ -9,7 +9,10 @@
 
 #include "core/check.h"
 #include "node/clock.h"
+#include "node/doctor/apparmor_cure.h"
 #include "node/lent_python.h"
+#include "node/task/scripts/script_command.h"
+#include "sandbox/apparmor.h"
 #include "tools/cli/client.h"
 #include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"
@@ -28,6 +31,7 @@ void lend_options(struct node_options *o, const struct args *args)
     o->lends_gpus = is_on(args, "lend-gpu");
     o->lends_network = is_on(args, "lend-network");
     o->lends_display = is_on(args, "lend-display");
+    o->lends_amd_nodes = is_on(args, "lend-amd-nodes");
     const char *python = args_text(args, "lend-python", "none");
     o->lend_python = strcmp(python, "none") != 0 ? python : NULL;
     o->trusts_lasting = strcmp(args_text(args, "trust", "none"), "lasting") == 0;
@@ -45,6 +49,28 @@ bool lend_folders_fit(const struct args *args, const struct node_options *o, str
     if (!args_nth(args, "lend-folder", NODE_LEND_FOLDERS_MAX)) return lent_reach_check(o, why->what);
     snprintf(why->what, sizeof why->what, "a peer lends %d folders at most", NODE_LEND_FOLDERS_MAX);
     return false;
+}
+
+bool lend_set_gpu_variables(const struct args *args, struct node_failure *why)
+{
+    const char *setting;
+    for (size_t i = 0; (setting = args_nth(args, "gpu-env", i)); i++) {
+        char name[128];
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(setting, "="), setting);
+        if (script_command_passes(setting) && setenv(name, strchr(setting, '=') + 1, 1) == 0) continue;
+        snprintf(
+            why->what, sizeof why->what,
+            "--gpu-env takes NAME=VALUE for a GPU's library, such as NCCL_P2P_DISABLE=1, but no interface, list of "
+            "devices or secret; not '%.60s'",
+            name);
+        return false;
+    }
+    return true;
+}
+
+void lend_print_apparmor_cure(FILE *to)
+{
+    fputs("  " APPARMOR_INSTALL "\n  " APPARMOR_COPY "\n  " APPARMOR_LOAD "\n", to);
 }
 
 void lend_say_start_notes(const struct call *call)
@@ -86,6 +112,30 @@ static void print_withheld_gpus(const json_t *answer)
         printf("GPU      %s gets no training scripts or kernels:\n", field_text(gpu, "device", ""));
         printf("         %s\n", field_text(gpu, "why", ""));
     }
+    if (field_true(answer, "lend_amd_nodes")) printf("AMD      work that holds one of these GPUs can open all\n");
+    if (!field_true(answer, "hides_amd_nodes") || !strstr(field_text(answer, "lend", ""), "tasks")) return;
+    printf("AMD      ROCm may not start in members' work without the GPU that isn't lent.\n"
+           "         To let their programs open it, too: mycel lend --lend-amd-nodes\n");
+}
+
+// The peer tries its sandbox after each change, which takes a moment.
+static void print_sandbox_obstacle(const struct call *call, const json_t *answer)
+{
+    enum { LOOKS = 40, LOOK_NS = 50000000 };
+    const char *what = field_text(answer, "lend", "models");
+    char why[SANDBOX_WHY_SIZE] = "";
+    bool tries = (strstr(what, "tasks") || strstr(what, "render")) && apparmor_restricts();
+    for (int look = 0; tries && look < LOOKS; look++) {
+        json_t *status = client_ask_quietly(call->home, "status", NULL, CLIENT_PATIENCE_MS);
+        const json_t *lending = json_object_get(status, "lending");
+        snprintf(why, sizeof why, "%s", field_text(lending, "why", ""));
+        tries = field_number(lending, "parts", 1) == 0 && !why[0];
+        json_decref(status);
+        if (tries) nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+    }
+    if (!strstr(why, APPARMOR_CAUSE)) return;
+    printf("It runs no tasks or jobs, since " APPARMOR_CAUSE ". This allows its sandbox:\n");
+    lend_print_apparmor_cure(stdout);
 }
 
 static void print_lending(const json_t *answer)
@@ -164,6 +214,7 @@ static int lend(struct call *call, json_t *fields)
         return status;
     }
     if (answer) print_lending(answer);
+    print_sandbox_obstacle(call, answer);
     if (names_kinds) suggest_python(call, answer);
     json_decref(answer);
     return status;
@@ -197,6 +248,7 @@ static void put_reach(json_t *fields, const struct args *args)
             json_array_append_new(json_object_get(fields, "lend_folders"), whole_path(folder));
     if (args_has(args, "lend-python")) put(fields, "lend_python", whole_path(args_text(args, "lend-python", "")));
     if (args_has(args, "lend-display")) put(fields, "lend_display", json_boolean(is_on(args, "lend-display")));
+    if (args_has(args, "lend-amd-nodes")) put(fields, "lend_amd_nodes", json_boolean(is_on(args, "lend-amd-nodes")));
     if (args_has(args, "lend-network")) put(fields, "lend_network", json_boolean(is_on(args, "lend-network")));
 }
 

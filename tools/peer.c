@@ -294,6 +294,7 @@ static int run_peer(struct call *call, bool if_needed, bool changed)
     const int refused = refuse_rate(call);
     if (refused) return refused;
     run_options(&options, call);
+    if (!lend_set_gpu_variables(&call->args, &why)) return failed(call, CORE_ERR_USAGE, &why);
     if (!lend_folders_fit(&call->args, &options, &why)) return failed(call, CORE_ERR_USAGE, &why);
     fflush(stdout);
     enum core_err err = machine_as_root();

@@ -2,10 +2,12 @@
 
 #include <dlfcn.h>
 #include <glob.h>
+#include <link.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "hip/facts.h"
@@ -15,6 +17,8 @@ enum {
     NOT_INITIALIZED = 3,  // CUDA_ERROR_NOT_INITIALIZED
     STUB_LIBRARY = 34,    // CUDA_ERROR_STUB_LIBRARY
     NO_DEVICE = 100,      // CUDA_ERROR_NO_DEVICE, hipErrorNoDevice
+    MISMATCH = 803,       // CUDA_ERROR_SYSTEM_DRIVER_MISMATCH
+    NO_COMPAT = 804,      // CUDA_ERROR_COMPAT_NOT_SUPPORTED_ON_DEVICE: a GeForce's answer to a newer library
 };
 
 #define FORK_REMEDY "fork before the first use of a GPU, or use multiprocessing's method 'spawn'"
@@ -103,6 +107,26 @@ void *driver_loaded(bool amd)
     return atomic_load(&loaded[amd]);
 }
 
+bool driver_has_shown_devices(bool amd)
+{
+    return has_shown_devices[amd];
+}
+
+const char *driver_named_library(bool amd)
+{
+    const char *given = getenv(amd ? "MYCEL_HIP_LIBRARY" : "MYCEL_CUDA_LIBRARY");
+    return given && *given ? given : NULL;
+}
+
+uint64_t driver_file_stamp(bool amd)
+{
+    struct link_map *map = NULL;
+    struct stat st = {0};
+    if (!driver_loaded(amd) || dlinfo(driver_loaded(amd), RTLD_DI_LINKMAP, (void *)&map)) return 0;
+    (void)stat(map->l_name, &st);
+    return ((uint64_t)st.st_ino << 32 ^ (uint64_t)st.st_ctime) | UINT64_C(1) << 63;
+}
+
 const char *const *driver_companions(bool amd)
 {
     static const char *const of_nvidia[] = {"libnvidia-gpucomp.so.*", "libnvidia-fatbinaryloader.so.*",
@@ -165,8 +189,8 @@ static void *library_open(bool amd, char *why, size_t why_size)
     static const char *const nvidia[] = {HIP_WSL_CUDA,  // in WSL2 another one would hide Windows'
                                          "libcuda.so.1", "/usr/local/nvidia/lib64/libcuda.so.1"};
     const char *const amds[] = {"libamdhip64.so", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5", rocm};
-    const char *given = getenv(amd ? "MYCEL_HIP_LIBRARY" : "MYCEL_CUDA_LIBRARY");
-    const bool named = given && *given;
+    const char *given = driver_named_library(amd);
+    const bool named = given;
     const char *const *names = named ? &given : amd ? amds : nvidia;
     const size_t count = named ? 1 : amd ? sizeof amds / sizeof *amds : sizeof nvidia / sizeof *nvidia;
     for (size_t i = 0; i < count; i++) {
@@ -219,6 +243,11 @@ static int initialise_once(const struct driver *d)
     return error;
 }
 
+bool driver_has_mismatch(const struct driver *d)
+{
+    return !d->amd && (d->init_error == MISMATCH || d->init_error == NO_COMPAT);
+}
+
 static void explain_init(const struct driver *d, int error, char *why, size_t why_size)
 {
     char text[32];
@@ -227,6 +256,10 @@ static void explain_init(const struct driver *d, int error, char *why, size_t wh
         snprintf(why, why_size,
                  "NVIDIA's stub library was loaded instead of its driver: remove the toolkit's folder 'stubs' from "
                  "LD_LIBRARY_PATH, or install the driver");
+    else if (driver_has_mismatch(d))
+        snprintf(why, why_size,
+                 "NVIDIA's library and its kernel module have different versions (%s), as after an upgrade: reboot",
+                 name);
     else if (!d->amd && error == NOT_INITIALIZED)  // another library may have used it in the parent
         snprintf(why, why_size, "NVIDIA's driver failed to initialise: %s; if this process is a fork, " FORK_REMEDY,
                  name);
@@ -266,6 +299,7 @@ enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size
     d->has_mapping = !find_all(d, amd ? mapping_amd : mapping_nvidia, sizeof mapping_amd / sizeof *mapping_amd);
     if (amd) (void)find_all(d, &(struct symbol){"hipGetErrorName", offsetof(struct driver, error_name)}, 1);
     int error = initialise_once(d), devices = 0;
+    d->init_error = error;
     if (!error) error = d->count(&devices);
     if (!error && devices > 0) has_shown_devices[amd] = true;
     driver_lifetime_begin(amd);

@@ -111,6 +111,7 @@ _Static_assert(sizeof(struct driver_memory_kind) == 32 && sizeof(struct driver_a
 struct driver {
     bool amd;
     bool has_graphs, has_mapping;
+    int init_error;  // also after driver_open has failed
     void *library;
 #define DRIVER_FIELD(field, nvidia, amd, arguments) int(*field) arguments;
     DRIVER_CALLS(DRIVER_FIELD)
@@ -130,6 +131,12 @@ struct driver {
 CORE_MUST_USE enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size);
 void driver_close(struct driver *d);
 bool driver_is_out_of_reach(bool amd);  // it has GPUs, but this process is a fork of its user, or it has ended
+// After driver_open has failed: the library and the kernel module have different versions, as after an upgrade.
+bool driver_has_mismatch(const struct driver *d);
+bool driver_has_shown_devices(bool amd);     // to this process. Any thread, as the next two
+const char *driver_named_library(bool amd);  // by MYCEL_CUDA_LIBRARY or MYCEL_HIP_LIBRARY; NULL: none is
+// A number that changes when the loaded library's file is replaced or deleted; 0: none is loaded.
+uint64_t driver_file_stamp(bool amd);
 // The library that this process has loaded as the vendor's driver, as a handle of dlopen; NULL: none yet. Any thread.
 void *driver_loaded(bool amd);
 // Patterns of the libraries that the driver opens by name when it needs them, such as its compiler; each comes after

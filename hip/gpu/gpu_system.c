@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 enum { PATH_SIZE = 512, TEXT_SIZE = 64 };
+enum { NODES_MAX = 256 };  // of processors and cards, in the kernel's topology
 
 static const char *root(void)
 {
@@ -17,15 +18,23 @@ static const char *root(void)
     return given ? given : "";
 }
 
+static bool has_file(const char *file)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s%s", root(), file);
+    return access(path, F_OK) == 0;
+}
+
+bool gpu_system_has_module(bool amd)
+{
+    if (amd) return has_file("/dev/kfd");
+    // NVIDIA's files in /dev may be made only at their first use, and containers may lack its folder in /proc.
+    return has_file("/proc/driver/nvidia") || has_file("/dev/nvidiactl") || has_file("/dev/nvmap");
+}
+
 bool gpu_system_has_driver(void)
 {
-    // NVIDIA's files in /dev may be made only at their first use, and containers may lack its folder in /proc.
-    static const char *const files[] = {"/proc/driver/nvidia", "/dev/nvidiactl", "/dev/nvmap", "/dev/kfd", "/dev/dxg"};
-    char path[PATH_SIZE];
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        snprintf(path, sizeof path, "%s%s", root(), files[i]);
-        if (!access(path, F_OK)) return true;
-    }
+    if (gpu_system_has_module(false) || gpu_system_has_module(true) || has_file("/dev/dxg")) return true;
     return getenv("MYCEL_CUDA_LIBRARY") || getenv("MYCEL_HIP_LIBRARY");
 }
 
@@ -77,6 +86,7 @@ struct node {
     char address[16];
     uint32_t version;  // 0: it is no card, or can't be read
     uint32_t render_minor;
+    uint64_t hive;
 };
 
 static struct node read_node(const char *node)
@@ -91,6 +101,7 @@ static struct node read_node(const char *node)
         if (!strcmp(key, "location_id")) location = value;  // bus, device and function in 8, 5 and 3 bits
         if (!strcmp(key, "gfx_target_version")) n.version = (uint32_t)value;
         if (!strcmp(key, "drm_render_minor")) n.render_minor = (uint32_t)value;
+        if (!strcmp(key, "hive_id")) n.hive = value;
     }
     if (f) fclose(f);
     snprintf(n.address, sizeof n.address, "%04llx:%02llx:%02llx.%llx", domain & 0xffff, location >> 8 & 0xff,
@@ -107,7 +118,6 @@ static bool may_open(const char *device)
 
 uint32_t gpu_system_list_amd(char (*addresses)[16], uint32_t capacity)
 {
-    enum { NODES_MAX = 256 };  // of processors and cards
     uint32_t count = 0;
     if (!may_open("kfd")) return 0;
     for (uint32_t i = 0; i < NODES_MAX && count < capacity; i++) {
@@ -118,6 +128,29 @@ uint32_t gpu_system_list_amd(char (*addresses)[16], uint32_t capacity)
         if (n.version && may_open(name)) memcpy(addresses[count++], n.address, sizeof n.address);
     }
     return count;
+}
+
+static bool opens_device(const char *device, char *why, size_t why_size)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s/dev/%s", root(), device);
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+    if (fd < 0) snprintf(why, why_size, "ROCm needs /dev/%s: %s", device, strerror(errno));
+    if (fd >= 0) close(fd);
+    return fd >= 0;
+}
+
+bool gpu_system_opens_amd(char *why, size_t why_size)
+{
+    if (!opens_device("kfd", why, why_size)) return false;
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%u", i);
+        const struct node n = read_node(name);  // The kernel denies it for a GPU that a device cgroup hides.
+        snprintf(name, sizeof name, "dri/renderD%u", n.render_minor);
+        if (n.version && !opens_device(name, why, why_size)) return false;
+    }
+    return true;
 }
 
 // Its version is 0 if there is none.
@@ -141,6 +174,23 @@ uint32_t gpu_system_processor(const char *pci, char name[16])
     const uint32_t version = find_node(pci).version;
     snprintf(name, 16, "gfx%u%x%x", version / 10000 % 100, version / 100 % 100, version % 100);
     return version;
+}
+
+// The kernel tells that only by an ioctl, which would wake a discrete GPU. These are the processors of APUs in LLVM's
+// "User Guide for AMDGPU Backend". Their gfx942 is also a discrete GPU's.
+bool gpu_system_is_integrated(const char *pci)
+{
+    static const uint32_t versions[] = {70000,  80001,  90002,  90009,  90012,  100103, 100303, 100305,
+                                        100306, 100307, 110003, 110500, 110501, 110502, 110503};
+    const uint32_t version = find_node(pci).version;
+    for (size_t i = 0; i < sizeof versions / sizeof *versions; i++)
+        if (version == versions[i]) return true;
+    return false;
+}
+
+uint64_t gpu_system_hive(const char *pci)
+{
+    return find_node(pci).hive;
 }
 
 // ---- readings ----
@@ -222,7 +272,7 @@ uint32_t gpu_system_kfd_id(const char *pci)
 void gpu_system_list_processes(uint32_t kfd_id, struct gpu_processes *out)
 {
     char folder[PATH_SIZE], name[TEXT_SIZE];
-    bool has_process = false, has_file = false;
+    bool has_process = false, has_size = false;
     snprintf(folder, sizeof folder, "%s/sys/class/kfd/kfd/proc", root());
     DIR *processes = kfd_id ? opendir(folder) : NULL;
     *out = (struct gpu_processes){0};
@@ -234,10 +284,10 @@ void gpu_system_list_processes(uint32_t kfd_id, struct gpu_processes *out)
         snprintf(name, sizeof name, "%u/vram_%u", pid, kfd_id);
         const uint64_t bytes = read_number(folder, name);
         if (bytes == GPU_UNKNOWN) continue;
-        has_file = true;
+        has_size = true;
         if (bytes) out->of[out->count++] = (struct gpu_process){pid, bytes};
     }
     closedir(processes);
-    out->is_complete = has_file == has_process && out->count < GPU_PROCESSES_MAX;
+    out->is_complete = has_size == has_process && out->count < GPU_PROCESSES_MAX;
     out->any_computes = out->count > 0;
 }

@@ -11,6 +11,7 @@
 
 // False if no driver can show a GPU, since Linux has no vendor's module and no library is named. It loads nothing.
 bool gpu_system_has_driver(void);
+bool gpu_system_has_module(bool amd);  // Linux has that vendor's; false in WSL2, where it needs none
 // True if AMD's kernel driver is loaded but this user has no access; `why` gets a remedy.
 bool gpu_system_forbids(char *why, size_t why_size);
 // Size of the card's own memory in bytes; false if the kernel doesn't report it. For an integrated GPU, the driver's
@@ -20,6 +21,13 @@ bool gpu_system_memory(const char *pci, uint64_t *out);
 uint32_t gpu_system_processor(const char *pci, char name[16]);
 // Lists the PCI addresses of AMD's cards that this user can open, in ROCm's order. Returns their number.
 uint32_t gpu_system_list_amd(char (*addresses)[16], uint32_t capacity);
+// Opens /dev/kfd and the render node of each GPU that it lists. ROCm doesn't start without any of them, since it sets a
+// memory policy for each. False: `why` names one that can't be opened.
+bool gpu_system_opens_amd(char *why, size_t why_size);
+// True for AMD's graphics in a processor.
+bool gpu_system_is_integrated(const char *pci);
+// GPUs that XGMI links have the same number; 0: it has no such link.
+uint64_t gpu_system_hive(const char *pci);
 
 // ---- readings ----
 

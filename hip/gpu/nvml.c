@@ -5,7 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SENSOR_OF_DIE = 0 };  // NVML_TEMPERATURE_GPU
+enum {
+    SENSOR_OF_DIE = 0,    // NVML_TEMPERATURE_GPU
+    BY_NVLINK = 2,        // NVML_P2P_CAPS_INDEX_NVLINK
+    GPU_IS_LOST = 15,     // NVML_ERROR_GPU_IS_LOST
+    RESET_REQUIRED = 16,  // NVML_ERROR_RESET_REQUIRED
+};
 
 // nvmlMemory_t
 struct memory_v1 {
@@ -40,6 +45,7 @@ struct process_v1 {
     X(utilisation, nvmlDeviceGetUtilizationRates, (void *gpu, struct utilisation *out))                   \
     X(temperature, nvmlDeviceGetTemperature, (void *gpu, int sensor, unsigned *celsius))                  \
     X(power, nvmlDeviceGetPowerUsage, (void *gpu, unsigned *milliwatts))                                  \
+    X(link, nvmlDeviceGetP2PStatus, (void *gpu, void *other, int way, int *obstacle))                     \
     X(computing, nvmlDeviceGetComputeRunningProcesses, (void *gpu, unsigned *count, struct process_v1 *)) \
     X(drawing, nvmlDeviceGetGraphicsRunningProcesses, (void *gpu, unsigned *count, struct process_v1 *))
 
@@ -49,6 +55,7 @@ struct nvml {
     NVML_CALLS(NVML_FIELD)
 #undef NVML_FIELD
     const char *(*error_text)(int error);
+    int last_error;  // as nvml_find_loss needs it
 };
 
 // It lies beside CUDA's driver (driver.c).
@@ -102,24 +109,38 @@ void nvml_close(struct nvml *n)
     free(n);
 }
 
-void *nvml_find_gpu(const struct nvml *n, const char *pci, char why[HIP_WHY_SIZE])
+void *nvml_find_gpu(struct nvml *n, const char *pci, char why[HIP_WHY_SIZE])
 {
     void *gpu = NULL;
-    const int error = n->find(pci, &gpu);
-    if (!error) return gpu;
-    snprintf(why, HIP_WHY_SIZE, "NVML cannot open it: %s", n->error_text(error));
+    n->last_error = n->find(pci, &gpu);
+    if (!n->last_error) return gpu;
+    snprintf(why, HIP_WHY_SIZE, "NVML cannot open it: %s", n->error_text(n->last_error));
     return NULL;
+}
+
+const char *nvml_find_loss(const struct nvml *n)
+{
+    const bool is_lost = n->last_error == GPU_IS_LOST || n->last_error == RESET_REQUIRED;
+    return is_lost ? n->error_text(n->last_error) : NULL;
+}
+
+bool nvml_are_linked(const struct nvml *n, void *gpu, void *other)
+{
+    int obstacle = -1;
+    return n->link && !n->link(gpu, other, BY_NVLINK, &obstacle) && !obstacle;
 }
 
 // NVIDIA's headers disagree on whether `used` includes the driver's reserve of some 100 MB, so we go by `free`. Drivers
 // before 510 have only the first version of the query.
-void nvml_read_memory(const struct nvml *n, void *gpu, struct gpu_reading *r)
+void nvml_read_memory(struct nvml *n, void *gpu, struct gpu_reading *r)
 {
     struct memory_v2 m = {.version = sizeof m | 2U << 24};
     struct memory_v1 old = {0};
     r->total_bytes = r->used_bytes = GPU_UNKNOWN;
+    n->last_error = 0;
     if (!n->memory_v2 || n->memory_v2(gpu, &m)) {
-        if (!n->memory_v1 || n->memory_v1(gpu, &old)) return;
+        if (n->memory_v1) n->last_error = n->memory_v1(gpu, &old);
+        if (!n->memory_v1 || n->last_error) return;
         m = (struct memory_v2){.total = old.total, .free = old.free};
     }
     if (m.total == GPU_UNKNOWN || m.reserved >= m.total || m.free > m.total) return;

@@ -13,6 +13,7 @@
 #include "node/runtime.h"
 
 enum { OWN_NICE = 1, ASIDE_NICE = 10, BUSY_TICK_US = 1000000, CLAIM_AGAIN_MS = 5000, NEXT_ROUND_MS = 60000 };
+enum { NEXT_JOB_MS = 10000 };  // An idle GPU stays open for so long, since opening it takes up to a second.
 
 // ---- a device's thread ----
 
@@ -320,13 +321,21 @@ void device_evacuate(struct devices *all, struct device *d)
 void device_lose(struct devices *all, struct device *d, const char *why)
 {
     // An error on another handle of a lost device tells nothing new.
-    if (d->number == SCHED_NO_LANE || device_state(all, d) == DEVICE_LOST) return;
+    if (d->number == SCHED_NO_LANE || all->load.lanes[d->number].state == SCHED_LANE_LOST) return;
     sched_lanes_failed(&all->load, d->number, all->rt->now_ms);
     snprintf(d->why, sizeof d->why, "%s", why);
     d->losses++;
     event_emit(&all->rt->events, "device.lost", EV_TEXT("device", d->name), EV_TEXT("why", d->why),
                EV_U64("retry_s", device_retry_s(all, d)));
     device_evacuate(all, d);
+}
+
+// The time for which a GPU stays open after a job. A trainer's weights stay for the next round.
+static uint64_t find_idle_ms(const struct device *d)
+{
+    if (d->compute.awaits_next_round) return NEXT_ROUND_MS;
+    const bool expects_more = !d->facts.exclusive && !d->trying;
+    return expects_more ? NEXT_JOB_MS : 1;
 }
 
 static void device_done(struct worker_job *job)
@@ -338,8 +347,7 @@ static void device_done(struct worker_job *job)
     double seconds = (double)j->took_us * 1e-6;
     d->current = NULL;
     d->busy_us += j->took_us;
-    // A trainer's weights stay for the next round.
-    d->release_ms = d->compute.device ? all->rt->now_ms + (d->compute.awaits_next_round ? NEXT_ROUND_MS : 1) : 0;
+    d->release_ms = d->compute.device ? all->rt->now_ms + find_idle_ms(d) : 0;
     sched_fair_used(&d->fair, j->kind, seconds);
     if (d->number != SCHED_NO_LANE && !j->device_failed) {
         // Only training gives a device's rate: other jobs mostly do something other than arithmetic.
@@ -366,11 +374,17 @@ static void device_done(struct worker_job *job)
 
 // ---- states ----
 
+// This process's driver goes on after the other faults.
+static bool is_out_of_reach(const struct device *d)
+{
+    return d->health.is_missing || d->health.fault == GPU_FAULT_LOST || d->health.fault == GPU_FAULT_UNOPENED;
+}
+
 enum device_state device_state(const struct devices *all, const struct device *d)
 {
     if (d->number == SCHED_NO_LANE) return DEVICE_ELSEWHERE;
     switch (all->load.lanes[d->number].state) {
-    case SCHED_LANE_UP: return DEVICE_UP;
+    case SCHED_LANE_UP: return is_out_of_reach(d) ? DEVICE_LOST : DEVICE_UP;
     case SCHED_LANE_LOST: return DEVICE_LOST;
     case SCHED_LANE_PROBING: return DEVICE_PROBING;
     }
@@ -392,10 +406,20 @@ uint32_t device_waiting(const struct device *d)
     return count;
 }
 
+bool device_has_failed(const struct device *d)
+{
+    return d->number != SCHED_NO_LANE && d->all->load.lanes[d->number].state != SCHED_LANE_UP && !d->was_missing;
+}
+
+const char *device_loss(const struct device *d)
+{
+    return is_out_of_reach(d) ? d->health.why : d->why;
+}
+
 uint64_t device_retry_s(const struct devices *all, const struct device *d)
 {
     if (device_state(all, d) != DEVICE_LOST) return 0;
-    uint64_t probe_ms = all->load.lanes[d->number].probe_ms;
+    const uint64_t probe_ms = is_out_of_reach(d) ? d->health.retry.due_ms : all->load.lanes[d->number].probe_ms;
     return probe_ms > all->rt->now_ms ? (probe_ms - all->rt->now_ms + 999) / 1000 : 0;
 }
 
@@ -423,7 +447,7 @@ static void tick_busy(struct device *d, uint64_t now_us)
 void device_read_checks(struct device *d)
 {
     struct hip_check_log log;
-    if (d == &d->all->device[DEVICE_CPU]) return;
+    if (d == &d->all->device[DEVICE_CPU] || d->health.is_missing) return;
     hip_checks_read(&d->facts, &log);
     if (log.wrong == d->wrong && log.tested == d->tested) return;
     d->wrong = log.wrong;
@@ -441,6 +465,7 @@ void devices_tick(struct devices *all)
     for (struct device *d = all->device; d < all->device + all->count; d++)
         if (!d->current && d->release_ms && all->rt->now_ms >= d->release_ms) device_release(all, d);
     devices_look_at_memory(all);
+    gpu_health_tick(all);
     gpu_bookings_refresh(all);
     if (all->claims.lacking && all->rt->now_ms >= all->claims_ms + CLAIM_AGAIN_MS) devices_place(all);
     uint32_t number;
@@ -462,7 +487,10 @@ void devices_stop(struct devices *all)
     all->closing = true;
     worker_stop(&all->aside.worker);
     worker_stop(&all->lent.worker);
-    for (uint32_t i = 0; i < all->count; i++) worker_stop(&all->device[i].worker);
+    for (struct device *d = all->device; d < all->device + all->count; d++) {
+        if (device_is_shutting(d) && driver_hangs(all, d)) worker_abandon(&d->worker);
+        worker_stop(&d->worker);
+    }
     for (uint32_t i = 0; i < all->count + 2; i++) {
         struct device *d = i < all->count ? &all->device[i] : i == all->count ? &all->aside : &all->lent;
         if (driver_hangs(all, d)) compute_abandon(&d->compute);

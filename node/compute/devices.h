@@ -15,6 +15,7 @@
 #include "node/compute/compute.h"
 #include "node/compute/device_kernels.h"
 #include "node/compute/gpu_bookings.h"
+#include "node/compute/gpu_health.h"
 #include "node/compute/worker.h"
 #include "sched/allocation.h"
 #include "sched/claims.h"
@@ -59,7 +60,12 @@ struct device {
     struct hip_facts facts;  // of a GPU, as detected
     uint32_t wrong;          // from its check log: the uses that it gets no work of ..
     bool tested;             // .. and whether `hw --test` has passed
-    struct worker worker;    // started with its first job
+    struct gpu_health health;
+    bool is_integrated;    // It is a processor's graphics.
+    bool was_missing;      // and this process hasn't measured it since. Its driver may remember the first failure.
+    bool is_late;          // It counts as foreign only since its driver came after the peer's start.
+    uint64_t linked;       // as in struct sched_gpu
+    struct worker worker;  // started with its first job
     struct compute compute;
     bool lowest;      // its thread runs only when no other thread needs the processor
     uint32_t number;  // index in placement and load; SCHED_NO_LANE: it belongs to another peer's part
@@ -67,7 +73,7 @@ struct device {
     struct device_job *first[SCHED_CLASSES], *last[SCHED_CLASSES];
     struct device_job *current;
     uint64_t current_since_us;
-    uint64_t release_ms;  // a GPU in exclusive mode is closed if it is still idle then; 0: it isn't open
+    uint64_t release_ms;  // a GPU is closed if it is still idle then; 0: it isn't open
     bool trying, tried;   // it is being measured or probed; it has been
     char why[HIP_WHY_SIZE];
     uint64_t losses;
@@ -109,7 +115,7 @@ struct devices {
     uint64_t spare_ms;      // time of the next reading
     uint64_t texts_bytes;   // maximum memory that keys and values for answers already use
     struct devices_watch *watches;
-    struct device device[SCHED_MAX_LANES];  // the CPU first, then the working GPUs, in the order of detection
+    struct device device[SCHED_MAX_LANES];  // the CPU first, then the working GPUs as detected, then the missing ones
     uint32_t count;
     uint32_t foreign_count;   // foreign cards (hip/foreign_cards.h) follow those, with only a name and facts
     struct device aside;      // the CPU again, for low-priority work beside its main work ..
@@ -119,6 +125,9 @@ struct devices {
     enum { DEVICES_NOT_LOOKED, DEVICES_LOOKING, DEVICES_LOOKED } looked;
     uint64_t looking_since_ms;
     struct gpu_readings *readings;
+    uint32_t health_changes;             // rises when a GPU is withdrawn, is back, or is new
+    uint64_t library_stamps[2];          // of NVIDIA's and AMD's driver, at the last look
+    uint32_t render_node_count;          // AMD's GPUs that Linux lists, also those that variables hide from this peer
     struct sched_allocation allocation;  // of an ephemeral peer; with one, it doesn't divide the machine with others
     struct sched_limits limits;
     struct sched_placement placement;
@@ -159,8 +168,10 @@ void devices_submit(struct devices *all, struct device_job *j);
 bool devices_lent(const struct devices *all);
 // Frees memory that devices keep for later work; false: some work is in progress, try again.
 bool devices_shut(struct devices *all);
-// Closes a GPU in exclusive mode after its queued work, so that another process can open it. Leaves others open.
+// Closes a GPU after its queued work, so that another process gets the memory of its context. A trainer's weights stay
+// for the next round, unless the GPU is in exclusive mode.
 void device_release(struct devices *all, struct device *d);
+bool device_is_shutting(const struct device *d);  // Its thread is closing it.
 // Ends the work for others after its present step: it gets `finished` with INTERRUPTED.
 void devices_call_off(struct devices *all);
 // Does the requester still want to know how the job ended?
@@ -174,11 +185,23 @@ void devices_tick(struct devices *all);
 uint32_t devices_load(struct devices *all);
 
 enum device_state { DEVICE_UP, DEVICE_LOST, DEVICE_PROBING, DEVICE_ELSEWHERE };
+// A GPU is also LOST while probes can't open it (gpu_health.h).
 enum device_state device_state(const struct devices *all, const struct device *d);
 const char *device_state_name(enum device_state s);
 uint32_t device_waiting(const struct device *d);  // number of jobs in its queue
+// Has this process's own work failed on it, so that jobs and scripts would probably fail, too?
+bool device_has_failed(const struct device *d);
+const char *device_loss(const struct device *d);  // the cause, while it is LOST or PROBING
 // Seconds until a lost device is tried again.
 uint64_t device_retry_s(const struct devices *all, const struct device *d);
+
+// The processor's graphics that jobs and scripts do without: the host has a discrete GPU, and --gpus doesn't name them.
+uint64_t devices_spare_gpus(const struct devices *all);
+// A probe has opened a missing GPU.
+void devices_adopt_missing(struct devices *all, struct device *d, const struct hip_found *found);
+bool devices_has_vendor(const struct devices *all, bool amd);  // any GPU, also a missing or a foreign one
+// A probe has found the first GPUs of a vendor. `opens_here`: this process's driver shows them, too.
+void devices_adopt_late(struct devices *all, const struct hip_found *found, uint32_t count, bool opens_here);
 
 // ---- devices_measure.c ----
 // Measures a device of this peer, or probes a lost one; `d->trying` is set until that is done.

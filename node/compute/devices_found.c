@@ -8,6 +8,7 @@
 
 #include "core/check.h"
 #include "hip/foreign_cards.h"
+#include "hip/gpu/gpu_system.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
@@ -53,6 +54,11 @@ static void shut(struct devices *all, struct device *d)
     device_submit_to(all, d, j);
 }
 
+bool device_is_shutting(const struct device *d)
+{
+    return d->current && d->current->run == shut_run;
+}
+
 // The device belongs to another peer now: moves its waiting jobs to other devices, and closes it.
 static void leave(struct devices *all, struct device *d)
 {
@@ -63,7 +69,10 @@ static void leave(struct devices *all, struct device *d)
 
 void device_release(struct devices *all, struct device *d)
 {
-    if (d->facts.exclusive) shut(all, d);
+    if (d == &all->device[DEVICE_CPU] || (!d->current && !d->release_ms)) return;
+    // The device's thread owns `compute` while it has a job.
+    const bool trains = d->current || (d->compute.awaits_next_round && all->rt->now_ms < d->release_ms);
+    if (d->facts.exclusive || !trains) shut(all, d);
 }
 
 bool devices_shut(struct devices *all)
@@ -177,39 +186,76 @@ bool devices_own_foreign(const struct devices *all, uint32_t device)
 
 // ---- detection ----
 
-static void add_foreign_cards(struct devices *all)
+static void take_facts(struct device *d, const struct hip_facts *facts)
 {
-    struct hip_found cards[HIP_MAX_DEVICES];
-    const uint32_t count = foreign_cards_find(all->found, all->found_count, cards);
-    for (uint32_t i = 0; i < count && all->count + i < SCHED_MAX_LANES; i++) {
-        struct device *d = &all->device[all->count + all->foreign_count++];
-        *d = (struct device){.all = all, .facts = cards[i].facts, .number = SCHED_NO_LANE};
-        memcpy(d->name, cards[i].name, sizeof d->name);
-        event_emit(&all->rt->events, "device.for_scripts", EV_TEXT("device", d->name), EV_TEXT("name", d->facts.name));
-    }
+    d->facts = *facts;
+    d->is_integrated = facts->shares_memory || gpu_system_is_integrated(facts->pci);
 }
 
-static void open_gpus(struct devices *all, const struct hip_found *found, uint32_t count)
+static void add_foreign_card(struct devices *all, const struct hip_found *card)
+{
+    if (all->count + all->foreign_count == SCHED_MAX_LANES) return;
+    struct device *d = &all->device[all->count + all->foreign_count];
+    *d = (struct device){.all = all, .is_late = card->usable, .number = SCHED_NO_LANE};
+    memcpy(d->name, card->name, sizeof d->name);
+    take_facts(d, &card->facts);
+    all->foreign_count++;
+    event_emit(&all->rt->events, "device.for_scripts", EV_TEXT("device", d->name), EV_TEXT("name", d->facts.name));
+}
+
+static void announce_gpu(struct devices *all, struct device *d, const struct hip_facts *facts)
+{
+    take_facts(d, facts);
+    rates_recall(&all->rt->home, d->name, &d->facts, &d->rates);
+    device_read_checks(d);
+    event_emit(&all->rt->events, "device.found", EV_TEXT("device", d->name), EV_TEXT("name", d->facts.name),
+               EV_TEXT("image", d->facts.isa), EV_U64("memory_bytes", d->facts.memory_bytes));
+}
+
+// It is usable or missing.
+static void add_gpu(struct devices *all, const struct hip_found *gpu)
 {
     static const struct sched_lane nowhere = {.gpu = true, .threads = 1, .duty_percent = 100};
-    for (uint32_t i = 0; i < count && all->count < SCHED_MAX_LANES; i++) {
-        if (!found[i].usable) {
-            event_emit(&all->rt->events, "device.unusable", EV_TEXT("device", found[i].name),
-                       EV_TEXT("why", found[i].why));
-            continue;
-        }
-        struct device *d = &all->device[all->count++];
-        device_open(all, d, found[i].name, found[i].name, &nowhere);
-        d->facts = found[i].facts;
-        rates_recall(&all->rt->home, d->name, &d->facts, &d->rates);
-        device_read_checks(d);
-        event_emit(&all->rt->events, "device.found", EV_TEXT("device", d->name), EV_TEXT("name", d->facts.name),
-                   EV_TEXT("image", d->facts.isa), EV_U64("memory_bytes", d->facts.memory_bytes));
+    check(!all->foreign_count);
+    if (all->count == SCHED_MAX_LANES) return;
+    struct device *d = &all->device[all->count++];
+    device_open(all, d, gpu->name, gpu->name, &nowhere);
+    if (gpu->usable) {
+        announce_gpu(all, d, &gpu->facts);
+        return;
     }
+    d->health = (struct gpu_health){.fault = GPU_FAULT_UNOPENED, .is_missing = true};
+    memcpy(d->health.why, gpu->why, sizeof d->health.why);
+    gpu_retry_defer(&d->health.retry, node_clock_ms());
+}
+
+// The missing ones come last, so that a number in --gpus takes the working ones.
+static void open_gpus(struct devices *all, const struct hip_found *found, uint32_t count)
+{
+    for (const struct hip_found *f = found; f < found + count; f++) {
+        if (f->usable)
+            add_gpu(all, f);
+        else
+            event_emit(&all->rt->events, "device.unusable", EV_TEXT("device", f->name), EV_TEXT("why", f->why));
+    }
+    for (const struct hip_found *f = found; f < found + count; f++)
+        if (hip_found_is_missing(f)) add_gpu(all, f);
+}
+
+static void take_new_gpus(struct devices *all)
+{
+    char addresses[HIP_MAX_DEVICES][16];
+    all->render_node_count = gpu_system_list_amd(addresses, HIP_MAX_DEVICES);
+    all->health_changes++;
+    gpu_health_tick(all);
+    if (all->count == 1) return;
+    devices_place(all);
+    devices_measure_unknown(all);
 }
 
 static void found(struct devices *all, const struct hip_found *found, uint32_t count)
 {
+    struct hip_found cards[HIP_MAX_DEVICES];
     check(all->looked != DEVICES_LOOKED && all->count == 1);
     all->looked = DEVICES_LOOKED;
     all->found = calloc(count + 1, sizeof *found);
@@ -217,11 +263,72 @@ static void found(struct devices *all, const struct hip_found *found, uint32_t c
     memcpy(all->found, found, count * sizeof *found);
     all->found_count = count;
     open_gpus(all, found, count);
-    add_foreign_cards(all);
-    if (all->count == 1) return;
-    devices_place(all);
-    devices_measure_unknown(all);
+    const uint32_t foreign_count = foreign_cards_find(found, count, cards);
+    for (uint32_t i = 0; i < foreign_count; i++) add_foreign_card(all, &cards[i]);
+    take_new_gpus(all);
 }
+
+// ---- GPUs that come later ----
+
+// Removes the record of a GPU or a driver that didn't work at the start.
+static void forget_failure(struct devices *all, const char *name)
+{
+    for (uint32_t i = all->found_count; i-- > 0;) {
+        if (strcmp(all->found[i].name, name) != 0) continue;
+        memmove(&all->found[i], &all->found[i + 1], (--all->found_count - i) * sizeof *all->found);
+    }
+}
+
+void devices_adopt_missing(struct devices *all, struct device *d, const struct hip_found *found)
+{
+    const uint32_t index = (uint32_t)(d - all->device) - 1;
+    check(d->health.is_missing && found->usable);
+    d->health.is_missing = false;
+    d->was_missing = true;
+    forget_failure(all, d->name);
+    announce_gpu(all, d, &found->facts);
+    if (index < all->bookings.locks.count && d->facts.pci[0])
+        sched_gpu_locks_rename(&all->bookings.locks, index, d->facts.pci);
+    gpu_readings_add(all->readings, found);
+    gpu_health_restore(d);
+    take_new_gpus(all);
+}
+
+bool devices_has_vendor(const struct devices *all, bool amd)
+{
+    for (uint32_t i = 1; i < all->count + all->foreign_count; i++)
+        if ((all->device[i].name[0] == 'a') == amd) return true;
+    return false;
+}
+
+// Sets of GPUs are in use by now, so no device may move. Behind a foreign GPU, a new one is foreign, too.
+void devices_adopt_late(struct devices *all, const struct hip_found *found, uint32_t count, bool opens_here)
+{
+    const bool get_lanes = opens_here && !all->foreign_count;
+    if (get_lanes) open_gpus(all, found, count);
+    for (const struct hip_found *f = found; f < found + count; f++) {
+        if (!f->facts.name[0]) continue;
+        if (!get_lanes || !f->usable) add_foreign_card(all, f);
+        if (f->usable) forget_failure(all, f->name[0] == 'a' ? "amd" : "nvidia");
+        gpu_readings_add(all->readings, f);
+    }
+    take_new_gpus(all);
+}
+
+uint64_t devices_spare_gpus(const struct devices *all)
+{
+    uint64_t spare = 0;
+    bool has_discrete = false;
+    for (uint32_t i = 1; i < all->count + all->foreign_count; i++) {
+        const struct device *d = &all->device[i];
+        const bool is_named = all->limits.gpus_named && all->limits.gpu_named[i - 1];
+        has_discrete |= !d->is_integrated;
+        if (d->is_integrated && !is_named) spare |= UINT64_C(1) << (i - 1);
+    }
+    return has_discrete ? spare : 0;
+}
+
+// ---- the start ----
 
 struct find_job {
     struct worker_job job;
@@ -269,6 +376,8 @@ static enum core_err look_now(struct devices *all, char *why)
     struct sched_device devices[SCHED_MAX_DEVICES];
     for (uint32_t i = 0; i < count; i++)
         if (each[i].usable) memcpy(devices[usable++].name, each[i].name, sizeof each[i].name);
+    for (uint32_t i = 0; i < count; i++)
+        if (hip_found_is_missing(&each[i])) memcpy(devices[usable++].name, each[i].name, sizeof each[i].name);
     struct hip_found foreign[HIP_MAX_DEVICES];
     const uint32_t foreign_count = foreign_cards_find(each, count, foreign);
     for (uint32_t i = 0; i < foreign_count && usable < SCHED_MAX_DEVICES; i++)

@@ -50,6 +50,7 @@ static void try_finished(struct worker_job *job)
     device_read_checks(d);
     bool probing = device_state(all, d) == DEVICE_PROBING;
     if (!job->err) {
+        d->was_missing = false;
         d->rates = t->rates;
         d->facts = t->facts;
         if (d->number != SCHED_NO_LANE && (probing || all->load.lanes[d->number].rate <= 0))
@@ -71,6 +72,8 @@ static void try_finished(struct worker_job *job)
 
 void device_measure(struct devices *all, struct device *d)
 {
+    if (d->health.fault) gpu_health_suspect(d);
+    if (d->health.is_missing) return;  // A probe opens it first.
     if (!all->kernels || d->trying || d->number == SCHED_NO_LANE || all->closing) return;
     struct try_job *t = calloc(1, sizeof *t);
     if (!t) return;

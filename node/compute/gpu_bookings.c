@@ -95,10 +95,13 @@ static void add_reading(const struct device *d, struct sched_gpu *g)
 
 void gpu_bookings_view(const struct devices *all, struct sched_gpus *out)
 {
+    const uint64_t spare = devices_spare_gpus(all);
     *out = (struct sched_gpus){.topology = all->topology};
     for (uint32_t i = 0; i < count_gpus(all); i++) {
         const struct device *d = &all->device[i + 1];
         out->gpu[i] = (struct sched_gpu){.place = sched_topology_pci(all->topology, d->facts.pci),
+                                         .linked = d->linked,
+                                         .is_spare = spare >> i & 1,
                                          .own_booking = gpu_bookings_holder(d).booking,
                                          .other_booking = gpu_bookings_of_others(d),
                                          .total_bytes = d->facts.memory_bytes};

@@ -29,6 +29,9 @@ struct vendor_thread {
     uint32_t count;
     struct published {
         char name[16];
+        uint32_t number;  // in its name
+        struct hip_facts facts;
+        struct gpu_condition condition;
         struct gpu_reading reading;
         char why[HIP_WHY_SIZE];
     } gpus[HIP_MAX_DEVICES];
@@ -37,7 +40,7 @@ struct vendor_thread {
 };
 
 struct gpu_readings {
-    struct vendor_thread *of[VENDORS];  // NVIDIA's and AMD's; NULL: it has no GPU here
+    struct vendor_thread *_Atomic of[VENDORS];  // NVIDIA's and AMD's; NULL: it has no GPU here
 };
 
 // Unlike the loop's clock, it stands still while the machine sleeps, which is no hang.
@@ -72,10 +75,14 @@ static void sample(struct vendor_thread *v)
     const bool is_watched = now_ms < v->watched_until_ms;
     v->sampling_since_ms = now_ms;
     v->is_due = false;
+    const uint32_t count = v->count;
     pthread_mutex_unlock(&v->mutex);
+    // The facts of a counted GPU never change.
+    while (v->sampler.count < count) gpu_sampler_add(&v->sampler, &v->gpus[v->sampler.count].facts, now_ms);
     gpu_sampler_sample(&v->sampler, is_watched, now_ms);
     pthread_mutex_lock(&v->mutex);
-    for (uint32_t i = 0; i < v->count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
+        v->gpus[i].condition = v->sampler.gpus[i].condition;
         v->gpus[i].reading = v->sampler.gpus[i].reading;
         memcpy(v->gpus[i].why, v->sampler.gpus[i].why, HIP_WHY_SIZE);
     }
@@ -108,21 +115,30 @@ static void *run_thread(void *context)
     return NULL;
 }
 
-// NULL: there is no thread, and `v` is freed.
-static struct vendor_thread *start_thread(struct vendor_thread *v)
+// NULL: no memory.
+static struct vendor_thread *new_thread(bool amd)
 {
     pthread_condattr_t monotonic;
+    struct vendor_thread *v = calloc(1, sizeof *v);
+    if (!v) return NULL;
+    v->sampler.amd = amd;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&v->changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
     pthread_mutex_init(&v->mutex, NULL);
+    return v;
+}
+
+// NULL: there is no thread, and `v` is freed.
+static struct vendor_thread *start_thread(struct vendor_thread *v, uint64_t wait_ms)
+{
     if (pthread_create(&v->thread, NULL, run_thread, v)) {
         free_thread(v);
         return NULL;
     }
     pthread_mutex_lock(&v->mutex);
-    await_flag(v, &v->has_sampled, PATIENCE_MS);
+    await_flag(v, &v->has_sampled, wait_ms);
     pthread_mutex_unlock(&v->mutex);
     return v;
 }
@@ -147,34 +163,46 @@ static void stop_thread(struct vendor_thread *v)
 
 // ---- all GPUs ----
 
-static void add_gpu(struct gpu_readings *all, const struct hip_found *gpu)
+// `threads` gets a new one, which isn't started yet, for a vendor's first GPU.
+static void add_gpu(struct vendor_thread *threads[VENDORS], const struct hip_found *gpu)
 {
     bool amd;
-    uint32_t index;
-    if (!hip_gpu_name_parse(gpu->name, &amd, &index)) return;
-    if (!all->of[amd]) all->of[amd] = calloc(1, sizeof *all->of[amd]);
-    struct vendor_thread *v = all->of[amd];
+    uint32_t number;
+    if (!hip_gpu_name_parse(gpu->name, &amd, &number)) return;
+    if (!threads[amd]) threads[amd] = new_thread(amd);
+    struct vendor_thread *v = threads[amd];
     if (!v) return;
-    v->sampler.amd = amd;
-    gpu_sampler_add(&v->sampler, &gpu->facts, clock_ms());
+    pthread_mutex_lock(&v->mutex);
+    check(v->count < HIP_MAX_DEVICES);
     struct published *p = &v->gpus[v->count++];
-    *p = (struct published){.reading = GPU_READING_UNKNOWN, .why = "its driver hasn't answered yet"};
+    *p = (struct published){
+        .number = number, .facts = gpu->facts, .reading = GPU_READING_UNKNOWN, .why = "its driver hasn't answered yet"};
     memcpy(p->name, gpu->name, sizeof p->name);
-    check(v->count == v->sampler.count);
+    pthread_mutex_unlock(&v->mutex);
 }
 
 struct gpu_readings *gpu_readings_open(const struct hip_found *found, uint32_t count)
 {
     struct hip_found foreign[HIP_MAX_DEVICES];
+    struct vendor_thread *threads[VENDORS] = {0};
     const uint32_t foreign_count = foreign_cards_find(found, count, foreign);
-    struct gpu_readings *all = count + foreign_count ? calloc(1, sizeof *all) : NULL;
+    struct gpu_readings *all = calloc(1, sizeof *all);
     if (!all) return NULL;
     for (uint32_t i = 0; i < count; i++)
-        if (found[i].usable) add_gpu(all, &found[i]);
-    for (uint32_t i = 0; i < foreign_count; i++) add_gpu(all, &foreign[i]);
+        if (found[i].usable) add_gpu(threads, &found[i]);
+    for (uint32_t i = 0; i < foreign_count; i++) add_gpu(threads, &foreign[i]);
     for (int i = 0; i < VENDORS; i++)
-        if (all->of[i]) all->of[i] = start_thread(all->of[i]);
+        if (threads[i]) all->of[i] = start_thread(threads[i], PATIENCE_MS);
     return all;
+}
+
+void gpu_readings_add(struct gpu_readings *all, const struct hip_found *gpu)
+{
+    if (!all) return;
+    struct vendor_thread *threads[VENDORS] = {all->of[0], all->of[1]};
+    add_gpu(threads, gpu);
+    for (int i = 0; i < VENDORS; i++)
+        if (threads[i] && !all->of[i]) all->of[i] = start_thread(threads[i], 0);
 }
 
 void gpu_readings_close(struct gpu_readings *all)
@@ -220,6 +248,24 @@ struct gpu_reading gpu_readings_latest(const struct device *d)
 {
     char why[HIP_WHY_SIZE];
     return gpu_readings_find(d->all ? d->all->readings : NULL, d->name, why);
+}
+
+void gpu_readings_condition(struct gpu_readings *all, const char *name, struct gpu_condition *out)
+{
+    bool amd;
+    uint32_t number;
+    *out = (struct gpu_condition){0};
+    if (!all || !hip_gpu_name_parse(name, &amd, &number) || !all->of[amd]) return;
+    struct vendor_thread *v = all->of[amd];
+    pthread_mutex_lock(&v->mutex);
+    for (const struct published *p = v->gpus; p < v->gpus + v->count; p++) {
+        if (p->number != number) continue;
+        *out = p->condition;
+        out->linked = 0;
+        for (uint64_t rest = p->condition.linked; rest; rest &= rest - 1)
+            out->linked |= UINT64_C(1) << v->gpus[__builtin_ctzll(rest)].number;
+    }
+    pthread_mutex_unlock(&v->mutex);
 }
 
 void gpu_readings_watch(struct gpu_readings *all)

@@ -9,14 +9,19 @@
 enum gpu_refusal {
     GPU_REFUSAL_NONE,
     GPU_REFUSAL_LEFT_OUT,
+    GPU_REFUSAL_WITHDRAWN,  // from new work only (gpu_health.h)
     GPU_REFUSAL_FAILED,
+    GPU_REFUSAL_AMD_NODES,
     GPU_REFUSAL_DISPLAY,
     GPU_REFUSAL_NOT_GRANTED,
 };
 
 // `device` may be a foreign GPU.
 enum gpu_refusal gpu_refusal_find(const struct devices *all, uint32_t device);
-// A clause about the GPU, such as "it has failed (mycel hw)".
-const char *gpu_refusal_text(enum gpu_refusal refusal);
+// A clause about a GPU that isn't lent, such as "it has failed (mycel hw)".
+const char *gpu_refusal_text(const struct devices *all, uint32_t device);
+// True if members' work gets only the render nodes of its own AMD GPUs, without which ROCm may not start: one of the
+// others isn't lent, and the owner hasn't agreed to --lend-amd-nodes.
+bool gpu_refusal_hides_nodes(const struct devices *all);
 
 #endif

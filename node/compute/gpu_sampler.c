@@ -9,12 +9,22 @@
 
 enum { NVML_RETRY_MS = 60000 };
 
+static void note_link(struct gpu_sampler *s, uint32_t a, uint32_t b)
+{
+    s->gpus[a].condition.linked |= UINT64_C(1) << b;
+    s->gpus[b].condition.linked |= UINT64_C(1) << a;
+}
+
 void gpu_sampler_add(struct gpu_sampler *s, const struct hip_facts *facts, uint64_t now_ms)
 {
     check(s->count < HIP_MAX_DEVICES);
     struct sampled_gpu *g = &s->gpus[s->count++];
     *g = (struct sampled_gpu){.facts = *facts, .reading = GPU_READING_UNKNOWN, .in_use_ms = now_ms};
-    if (s->amd) g->kfd_id = gpu_system_kfd_id(facts->pci);
+    if (!s->amd) return;
+    g->kfd_id = gpu_system_kfd_id(facts->pci);
+    g->hive = gpu_system_hive(facts->pci);
+    for (uint32_t i = 0; g->hive && i + 1 < s->count; i++)
+        if (s->gpus[i].hive == g->hive) note_link(s, i, s->count - 1);
 }
 
 void gpu_sampler_close(struct gpu_sampler *s)
@@ -37,6 +47,16 @@ static const char *find_memory_obstacle(const struct sampled_gpu *g)
     return NULL;
 }
 
+// Call it after each query of the GPU's handle that fails, and after each one of its memory.
+static void note_answer(const struct gpu_sampler *s, struct sampled_gpu *g, bool is_readable)
+{
+    const char *loss = s->nvml ? nvml_find_loss(s->nvml) : NULL;
+    g->condition.alarms += g->is_readable && !is_readable;
+    g->is_readable = is_readable;
+    snprintf(g->condition.loss, sizeof g->condition.loss, "%s", loss ? loss : "");
+    if (loss) snprintf(g->why, sizeof g->why, "NVML reports: %s", loss);
+}
+
 static void read_memory(const struct gpu_sampler *s, struct sampled_gpu *g)
 {
     struct gpu_reading *r = &g->reading;
@@ -46,6 +66,7 @@ static void read_memory(const struct gpu_sampler *s, struct sampled_gpu *g)
         nvml_read_memory(s->nvml, g->handle, r);
     const char *obstacle = find_memory_obstacle(g);
     snprintf(g->why, sizeof g->why, "%s", obstacle ? obstacle : "");
+    note_answer(s, g, r->total_bytes != GPU_UNKNOWN);
     if (obstacle) r->total_bytes = r->used_bytes = GPU_UNKNOWN;
 }
 
@@ -107,6 +128,7 @@ static bool find_handle(const struct gpu_sampler *s, struct sampled_gpu *g)
     else if (!g->handle)
         g->handle = nvml_find_gpu(s->nvml, g->facts.pci, g->why);
     if (!g->handle) g->reading = GPU_READING_UNKNOWN;
+    if (!g->handle && s->nvml) note_answer(s, g, false);
     return g->handle;
 }
 
@@ -160,9 +182,23 @@ static void open_or_close_nvml(struct gpu_sampler *s, uint64_t now_ms)
     if (!s->nvml) s->nvml_retry_ms = now_ms + NVML_RETRY_MS;
 }
 
+static void find_nvlinks(struct gpu_sampler *s, uint64_t now_ms)
+{
+    uint32_t queried[HIP_MAX_DEVICES], count = 0;
+    for (uint32_t i = 0; i < s->count; i++)
+        if (s->gpus[i].handle && s->gpus[i].queried_ms == now_ms) queried[count++] = i;
+    if (count <= s->linked_count) return;
+    s->linked_count = count;
+    for (uint32_t a = 0; a < count; a++)
+        for (uint32_t b = 0; b < a; b++)
+            if (nvml_are_linked(s->nvml, s->gpus[queried[a]].handle, s->gpus[queried[b]].handle))
+                note_link(s, queried[a], queried[b]);
+}
+
 void gpu_sampler_sample(struct gpu_sampler *s, bool is_watched, uint64_t now_ms)
 {
     for (struct sampled_gpu *g = s->gpus; g < s->gpus + s->count; g++) g->power = gpu_system_power_state(g->facts.pci);
     if (!s->amd) open_or_close_nvml(s, now_ms);
     for (struct sampled_gpu *g = s->gpus; g < s->gpus + s->count; g++) sample_gpu(s, g, is_watched, now_ms);
+    if (s->nvml) find_nvlinks(s, now_ms);
 }

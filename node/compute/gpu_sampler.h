@@ -22,10 +22,20 @@
 
 enum { GPU_SAMPLER_SLOW_MS = 10000, GPU_SAMPLER_GRACE_MS = 10000, GPU_SAMPLER_REST_MS = 30000 };
 
+// The findings about a GPU beside its reading.
+struct gpu_condition {
+    uint32_t alarms;  // how often its memory could be read, and then no longer
+    char loss[64];    // NVML's words while it reports the GPU as lost; else ""
+    uint64_t linked;  // the vendor's GPUs that NVLink or XGMI joins it to, as bits of their indexes in the sampler
+};
+
 struct sampled_gpu {
     struct hip_facts facts;
     struct gpu_reading reading;
     char why[HIP_WHY_SIZE];  // the reason why its memory is unknown; "": it is known
+    struct gpu_condition condition;
+    bool is_readable;  // The last query of its memory had an answer.
+    uint64_t hive;     // AMD's
     enum gpu_power_state power;
     void *handle;          // NVML's
     uint32_t kfd_id;       // AMD's
@@ -42,6 +52,7 @@ struct gpu_sampler {
     uint64_t nvml_retry_ms;  // after it has failed to open
     char nvml_why[HIP_WHY_SIZE];
     uint32_t count;
+    uint32_t linked_count;  // NVML has told the links between so many GPUs
     struct sampled_gpu gpus[HIP_MAX_DEVICES];
 };
 

@@ -179,7 +179,7 @@ json_t *hw_devices_json(const struct devices *all)
     json_t *list = json_array();
     for (uint32_t i = 0; i < all->count; i++) {
         const struct device *d = &all->device[i];
-        json_array_append_new(list, hw_device_json(d->name, &d->facts, &d->rates));
+        if (!d->health.is_missing) json_array_append_new(list, hw_device_json(d->name, &d->facts, &d->rates));
     }
     for (uint32_t i = 0; i < all->found_count; i++)
         if (!all->found[i].usable) json_array_append_new(list, hw_unusable_json(&all->found[i]));
@@ -212,7 +212,8 @@ static json_t *peer_device_json(struct devices *all, struct device *d)
     json_object_set_new(o, "gflops", rate > 0 ? json_number(rate) : json_null());
     put(o, "losses", d->losses);
     bool lost = state == DEVICE_LOST || state == DEVICE_PROBING;
-    json_object_set_new(o, "why", lost ? json_string(d->why) : json_null());
+    json_object_set_new(o, "why", lost ? json_string(device_loss(d)) : json_null());
+    json_object_set_new(o, "withdrawn", d->health.fault ? json_path(d->health.why) : json_null());
     json_object_set_new(o, "retry_s",
                         state == DEVICE_LOST ? json_integer((json_int_t)device_retry_s(all, d)) : json_null());
     return o;

@@ -188,3 +188,11 @@ void worker_stop(struct worker *w)
     sem_destroy(&w->wake);
     w->started = false;
 }
+
+void worker_abandon(struct worker *w)
+{
+    if (!w->started) return;
+    atomic_store(&w->stopping, true);
+    pthread_detach(w->thread);
+    w->started = false;
+}

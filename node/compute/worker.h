@@ -74,5 +74,7 @@ uint32_t worker_load(const struct worker *w);
 // Cancels the running and waiting jobs; each still gets `done` through the inbox (cancelled ones with INTERRUPTED).
 // Joins the thread.
 void worker_stop(struct worker *w);
+// Leaves behind a thread whose job hangs in a driver. Only for a process that is about to exit.
+void worker_abandon(struct worker *w);
 
 #endif

@@ -72,7 +72,7 @@ static json_t *withheld_gpus_json(const struct devices *devices)
     for (uint32_t i = 1; i < devices->count + devices->foreign_count; i++) {
         const enum gpu_refusal refusal = gpu_refusal_find(devices, i);
         if (refusal == GPU_REFUSAL_NONE) continue;
-        json_t *row = json_pack("{s:s, s:s}", "device", devices->device[i].name, "why", gpu_refusal_text(refusal));
+        json_t *row = json_pack("{s:s, s:s}", "device", devices->device[i].name, "why", gpu_refusal_text(devices, i));
         json_array_append_new(rows, row);
     }
     return rows;
@@ -103,5 +103,6 @@ void verb_lend(const struct work_parts *p, struct session *s)
     json_object_set_new(answer, "paused", json_boolean(p->self->settings.paused));
     json_object_set_new(answer, "resting", rest_control_json(p->rest_control));
     json_object_set_new(answer, "withheld_gpus", withheld_gpus_json(p->devices));
+    json_object_set_new(answer, "hides_amd_nodes", json_boolean(gpu_refusal_hides_nodes(p->devices)));
     session_end(s, 0, answer);
 }

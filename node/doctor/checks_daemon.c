@@ -12,6 +12,7 @@
 #include "node/driver.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
+#include "node/compute/gpu_refusal.h"
 #include "node/home/members_file.h"
 #include "node/net/network.h"
 #include "node/net/outside.h"
@@ -162,16 +163,29 @@ static void hanging_drivers(const struct devices *all, struct checks *c)
     }
 }
 
+static void withdrawn_gpus(const struct devices *all, const char *peer, struct checks *c)
+{
+    for (const struct device *d = all->device + 1; d < all->device + all->count + all->foreign_count; d++) {
+        const struct gpu_health *h = &d->health;
+        if (d->is_late) checks_add(c, TROUBLE_GPU_LATE, peer, "device", d->name, NULL);
+        if (!gpu_health_is_problem(d)) continue;
+        checks_add(c, h->is_missing ? TROUBLE_GPU_MISSING : TROUBLE_GPU_WITHDRAWN, peer, "device", d->name, "why",
+                   h->why, "remedy", gpu_fault_remedy(h->fault), NULL);
+    }
+    if (all->options->lend_percent && gpu_refusal_hides_nodes(all)) checks_add(c, TROUBLE_GPU_AMD_NODES, peer, NULL);
+}
+
 // Lists devices that this peer has lost, and GPUs that have failed a check.
 static void devices(const struct work_parts *p, struct checks *c)
 {
     for (uint32_t i = 0; i < p->devices->count; i++) {
         const struct device *l = &p->devices->device[i];
         enum device_state state = device_state(p->devices, l);
-        if (state != DEVICE_LOST && state != DEVICE_PROBING) continue;
+        if ((state != DEVICE_LOST && state != DEVICE_PROBING) || gpu_health_is_problem(l)) continue;
         checks_add(c, TROUBLE_DEVICE_LOST, p->self->own.name, "device", l->name, "why", l->why, "when",
                    state == DEVICE_PROBING ? "now" : "by itself", NULL);
     }
+    withdrawn_gpus(p->devices, p->self->own.name, c);
     json_t *all = p->devices->count > 1 ? hw_devices_json(p->devices) : NULL;
     checks_gpus(c, p->self->own.name, all);
     json_decref(all);

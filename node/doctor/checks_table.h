@@ -3,6 +3,8 @@
 #ifndef NODE_DOCTOR_CHECKS_TABLE_H
 #define NODE_DOCTOR_CHECKS_TABLE_H
 
+#include "node/doctor/apparmor_cure.h"
+
 // X(NAME, name for the user): in the order of checking and reporting.
 #define CHECKS(X)                 \
     X(HOME, "home")               \
@@ -203,6 +205,20 @@
     X(SANDBOX_NONE, "sandbox-none", LIMITS, WARN, "it accepts tasks, but can't run programs in a sandbox: {why}",      \
       "`apt install bubblewrap libseccomp2`; if they are installed, the system forbids namespaces, and "               \
       "docs/tasks.md says how to allow them; the peer checks again within 5 minutes")                                  \
+    X(SANDBOX_APPARMOR, "sandbox-apparmor", LIMITS, WARN,                                                              \
+      "it accepts tasks, but can't run programs in a sandbox: {why}",                                                  \
+      "load bubblewrap's profile: `" APPARMOR_INSTALL "`, `" APPARMOR_COPY "`, `" APPARMOR_LOAD                        \
+      "`; the peer checks again within 10 seconds")                                                                    \
+    X(GPU_WITHDRAWN, "gpu-withdrawn", DEVICES, FAIL, "its GPU {device} is withdrawn: {why}",                           \
+      "{remedy}; a GPU that works again is used again")                                                                \
+    X(GPU_MISSING, "gpu-missing", DEVICES, WARN, "its GPU {device} is missing: {why}",                                 \
+      "{remedy}; a GPU that works again is used again")                                                                \
+    X(GPU_LATE, "gpu-late", DEVICES, WARN,                                                                             \
+      "its GPU {device} came after the peer's start, and gets only jobs and scripts",                                  \
+      "tasks, kernels and models get it after a restart of the peer: `mycel down`, then `mycel up --detach`")          \
+    X(GPU_AMD_NODES, "gpu-amd-nodes", DEVICES, WARN,                                                                   \
+      "one of its AMD GPUs isn't lent, and ROCm may not start in members' work without that GPU's render node",        \
+      "`mycel lend --lend-amd-nodes` shows them all nodes; their programs could then also use that GPU")               \
     X(DEVICE_LOST, "device-lost", DEVICES, FAIL, "its device {device} has failed: {why}; other devices take its work", \
       "check `dmesg`; the peer retries {when}, or at once with `mycel hw --measure`; if that fails, restart the "      \
       "peer, since many drivers reopen a failed card only for a new process")                                          \
@@ -236,7 +252,8 @@
     X(DRIVER_BROKEN, "driver-broken", DEVICES, FAIL, "the GPU {device} cannot be used: {why}",                         \
       "check `dmesg` and reinstall the vendor's driver; until then the CPU does the work (`mycel hw` lists devices)")  \
     X(DRIVER_FORBIDDEN, "driver-forbidden", DEVICES, WARN, "the GPU {device} cannot be used: {why}",                   \
-      "`sudo usermod -aG render,video \"$USER\"`, log in again and restart the peer; or leave it: the CPU does the "   \
+      "`sudo usermod -aG render,video \"$USER\"`, log in again and restart the peer; with lingering, as after "        \
+      "`cluster up`, a login isn't enough: `sudo systemctl restart user@$(id -u)`; or leave it: the CPU does the "     \
       "work")                                                                                                          \
     X(DRIVER_MISSING, "driver-missing", DEVICES, WARN, "this machine has {device}, but no driver for it",              \
       "install the vendor's driver, or leave it: the CPU does the work")                                               \

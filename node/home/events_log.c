@@ -45,8 +45,8 @@ static const char *const told[] = {
     "serve.server_gone",
     "serve.used",
 };
-static const char *const told_quietly[] = {"node.failed", "problem.",   "round.diverged", "consensus.equivocation",
-                                           "disk.",       "device.lost"};
+static const char *const told_quietly[] = {"node.failed", "problem.",    "round.diverged",  "consensus.equivocation",
+                                           "disk.",       "device.lost", "device.withdrawn"};
 
 static bool listed(const char *name, const char *const *list, size_t count)
 {

@@ -28,7 +28,8 @@ static void add_load(const struct devices *all, uint32_t device, struct gpu_repo
     r->reading = gpu_readings_latest(d);
     const bool works_for_others = !all->options->no_models && !all->rests[0];
     if (works_for_others && gpu_refusal_find(all, device) == GPU_REFUSAL_NONE) r->flags |= GPU_REPORT_LENT;
-    if (state == DEVICE_LOST || state == DEVICE_PROBING) r->flags |= GPU_REPORT_LOST;
+    if (state == DEVICE_LOST || state == DEVICE_PROBING || gpu_health_bars(d, GPU_USER_PART))
+        r->flags |= GPU_REPORT_LOST;
     if (r->reading.is_asleep) r->flags |= GPU_REPORT_ASLEEP;
     if (holder.booking) r->flags |= GPU_REPORT_HELD;
     if (gpu_bookings_of_others(d)) r->flags |= GPU_REPORT_BOOKED;

@@ -89,11 +89,10 @@ void health_close(struct health *h)
 
 static void add_checked(const struct work_parts *p, struct report *r)
 {
-    static const uint16_t codes[TROUBLE_COUNT] = {[TROUBLE_DISK_FULL] = PROBLEM_DISK_FULL,
-                                                  [TROUBLE_DISK_LOW] = PROBLEM_DISK_LOW,
-                                                  [TROUBLE_RUN_UNFIT] = PROBLEM_RUN_UNFIT,
-                                                  [TROUBLE_TASK_LEFT_OUT] = PROBLEM_TASK_LEFT_OUT,
-                                                  [TROUBLE_SANDBOX_NONE] = PROBLEM_SANDBOX_NONE};
+    static const uint16_t codes[TROUBLE_COUNT] = {
+        [TROUBLE_DISK_FULL] = PROBLEM_DISK_FULL,       [TROUBLE_DISK_LOW] = PROBLEM_DISK_LOW,
+        [TROUBLE_RUN_UNFIT] = PROBLEM_RUN_UNFIT,       [TROUBLE_TASK_LEFT_OUT] = PROBLEM_TASK_LEFT_OUT,
+        [TROUBLE_SANDBOX_NONE] = PROBLEM_SANDBOX_NONE, [TROUBLE_SANDBOX_APPARMOR] = PROBLEM_SANDBOX_NONE};
     struct checks *c = malloc(sizeof *c);
     struct disk_space disk;
     uint32_t told = 0;
@@ -108,10 +107,23 @@ static void add_checked(const struct work_parts *p, struct report *r)
     DRIVERS_EACH(p->drivers, checks, row->checks(own, c));
     for (const struct checks_line *line = c->lines; line < c->lines + c->count; line++) {
         const uint16_t code = codes[line->trouble];
-        if (code && !(told >> code & 1)) report_add(r, (struct problem){.code = code});
+        const bool is_by_apparmor = line->trouble == TROUBLE_SANDBOX_APPARMOR;
+        if (code && !(told >> code & 1)) report_add(r, (struct problem){.code = code, .a = is_by_apparmor});
         told |= 1u << code;
     }
     free(c);
+}
+
+static void add_devices(const struct devices *all, struct report *r)
+{
+    for (const struct device *d = all->device; d < all->device + all->count + all->foreign_count; d++) {
+        const enum device_state state = device_state(all, d);
+        const uint16_t code = d->health.is_missing ? PROBLEM_GPU_MISSING : PROBLEM_DEVICE_LOST;
+        if (gpu_health_is_problem(d))
+            report_add(r, (struct problem){.code = code, .a = device_number(d->name), .b = d->health.fault});
+        else if (state == DEVICE_LOST || state == DEVICE_PROBING)
+            report_add(r, (struct problem){.code = PROBLEM_DEVICE_LOST, .a = device_number(d->name)});
+    }
 }
 
 static void gather(const struct inspect *all, struct report *r)
@@ -126,11 +138,7 @@ static void gather(const struct inspect *all, struct report *r)
     if (member_has_namesake(p->protocol->peer, &p->self->key.id))
         report_add(r, (struct problem){.code = PROBLEM_NAME_TWICE});
     if (p->devices->crowded_out) report_add(r, (struct problem){.code = PROBLEM_CPU_STARVED});
-    for (const struct device *d = p->devices->device; d < p->devices->device + p->devices->count; d++) {
-        const enum device_state state = device_state(p->devices, d);
-        if (state == DEVICE_LOST || state == DEVICE_PROBING)
-            report_add(r, (struct problem){.code = PROBLEM_DEVICE_LOST, .a = device_number(d->name)});
-    }
+    add_devices(p->devices, r);
     paths_report(&all->paths, r);
     losses_report(&all->losses, r);
     bulk_ports_report(&all->bulk_ports, r);

@@ -8,6 +8,7 @@
 
 #include "core/json_values.h"
 #include "gossip/level.h"
+#include "hip/gpu/gpu_fault.h"
 #include "node/control/names.h"
 #include "node/doctor/checks.h"
 #include "node/doctor/checks_text.h"
@@ -143,8 +144,13 @@ static void add_line(struct findings *f, struct finding *x, struct checks *c)
                    core_error_text(p->a < CORE_ERR_COUNT ? (enum core_err)p->a : CORE_ERR_IO), NULL);
         break;
     case PROBLEM_DEVICE_LOST:
-        checks_add(c, TROUBLE_DEVICE_LOST, name, "device", device_number_name(p->a, a), "why", there, "when",
-                   "by itself", NULL);
+    case PROBLEM_GPU_MISSING:
+        device_number_name(p->a, a);
+        if (p->b)
+            checks_add(c, p->code == PROBLEM_GPU_MISSING ? TROUBLE_GPU_MISSING : TROUBLE_GPU_WITHDRAWN, name, "device",
+                       a, "why", gpu_fault_text(p->b), "remedy", gpu_fault_remedy(p->b), NULL);
+        else
+            checks_add(c, TROUBLE_DEVICE_LOST, name, "device", a, "why", there, "when", "by itself", NULL);
         break;
     case PROBLEM_CPU_STARVED: checks_add(c, TROUBLE_CPU_STARVED, name, "why", "it waits for a processor", NULL); break;
     case PROBLEM_RUN_UNFIT: checks_add(c, TROUBLE_MEMBER_UNFIT, name, NULL); break;
@@ -152,7 +158,10 @@ static void add_line(struct findings *f, struct finding *x, struct checks *c)
     case PROBLEM_KEY_TWICE: checks_add(c, TROUBLE_MEMBER_COPIED, name, NULL); break;
     case PROBLEM_NAME_TWICE: checks_name_twice(c, name, x->at); break;
     case PROBLEM_NO_FILES: checks_add(c, TROUBLE_FILES_USED_UP, name, "have", checks_number(a, p->a), NULL); break;
-    case PROBLEM_SANDBOX_NONE: checks_add(c, TROUBLE_SANDBOX_NONE, name, "why", there, NULL); break;
+    case PROBLEM_SANDBOX_NONE:
+        checks_add(c, p->a ? TROUBLE_SANDBOX_APPARMOR : TROUBLE_SANDBOX_NONE, name, "why",
+                   p->a ? "AppArmor restricts namespaces" : there, NULL);
+        break;
     default:
         if (is_between(p))
             add_between(f, x, c, name);

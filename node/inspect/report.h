@@ -14,14 +14,15 @@ enum problem_code {
     PROBLEM_DISK_FULL = 1,     // a: free bytes, b: size
     PROBLEM_DISK_LOW = 2,      // the same
     PROBLEM_DISK_REFUSES = 3,  // a: enum core_err
-    PROBLEM_DEVICE_LOST = 4,   // a: device_number
+    PROBLEM_DEVICE_LOST = 4,   // a: device_number, b: enum gpu_fault, if it is withdrawn
     PROBLEM_CPU_STARVED = 5,
     PROBLEM_RUN_UNFIT = 6,
-    PROBLEM_SANDBOX_NONE = 7,
-    PROBLEM_NO_FILES = 8,  // a: its limit of open files
+    PROBLEM_SANDBOX_NONE = 7,  // a: 1 if AppArmor is the cause
+    PROBLEM_NO_FILES = 8,      // a: its limit of open files
     PROBLEM_TASK_LEFT_OUT = 9,
     PROBLEM_KEY_TWICE = 10,
     PROBLEM_NAME_TWICE = 11,
+    PROBLEM_GPU_MISSING = 12,  // as PROBLEM_DEVICE_LOST
     // ---- about `other` ----
     PROBLEM_HUNG = 32,
     PROBLEM_PACKETS = 33,    // a: the largest packet that reaches it

@@ -191,7 +191,8 @@ static void checks(void *own, struct checks *c)
 {
     const struct tasks *all = own;
     if (all->sandbox == SANDBOX_NONE && !all->lacks_files)
-        checks_add(c, TROUBLE_SANDBOX_NONE, all->self->own.name, "why", all->why, NULL);
+        checks_add(c, trial_is_denied_by_apparmor(all) ? TROUBLE_SANDBOX_APPARMOR : TROUBLE_SANDBOX_NONE,
+                   all->self->own.name, "why", all->why, NULL);
     kernel_slots_check(all, c);
     standings_file_check(all->rt, all->protocol->peer, &all->self->key.id, c);
     const struct job *job;

@@ -114,7 +114,9 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
         return 0;
     }
     if (builtin) return builtin_slots(all, builtin);
-    if (all->sandbox == SANDBOX_NONE)
+    if (trial_is_denied_by_apparmor(all))
+        snprintf(why, TASK_WHY_SIZE, "%s (mycel doctor)", refusal_words(REFUSAL_APPARMOR));
+    else if (all->sandbox == SANDBOX_NONE)
         snprintf(why, TASK_WHY_SIZE, "has %s (mycel doctor)", all->lacks_files ? all->why : "no working sandbox");
     else if (all->self->options->store == NODE_STORE_NONE)
         snprintf(why, TASK_WHY_SIZE, "keeps nothing in its store");

@@ -128,6 +128,7 @@ static void part_run(struct worker_job *job, struct worker *w)
     (void)w;
     struct task_part *p = (struct task_part *)job;
     const uint64_t began_ms = p->worker ? p->began_ms : node_clock_ms();
+    if (!job->err) job->err = gpu_watch_run(p->gpu_check, &job->cancelled, &p->end);
     if (!job->err) job->err = p->worker ? p->kind->make(p) : p->batch ? CORE_ERR_NO_MEMORY : run_if_fresh(p);
     if (job->err || p->end.how == SANDBOX_CANCELLED) return;
     p->usage.took_ms = (uint32_t)MIN(node_clock_ms() - began_ms, UINT32_MAX);
@@ -147,6 +148,7 @@ void part_free(struct task_part *p)
     free((void *)(uintptr_t)p->carried.data);
     kernel_batch_close(p->batch);
     part_reach_free(p->reach);
+    free(p->gpu_check);
     free(p->program_copy);
     free(p);
 }
@@ -222,6 +224,7 @@ void part_start(struct task_part *p)
     p->usage.began_ms = node_wall_ms();
     p->began_ms = all->rt->now_ms;
     p->job = (struct worker_job){.name = "task", .priority = JOB_NORMAL, .run = part_run, .done = part_done};
+    if (p->gpus && !p->kind->begin) p->gpu_check = gpu_watch_prepare(p->task, p->gpus, GPU_USER_PART);
     const struct core_hash task = p->task->run;
     const struct task_reply began = {.what = TASK_BEGAN, .part = p->number};
     const bool tells = !p->task->warm && !p->batch;
@@ -307,6 +310,8 @@ static void part_done(struct worker_job *job)
     if (had_worker) p->worker->part = NULL;
     p->worker = NULL;
     all->threads[p->slot]->used_ms = all->rt->now_ms;
+    gpu_watch_conclude(all, &p->gpu_check);
+    if (p->end.code && p->end.how != SANDBOX_CANCELLED) gpu_watch_suspect(all, p->gpus);
     part_leave_slot(p);
     parts_start(all);
     const bool cancelled = job->err == CORE_ERR_INTERRUPTED || p->end.how == SANDBOX_CANCELLED;
@@ -340,6 +345,10 @@ static void part_done(struct worker_job *job)
     }
     if (job->err == CORE_ERR_NO_SPACE) runtime_disk_failed(all->rt, job->err, "a part's result");
     if (job->err == CORE_ERR_REFUSED) trial_failed(all, p->end.why);
+    if (job->err && refusal_of(p->end.why) == REFUSAL_GPU_WITHDRAWN) {
+        part_lose(p, p->end.why);
+        return;
+    }
     if (job->err) {
         snprintf(why, sizeof why, "can't run it: %.80s", p->end.why[0] ? p->end.why : core_error_text(job->err));
         part_lose(p, why);

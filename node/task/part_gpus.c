@@ -14,11 +14,11 @@ enum { HEAD_START_MS = 2500 };  // several times what an idle member needs to st
 
 // ---- sets ----
 
-// Without the foreign ones, which only scripts and ranks can use.
+// Without the foreign ones, which only scripts and ranks can use, and without the withdrawn ones.
 static uint64_t all_gpus(const struct devices *devices)
 {
     const uint32_t count = devices->count - 1;
-    return count ? UINT64_MAX >> (64 - count) : 0;
+    return count ? UINT64_MAX >> (64 - count) & ~gpu_health_barred(devices, GPU_USER_PART) : 0;
 }
 
 static uint64_t held_by_parts(const struct tasks *all, const struct task *ignored)
@@ -81,6 +81,16 @@ uint32_t part_gpus_count_now(const struct task *t, uint64_t memory_bytes)
     return sched_gpus_count(own | sched_gpus_suitable(&view, need));
 }
 
+// True if fewer than `count` GPUs are left because of withdrawn ones, one of which `why` then names.
+static bool explain_withdrawal(const struct devices *devices, uint32_t count, char why[TASK_WHY_SIZE])
+{
+    const uint64_t barred = gpu_health_barred(devices, GPU_USER_PART);
+    if (!barred || sched_gpus_count(all_gpus(devices)) >= count) return false;
+    const struct device *d = &devices->device[1 + __builtin_ctzll(barred)];
+    gpu_health_explain(d->name, d->health.fault, why, TASK_WHY_SIZE);
+    return true;
+}
+
 uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *spec, char why[TASK_WHY_SIZE])
 {
     struct sched_gpus view;
@@ -88,6 +98,7 @@ uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *
     const uint64_t large = sched_gpus_large_enough(&view, all_gpus(all->devices), spec->tail.gpu_memory);
     const uint32_t count = sched_gpus_count(large);
     if (count >= task_spec_gpus(spec)) return count;
+    if (explain_withdrawal(all->devices, task_spec_gpus(spec), why)) return 0;
     snprintf(why, TASK_WHY_SIZE, "lends %s with the %.1f GiB that a part needs", count ? "too few GPUs" : "no GPU",
              (double)spec->tail.gpu_memory / (1 << 30));
     return 0;
@@ -127,6 +138,11 @@ uint64_t part_gpus_awaited(const struct task_part *p)
     return sched_gpus_suitable(&view, need);
 }
 
+bool part_gpus_are_withdrawn(const struct task_part *p, char why[TASK_WHY_SIZE])
+{
+    return p->need.gpus && !assigned_gpus(p) && explain_withdrawal(p->task->all->devices, p->need.gpus, why);
+}
+
 bool part_gpus_are_lacking(const struct task_part *p, uint64_t reserved)
 {
     return p->need.gpus && !choose_gpus(p, reserved);
@@ -136,6 +152,7 @@ bool part_gpus_wait_for_outsiders(const struct task_part *p)
 {
     struct sched_gpus view;
     if (!p->need.gpus || assigned_gpus(p) || !p->task->all->self->options->lends_gpus) return false;
+    if (part_gpus_are_withdrawn(p, (char[TASK_WHY_SIZE]){0})) return false;  // It is given back instead.
     gpu_bookings_view(p->task->all->devices, &view);
     return sched_gpus_wait_for_outsiders(&view, need_of(p, &view, held_for_days(p->task->all)));
 }

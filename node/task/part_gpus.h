@@ -25,7 +25,8 @@ uint32_t part_gpus_count_large(const struct tasks *all, const struct task_spec *
 
 // The GPUs that no later part may take while this one waits: all, but for those that lack its --gpu-memory.
 uint64_t part_gpus_awaited(const struct task_part *p);
-bool part_gpus_are_lacking(const struct task_part *p, uint64_t reserved);  // now, without the reserved ones
+bool part_gpus_are_lacking(const struct task_part *p, uint64_t reserved);          // now, without the reserved ones
+bool part_gpus_are_withdrawn(const struct task_part *p, char why[TASK_WHY_SIZE]);  // so that too few are left
 // Would they be lacking even after this peer's other parts have ended, apart from scripts and ranks?
 bool part_gpus_wait_for_outsiders(const struct task_part *p);
 // Would its --gpu-memory be lacking even without these? Then it mustn't end them.

@@ -357,9 +357,10 @@ static enum core_err prefix_words(struct program_reach *r, const struct task_rea
 {
     static const char script[] = "[ -z \"$1\" ] || export OMP_NUM_THREADS=\"$1\"\n"
                                  "[ -z \"$4\" ] || export " SANDBOX_WORKER "=\"$4\"\n"
+                                 "[ -z \"$5\" ] || export \"$5\"\n"
                                  "[ -z \"$2\" ] || cd \"$2\" || exit\n"
                                  "[ -z \"$3\" ] || eval \"$(cat \"$3\" && rm \"$3\" || echo ' && false')\" || exit\n"
-                                 "shift 4 && exec \"$@\"";
+                                 "shift 5 && exec \"$@\"";
     // A shell for the worker's name alone would slow short parts, so a sandbox sets it where it can.
     const char *worker = order->worker && (unconfined_is_on() || holder_socket()) ? order->worker : "";
     const char *const start[] = {"/bin/sh",
@@ -369,9 +370,11 @@ static enum core_err prefix_words(struct program_reach *r, const struct task_rea
                                  r->threads,
                                  needs->workdir.size ? (const char *)needs->workdir.data : "",
                                  needs->variables.size ? "/tmp/.mycel-start" : "",
-                                 worker};
+                                 worker,
+                                 r->setting ? r->setting : ""};
     const size_t first = sizeof start / sizeof *start;
-    if (!r->threads[0] && !worker[0] && !needs->workdir.size && !needs->variables.size) return CORE_ERR_OK;
+    const bool sets_variable = r->threads[0] || worker[0] || r->setting || needs->variables.size;
+    if (!sets_variable && !needs->workdir.size) return CORE_ERR_OK;
     size_t count = 0;
     while (order->words[count]) count++;
     r->words = calloc(first + count + 1, sizeof *r->words);

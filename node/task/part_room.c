@@ -231,7 +231,7 @@ bool part_room_lacks(const struct task_part *p, char why[TASK_WHY_SIZE])
     char text[SCHED_WHY_SIZE];
     const bool lacks = !slots_for(p, text);
     snprintf(why, TASK_WHY_SIZE, "%.*s", TASK_WHY_SIZE - 1, text);
-    return lacks;
+    return lacks || part_gpus_are_withdrawn(p, why);
 }
 
 // The number of slots that must be free for the part. 0: the peer lends too little.

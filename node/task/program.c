@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/task/film/render_places.h"
+#include "node/task/gpus/render_nodes.h"
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
@@ -74,6 +75,11 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
                                   .lease = o->lease};
     if (order.gpus && !(o->affinity && o->affinity->gpu[0])) order.held = &o->task->all->held_gpus;
     if (o->task->offered) return offered_files_run(o->task->offered, &order, end);  // it reaches nothing that is lent
+    struct render_nodes nodes;
+    if (order.gpus && o->affinity && render_nodes_find(&nodes, o->affinity, gpu_watch_shows_nodes(o->task))) {
+        order.affinity = &nodes.affinity;
+        reach.setting = nodes.setting;
+    }
     if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
     order.dedicated |= o->has_normal_priority;
     if (!err && o->also_hidden) err = hide_files(&reach.reach, o->also_hidden);

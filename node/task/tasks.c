@@ -130,6 +130,7 @@ void tasks_stop(struct tasks *all)
 {
     all->stopping = true;
     warm_stop(all);
+    gpu_watch_stop(all);
     for (uint32_t i = 0; i < TASK_SLOTS_MAX; i++)
         if (all->threads[i] && all->threads[i]->worker.started) worker_stop(&all->threads[i]->worker);
     if (all->files.started) worker_stop(&all->files);
@@ -489,6 +490,7 @@ void tasks_second(struct tasks *all)
     tasks_review(all, false);
     if (all->self->options->when_idle) look_whether_idle(all);
     trial_second(all);
+    gpu_watch_second(all);
     part_room_second(all);
     variables_second(all);
     if (all->rt->now_ms < all->second_ms) return;

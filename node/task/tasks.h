@@ -19,6 +19,7 @@
 #include "node/lent_reach.h"
 #include "node/task/builtin.h"
 #include "node/task/film/blender.h"
+#include "node/task/gpus/gpu_watch.h"
 #include "node/task/inputs.h"
 #include "node/task/total/part_value.h"
 #include "node/task/slot_scheduler.h"
@@ -47,6 +48,7 @@ struct task_part {
     struct sched_part_need need;
     uint64_t gpu_memory;               // as in task_tail
     char gpu_warning[TASK_WHY_SIZE];   // of card_holder_warn, at its start; "": none
+    struct gpu_check *gpu_check;       // that precedes its program; NULL: none
     bool is_script;                    // as warm_order's
     bool has_slots;                    // while it runs (part_room.c), it holds ..
     struct slot_set slots;             // .. these, ..
@@ -178,11 +180,12 @@ struct tasks {
     char watched[SANDBOX_WHY_SIZE];  // why control groups can't hold programs here; empty: they can
     _Atomic bool gpus;               // programs may use GPUs; read by their threads
     struct held_gpus held_gpus;      // those that parts have for themselves
-    struct lent_reach lent;          // read by them under a mutex (part_reach.c)
-    _Atomic bool dedicated;          // as part_reach_is_dedicated, for them
-    bool no_variables;               // HOME/variables is empty
-    struct idle idle;                // for --when idle
-    bool looking;                    // a thread is checking whether the machine is idle
+    struct gpu_watch gpu_watch;
+    struct lent_reach lent;  // read by them under a mutex (part_reach.c)
+    _Atomic bool dedicated;  // as part_reach_is_dedicated, for them
+    bool no_variables;       // HOME/variables is empty
+    struct idle idle;        // for --when idle
+    bool looking;            // a thread is checking whether the machine is idle
     struct blender blender;
     struct slot_thread *threads[TASK_SLOTS_MAX];  // malloc'd at a slot's first part
     struct worker files;                          // fetches and deletes files
@@ -305,6 +308,7 @@ void trial_second(struct tasks *all);
 void trial_anew(struct tasks *all);  // the owner lends something else
 // A program couldn't be sandboxed after all.
 void trial_failed(struct tasks *all, const char *why);
+bool trial_is_denied_by_apparmor(const struct tasks *all);
 
 // ---- fetch.c ----
 enum task_fetch_as { TASK_FETCH_FILE, TASK_FETCH_PROGRAM, TASK_FETCH_FOLDER };

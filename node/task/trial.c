@@ -10,6 +10,7 @@
 #include "node/runtime.h"
 #include "node/task/tasks.h"
 #include "node/open_files.h"
+#include "sandbox/apparmor.h"
 #include "sandbox/folder.h"
 #include "sandbox/holder.h"
 
@@ -39,6 +40,11 @@ static void trial_run(struct worker_job *job, struct worker *w)
     if (!job->err && t->render) blender_ask(&t->blender, inner, scripts, t->gpus);
 }
 
+bool trial_is_denied_by_apparmor(const struct tasks *all)
+{
+    return all->sandbox == SANDBOX_NONE && strstr(all->why, APPARMOR_CAUSE);
+}
+
 void trial_failed(struct tasks *all, const char *why)
 {
     // Without open files the sandbox fails in many ways, none of which says anything about the system.
@@ -46,8 +52,9 @@ void trial_failed(struct tasks *all, const char *why)
     if (all->lacks_files) why = core_error_text(CORE_ERR_NO_FILES);
     const bool news = all->sandbox != SANDBOX_NONE || strcmp(all->why, why) != 0;
     all->sandbox = SANDBOX_NONE;
-    all->try_ms = all->rt->now_ms + (holder_socket() || all->lacks_files ? HOLDER_AGAIN_MS : AGAIN_MS);
     snprintf(all->why, sizeof all->why, "%s", why);
+    const bool may_pass_soon = holder_socket() || all->lacks_files || trial_is_denied_by_apparmor(all);
+    all->try_ms = all->rt->now_ms + (may_pass_soon ? HOLDER_AGAIN_MS : AGAIN_MS);
     if (news) event_emit(&all->rt->events, all->lacks_files ? "problem.files" : "problem.sandbox", EV_TEXT("why", why));
 }
 

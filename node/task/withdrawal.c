@@ -61,8 +61,9 @@ void tasks_lent_anew(struct tasks *all)
 {
     const struct job *job;
     const bool gpus = all->self->options->lends_gpus, reach_withdrawn = part_reach_lend(all);
+    const bool had_gpus = atomic_exchange(&all->gpus, gpus), hides_nodes_anew = gpu_watch_review_nodes(all);
     // Each sandbox may have a GPU or a lent folder open.
-    const bool ends_all = (atomic_exchange(&all->gpus, gpus) && !gpus) || reach_withdrawn;
+    const bool ends_all = (had_gpus && (!gpus || hides_nodes_anew)) || reach_withdrawn;
     all->drains_ms = 0;
     all->lent_version++;
     if (!all->files.started) tasks_open(all);

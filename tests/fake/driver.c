@@ -15,6 +15,7 @@
 #include "tests/fake/lifetime.h"
 #include "tests/fake/mapping.h"
 #include "tests/fake/reach.h"
+#include "tests/fake/real_library.h"
 #include "tests/fake/run.h"
 #include "tests/fake/system.h"
 #include "tests/fake/user_kernel.h"
@@ -27,6 +28,7 @@ enum {
     NOT_FOUND = 500,
     BAD_ADDRESS = 700,
     LOST = 719,
+    MISMATCH = 803,
     SLEEPS = 4,  // a context whose waits give the core away, ..
     EVENT_SLEEPS = 1,
     BROKEN = 999,
@@ -190,7 +192,9 @@ static int call(const char *name)
 static int fake_init(unsigned flags)
 {
     CALL("init");
+    const int error = real_library_start();
     lifetime_begin();
+    if (error || system_has_mismatch()) return error ? error : MISMATCH;
     return flags ? INVALID : 0;
 }
 
@@ -242,8 +246,9 @@ static int fake_pci(char *text, int size, int device)
 {
     CALL_ON("pci", device);
     const char *buses = getenv("MYCEL_FAKE_BUSES");
-    const long bus =
+    long bus =
         buses && strlen(buses) > 3 * (size_t)device ? strtol(buses + 3 * (size_t)device, NULL, 16) : device + 0xa;
+    if (real_library_bus(device) >= 0) bus = real_library_bus(device);
     snprintf(text, (size_t)size, current.amd ? "0000:%02lx:00.0" : "0000:%02lX:00.0", bus);
     return 0;
 }
@@ -493,8 +498,9 @@ static int fake_device_flags(unsigned flags)
 static int fake_context_hold(void **context, int device)
 {
     CALL_ON("context_hold", device);
-    const int error = system_context_hold();
+    const int error = system_is_full(device) ? OUT_OF_MEMORY : system_context_hold();
     if (!error) *context = (void *)(size_t)(device + 1);
+    if (!error) system_count_context(device, 1);
     return error;
 }
 
@@ -503,6 +509,7 @@ static int fake_context_release(int device)
 {
     CALL("context_release");
     system_context_release();
+    system_count_context(device, -1);
     if (device < 0 || device >= DEVICES_MAX || !spoiled[device]) return 0;
     arena_free_all(device);
     spoiled[device] = false;

@@ -37,6 +37,10 @@
 //   MYCEL_FAKE_WAVE_US=N         by its events, each wave of a user's kernel takes so long (100), all else no time
 //   MYCEL_FAKE_BLOCK_US=N        .. each block instead, as if the memory's speed were the limit
 //   MYCEL_FAKE_BACKWARDS=1       the times between events are negative, as ROCm's are now and then
+//   MYCEL_FAKE_ABOVE=LIBRARY     the real libcuda or ROCr, which starts and lists the devices (real_library.h)
+//   MYCEL_FAKE_CONTEXTS=FILE     gets a line "PID DEVICE 1" for each context of NVIDIA's, and -1 at its release
+//   MYCEL_FAKE_MISMATCH=FILE     while it is there, the driver doesn't start, as after an upgrade of its library
+//   MYCEL_FAKE_FULL=PATH         NVIDIA's device N has no room for a context while the file PATH.N is there
 //   MYCEL_FAKE_LOST=PATH         device N is lost while the file PATH.N is there: every call on it fails. On NVIDIA's
 //                                side what was open stays broken until the device is closed, as with the real driver
 #ifndef TESTS_FAKE_FAKE_H

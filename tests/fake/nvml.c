@@ -3,6 +3,8 @@
 //
 //   total BYTES, reserved BYTES, used BYTES, utilisation PERCENT, temperature CELSIUS, power MILLIWATTS
 //   computing PID BYTES, drawing PID BYTES     a process; -1 bytes as under Windows
+//   error NUMBER                               the GPU's handle and memory answer with it; 15 is "GPU is lost"
+//   nvlink NUMBER                              GPUs with the same number are linked
 //
 // A query whose line is missing is "not supported"; without `reserved`, that is the second version of the memory's. As
 // the real library, it wakes a sleeping GPU at each query, and all of them at its start.
@@ -15,6 +17,7 @@
 #include "tests/fake/system.h"
 
 enum { UNINITIALIZED = 1, NOT_SUPPORTED = 3, NOT_FOUND = 6, INSUFFICIENT_SIZE = 7, VERSION_MISMATCH = 25 };
+enum { GPU_IS_LOST = 15, P2P_BY_NVLINK = 2, P2P_NOT_SUPPORTED = 5 };
 enum { PATH_SIZE = 1024, MEMORY_V2 = 0x02000028 };
 
 static glob_t gpus;  // A handle is the path of a GPU's file.
@@ -60,6 +63,15 @@ static int end_query(FILE *file, bool is_supported)
     return is_supported ? 0 : NOT_SUPPORTED;
 }
 
+// 0: the file has no such line.
+static int read_number(const char *gpu, const char *key)
+{
+    FILE *file = fopen(gpu, "re");
+    unsigned long long number = 0;
+    (void)end_query(file, find_number(file, key, &number));
+    return (int)number;
+}
+
 int nvmlInit_v2(void)
 {
     char pattern[PATH_SIZE];
@@ -81,6 +93,7 @@ int nvmlShutdown(void)
 
 const char *nvmlErrorString(int error)
 {
+    if (error == GPU_IS_LOST) return "GPU is lost";
     return error == NOT_FOUND ? "Not Found" : "Unknown Error";
 }
 
@@ -89,7 +102,7 @@ int nvmlDeviceGetHandleByPciBusId_v2(const char *pci, char **gpu)
     if (!fake_control.nvml_sessions) return UNINITIALIZED;
     for (size_t i = 0; i < gpus.gl_pathc; i++) {
         *gpu = gpus.gl_pathv[i];
-        if (*pci && strcasestr(*gpu, pci)) return 0;
+        if (*pci && strcasestr(*gpu, pci)) return read_number(*gpu, "error");
     }
     return NOT_FOUND;
 }
@@ -97,6 +110,7 @@ int nvmlDeviceGetHandleByPciBusId_v2(const char *pci, char **gpu)
 // Total, free and used, which includes the reserve.
 int nvmlDeviceGetMemoryInfo(const char *gpu, unsigned long long out[3])
 {
+    if (read_number(gpu, "error")) return read_number(gpu, "error");
     FILE *file = begin_query(gpu);
     unsigned long long reserved = 0;
     if (!find_number(file, "total", &out[0]) || !find_number(file, "used", &out[2])) return end_query(file, false);
@@ -110,11 +124,19 @@ int nvmlDeviceGetMemoryInfo(const char *gpu, unsigned long long out[3])
 int nvmlDeviceGetMemoryInfo_v2(const char *gpu, unsigned long long out[5])
 {
     if ((uint32_t)out[0] != MEMORY_V2) return VERSION_MISMATCH;
+    if (read_number(gpu, "error")) return read_number(gpu, "error");
     FILE *file = begin_query(gpu);
     const bool has_all = find_number(file, "total", &out[1]) && find_number(file, "reserved", &out[2]) &&
                          find_number(file, "used", &out[4]);
     out[3] = out[1] - out[2] - out[4];
     return end_query(file, has_all);
+}
+
+int nvmlDeviceGetP2PStatus(const char *gpu, const char *other, int way, int *status)
+{
+    const int group = read_number(gpu, "nvlink");
+    *status = way == P2P_BY_NVLINK && group && group == read_number(other, "nvlink") ? 0 : P2P_NOT_SUPPORTED;
+    return 0;
 }
 
 static int read_sensor(const char *gpu, const char *key, unsigned *out)

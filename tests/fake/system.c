@@ -128,6 +128,30 @@ void system_context_release(void)
     if (holds && !--holds) flock(lock, LOCK_UN);
 }
 
+void system_count_context(int device, int change)
+{
+    const char *path = getenv("MYCEL_FAKE_CONTEXTS");
+    FILE *file = path ? fopen(path, "ae") : NULL;
+    if (!file) return;
+    fprintf(file, "%d %d %d\n", getpid(), device, change);
+    fclose(file);
+}
+
+// ---- states that a test sets by files ----
+
+bool system_has_mismatch(void)
+{
+    const char *path = getenv("MYCEL_FAKE_MISMATCH");
+    return path && access(path, F_OK) == 0;
+}
+
+bool system_is_full(int device)
+{
+    char path[4096];
+    const char *start = getenv("MYCEL_FAKE_FULL");
+    return start && snprintf(path, sizeof path, "%s.%d", start, device) > 0 && access(path, F_OK) == 0;
+}
+
 // ---- waves ----
 
 static unsigned number_of(const char *variable, unsigned usual)

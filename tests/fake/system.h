@@ -14,6 +14,9 @@ int system_load_image(const void *image, bool amd, int device);
 // Exclusive mode: one process at a time holds contexts.
 int system_context_hold(void);
 void system_context_release(void);
+void system_count_context(int device, int change);  // MYCEL_FAKE_CONTEXTS
+bool system_has_mismatch(void);                     // MYCEL_FAKE_MISMATCH
+bool system_is_full(int device);                    // MYCEL_FAKE_FULL
 // False: no such attribute.
 bool system_attribute(int attribute, int *value);
 bool system_is_mapped_file(const void *address);

@@ -27,6 +27,7 @@ fetch_for_gate_cases() {
     setup_test_python
     setup_torch || echo "PyTorch cannot be fetched: the cases of DDP and DiLoCo will fail" >&2
     setup_mgpusim || echo "Go or MGPUSim cannot be fetched: the cases of AMD's code will be left out" >&2
+    setup_rocr || echo "ROCr cannot be fetched: the cases of AMD's real library will be left out" >&2
 }
 
 fetch_for_deep_cases() {
@@ -42,6 +43,7 @@ fetch_for_deep_cases() {
     setup_conda_python || echo "conda-forge's Python cannot be fetched: its cases will fail" >&2
     setup_python_managers || echo "uv and conda cannot be fetched: their cases will fail" >&2
     fetch_suites || echo "others' tests of executors cannot be fetched, and will fail" >&2
+    setup_nvidia || echo "libcuda cannot be fetched: the cases of NVIDIA's real library will be left out" >&2
     setup_ptxas || echo "ptxas cannot be fetched: a case of the kernels' examples will be left out" >&2
 }
 

@@ -56,6 +56,8 @@
         {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "show a folder to others' programs; repeatable", true},           \
         {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the network", false},                \
         {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},               \
+        {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},          \
+        {"gpu-env", 0, FLAG_TEXT, "NAME=VALUE", "a setting of NCCL or a GPU's driver; repeatable", true},           \
         {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts", false},                     \
         {"trust", 0, FLAG_CHOICE, "lasting|none", "members whose objects Python unpickles (none)", false},          \
     {                                                                                                               \
@@ -71,6 +73,7 @@ static const struct flag lend_flags[] = {
     {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "folders that they see, or none; repeatable", true},
     {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let them use the network; no: also --no-network", false},
     {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},
+    {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},
     {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts, or none", false},
     {"when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start", false},
     {"cpus", 0, FLAG_COUNT, "N", "CPUs to compute with", false},

@@ -22,7 +22,9 @@ enum { LASTS_MOST_S = 3660 * 86400 };
 
 static const char suffix[] = ".cluster";
 static const char trust_setting[] = "trust = lasting\n";
-static const char *const job_settings[] = {"lend-gpu = yes\n", "lend-display = yes\n", trust_setting};  // --for-jobs
+// of --for-jobs
+static const char *const job_settings[] = {"lend-gpu = yes\n", "lend-display = yes\n", "lend-amd-nodes = yes\n",
+                                           trust_setting};
 static char file_text[CLUSTER_TEXT_MAX];  // a file's; cleared after each use
 
 int cluster_failed(const struct call *call, enum core_err err, const struct node_failure *why)
@@ -95,6 +97,8 @@ void cluster_file_say_reach(const struct call *call, const struct cluster_file *
             output_note(&call->out, "The cluster's file lets members' programs use the GPUs, and so their drivers.");
         if (strcmp(line->key->name, "lend-display") == 0 && strcmp(line->value, "yes") == 0)
             output_note(&call->out, "The cluster's file also lends GPUs that drive a display, which may then stall.");
+        if (strcmp(line->key->name, "lend-amd-nodes") == 0 && strcmp(line->value, "yes") == 0)
+            output_note(&call->out, "The cluster's file lets a program that holds one AMD GPU open all of them.");
         if (strcmp(line->key->name, "trust") == 0 && strcmp(line->value, "lasting") == 0)
             output_note(&call->out, "The cluster's file lets lasting members' results run code in Python programs, and "
                                     "a job's hosts run any code as its starter. Anybody with the file can be a host.");

@@ -7,7 +7,9 @@
 
 #include "node/clock.h"
 #include "node/home/home.h"
+#include "sandbox/apparmor.h"
 #include "tools/cli/client.h"
+#include "tools/lend.h"
 
 enum { DRIVER_MS = 30000, LINE_SIZE = 512 };  // A peer that has just started needs a while to open its GPUs.
 
@@ -57,6 +59,16 @@ static void add_gpu(struct remote *host, const json_t *device, const json_t *len
     if (lends_gpus && refusal) add_lack(host, "%s isn't lent: %s", name, refusal);
 }
 
+// A lingering user's service manager outlives all logins, and hands its old groups to the peer.
+static void add_group_advice(struct remote *host)
+{
+    add_lack(host, "  there, run: sudo usermod -aG render,video \"$USER\"");
+    if (host->boot && strcmp(host->boot, "systemd") == 0)
+        add_lack(host, "  a new login isn't enough, so then: sudo systemctl restart user@$(id -u)");
+    else
+        add_lack(host, "  then restart its peer from a new login: mycel down, and mycel up --detach");
+}
+
 static void examine_gpus(struct remote *host, const struct remote_peer *peer, const json_t *hw, const json_t *lending)
 {
     const bool has_whole_host = peer->gpu[0] == '-', is_first = peer == host->peers;
@@ -68,6 +80,7 @@ static void examine_gpus(struct remote *host, const struct remote_peer *peer, co
         if (strcmp(name, "cpu") == 0) continue;
         if (!field_true(device, "usable")) {
             if (is_first) add_lack(host, "mycel can't open %s: %s", name, field_text(device, "why", "?"));
+            if (is_first && field_true(device, "forbidden")) add_group_advice(host);
         } else if (has_whole_host || strcmp(name, peer->gpu) == 0) {
             add_gpu(host, device, lending);
         }
@@ -165,16 +178,21 @@ static void print_row(const struct remote *host, int host_width, int gpus_width)
 void readiness_print_table(const struct call *call, const struct remote *hosts, size_t count)
 {
     int host_width = sizeof "HOST" - 1, gpus_width = sizeof "GPUS" - 1;
-    bool has_unlent = false;
+    bool has_unlent = false, is_restricted = false;
     if (call->out.quiet || call->out.json) return;
     for (const struct remote *host = hosts; host < hosts + count; host++) {
         char gpus[LINE_SIZE];
         host_width = MAX(host_width, (int)strlen(host->destination));
         gpus_width = MAX(gpus_width, (int)strlen(describe_gpus(gpus, host)));
         has_unlent |= has_unlent_gpu(host);
+        is_restricted |= strstr(host->no_tasks, APPARMOR_CAUSE) != NULL;
     }
     fprintf(stderr, "\n%-*s  %-*s  LACKS\n", host_width, "HOST", gpus_width, "GPUS");
     for (const struct remote *host = hosts; host < hosts + count; host++) print_row(host, host_width, gpus_width);
+    if (is_restricted) {
+        output_note(&call->out, "\nWhere " APPARMOR_CAUSE ", these commands allow the sandbox:");
+        lend_print_apparmor_cure(stderr);
+    }
     if (has_unlent && !args_has(&call->args, "for-jobs"))
         output_note(&call->out, "\nWith --for-jobs, this command lends all GPUs, and lets members trust each other.");
 }

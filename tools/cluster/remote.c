@@ -179,7 +179,8 @@ static void copy_program(struct remote *r)
     }
     const int status = run(r, no_input, "NEW=$COPY/bin/mycel; fit");
     if (status > 0 && strstr(r->ssh.output, "GLIBC_"))
-        remote_fail(r, "its glibc is older than this program needs; use the portable one (./zig.sh build portable)");
+        remote_fail(r, "its glibc is older than this program needs; run ./quickstart --install in a clone there, and "
+                       "repeat this command, or run it from the oldest system");
     if (status) fail_with(r, "the program doesn't run there");
 }
 

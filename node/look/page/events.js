@@ -7,6 +7,7 @@ const SENTENCES = {
   "device.back": "The device {device} works again",
   "device.found": "The device {device} is {name}",
   "device.lost": "The device {device} failed: {why}. It is tried again in {retry_s} s",
+  "device.withdrawn": "The GPU {device} is withdrawn: {why}",
   "device.measured": "The device {device} computes {gflops} GFLOP/s",
   "device.moved": "Work that {from} lost is done by another device",
   "device.unusable": "The device {device} can't be used: {why}",

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/check.h"
 #include "core/file.h"
 #include "hip/launcher/libraries.h"
 #include "sandbox/folder.h"
@@ -124,11 +125,14 @@ enum core_err kernel_command_make(struct kernel_command *c)
     for (char **variable = environ; *variable && count <= KERNEL_COMMAND_VARIABLES; variable++)
         if (is_passed(*variable)) c->words[count++] = *variable;
     if (gpu) c->words[count++] = c->driver;
-    static const char program[] = KERNEL_COMMAND_FOLDER "/" KERNEL_COMMAND_PROGRAM;
+    if (c->setting && c->setting[0]) c->words[count++] = c->setting;
+    c->words[count++] = c->search_path;
+    c->words[count++] = KERNEL_COMMAND_FOLDER "/" KERNEL_COMMAND_PROGRAM;
     const char *verb = c->holder_memory ? "holder" : "launcher";
-    const char *const last[] = {c->search_path, program,          "kernel",          verb, c->device, c->pci, c->calls,
-                                c->answers,     c->holder_memory, c->holder_release, NULL};
-    _Static_assert(sizeof last + (KERNEL_COMMAND_VARIABLES + 2) * sizeof *last <= sizeof c->words, "all words fit");
-    memcpy(c->words + count, last, sizeof last);
+    const char *const usual[] = {"kernel",          verb, c->device, c->pci, c->calls, c->answers, c->holder_memory,
+                                 c->holder_release, NULL};
+    for (const char *const *word = c->arguments ? c->arguments : usual; *word; word++) c->words[count++] = *word;
+    check(count < sizeof c->words / sizeof *c->words);
+    c->words[count] = NULL;
     return err;
 }

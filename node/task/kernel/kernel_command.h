@@ -27,6 +27,8 @@ struct kernel_command {
     const char *holder_memory;      // bytes, for a holder of arrays (arrays/holder/holder.h); NULL: a launcher
     const char *holder_release;     // of a holder's caller, if that is an older one; else NULL
     const char *opened_library;     // a pattern for one that the program opens at run time; may be NULL
+    const char *setting;            // NAME=VALUE for the launcher; may be NULL or empty
+    const char *const *arguments;   // at most 8, in place of a launcher's; end with NULL. May be NULL
     const _Atomic bool *cancelled;  // may be NULL
     // ---- made ----
     const char *words[KERNEL_COMMAND_VARIABLES + 16];  // for a working folder that has SENT's entries; end with NULL

@@ -5,6 +5,7 @@
 
 #include "node/compute/devices.h"
 #include "node/runtime.h"
+#include "node/task/gpus/render_nodes.h"
 #include "node/task/kernel/kernel_command.h"
 #include "node/task/kernel/kernel_slots.h"
 
@@ -17,12 +18,15 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
     home_file(&c->all->rt->home, "tasks/launcher", cache);
     snprintf(sent, sizeof sent, "%s/sent", c->task->folder);
     const char *vendor = c->all->devices->device[c->device].name[0] == 'a' ? "amd" : "nvidia";
+    struct render_nodes nodes;
+    (void)render_nodes_find(&nodes, &c->affinity, gpu_watch_shows_nodes(c->task));
     struct kernel_command command = {.cache = cache,
                                      .sent = sent,
                                      .device = c->device == DEVICE_CPU ? "cpu" : vendor,
                                      .pci = c->affinity.gpu[0] ? c->affinity.gpu : "none",
                                      .calls = "/tmp/calls",
                                      .answers = "/tmp/answers",
+                                     .setting = nodes.setting,
                                      .cancelled = order->cancelled};
     char memory[24];
     snprintf(memory, sizeof memory, "%llu", (unsigned long long)c->limits.memory_bytes);
@@ -41,7 +45,7 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
                                                .sent_count = count,
                                                .words = command.words,
                                                .limits = c->limits,
-                                               .affinity = &c->affinity,
+                                               .affinity = &nodes.affinity,
                                                .own = task_is_own(c->task),
                                                .dedicated = atomic_load(&c->all->dedicated),
                                                .gpus = c->device != DEVICE_CPU,

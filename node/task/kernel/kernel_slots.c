@@ -36,8 +36,9 @@ static bool draws(const struct tasks *all, uint32_t device)
 
 static bool is_lent(const struct tasks *all, uint32_t device)
 {
-    return all->self->options->lends_gpus && device_state(all->devices, &all->devices->device[device]) == DEVICE_UP &&
-           !draws(all, device);
+    const struct device *d = &all->devices->device[device];
+    const bool works = device_state(all->devices, d) == DEVICE_UP && !gpu_health_bars(d, GPU_USER_OWNER);
+    return all->self->options->lends_gpus && works && !draws(all, device);
 }
 
 uint32_t kernel_slot_device(const struct tasks *all, uint32_t slot)

@@ -16,6 +16,7 @@
 #include "hip/check_log.h"
 #include "hip/user/compile.h"
 #include "hip/user/cpu_image.h"
+#include "node/task/gpus/render_nodes.h"
 #include "node/task/kernel/kernel_command.h"
 #include "sandbox/folder.h"
 #include "sandbox/sandbox.h"
@@ -114,12 +115,11 @@ static enum core_err prepare(const struct trial *t, uint32_t targets, struct lau
 // ---- the child: the launcher ----
 
 static enum core_err run_in_sandbox(const struct trial *t, const struct kernel_command *c,
-                                    const struct launcher_plan *plan, struct sandbox_end *end)
+                                    const struct launcher_plan *plan, const struct sandbox_affinity *affinity,
+                                    struct sandbox_end *end)
 {
     char folder[PATH_SIZE];
     const char *const names[] = {LAUNCHER_BUNDLE, "input-0", c->folders[0], c->folders[1]};
-    struct sandbox_affinity affinity = {.gpu = ""};
-    snprintf(affinity.gpu, sizeof affinity.gpu, "%s", c->pci);
     const struct sandbox_order order = {.folder = path_in(t, "run", folder),
                                         .sent = c->sent,
                                         .sent_names = names,
@@ -129,7 +129,7 @@ static enum core_err run_in_sandbox(const struct trial *t, const struct kernel_c
                                                    .disk_bytes = 1 << 30,
                                                    .processes = 512,
                                                    .seconds = TRIAL_S},
-                                        .affinity = &affinity,
+                                        .affinity = affinity,
                                         .gpus = true,
                                         .own = true};
     return sandbox_run(&order, end);
@@ -175,16 +175,21 @@ static void try_gpu(const struct trial *t, const struct hip_found *gpu, struct s
     static struct launcher_plan plan;
     char cache[PATH_SIZE], sent[PATH_SIZE];
     struct sandbox_end end = {0};
+    struct sandbox_affinity affinity = {.gpu = ""};
+    struct render_nodes nodes;
+    snprintf(affinity.gpu, sizeof affinity.gpu, "%s", gpu->facts.pci);
+    (void)render_nodes_find(&nodes, &affinity, true);
     struct kernel_command command = {.cache = path_in(t, "cache", cache),
                                      .sent = path_in(t, "sent", sent),
                                      .device = gpu->name[0] == 'a' ? "amd" : "nvidia",
                                      .pci = gpu->facts.pci,
+                                     .setting = nodes.setting,
                                      .calls = "/tmp/calls",
                                      .answers = "/tmp/answers"};
     const uint32_t cpus = kernel_cpu_targets();  // every bundle has an image for its sender's processor
     enum core_err err = prepare(t, launcher_gpu_target(gpu->name, gpu->facts.isa) | (cpus & -cpus), &plan, s->why);
     if (!err) err = kernel_command_make(&command);
-    if (!err) err = run_in_sandbox(t, &command, &plan, &end);
+    if (!err) err = run_in_sandbox(t, &command, &plan, &nodes.affinity, &end);
     if (err == CORE_ERR_REFUSED && end.why[0]) {
         memcpy(s->no_sandbox, end.why, sizeof s->no_sandbox);
         command.calls = "../run/tmp/calls";

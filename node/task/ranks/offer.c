@@ -16,6 +16,7 @@
 #include "node/rest_control.h"
 #include "node/runtime.h"
 #include "node/task/part_gpus.h"
+#include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/script_cards.h"
 #include "node/task/scripts/scripts.h"
@@ -26,10 +27,8 @@ enum { SURVEY_MS = 8000, OFFERS_MAX = 16, REACH_SIZE = 4000, OFFER_SIZE = 8000, 
 
 uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member)
 {
-    const struct devices *devices = all->parts->devices;
-    const struct tasks *tasks = all->parts->tasks;
-    if (!id_equal(member, &tasks->self->key.id)) return script_cards_best(tasks, script_cards_lent(tasks));
-    return (UINT64_C(1) << (devices->count + devices->foreign_count - 1)) - 1;
+    const struct job_gpus gpus = job_gpus_find(all->parts->tasks, member);
+    return gpus.usable | gpus.withdrawn;
 }
 
 const struct task_part *ranks_find_evicting_part(const struct tasks *tasks)
@@ -66,23 +65,6 @@ bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, co
 
 // ---- the offer ----
 
-static json_t *cards_json(const struct ranks *all, uint64_t cards)
-{
-    json_t *rows = json_array();
-    struct sched_gpus view;
-    gpu_bookings_view(all->parts->devices, &view);
-    for (; cards; cards &= cards - 1) {
-        const struct device *d = &all->parts->devices->device[__builtin_ffsll((long long)cards)];
-        json_t *row = json_pack("{s:s, s:o, s:s, s:I, s:I}", "device", d->name, "name", json_path(d->facts.name), "pci",
-                                d->facts.pci, "memory_bytes", (json_int_t)d->facts.memory_bytes, "bit",
-                                (json_int_t)(cards & -cards));
-        const uint64_t capacity = view.gpu[__builtin_ctzll(cards)].total_bytes;  // the largest --gpu-memory
-        json_object_set_new(row, "capacity_bytes", json_integer((json_int_t)capacity));
-        json_array_append_new(rows, row);
-    }
-    return rows;
-}
-
 static json_t *offer_json(const struct ranks *all, const struct core_id *member, const char *reach)
 {
     const struct tasks *tasks = all->parts->tasks;
@@ -102,10 +84,11 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     if (has_unused_gpus && !no_card[0])
         snprintf(no_card, sizeof no_card, "gives ranks only its best GPUs, since mycel can't open some (mycel hw)");
     json_object_update_new(offer,
-                           json_pack("{s:o, s:s, s:i, s:I, s:b, s:n}", "cards",
-                                     cards_json(all, ranks_cards_for(all, member)), "no_card", no_card, "cpus",
-                                     (int)tasks_slots(tasks), "memory_bytes", (json_int_t)part_room_memory(tasks),
-                                     "may_rest", o->when_idle || !all->parts->rest_control->rules.never, "python"));
+                           json_pack("{s:s, s:i, s:I, s:b, s:n}", "no_card", no_card, "cpus", (int)tasks_slots(tasks),
+                                     "memory_bytes", (json_int_t)part_room_memory(tasks), "may_rest",
+                                     o->when_idle || !all->parts->rest_control->rules.never, "python"));
+    const struct job_gpus gpus = job_gpus_find(tasks, member);
+    job_gpus_offer(tasks, &gpus, offer);
     return offer;
 }
 

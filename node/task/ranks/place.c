@@ -18,6 +18,7 @@
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
 #include "node/task/part_gpus.h"
+#include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "sandbox/holder.h"
 #include "sched/gang_turns.h"
@@ -205,24 +206,29 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
 {
-    const uint64_t lent = ranks_cards_for(all, &p->leader);
+    const struct job_gpus gpus = job_gpus_find(all->parts->tasks, &p->leader);
+    const uint64_t lent = gpus.usable | gpus.withdrawn;
     const bool lacks_cpus = tasks_slots(all->parts->tasks) < (uint32_t)__builtin_popcountll(lent);
     struct gang_request request = r->gang;
     request.can_wait = ranks_place_can_wait(all, p);
-    request.usable &= lent;
+    request.usable = job_gpus_narrow(&gpus, request.usable);
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
     if (request.takes_turns) request.is_exclusive &= !request.card_count && holder_socket();
     out->answer = answer_and_book(all, p, request);
     const struct gang_claim *c = gang_host_find(&all->claims, &request.job);
     if (out->answer == GANG_UNANSWERED) return;
     if (out->answer == GANG_BUSY) explain_wait(all, c, out->why);
+    const bool lacks_gpus = sched_gpus_count(request.usable) < request.card_count && out->answer != GANG_HELD;
+    if (lacks_gpus) (void)job_gpus_explain(all->parts->tasks, &gpus, r->gang.usable, out->why);
     if (c) out->cards = c->is_held ? c->cards : ranks_room_pack(c->room);
     if (out->answer == GANG_HELD && !p->is_used && !request.gpu_memory)
         (void)card_holder_warn(all->parts->tasks, c->cards, out->why);
     if (out->answer == GANG_HELD && request.want == GANG_TAKE && !p->is_used) p->request = *r;
     const bool has_lost_claim = p->is_used && out->answer != GANG_HELD;
-    if (out->answer == GANG_REFUSED || has_lost_claim || (c && c->cards & ~lent))
-        ranks_place_refuse(all, p, "no longer has a place for the job");
+    const uint64_t lost_gpus = c ? c->cards & ~gpus.kept : 0;
+    char why[TASK_WHY_SIZE] = "no longer has a place for the job";
+    (void)job_gpus_explain(all->parts->tasks, &gpus, lacks_gpus ? r->gang.usable : lost_gpus, why);
+    if (out->answer == GANG_REFUSED || has_lost_claim || lost_gpus) ranks_place_refuse(all, p, why);
     note_claimed_cards(all);
 }
 

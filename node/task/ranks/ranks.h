@@ -108,7 +108,7 @@ struct gang_room ranks_room_unpack(uint64_t field);
 bool ranks_words_read(struct slice program, struct ranks_words *out);
 
 // ---- offer.c ----
-// The cards that the member's ranks may get.
+// The cards among which the member's jobs divide the processors: those that they may get, also withdrawn ones.
 uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member);
 // A part of the owner's that waits for ranks or scripts, or would once they run; NULL: there is none.
 const struct task_part *ranks_find_evicting_part(const struct tasks *tasks);

@@ -17,10 +17,10 @@
 #include "node/folder_glob.h"
 #include "node/home/self.h"
 #include "node/rest_control.h"
+#include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
-#include "sandbox/gpu_nodes.h"
 
 // ---- on the worker's thread ----
 
@@ -120,7 +120,7 @@ bool ranks_worker_prepare(struct warm_channel *c)
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
     if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
     // With fewer slots than GPUs, jobs that take turns share a slot, and divide its memory.
-    const uint32_t lent = sched_gpus_count(ranks_cards_for(all, &p->leader));
+    const uint32_t lent = sched_gpus_count(ranks_cards_for(all, &p->leader) | c->gpus);
     if (p->request.gang.takes_turns && c->gpus && tasks_slots(c->all) < lent)
         c->limits.memory_bytes = part_room_memory(c->all) / lent * sched_gpus_count(c->gpus);
     c->limits.seconds = UINT32_MAX;
@@ -140,15 +140,17 @@ static const struct sched_pci *place_of_first(const struct devices *devices, uin
 
 // The cards of one memory node divide the `allowed` processors near it. Without any, a card gets all allowed ones.
 static struct sched_cpus cpus_of_card(const struct devices *devices, const struct sched_cpus *allowed, uint64_t cards,
-                                      const struct sched_pci *card)
+                                      const char *pci)
 {
+    const struct sched_pci *card = sched_topology_pci(devices->topology, pci);
     struct sched_cpus near = card->near, taken = {{0}}, chosen = *allowed;
     uint32_t neighbours = 0, turns = 0;
     for (size_t i = 0; i < sizeof near.bits / sizeof *near.bits; i++) near.bits[i] &= allowed->bits[i];
     for (; cards; cards &= cards - 1) {
         const struct sched_pci *other = place_of_first(devices, cards);
         neighbours += other && other->nodes == card->nodes;
-        if (other == card) turns = neighbours;
+        // Partitions of one card have the same place.
+        if (!strcasecmp(devices->device[__builtin_ffsll((long long)cards)].facts.pci, pci)) turns = neighbours;
     }
     const uint32_t count = sched_cpus_count(&near);
     for (; turns && count; turns--) {
@@ -170,42 +172,6 @@ static void bind_caller(const struct session *s, const struct sched_cpus *cpus)
         (void)sched_setaffinity(caller.pid, sizeof set, &set);
 }
 
-// The variables that leave a program these GPUs.
-static json_t *settings_json(const char *const *names, size_t count, bool are_apart)
-{
-    struct script_command command = {0};
-    json_t *list = json_array();
-    script_command_add_cards(&command, names, count, are_apart);
-    for (size_t i = 0; i < command.count; i++) json_array_append_new(list, json_string(command.words[i]));
-    script_command_free(&command);
-    return list;
-}
-
-// For the owner's own command, which hides the other GPUs itself (python/mycel/_ranks/_own_gpus.py).
-static json_t *gpus_json(const struct devices *devices, uint64_t gpus)
-{
-    char nodes[GPU_NODES_MAX][GPU_NODE_SIZE], own[GPU_NODES_MAX][GPU_NODE_SIZE];
-    char addresses[SCHED_MAX_DEVICES * SANDBOX_PCI_SIZE] = "";
-    const char *names[SCHED_MAX_DEVICES];
-    size_t count = 0;
-    for (; gpus; gpus &= gpus - 1) {
-        const struct device *d = &devices->device[__builtin_ffsll((long long)gpus)];
-        const size_t used = strlen(addresses);
-        snprintf(addresses + used, sizeof addresses - used, "%s%s", used ? "," : "", d->facts.pci);
-        names[count++] = d->name;
-    }
-    const size_t node_count = gpu_nodes_find("/dev", nodes);
-    const size_t own_count = count ? gpu_nodes_of_card("", addresses, memcpy(own, nodes, sizeof own), node_count) : 0;
-    json_t *others = json_array();
-    for (size_t i = 0; i < node_count; i++) {
-        bool is_own = false;
-        for (size_t k = 0; k < own_count; k++) is_own |= strcmp(own[k], nodes[i]) == 0;
-        if (!is_own) json_array_append_new(others, json_sprintf("/dev/%s", nodes[i]));
-    }
-    return json_pack("{s:o, s:o, s:o}", "other_nodes", others, "with_nodes_hidden", settings_json(names, count, count),
-                     "with_all_nodes", settings_json(names, count, false));
-}
-
 void verb_ranks_bind(void *own, struct session *s)
 {
     const struct ranks *all = own;
@@ -217,8 +183,13 @@ void verb_ranks_bind(void *own, struct session *s)
     }
     const struct warm_channel *worker = ranks_worker_of(all, p);
     const struct gang_claim *claim = gang_host_find(&all->claims, &s->scope->job);
-    if (session_flag(s, "describe") && claim && id_equal(&p->leader, &all->parts->self->key.id)) {
-        session_end(s, 0, json_pack("{s:o}", "gpus", gpus_json(devices, claim->cards)));
+    const bool is_owners = claim && id_equal(&p->leader, &all->parts->self->key.id);
+    if (session_flag(s, "check") && is_owners) {
+        gpu_watch_check_own(all->parts->tasks, claim->cards, s);
+        return;
+    }
+    if (session_flag(s, "describe") && is_owners) {
+        session_end(s, 0, json_pack("{s:o}", "gpus", job_gpus_describe(all->parts->tasks, claim->cards)));
         return;
     }
     const char *pci = session_text(s, "pci");
@@ -229,7 +200,7 @@ void verb_ranks_bind(void *own, struct session *s)
     const uint64_t cards = worker ? worker->gpus : ranks_cards_for(all, &p->leader);
     const struct sched_pci *card = pci ? sched_topology_pci(devices->topology, pci) : NULL;
     if (!worker && card) allowed = card->near;
-    const struct sched_cpus cpus = card ? cpus_of_card(devices, &allowed, cards, card) : allowed;
+    const struct sched_cpus cpus = card ? cpus_of_card(devices, &allowed, cards, pci) : allowed;
     if (worker) bind_caller(s, &cpus);
     json_t *list = json_array();
     for (uint32_t cpu = 0; cpu < SCHED_MAX_CPUS; cpu++)

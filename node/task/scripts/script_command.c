@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "hip/facts.h"
+#include "hip/gpu/driver.h"
+#include "hip/gpu/gpu_system.h"
 #include "hip/gpu/gpu_visible.h"
 #include "node/folder_glob.h"
+#include "sandbox/etc.h"
 
 // The condition makes the build know that this file depends on it.
 #if __has_include("script_prelude.sh")
@@ -65,12 +68,13 @@ static bool is_setting(const char *text, enum setting_source source)
     // clang-format off
     static const char *const passed[] = {
         "HSA_*", "HIP_*", "HIPBLASLT_*", "ROCM_*", "ROCR_*", "ROCBLAS_*", "MIOPEN_*", "AMD_*", "GPU_*", "HCC_*",
-        "CUDA_*", "CUBLAS_*", "CUDNN_*", "NVIDIA_TF32_OVERRIDE",
+        "CUDA_*", "CUBLAS_*", "CUDNN_*", "NVIDIA_TF32_OVERRIDE", "NCCL_*", "RCCL_*",
         "PYTORCH_*", "TORCH_ROCM_*", "TORCH_BLAS_*", "TORCH_CUDA_*", "TORCH_CUDNN_*", "TRITON_*_PATH",
         "FLASH_ATTENTION_*", "BNB_*_VERSION", "MKL_*_LAYER", NULL};
-    // The peer chooses the cards, and the owner's caches aren't in the sandbox.
+    // The peer chooses the cards, and the owner's files aren't in the sandbox.
     static const char *const withheld[] = {
         "*_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "*_CACHE_PATH", "*_CACHE_DIR", "*_USER_DB_PATH",
+        "NCCL_DEBUG_FILE", "NCCL_*_DUMP_FILE", "NCCL_CONF_FILE",
         "*TOKEN*", "*SECRET*", "*PASS*", "*KEY*", "*CREDENTIAL*", "*AUTH*", "*_URL", NULL};
     // clang-format on
     char name[NAME_SIZE];
@@ -79,7 +83,12 @@ static bool is_setting(const char *text, enum setting_source source)
     snprintf(name, sizeof name, "%.*s", (int)size, text);
     if (strcmp(name, LIBRARY_PATH) == 0) return source == FROM_ACTIVATION;
     if (strcmp(name, "CUDA_DEVICE_ORDER") == 0) return source == FROM_PEER;  // the cards' numbers are the peer's
-    return matches_any(name, passed) && !matches_any(name, withheld);
+    return matches_any(name, passed) && !matches_any(name, withheld) && !etc_names_interface(name);
+}
+
+bool script_command_passes(const char *setting)
+{
+    return strchr(setting, '=') && is_setting(setting, FROM_PEER);
 }
 
 void script_command_add_library_path(struct script_command *c)
@@ -175,18 +184,30 @@ static void append_entry(char list[LIST_SIZE], const char *entry)
     snprintf(list + used, LIST_SIZE - used, "%s%s", used ? "," : "", entry);
 }
 
+// A variable of the owner's may hide them from this process.
+static bool may_have_gpus(bool amd)
+{
+    return driver_has_shown_devices(amd) || gpu_system_has_module(amd) ||
+           getenv(amd ? GPU_VISIBLE_HIP : GPU_VISIBLE_CUDA);
+}
+
 // Drivers number only the cards that they can open. So numbers hold in the sandbox only if it has all cards' files, as
 // in WSL2, where they share /dev/dxg. The id of a MIG instance holds everywhere.
-static void add_visible(struct script_command *c, const char *nvidia, const char *amd, bool are_apart)
+// Programs compare the lists, so a vendor without GPUs on this machine gets none beside the other's.
+static void add_visible(struct script_command *c, const char *nvidia, const char *amd, bool are_apart, const char *rocr)
 {
     const char *below_hip = getenv(GPU_VISIBLE_ROCR);
-    if (!are_apart || strncmp(nvidia, "MIG-", 4) == 0) add_variable(c, GPU_VISIBLE_CUDA, nvidia);
-    if (are_apart) return;
+    const bool lists_nvidia = !are_apart && (nvidia[0] || !amd[0] || may_have_gpus(false));
+    const bool lists_amd = !are_apart && (amd[0] || !nvidia[0] || may_have_gpus(true));
+    if (lists_nvidia || strncmp(nvidia, "MIG-", 4) == 0) add_variable(c, GPU_VISIBLE_CUDA, nvidia);
+    if (rocr) script_command_add(c, rocr);
+    if (rocr || !lists_amd) return;
     add_variable(c, GPU_VISIBLE_HIP, amd[0] ? amd : "-1");  // HIP takes an empty list for none given
     if (amd[0] && below_hip) add_variable(c, GPU_VISIBLE_ROCR, below_hip);
 }
 
-void script_command_add_cards(struct script_command *c, const char *const *cards, size_t count, bool are_apart)
+void script_command_add_cards(struct script_command *c, const char *const *cards, size_t count, bool are_apart,
+                              const char *rocr)
 {
     char names[LIST_SIZE] = "", nvidia[LIST_SIZE] = "", amd[LIST_SIZE] = "", entry[GPU_VISIBLE_ENTRY];
     for (size_t i = 0; i < count; i++) {
@@ -197,7 +218,7 @@ void script_command_add_cards(struct script_command *c, const char *const *cards
             append_entry(is_amd ? amd : nvidia, entry);
     }
     for (char **variable = environ; *variable; variable++)
-        if (strchr(*variable, '=') && is_setting(*variable, FROM_PEER)) script_command_add(c, *variable);
+        if (script_command_passes(*variable)) script_command_add(c, *variable);
     add_variable(c, "MYCEL_CARDS", names);
-    add_visible(c, nvidia, amd, are_apart);
+    add_visible(c, nvidia, amd, are_apart, rocr);
 }

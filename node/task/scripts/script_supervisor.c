@@ -33,7 +33,9 @@ static uint32_t choose_card(const struct script *s, uint64_t cards)
 static struct warm_order choose_room(const struct script *s, char note[TASK_WHY_SIZE])
 {
     const struct tasks *tasks = s->parts->tasks;
-    const uint64_t cards = script_cards_best(tasks, script_cards_lent(tasks));
+    // A script that has started its driver keeps a withdrawn GPU.
+    const uint64_t kept = s->worker && s->worker->runs ? s->worker->gpus & script_cards_kept(tasks) : 0;
+    const uint64_t cards = script_cards_best(tasks, script_cards_lent(tasks) | kept);
     const uint32_t share = tasks_slots(tasks) / (cards ? (uint32_t)__builtin_popcountll(cards) : 1);
     struct warm_order order = script_worker_order(s);
     order.cpus = MIN(MAX(share, 1), TASK_CPUS_MAX);

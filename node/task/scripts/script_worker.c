@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/refusal.h"
 #include "core/check.h"
 #include "core/path.h"
 #include "node/compute/devices.h"
@@ -14,6 +15,7 @@
 #include "node/lent_python.h"
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
+#include "node/task/gpus/render_nodes.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
 #include "node/task/workers/warm_reach.h"
@@ -34,8 +36,10 @@ static void add_cards(struct script_command *command, const struct warm_channel 
     size_t count = 0;
     for (uint64_t rest = c->gpus; rest; rest &= rest - 1)
         cards[count++] = c->all->devices->device[1 + __builtin_ctzll(rest)].name;
-    if (count)
-        script_command_add_cards(command, cards, count, !unconfined_is_on() && gpu_nodes_are_apart(c->affinity.gpu));
+    if (!count) return;
+    struct render_nodes nodes;
+    const char *rocr = render_nodes_find(&nodes, &c->affinity, gpu_watch_shows_nodes(c->task)) ? nodes.setting : NULL;
+    script_command_add_cards(command, cards, count, !unconfined_is_on() && gpu_nodes_are_apart(c->affinity.gpu), rocr);
 }
 
 // `python` is NULL unless a lent one runs.
@@ -101,7 +105,8 @@ enum core_err script_worker_run(struct warm_channel *c, const struct program_ord
     affinity.needs_no_gpu = c->device == DEVICE_CPU;
     order.affinity = &affinity;
     order.words = (const char *const *)command.words;
-    order.threads = order.limits.cpus;
+    // A job's launcher divides the processors among its ranks, unless that variable is set.
+    order.threads = c->role == WARM_RANKS ? 0 : order.limits.cpus;
     order.used_bytes = &c->used_bytes;
     order.maps_sparsely = true;  // CUDA reserves far more addresses than the machine has memory
     const enum core_err err = command.has_failed ? CORE_ERR_TOO_LARGE : program_run(&order, end);
@@ -219,7 +224,8 @@ static void ended(struct warm_channel *c)
     struct script *s = c->context;
     const bool is_too_old = c->outcome.how == SANDBOX_LATE;  // no sandbox lasts beyond TASK_SECONDS_MAX
     const bool by_itself = c->end == WARM_EXITED || c->end == WARM_LOST || (c->end == WARM_EXCEEDED && !is_too_old);
-    const bool has_failed = by_itself || (c->job.err && c->job.err != CORE_ERR_INTERRUPTED);
+    const bool is_gpus_fault = c->job.err && refusal_of(c->outcome.why) == REFUSAL_GPU_WITHDRAWN;
+    const bool has_failed = by_itself || (c->job.err && c->job.err != CORE_ERR_INTERRUPTED && !is_gpus_fault);
     script_output_collect(s->parts, &s->run, c);
     s->worker = NULL;
     s->start_ms = s->parts->rt->now_ms + (c->end == WARM_REFUSED && !c->retires ? REFUSED_MS : SCRIPT_AGAIN_MS);

@@ -137,10 +137,11 @@ struct warm_channel {
     uint64_t collected[2];       // bytes of a script's files `out` and `err` that its logbook has got
     uint64_t due_ms;             // of the oldest open call
     uint32_t open, seconds, idle_s;
-    uint64_t answers, hold_ms;  // hold_ms: until then its answers aren't read
-    uint64_t terms[4];          // the processors, memory, share and GPUs that the peer lent when the worker began
-    bool is_script;             // as warm_order's
-    bool has_normal_priority;   // whatever the priority of this peer's other programs
+    uint64_t answers, hold_ms;    // hold_ms: until then its answers aren't read
+    uint64_t terms[4];            // the processors, memory, share and GPUs that the peer lent when the worker began
+    struct gpu_check *gpu_check;  // that precedes its process; NULL: none
+    bool is_script;               // as warm_order's
+    bool has_normal_priority;     // whatever the priority of this peer's other programs
     bool in_call, frozen;
     bool retires;                  // it ends after its next answer
     bool is_late, is_garbled;      // why this peer has ended it as WARM_EXCEEDED

@@ -48,9 +48,8 @@ static void run_process(struct worker_job *job, struct worker *thread)
                                         .has_normal_priority = c->has_normal_priority,
                                         .cancelled = &job->cancelled,
                                         .asker = c->steer[1]};
-    job->err = words[WORDS_MAX - 1] ? CORE_ERR_TOO_LARGE
-               : c->run             ? c->run(c, &order, &c->outcome)
-                                    : program_run(&order, &c->outcome);
+    job->err = words[WORDS_MAX - 1] ? CORE_ERR_TOO_LARGE : gpu_watch_run(c->gpu_check, &job->cancelled, &c->outcome);
+    if (!job->err) job->err = c->run ? c->run(c, &order, &c->outcome) : program_run(&order, &c->outcome);
     read_last_words(c);
 }
 
@@ -63,6 +62,7 @@ static void process_ended(struct worker_job *job)
     const struct sandbox_end *end = &c->outcome;
     if (c->thread.started) worker_stop(&c->thread);
     c->runs = false;
+    gpu_watch_conclude(c->all, &c->gpu_check);
     if (job->err || end->how == SANDBOX_CANCELLED)
         warm_channel_end(c, WARM_WITHDRAWN, 0, job->err && end->why[0] ? end->why : "it was cancelled");
     else if (end->how == SANDBOX_ENDED)
@@ -111,6 +111,7 @@ bool warm_worker_start(struct warm_channel *c)
     c->affinity = p->affinity;
     c->device = p->gpu;
     c->gpus = p->gpus;
+    if (c->is_script) c->gpu_check = gpu_watch_prepare(c->task, c->gpus, GPU_USER_MEMBER);
     c->phase = CHANNEL_RUNNING;
     c->since_ms = c->all->rt->now_ms;
     c->runs = true;

@@ -6,6 +6,7 @@ from mycel._base._library import INT, declare, library
 LENDS_NOTHING, LENDS_TO_OTHERS = 1, 2
 STARTING = 6
 LACKS_PYTHON, BROKEN_PYTHON, TOTAL_TOO_LARGE, NO_VECTOR, CANCELLED_JOB, OWNERS_TASKS = range(10, 16)
+GPU_WITHDRAWN, APPARMOR = 16, 17
 
 declare("mycel_has_refusal", INT, ctypes.c_char_p, INT)
 

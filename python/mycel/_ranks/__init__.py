@@ -20,6 +20,7 @@ The command plans the job
 The command runs an attempt
     _attempt, _run_once     an attempt of `torchrun`, and its subclass for `job run`
     _placement, _waiting    the request for places, and the wait in the queue
+    _outcome, _gpu_plan     an attempt's end, and the GPUs that a plan may count on
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
     _keys                   the keys of the ranks' torch.distributed.Store
     _mount_server           the server of the mounted folders; _mount_notices has the texts of its notices

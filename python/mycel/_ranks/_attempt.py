@@ -10,7 +10,6 @@ Invariants
 """
 import asyncio
 import contextlib
-import dataclasses
 import functools
 import os
 import pathlib
@@ -21,7 +20,7 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch, NoPeer
-from mycel._ranks import _edits, _endings, _plan, _recorder, _remedies
+from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
@@ -30,6 +29,7 @@ from mycel._ranks._log import log
 from mycel._ranks._mount_notices import Kind
 from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
+from mycel._ranks._outcome import Outcome
 from mycel._ranks._output import THIS_MACHINE, Output
 from mycel._ranks._paths import name_kept_folder, shorten
 from mycel._ranks._payload import store_program
@@ -46,21 +46,6 @@ MAX_MISSED = 5  # files that are named
 CANCELLED = 128 + signal.SIGINT
 NOT_AT_PATH = "not all of its files are at their paths"
 APPENDED = "a restart has appended to a file that lacked the job's earlier bytes"
-
-
-@dataclasses.dataclass
-class Outcome:
-    """The end of an attempt, from which _command.py decides whether another one follows."""
-
-    status: int = 1
-    text: str = ""
-    is_final: bool = False  # no further attempt would help
-    has_run: bool = False  # its processes were started
-    waiting_request: dict[str, Any] | None = None  # The job goes on as a waiter (_waiting.py).
-    grows: bool = False  # the next attempt uses up no restart
-    failed: Node | None = None  # the host of the rank that has failed
-    lost: list[str] = dataclasses.field(default_factory=list)  # members' ids
-    stop_signal: int = signal.SIGTERM  # for the ranks
 
 
 class Attempt:
@@ -105,6 +90,8 @@ class Attempt:
         if _refusals.has(outcome.text, _refusals.CANCELLED_JOB):
             self._job.unfit |= dict.fromkeys(outcome.lost, "has cancelled the job")
         outcome.has_run = bool(self._started)
+        if not self._started and _refusals.has(outcome.text, _refusals.GPU_WITHDRAWN):
+            outcome.lost = []  # The next plan has the host's other GPUs.
         self._outcome.set_result(outcome)
         for (_, number), stream in self._streams.items():
             if number == STDERR and not outcome.is_final:  # Further errors would only echo the first one.
@@ -202,6 +189,8 @@ class Attempt:
             given = []
             if self._plan.has_cards:  # The peer grants no GPU that only PyTorch knows.
                 given = host.select_cards(cards[host.id]) or host.cards[:host.ranks]
+            for warning in _gpu_plan.warn_of_spare(host, given):
+                say(warning)
             node = Node(self._job, host, number, range(first, first + host.ranks), given)
             self._nodes.append(node)
             for local_rank, rank in enumerate(node.ranks):
@@ -403,6 +392,12 @@ class Attempt:
     async def _launch(self) -> None:
         """Waits for the places, prepares the hosts, starts the ranks, and watches them until `run` cancels it."""
         self._take_places(await self._placed)
+        assert self._placement
+        for node in self._nodes:  # A lender's peer checks its GPUs unasked.
+            if node.host.is_local and self._plan.has_cards and (why := await _own_gpus.check(self._placement.home)):
+                self._end(Outcome(text=f"{node.host.name} {why}"))
+        if self._outcome.done():
+            return
         lenders = [node for node in self._nodes if not node.host.is_local]
         if self._options.outputs and lenders:
             self._output = Output(self._options.outputs, self.id)

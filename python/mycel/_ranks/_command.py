@@ -11,10 +11,11 @@ import time
 from mycel._base import _errors, _version
 from mycel._mesh import connect
 from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
-from mycel._ranks._attempt import Attempt, Outcome
+from mycel._ranks._attempt import Attempt
 from mycel._ranks._growth import Growth
 from mycel._ranks._job import Job
 from mycel._ranks._log import log
+from mycel._ranks._outcome import Outcome
 from mycel._ranks._output import Output
 from mycel._ranks._run_once import CommandAttempt
 from mycel._ranks._unmounted import Unmounted

@@ -63,10 +63,8 @@ class Node:
         with theirs:
             if self.host.is_local:
                 words = [sys.executable, _start.__file__, "agent", str(theirs.fileno()), home]
-                variables = None
-                if self._options.runs_once:
-                    sandbox, variables = _own_gpus.confine(home)
-                    words = sandbox + words
+                sandbox, variables = _own_gpus.confine(home, hides_others=self._options.runs_once)
+                words = sandbox + words
                 self._cleanup.enter_context(subprocess.Popen(words, env=variables, pass_fds=[theirs.fileno()],
                                                              start_new_session=True))
             else:

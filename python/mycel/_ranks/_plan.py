@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 
 from mycel._base._errors import LimitReached
-from mycel._ranks import _environment, _torch_version
+from mycel._ranks import _environment, _gpu_plan, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
 from mycel._ranks._mounts import MAX_MOUNTS, MAX_POINTS
 from mycel._ranks._payload import Payload
@@ -79,7 +79,7 @@ def _choose_cards(hosts: list[Host], options: Options) -> bool:
     if isinstance(wanted, str) and wanted != "auto":
         return wanted == "gpu"
     least = wanted if isinstance(wanted, int) else 1
-    return any(len(host.cards) >= least for host in hosts if not host.why)
+    return any(len(host.cards) + host.withdrawn_count >= least for host in hosts if not host.why)
 
 
 def _drop_small_gpus(host: Host, memory_bytes: int) -> None:
@@ -150,6 +150,7 @@ def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> 
     """
     for host in hosts:
         _drop_small_gpus(host, options.gpu_memory)
+    _gpu_plan.narrow(hosts, options)
     if options.runs_once:
         return _plan_command(hosts, options)
     here = hosts[0]
@@ -329,6 +330,7 @@ def describe_others(plan: Plan) -> Iterator[str]:
         by_reason[host.why].append(host)
     for why, hosts in by_reason.items():
         yield Alert(f"left out: {name_each(hosts)} {why}")
+    yield from map(Alert, _gpu_plan.describe_cures(plan.left_out))
     is_short = len(plan.candidates) < plan.least or all(host.is_local for host in plan.candidates)
     names = [host.name for host in plan.left_out if host.lacks_trust][:MAX_NAMED]
     if is_short and names:

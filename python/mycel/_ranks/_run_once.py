@@ -19,13 +19,14 @@ from typing import Any
 
 from mycel._ranks import _plan, _recorder
 from mycel._ranks._arguments import MAX_HOST_RANKS
-from mycel._ranks._attempt import Attempt, Outcome
+from mycel._ranks._attempt import Attempt
 from mycel._ranks._console import MAX_TAIL, STDERR, STDOUT, plain
 from mycel._ranks._exports import Exports
 from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers
 from mycel._ranks._node import Node
+from mycel._ranks._outcome import Outcome
 from mycel._ranks._processes import COMMAND
 from mycel._ranks._survey import Host
 from mycel._ranks._wording import counted

@@ -40,6 +40,8 @@ class Card:
     bit: int = 0  # in its peer's sets of cards; 0: the peer doesn't know it
     index: int = 0  # PyTorch's, on this machine
     capacity_bytes: int = 0  # the most that its peer could find free
+    is_spare: bool = False  # It is a processor's graphics beside a discrete GPU.
+    is_withdrawn: bool = False
 
 
 @dataclasses.dataclass
@@ -56,6 +58,8 @@ class Host:
     may_return: bool = False  # that reason may pass by itself
     cards: list[Card] = dataclasses.field(default_factory=list)
     no_card: str = ""  # the reason why it lends none of its cards
+    withdrawal: str = ""  # the text about one of its withdrawn GPUs; continues a sentence like `why`
+    withdrawn_count: int = 0  # of those that the plan has removed from `cards`
     cpus: int = 0
     memory_bytes: int = 0
     versions: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -114,23 +118,42 @@ def _own_cards() -> list[Card]:
     return [Card(**card) for card in json.loads(done.stdout.splitlines()[-1])["cards"]]
 
 
-def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
-    """Fills in this machine's GPUs for `torchrun`: PyTorch lists them, and the peer adds what it knows of each."""
-    bits = {card["pci"].lower(): card["bit"] for card in offer["cards"]}
-    if bits or any(map(os.path.exists, DRIVER_FILES)):
-        host.cards = [dataclasses.replace(card, bit=bits.get(card.pci, 0)) for card in _own_cards()]
-    capacities = {card["bit"]: card.get("capacity_bytes", 0) for card in offer["cards"]}
-    for card in host.cards:
-        card.capacity_bytes = capacities.get(card.bit, 0)
-    host.versions = _own_versions()
+def _list_offered(offer: dict[str, Any]) -> list[dict[str, Any]]:
+    """Returns the rows of all GPUs in an offer, in their peer's order. A peer of 1.7 has only "cards"."""
+    rows = list(offer["cards"])
+    rows += [row | {"is_spare": True} for row in offer.get("spare_cards", [])]
+    rows += [row | {"is_withdrawn": True} for row in offer.get("withdrawn_cards", [])]
+    return sorted(rows, key=lambda row: int(row["bit"]))
 
 
 def _read_cards(rows: list[dict[str, Any]]) -> list[Card]:
     cards = []
     for row in rows:
         cards.append(Card(name=plain(row["name"]), pci=plain(row["pci"]).lower(), memory_bytes=int(row["memory_bytes"]),
-                          bit=int(row["bit"]), capacity_bytes=int(row.get("capacity_bytes", 0))))
+                          bit=int(row["bit"]), capacity_bytes=int(row.get("capacity_bytes", 0)),
+                          is_spare=bool(row.get("is_spare")), is_withdrawn=bool(row.get("is_withdrawn"))))
     return cards
+
+
+def _find_vanished(rows: list[dict[str, Any]]) -> list[Card]:
+    """Returns the withdrawn GPUs that a PyTorch without any GPU would otherwise have used."""
+    vendor = _probe.find_vendor()
+    wants_none = any(os.environ.get(f"{name}_VISIBLE_DEVICES") in ("", "-1") for name in ("CUDA", "HIP"))
+    if not vendor or wants_none:
+        return []
+    return _read_cards([row for row in rows if row.get("is_withdrawn") and row["device"].startswith(vendor)])
+
+
+def _describe_this_machine(host: Host, offer: dict[str, Any]) -> None:
+    """Fills in this machine's GPUs for `torchrun`: PyTorch lists them, and the peer adds what it knows of each."""
+    rows = _list_offered(offer)
+    known = {card.pci: card for card in _read_cards(rows)}
+    if known or any(map(os.path.exists, DRIVER_FILES)):
+        for card in _own_cards():
+            host.cards.append(dataclasses.replace(known.get(card.pci, card), name=card.name, index=card.index,
+                                                  memory_bytes=card.memory_bytes))
+    host.cards = host.cards or _find_vanished(rows)
+    host.versions = _own_versions()
 
 
 def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own_machine: bool) -> None:
@@ -144,16 +167,17 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
     host.can_mount, host.watches_homes = offer.get("no_mount") == "", bool(offer.get("watches_homes"))
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
+    host.withdrawal = plain(offer.get("withdrawal", ""))
     if options.runs_once:
         _describe_for_command(host, offer, options)
         return
-    cards = offer["cards"]
+    cards = offered = _list_offered(offer)
     if offer["python"] is None:  # It lends no Python, so it will run the user's.
         host.versions = _own_versions()
         host.needs_packages = not is_own_machine
         vendor = _probe.find_vendor()
         cards = [card for card in cards if card["device"].partition(":")[0] == vendor]
-        if cards != offer["cards"]:
+        if cards != offered:
             host.no_card = ("lends cards that your PyTorch isn't built for, so its owner must lend one that is: "
                             "mycel lend tasks --lend-python DIR")
     else:
@@ -178,7 +202,7 @@ def _describe_for_command(host: Host, offer: dict[str, Any], options: Options) -
 
     It takes the peers' word for their GPUs, since the command may not use PyTorch.
     """
-    cards = offer["cards"] if options.gpus else []
+    cards = _list_offered(offer) if options.gpus else []
     vendor = _probe.find_vendor()
     suited = [card for card in cards if card["device"].startswith(vendor)]
     host.lends_python = offer["python"] is not None
@@ -217,6 +241,7 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
     if host.is_local:
         offer = mesh.command("ranks_survey", member=host.id)["offer"]
         host.cpus = len(os.sched_getaffinity(0))
+        host.withdrawal = offer.get("withdrawal", "")
         if options.runs_once:
             _describe_for_command(host, offer, options)
         else:

@@ -42,6 +42,8 @@ class FakeGpu:
         self._vendor, self._index, self._memory_bytes = vendor, index, memory_bytes
         self._kfd = system / "sys/class/kfd/kfd"
         self._processes: dict[int, int] = {OUTSIDER: 0}
+        self._nvml_facts: dict[str, int] = {}
+        self.lost_file, self.full_file = system / f"lost.{index}", system / f"full.{index}"  # as in tests/fake/fake.h
         _replace(self.folder / "power/control", "on")
         _replace(self.folder / "power/runtime_status", "active")
         self.set_sensors(percent=0, celsius=30, watts=20)
@@ -55,6 +57,11 @@ class FakeGpu:
         self._percent, self._celsius, self._watts = percent, celsius, watts
         self._write()
 
+    def tell_nvml(self, **facts: int) -> None:
+        """Sets `error` or `nvlink` of tests/fake/nvml.c; 0 is none."""
+        self._nvml_facts |= facts
+        self._write()
+
     def _write(self) -> None:
         if self._vendor == "amd":
             self._write_sysfs()
@@ -66,6 +73,7 @@ class FakeGpu:
                  f"used {sum(self._processes.values())}", f"utilisation {self._percent}",
                  f"temperature {self._celsius}", f"power {self._watts * 1000}"]
         lines += [f"computing {pid} {size}" for pid, size in self._processes.items() if size]
+        lines += [f"{name} {number}" for name, number in self._nvml_facts.items()]
         _replace(self.folder / "nvml", "\n".join(lines))
 
     def _write_sysfs(self) -> None:
@@ -88,16 +96,29 @@ class GpuHost:
     def __init__(self, world: World, name: str, vendor: str, count: int = 2, memory_bytes: int = 2 * GIB) -> None:
         self.system = pathlib.Path(world.path(f"system-{name}"))
         self.hang_file = self.system / "hang"  # While it exists, the calls of the driver and of NVML hang.
+        self.mismatch_file = self.system / "mismatch"  # While it exists, the driver starts in no new process.
         self.gpus = [FakeGpu(self.system, vendor, index, memory_bytes) for index in range(count)]
         driver = world.path("libfakegpu.so")  # The peers' user may be unable to read the clone.
         if not os.path.exists(driver):
             shutil.copy(fake()["MYCEL_CUDA_LIBRARY"], driver)
         self.variables = {"MYCEL_SYSTEM": str(self.system), "MYCEL_FAKE_DEVICES": str(count),
                           "MYCEL_FAKE_MEMORY": str(memory_bytes), "MYCEL_FAKE_HANG": str(self.hang_file)}
+        self.variables.update(MYCEL_FAKE_LOST=f"{self.system}/lost", MYCEL_FAKE_FULL=f"{self.system}/full",
+                              MYCEL_FAKE_MISMATCH=str(self.mismatch_file))
         if vendor == "amd":
             self.variables.update(MYCEL_HIP_LIBRARY=driver)
         else:
             self.variables.update(MYCEL_CUDA_LIBRARY=driver, MYCEL_NVML_LIBRARY=driver)
+
+    def upgrade_library(self) -> None:
+        """As apt does: the kernel's module stays. The host must have a copy of its own, by `own_library`."""
+        self.mismatch_file.touch()
+        library = self.variables["MYCEL_CUDA_LIBRARY"]
+        os.replace(shutil.copy(library, f"{library}.new"), library)
+
+    def own_library(self) -> None:
+        library = shutil.copy(self.variables["MYCEL_CUDA_LIBRARY"], self.system / "libcuda.so.1")
+        self.variables.update(MYCEL_CUDA_LIBRARY=str(library), MYCEL_NVML_LIBRARY=str(library))
 
     def plug_in_display(self, index: int) -> None:
         """Somebody is logged in at a display of that GPU."""
