@@ -31,6 +31,7 @@ static struct save saves[FILES];
 static uint8_t noise[FILE_MAX];
 static char project[TOP_SIZE + 16];  // where it is now
 static bool was_ever_full;
+static bool has_command_succeeded;  // Its job may still fail, on a file that can't be saved.
 
 // ---- the disk's files ----
 
@@ -146,7 +147,7 @@ static void check_end(const struct save *save, bool has_succeeded)
     if (save->reached && !is_at_either)
         expect(was_told(save, NOTICE_UNPUBLISHED) && file_has(save->kept, save->bytes, save->reached));
 
-    const bool is_forgiven = has_succeeded && (is_orderly(save->end_signal) || !save->old.size);
+    const bool is_forgiven = has_command_succeeded && (is_orderly(save->end_signal) || !save->old.size);
     const bool must_give_way = !is_whole(save) && !save->may_be_synced && !is_forgiven;
     const bool is_stuck = was_ever_full && was_told(save, NOTICE_UNFINISHED) && (disk.is_like_nfs || !save->old.size);
     if (must_give_way && !is_stuck && save->reached) expect(path_is_as_before(save));
@@ -313,6 +314,7 @@ static bool run_programs(void)
     static const int signals[] = {SIGKILL, SIGKILL, SIGSEGV, SIGTERM, SIGPIPE};
     bool has_succeeded = draw(4);
     const bool is_lost = draw(4) == 0;
+    has_command_succeeded = false;
     for (uint32_t turns = draw(TURNS_MAX); turns && !has_ended(); turns--) {
         struct save *save = &saves[draw(FILES)];
         if (save->stage == WRITING && draw(12) == 0) kill_writer(save, signals[draw(5)]);
@@ -321,6 +323,7 @@ static bool run_programs(void)
     }
     for (struct lender *l = world.lenders; l < world.lenders + world.lender_count && !has_ended(); l++) {
         struct folder_call fence = {.operation = CALL_FENCE, .mode = has_succeeded ? FENCE_SUCCESS : FENCE_END};
+        has_command_succeeded |= has_succeeded && !is_lost;
         if (is_lost)
             lose(l);
         else
