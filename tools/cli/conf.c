@@ -165,6 +165,27 @@ static enum core_err take_line(struct conf *conf, enum conf_from from, const cha
     return add_line(conf, taken, where, error);
 }
 
+// NULL: the cluster's file doesn't have that key, or has another value. `value` NULL stands for any.
+static const struct conf_line *find_cluster_line(const struct conf *conf, const char *name, const char *value)
+{
+    for (const struct conf_line *line = conf->lines; line < conf->lines + conf->line_count; line++) {
+        if (line->from != CONF_CLUSTER || strcmp(line->key->name, name) != 0) continue;
+        return !value || strcmp(line->value, value) == 0 ? line : NULL;
+    }
+    return NULL;
+}
+
+// The three settings of `cluster up --for-jobs` imply lend-amd-nodes. Hosts of 1.7 would refuse a file with that key.
+static enum core_err add_implied_lines(struct conf *conf, const char *where, char error[ARGS_ERROR_SIZE])
+{
+    const struct conf_line *trust = find_cluster_line(conf, "trust", "lasting");
+    const struct flag *key = find_key(conf, "lend-amd-nodes");
+    const bool lends_all = find_cluster_line(conf, "lend-gpu", "yes") && find_cluster_line(conf, "lend-display", "yes");
+    if (!key || !trust || !lends_all || find_cluster_line(conf, key->name, NULL)) return CORE_ERR_OK;
+    const struct conf_line implied = {.key = key, .value = "yes", .from = CONF_CLUSTER, .line = trust->line};
+    return add_line(conf, implied, where, error);
+}
+
 enum core_err conf_parse(struct conf *conf, enum conf_from from, const char *path, char *text,
                          char error[ARGS_ERROR_SIZE])
 {
@@ -178,7 +199,7 @@ enum core_err conf_parse(struct conf *conf, enum conf_from from, const char *pat
         snprintf(where, sizeof where, "%.300s:%u: ", path, ++number);
         err = take_line(conf, from, where, number, line, error);
     }
-    return err;
+    return !err && from == CONF_CLUSTER ? add_implied_lines(conf, where, error) : err;
 }
 
 // ---- where they stand ----

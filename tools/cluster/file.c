@@ -22,9 +22,7 @@ enum { LASTS_MOST_S = 3660 * 86400 };
 
 static const char suffix[] = ".cluster";
 static const char trust_setting[] = "trust = lasting\n";
-// of --for-jobs
-static const char *const job_settings[] = {"lend-gpu = yes\n", "lend-display = yes\n", "lend-amd-nodes = yes\n",
-                                           trust_setting};
+static const char *const job_settings[] = {"lend-gpu = yes\n", "lend-display = yes\n", trust_setting};  // --for-jobs
 static char file_text[CLUSTER_TEXT_MAX];  // a file's; cleared after each use
 
 int cluster_failed(const struct call *call, enum core_err err, const struct node_failure *why)

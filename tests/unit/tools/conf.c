@@ -196,6 +196,28 @@ static void only_the_homes_file_lists_mounts(void **state)
     assert_string_equal(value_of(w, "mount", 1), "/data:ro");
 }
 
+static void a_cluster_for_jobs_lends_amd_nodes(void **state)
+{
+    static const char for_jobs[] = "lend-gpu = yes\nlend-display = yes\ntrust = lasting\n";
+    static const struct {
+        enum conf_from from;
+        const char *text, *value;
+    } cases[] = {
+        {CONF_CLUSTER, for_jobs, "yes"},
+        {CONF_HOME, for_jobs, "-"},
+        {CONF_CLUSTER, "lend-gpu = yes\nlend-display = yes\n", "-"},
+        {CONF_CLUSTER, "lend-gpu = yes\ntrust = lasting\n", "-"},
+        {CONF_CLUSTER, "lend-amd-nodes = no\nlend-gpu = yes\nlend-display = yes\ntrust = lasting\n", "no"},
+    };
+    struct world *w = *state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        conf_close(&w->conf);
+        conf_open(&w->conf, &command_table);
+        assert_int_equal(parse(w, cases[i].from, cases[i].text), CORE_ERR_OK);
+        assert_string_equal(value_of(w, "lend-amd-nodes", 0), cases[i].value);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +226,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(first_who_says_wins, make, drop),
         cmocka_unit_test_setup_teardown(files_that_are_no_such_file, make, drop),
         cmocka_unit_test_setup_teardown(only_the_homes_file_lists_mounts, make, drop),
+        cmocka_unit_test_setup_teardown(a_cluster_for_jobs_lends_amd_nodes, make, drop),
         cmocka_unit_test_setup_teardown(example_holds_every_key, make, drop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
