@@ -151,6 +151,19 @@ def a_driver_that_starts_late_is_found(world: World) -> None:
 
 
 @case
+def a_driver_that_starts_only_in_new_processes_is_named(world: World) -> None:
+    """The peer's own process has loaded the old library, so doctor names the restart that its kernels need."""
+    host = GpuHost(world, "anna", "nvidia")
+    host.mismatch_file.touch()
+    anna = world.founder("anna", env=host.variables)
+    until(lambda: "different versions" in anna.log(), "the peer names the cause")
+    only_in_peer = host.system / "only-in-peer"
+    only_in_peer.symlink_to(f"/proc/self/task/{anna.pid()}")
+    only_in_peer.replace(host.mismatch_file)
+    named(anna, "gpu-late", "nvidia:0", "only jobs and scripts", "mycel down")
+
+
+@case
 def a_peer_keeps_no_context_on_an_idle_gpu(world: World) -> None:
     """The fake driver notes each context that is made or released."""
     host = GpuHost(world, "anna", "nvidia")

@@ -3,30 +3,7 @@
 #include <sys/file.h>
 
 #include "folder/fuse/revoker.h"
-#include "unit/folder/world.h"
-
-static struct lender *const ben = &world.lenders[0], *const cleo = &world.lenders[1];
-static const struct folder_call renaming = {.operation = CALL_RENAME}, removal = {.operation = CALL_REMOVE};
-static uint8_t large[FILE_MAX];
-
-static int begin(void **state)
-{
-    world_begin(1);
-    for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t)(i * 7 + i / 251);
-    return setenv("HOME", world.project, 1);
-}
-
-static int end(void **state)
-{
-    job_end();
-    world_end();
-    return 0;
-}
-
-static void make_folder(const char *name)
-{
-    expect(mkdir(join(world.project, name), 0755) == 0);
-}
+#include "unit/folder/rule.h"
 
 static void secrets_stay_hidden_through_links_and_renames(void **state)
 {
@@ -221,200 +198,6 @@ static void an_old_checkpoint_goes_only_after_the_new_one_has_come(void **state)
     expect(disk_has(world.project, "new", text("2")));
 }
 
-// ---- saves ----
-
-static const struct folder_call syncing = {.operation = CALL_FSYNC},
-                                success = {.operation = CALL_FENCE, .mode = FENCE_SUCCESS};
-
-static int call_on(struct lender *l, struct folder_call call)
-{
-    return perform(l, &call, NULL);
-}
-
-static void begin_save(struct lender *l, const char *name, struct slice bytes, struct opened *f)
-{
-    expect(!open_file(l, name, O_WRONLY | O_CREAT | O_TRUNC, f) && !write_at(f, 0, bytes));
-}
-
-static void synced_saves_under_one_temporary_name_leave_the_lowest_ranks(void **state)
-{
-    struct opened first, second;
-    job_begin(LENDERS, 1 << 30);
-    begin_save(cleo, "model.tmp", text("of cleo"), &first);
-    expect(!use_file(&first, syncing, NULL) && disk_has(world.project, "model.tmp", text("of cleo")));
-    begin_save(ben, "model.tmp", text("of ben"), &second);
-    expect(!use_file(&second, syncing, NULL) && disk_has(world.project, "model.tmp", text("of ben")));
-    close_file(&first, false);
-    close_file(&second, false);
-    expect(!change_name(cleo, renaming, "model.tmp", "model") && !change_name(ben, renaming, "model.tmp", "model"));
-    expect(collective() && disk_has(world.project, "model", text("of ben")));
-    expect(disk_has(world.top, "kept/cleo/project/model", text("of cleo")) &&
-           lender_has(cleo, "model", text("of ben")));
-
-    // Rank 0 truncates ben's inode, and is still writing when ben goes on.
-    begin_save(ben, "model.tmp", text("ben's second"), &first);
-    expect(!use_file(&first, syncing, NULL));
-    const int own = open(join(world.project, "model.tmp"), O_WRONLY | O_TRUNC);
-    expect(write(own, "of rank", 7) == 7 && !write_at(&first, 0, text("BEN")));
-    close_file(&first, false);
-    expect(!change_name(ben, renaming, "model.tmp", "model") && write(own, " 0", 2) == 2 && close(own) == 0);
-    expect(rename(join(world.project, "model.tmp"), join(world.project, "model")) == 0 && collective());
-    expect(disk_has(world.project, "model", text("of rank 0")) && lender_has(ben, "model", text("of rank 0")));
-    expect(world.notices[NOTICE_CONFLICT] == 2 && !world.notices[NOTICE_UNPUBLISHED]);
-}
-
-static void a_killed_save_spares_the_one_just_before_it(void **state)
-{
-    struct opened f;
-    job_begin(1, 1 << 30);
-    lender_save(ben, "model", text("whole"));
-    begin_save(ben, "model", text("ha"), &f);
-    close_file(&f, true);
-    expect(!call_on(ben, success) && disk_has(world.project, "model", text("whole")));
-    expect(disk_has(world.top, "kept/ben/project/model", text("ha")) && world.notices[NOTICE_UNPUBLISHED] == 1);
-}
-
-static void a_killed_child_tears_no_file_that_its_parent_has_closed(void **state)
-{
-    struct opened f;
-    disk_save("log", text("old"));
-    job_begin(1, 1 << 30);
-    expect(!open_file(ben, "log", O_WRONLY | O_TRUNC, &f));
-    expect(!use_file(&f, (struct folder_call){.operation = CALL_WRITE, .data = text("new"), .process = 7}, NULL));
-    expect(!use_file(&f, (struct folder_call){.operation = CALL_FLUSH, .process = 7}, NULL));
-    expect(!use_file(&f, (struct folder_call){.operation = CALL_FLUSH, .process = 8, .end_signal = SIGKILL}, NULL));
-    expect(!use_file(&f, (struct folder_call){.operation = CALL_RELEASE}, NULL) && !call_on(ben, success));
-    expect(disk_has(world.project, "log", text("new")) && !world.notices[NOTICE_UNFINISHED]);
-}
-
-static void drafts_outlast_the_deletion_of_their_project(void **state)
-{
-    struct opened shown, staged;
-    disk_save("model", text("old"));
-    job_begin(1, 1 << 30);
-    begin_save(ben, "log", text("rows"), &shown);
-    begin_save(ben, "model", text("weights"), &staged);
-    expect(nftw(world.project, remove_one, 4, FTW_DEPTH) == 0 && mkdir(world.project, 0755) == 0);
-    close_file(&shown, false);
-    close_file(&staged, false);
-    expect(!call_on(ben, success) && world.notices[NOTICE_UNPUBLISHED] == 2);
-    expect(disk_has(world.top, "kept/ben/project/log", text("rows")));
-    expect(disk_has(world.top, "kept/ben/project/model", text("weights")));
-}
-
-static void a_job_follows_its_project_and_names_a_new_one_at_that_path(void **state)
-{
-    char moved[TOP_SIZE + 16];
-    snprintf(moved, sizeof moved, "%s/paper", world.top);
-    make_folder("data");
-    disk_save("data/a", text("input"));
-    job_begin(1, 1 << 30);
-    expect(rename(world.project, moved) == 0 && mkdir(world.project, 0755) == 0);
-    lender_save(ben, "result", text("output"));
-    expect(lender_has(ben, "data/a", text("input")) && !call_on(ben, success));
-    expect(disk_has(moved, "result", text("output")) && world.notices[NOTICE_MOVED] == 1);
-    job_end();
-    assert_int_equal(world.notices[NOTICE_SUPPLANTED], 1);
-    job_begin(1, 1 << 30);
-}
-
-static void only_ranks_of_one_job_are_forgiven_a_second_removal(void **state)
-{
-    make_folder("d");
-    disk_save("d/a", text(""));
-    disk_save("b", text(""));
-    job_begin(LENDERS, 1 << 30);
-    expect(lender_has(cleo, "d/a", text("")) && lender_has(cleo, "b", text("")));
-    cleo->is_lost = true;  // Its line stalls.
-    expect(!change_name(ben, removal, "b", NULL) && !change_name(ben, removal, "d/a", NULL));
-    expect(!change_name(ben, (struct folder_call){.operation = CALL_REMOVE, .mode = S_IFDIR}, "d", NULL));
-    cleo->is_lost = false;
-    expect(!change_name(cleo, removal, "d/a", NULL) && !change_name(cleo, removal, "b", NULL));
-    assert_int_equal(change_name(cleo, removal, "never", NULL), ENOENT);
-}
-
-static void an_exception_after_the_stop_signal_spares_the_old_checkpoint(void **state)
-{
-    struct opened f;
-    disk_save("model", text("whole"));
-    disk_save("last", text("older"));
-    job_begin(1, 1 << 30);
-    begin_save(ben, "model", text("half"), &f);
-    expect(!call_on(ben, (struct folder_call){.operation = CALL_FENCE, .mode = FENCE_STOP}));
-    close_file(&f, false);
-    lender_save(ben, "last", text("saved by a handler"));
-    pass_time(1000);
-    expect(disk_has(world.top, "kept/ben.replaced/project/model", text("whole")));
-    expect(disk_has(world.project, "last", text("saved by a handler")) && world.notices[NOTICE_UNFINISHED] == 1);
-}
-
-// ---- other programs ----
-
-static int open_to_append(const char *name)
-{
-    return open(join(world.project, name), O_WRONLY | O_CREAT | O_APPEND, 0644);
-}
-
-static void disk_append(const char *name, const char *letters)
-{
-    const int fd = open_to_append(name);
-    expect(write(fd, letters, strlen(letters)) > 0 && close(fd) == 0);
-}
-
-static void others_appends_during_a_save_stay(void **state)
-{
-    struct opened f;
-    disk_save("old table", text("an earlier run's rows;"));
-    job_begin(1, 1 << 30);
-    for (const char *const *name = (const char *const[]){"old table", "new table", NULL}; *name; name++) {
-        begin_save(ben, *name, text("head;"), &f);
-        pass_time(0);
-        disk_append(*name, "row;");
-        close_file(&f, false);
-        pass_time(1000);
-        expect(disk_has(world.project, *name, text("head;row;")) && lender_has(ben, *name, text("head;row;")));
-    }
-
-    const int appender = open_to_append("old table");
-    lender_save(ben, "old table", text("anew;"));
-    pass_time(1000);
-    expect(write(appender, "late;", 5) == 5 && close(appender) == 0);
-    expect(disk_has(world.project, "old table", text("anew;late;")) && !world.notices[NOTICE_DISPLACED]);
-}
-
-static void others_saves_are_neither_put_back_nor_deleted(void **state)
-{
-    struct opened f;
-    disk_save("a", text("old"));
-    disk_save("b", text("old"));
-    job_begin(1, 1 << 30);
-    begin_save(ben, "a", text("of ben"), &f);
-    pass_time(0);
-    disk_save("a", text("of another job"));
-    close_file(&f, false);
-    begin_save(ben, "b", text("of ben"), &f);
-    pass_time(3000);
-    expect(disk_has(world.project, "a", text("of ben")) && world.notices[NOTICE_DISPLACED] == 1);
-    expect(disk_has(world.top, "kept/ben.replaced/project/a", text("of another job")));
-    disk_save("b", text("of another job"));
-    lose(ben);
-    expect(disk_has(world.project, "b", text("of another job")));
-    expect(disk_has(world.top, "kept/ben.replaced/project/b", text("old")));
-}
-
-static void a_host_may_make_an_empty_git_marker_but_give_it_no_byte(void **state)
-{
-    struct opened f;
-    job_begin(1, 1 << 30);
-    for (int turn = 0; turn < 2; turn++) {
-        expect(!open_file(ben, ".git", O_WRONLY | O_CREAT, &f));
-        assert_int_equal(write_at(&f, 0, text("gitdir: elsewhere")), EBADF);
-        close_file(&f, false);
-    }
-    assert_int_equal(open_file(ben, ".git", O_WRONLY | O_TRUNC, &f), EACCES);
-    expect(disk_has(world.project, ".git", text("")));
-}
-
 // ---- as at home ----
 
 static struct folder_entry stat_on(struct lender *l, const char *path)
@@ -596,8 +379,6 @@ static void the_revoker_keeps_the_order(void **state)
     assert_int_equal(last_revoked, COUNT);
 }
 
-#define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, begin, end)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -612,12 +393,6 @@ int main(void)
         IN_WORLD(an_overflow_of_events_revokes_everything),
         IN_WORLD(one_host_shows_its_log_and_its_loss_restores_the_old_file),
         IN_WORLD(an_old_checkpoint_goes_only_after_the_new_one_has_come),
-        IN_WORLD(synced_saves_under_one_temporary_name_leave_the_lowest_ranks),
-        IN_WORLD(a_killed_save_spares_the_one_just_before_it),
-        IN_WORLD(a_killed_child_tears_no_file_that_its_parent_has_closed),
-        IN_WORLD(drafts_outlast_the_deletion_of_their_project),
-        IN_WORLD(a_job_follows_its_project_and_names_a_new_one_at_that_path),
-        IN_WORLD(only_ranks_of_one_job_are_forgiven_a_second_removal),
         IN_WORLD(publishing_changes_no_time_that_a_program_has_seen),
         IN_WORLD(hard_links_show_each_others_changes),
         IN_WORLD(a_readers_process_may_later_lock_for_writing),
@@ -625,10 +400,6 @@ int main(void)
         IN_WORLD(syncing_a_folder_lists_nothing_again),
         IN_WORLD(a_cached_open_file_outlasts_its_name_and_other_reads),
         IN_WORLD(the_cache_drops_files_that_are_deleted_during_a_job_or_between_two),
-        IN_WORLD(an_exception_after_the_stop_signal_spares_the_old_checkpoint),
-        IN_WORLD(others_appends_during_a_save_stay),
-        IN_WORLD(others_saves_are_neither_put_back_nor_deleted),
-        IN_WORLD(a_host_may_make_an_empty_git_marker_but_give_it_no_byte),
         cmocka_unit_test(the_revoker_keeps_the_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -547,9 +547,10 @@ static void a_cluster_names_its_file(void **state)
 // Run last: a trouble without a test is one that nobody has seen.
 static void every_trouble_was_named(void **state)
 {
-    // These are tested in node/inspect, and in cases_inspect, cases_installed, cases_audits and cases_gpu_readings.
+    // These are tested in node/inspect, and in end-to-end cases, such as cases_inspect and cases_gpu_health.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
     seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = seen[TROUBLE_DRIVER_HANGS] = true;
+    for (int t = TROUBLE_SANDBOX_APPARMOR; t <= TROUBLE_GPU_AMD_NODES; t++) seen[t] = true;
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
         if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));
 }
@@ -559,8 +560,7 @@ static void the_page_is_the_table(void **state)
     char *made = NULL, have[65536];
     size_t size = 0;
     FILE *out = open_memstream(&made, &size), *page = fopen("docs/reference/troubles.md", "rb");
-    assert_non_null(out);
-    assert_non_null(page);
+    assert_true(out && page);
     checks_markdown(out);
     fclose(out);
     size_t got = fread(have, 1, sizeof have, page);
