@@ -51,19 +51,24 @@ bool lend_folders_fit(const struct args *args, const struct node_options *o, str
     return false;
 }
 
+enum core_err lend_check_gpu_variable(const char *setting, char error[ARGS_ERROR_SIZE])
+{
+    if (script_command_passes(setting)) return CORE_ERR_OK;
+    const size_t name_size = strcspn(setting, "=");
+    return args_refuse(error,
+                       "--gpu-env takes NAME=VALUE for a GPU's library, such as NCCL_P2P_DISABLE=1, but no interface, "
+                       "list of devices or secret; not '%.*s'",
+                       name_size < 60 ? (int)name_size : 60, setting);
+}
+
 bool lend_set_gpu_variables(const struct args *args, struct node_failure *why)
 {
     const char *setting;
     for (size_t i = 0; (setting = args_nth(args, "gpu-env", i)); i++) {
         char name[128];
+        if (lend_check_gpu_variable(setting, why->what)) return false;
         snprintf(name, sizeof name, "%.*s", (int)strcspn(setting, "="), setting);
-        if (script_command_passes(setting) && setenv(name, strchr(setting, '=') + 1, 1) == 0) continue;
-        snprintf(
-            why->what, sizeof why->what,
-            "--gpu-env takes NAME=VALUE for a GPU's library, such as NCCL_P2P_DISABLE=1, but no interface, list of "
-            "devices or secret; not '%.60s'",
-            name);
-        return false;
+        setenv(name, strchr(setting, '=') + 1, 1);
     }
     return true;
 }

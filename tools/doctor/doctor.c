@@ -10,6 +10,7 @@
 #include "tools/cli/conf.h"
 #include "tools/cli/verbs.h"
 #include "tools/doctor/bundle.h"
+#include "tools/lend.h"
 #include "tools/look/restart_note.h"
 
 enum { CAUSE_INDENT = 20, LINE_SIZE = 2200, STATUS_MS = 1000 };
@@ -70,6 +71,9 @@ static json_t *run_checks(const char *home)
     for (size_t i = 0; !said.wrong && i < conf.key_count; i++) {
         const struct conf_line *line = conf_of(&conf, conf.keys[i], 0);
         if (line && line->value[0] && strcmp(conf.keys[i]->name, "listen") == 0) said.listen = line->value;
+        if (strcmp(conf.keys[i]->name, "gpu-env") != 0) continue;
+        for (size_t n = 0; (line = conf_of(&conf, conf.keys[i], n)); n++)
+            if (line->value[0] && lend_check_gpu_variable(line->value, error)) said.wrong = error;
     }
     json_t *found = doctor_examine(home, &said);
     conf_close(&conf);

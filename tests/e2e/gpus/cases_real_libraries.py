@@ -132,3 +132,5 @@ def real_libcuda_jobs_get_the_hosts_settings(world: World) -> None:
     anna.run("down")
     for setting in ("NCCL_SOCKET_IFNAME=eth0", "CUDA_VISIBLE_DEVICES=0", "PATH=/", "NCCL_ALGO"):
         expect("--gpu-env takes" in anna.up("--gpu-env", setting, status=2).err, setting)
+    pathlib.Path(anna.home, "mycel.conf").write_text("gpu-env = NCCL_ALGO=Ring\ngpu-env = PATH=/\n")
+    expect("not 'PATH'" in anna.run("doctor", "--json", status=1).out, "doctor names the line")
