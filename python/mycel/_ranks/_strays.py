@@ -50,6 +50,15 @@ def _walk(top: str, skipped: set[str], unlocks: bool) -> Iterator[tuple[str, os.
             folders.append(path)
 
 
+def _unlock(path: str, state: os.stat_result) -> os.stat_result:
+    """Makes a file readable, and returns its new state."""
+    if not state.st_mode & stat.S_IRUSR:
+        with contextlib.suppress(OSError):
+            os.chmod(path, state.st_mode | stat.S_IRUSR)
+            return os.lstat(path)
+    return state
+
+
 def _identify(state: os.stat_result) -> tuple[int, int]:
     return state.st_size, state.st_mtime_ns
 
@@ -80,7 +89,7 @@ class Strays:
                     continue
                 name = path.removeprefix(root).lstrip("/")
                 if stat.S_ISREG(state.st_mode):
-                    found[name] = Stray(root, _transfer.file_entry(state))
+                    found[name] = Stray(root, _transfer.file_entry(_unlock(path, state) if has_ended else state))
                 elif stat.S_ISLNK(state.st_mode):
                     found[name] = Stray(root, Entry(LINK))
         return found

@@ -92,13 +92,15 @@ class Unmounted:
     # ---- strays ----
 
     def _find_folder(self, path: str) -> str:
-        """Returns the outermost folder around a stray that is the job's own; empty if it lies in a shared one."""
+        """Returns the outermost folder around a stray that is the job's own; empty in a shared or secret one."""
         shared = [f"{self._home}/{name}" for name in (".cache", ".config", ".local/share", ".local/state")]
-        shared += [os.path.expanduser("~"), _launch_hub.variables()["HF_HOME"], "/var/tmp"]
+        shared += [os.path.expanduser("~"), _launch_hub.variables()["HF_HOME"], "/var/tmp", "/run"]
         shared += self._payload.mounts.points
         folder = ""
         for name in path.split("/")[1:-1]:
             folder += f"/{name}"
+            if is_login_file(folder):  # Nobody is advised to mount ~/.ssh.
+                return ""
             is_above_work = folder != os.getcwd() and is_within(os.getcwd(), folder)
             if not is_system(folder) and not is_above_work and not any(is_within(one, folder) for one in shared):
                 return folder

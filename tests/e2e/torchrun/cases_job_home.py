@@ -40,17 +40,18 @@ def missed_paths_in_the_home_are_named(world: World) -> None:
 def files_outside_of_the_mounts_are_named_and_come_back(world: World) -> None:
     """From hidden folders, too, and never into the home itself. Only caches are dropped in silence."""
     home = Home(world)
-    kept = (".cache/trainer/model.pt", ".hidden/state", ".cache/torch/hub/weights", "runs/uv.lock", "runs/closed/best")
+    kept = (".cache/trainer/model.pt", ".hidden/state", ".cache/torch/hub/weights", "runs/uv.lock", "runs/closed/best",
+            ".ssh/known_hosts")
     dropped = (".cache/pip/wheel", ".triton/cache/kernel", "runs/__pycache__/a.pyc", ".netrc")
     saves = "; ".join(f"mkdir -p ~/{os.path.dirname(name)}; echo {name} >~/{name}" for name in kept + dropped)
     job = home.shell(f"""{saves}; ln -s closed/best ~/runs/latest; touch ~/runs/empty.lock; mktemp
-        until [ -e go ]; do sleep 0.1; done; chmod 0 ~/runs/closed""")
+        until [ -e go ]; do sleep 0.1; done; chmod 200 ~/.hidden/state; chmod 0 ~/runs/closed""")
     job.says(f"add --mount {home.path}/.cache/trainer").says(f"add --mount {home.path}/runs")
     home.write("project/go")
     text = job.ends(0, "runs/latest won't come back", ".netrc won't come back")
     equal(home.read_kept(), {f"~/{name}": f"{name}\n" for name in kept}, "the kept files")
     expect(not any((home.path / name).exists() for name in kept), "a file has come into the home")
-    expect("pip" not in text and "triton" not in text, text)
+    expect("pip" not in text and "triton" not in text and f"--mount {home.path}/.ssh" not in text, text)
 
     job = home.shell("mkdir ~/runs; echo 1 >~/runs/best; sleep 1000").says("runs/best is only on ben")
     home.ben.run("lend", "pause")
