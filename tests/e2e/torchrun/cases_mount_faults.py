@@ -4,7 +4,7 @@ import pathlib
 import signal
 import subprocess
 
-from harness import Peer, World, case, equal, expect, until
+from harness import Peer, World, case, equal, expect
 from support.mounts import allow_mounts
 from support.rank_jobs import Job, command_of, hand_over, mesh, stand_in, write
 
@@ -41,10 +41,6 @@ class Lab:
     def read(self, pattern: str) -> str:
         found, = self.project.glob(pattern)
         return found.read_text()
-
-    def await_text(self, name: str, text: str) -> None:
-        path = self.project / name
-        until(lambda: path.exists() and path.read_text() == text, f"{name} has {text!r}")
 
     def list_staging_folders(self) -> list[pathlib.Path]:
         return [*self.project.parent.glob(".mycel-draft-*"), *self.project.glob(".mycel-draft-*")]
@@ -90,15 +86,16 @@ def restarts_go_on_from_synced_rows(world: World) -> None:
             if sys.argv[1] == "syncs":
                 os.fsync(out.fileno())
             if not is_restart:
-                open("progress", "w").close()
+                with open("progress", "w") as mark:
+                    os.fsync(mark.fileno())
+                print("the first start waits", flush=True)
                 signal.pause()
         """)
     for way, status, rows in (("syncs", 0, "first\nsecond\n"), ("flushes", 1, "old\nsecond\n")):
         write(world, "answers", "old\n")
         (lab.project / "progress").unlink(missing_ok=True)
         job = lab.start("python", "answer.py", way, flags=("--max-restarts", "2"))
-        lab.await_text("progress", "")
-        restart(job, lab.ben)
+        restart(job.says("the first start waits"), lab.ben)
         text = job.ends(status)
         equal(lab.read("answers"), rows, f"the rows of a script that {way}")
     equal(lab.read("mycel-kept-*/ben/answers"), "first\n", "the first attempt's row")
