@@ -116,7 +116,8 @@ def usual_file_operations_work_or_are_named(world: World) -> None:
         with open("out/token", "a") as file:
             file.write("1")
         is_one_file = os.path.samefile("out/token", "out/twin")
-        print("linked", open("out/twin").read(), os.stat("out/token").st_nlink, is_one_file)
+        with open("linked", "w") as file:  # In the output, the trace would break into the line.
+            print(open("out/twin").read(), os.stat("out/token").st_nlink, is_one_file, file=file)
         with open("out/model", "wb") as file:
             file.write(os.urandom(500000))
         subprocess.run(["tar", "-I", "sh -c 'sleep 1; gzip'", "-cf", "out.tgz", "out"], check=True)
@@ -132,7 +133,8 @@ def usual_file_operations_work_or_are_named(world: World) -> None:
             with contextlib.suppress(OSError):
                 os.mkfifo(f"{name}.pipe")
         """)
-    text = lab.start("python", "work.py", flags=("-v",)).ends(0, "linked KEY=1 2 True", "mount: ben: link out/twin")
+    text = lab.start("python", "work.py", flags=("-v",)).ends(0, "mount: ben: link out/twin")
+    equal(lab.read("linked"), "KEY=1 2 True\n", "the link's bytes, count and identity")
     equal((text.count("journal_mode=DELETE"), text.count("Make it in $TMPDIR")), (1, 1), "the remedies")
     expect(os.path.samefile(lab.project / "out/token", lab.project / "out/twin"), "the names are two files at home")
 
