@@ -88,14 +88,17 @@ enum folder_notice {
     NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
     NOTICE_STAGING,       // The path is a new staging folder.
     NOTICE_MOVED,         // The user has moved a mount to the second path.
+    NOTICE_THAWED,        // A host has changed a frozen file, which is live from now on.
+    NOTICE_NOT_THAWED,    // It has tried that, but the live path differs from the snapshot.
     NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
     NOTICE_DISPLACED,     // A host's save has replaced another program's bytes. The second path has those.
     NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
     NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0.
     NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
     NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
-    NOTICE_NOT_SAVED,     // These three end the job.
+    NOTICE_NOT_SAVED,     // These four end the job.
     NOTICE_NOT_LISTED,
+    NOTICE_BAD_COPY,  // of a frozen file
     NOTICE_BAD_REQUEST,
 };
 

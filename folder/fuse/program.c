@@ -21,6 +21,8 @@ enum {
     QUEUED_CALLS = 1 << 17  // more than the kernel can have queued
 };
 
+static const char lost[] = "the connection to the starter has ended";
+
 struct program {
     const struct folder_mount_options *options;
     struct folder_client *client;
@@ -62,6 +64,7 @@ static void revoke_node(void *context, const struct folder_node *node, bool ends
 {
     const struct program *p = context;
     const struct folder_mount *m = &p->mounts[node->mount];
+    if (!m->session) return;
     struct folder_revocation r = {.session = m->session, .node = folder_node_number(m, node), .ends_name = ends_name};
     // A folder without its name would fail getcwd.
     if (node->parent && (ends_name || !node->listing)) {
@@ -81,6 +84,8 @@ static bool open_sessions(struct program *p)
         struct fuse_args arguments = FUSE_ARGS_INIT(1, words);
         struct folder_mount *m = &p->mounts[p->mount_count];
         const int fd = p->options->devices[p->mount_count];
+        p->polled[POLL_DEVICES + p->mount_count].fd = -1;
+        if (fd < 0) continue;
         *m = (struct folder_mount){.client = p->client, .user = p->options->user, .group = p->options->group};
         m->root = folder_client_mount(p->client, p->mount_count);
         // A library that is older than the header knows the operations up to this one.
@@ -112,7 +117,8 @@ static void take_fence(struct program *p)
     struct folder_fence_request request;
     if (!folder_fences_next(&p->fences, &request)) return;
     // close(2) returns while the file's release is still queued.
-    for (uint32_t i = 0; i < p->mount_count; i++) (void)take_calls(&p->mounts[i], QUEUED_CALLS);
+    for (uint32_t i = 0; i < p->mount_count; i++)
+        if (p->mounts[i].session) (void)take_calls(&p->mounts[i], QUEUED_CALLS);
     folder_client_call(p->client, &(struct folder_call){.operation = CALL_FENCE,
                                                         .mode = request.fence,
                                                         .owner = request.local_rank,
@@ -144,7 +150,6 @@ static void await_event(struct program *p)
 // Returns the cause of its end.
 static const char *serve(struct program *p)
 {
-    static const char lost[] = "the connection to the starter has ended";
     struct folder_stream *stream = folder_client_stream(p->client);
     for (;;) {
         await_event(p);
@@ -188,6 +193,7 @@ int folder_mount_run(const struct folder_mount_options *options)
     p.options = options;
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN);
-    fprintf(stderr, "its mounted folder has failed: %s\n", run(&p));
+    const char *cause = run(&p);
+    if (cause != lost || !options->is_quiet) fprintf(stderr, "its mounted folder has failed: %s\n", cause);
     return 1;
 }

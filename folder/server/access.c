@@ -114,7 +114,8 @@ static bool has_secret_name(const struct folder_server *s, const char *name, con
 
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id)
 {
-    if (is_secret_name(name)) add_id(&s->result_ids, id);
+    const bool is_starters = s->request && folder_host_is_own(s, s->request->host);
+    if (!is_starters && is_secret_name(name)) add_id(&s->result_ids, id);
 }
 
 void folder_access_drop_result(struct folder_server *s, const char *path)
@@ -133,7 +134,8 @@ static void remember_secret(struct folder_server *s, const struct folder_spot *a
     add_id(&s->secret_ids, folder_id_of(at->folder, at->name, 0));
 }
 
-uint32_t folder_access_flags(struct folder_server *s, const struct folder_spot *at, const struct folder_entry *entry)
+static uint32_t find_lenders_flags(struct folder_server *s, const struct folder_spot *at,
+                                   const struct folder_entry *entry)
 {
     const struct folder_rule *rule = folder_access_rule(s, at->path);
     const enum rule_access access = rule ? rule->access : at->watch->access;
@@ -145,6 +147,24 @@ uint32_t folder_access_flags(struct folder_server *s, const struct folder_spot *
     return access == RULE_READ ? ENTRY_READ_ONLY : 0;
 }
 
+// No secret folder may be watched, since lenders could then reach its files. A repository would name the wrong commit.
+static bool is_open_to_starter(const struct folder_server *s, const struct folder_spot *at,
+                               const struct folder_entry *entry)
+{
+    const struct folder_request *r = s->request;
+    if (strcmp(at->name, ".git") == 0 || folder_name_is_staging(at->name)) return false;
+    if (entry->mode) return !S_ISDIR(entry->mode);
+    return r && (r->handle || r->message->type == FOLDER_OPEN);
+}
+
+uint32_t folder_access_flags(struct folder_server *s, const struct folder_host *host, const struct folder_spot *at,
+                             const struct folder_entry *entry)
+{
+    const uint32_t flags = find_lenders_flags(s, at, entry);
+    if (!folder_host_is_own(s, host)) return flags;
+    return is_open_to_starter(s, at, entry) ? 0 : flags & ENTRY_DENIED;
+}
+
 static size_t gunzip_head(int fd, char *out, size_t capacity)
 {
     gzFile file = gzdopen(fcntl(fd, F_DUPFD_CLOEXEC, 0), "rb");
@@ -154,21 +174,35 @@ static size_t gunzip_head(int fd, char *out, size_t capacity)
     return size > 0 ? (size_t)size : 0;
 }
 
+static bool has_secret_content(struct folder_server *s, const struct folder_spot *at)
+{
+    char located[JOINED_SIZE];
+    return mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head);
+}
+
+uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_spot *at)
+{
+    struct folder_entry live;
+    if (folder_entry_stat(at->folder, at->name, &live) || !S_ISDIR(live.mode)) return 0;
+    return find_lenders_flags(s, at, &live) & ENTRY_DENIED || has_secret_content(s, at) ? 0 : live.id;
+}
+
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found)
 {
-    char located[JOINED_SIZE];
-    const int error = folder_entry_stat(at->folder, at->name, found);
+    const struct folder_host *host = s->request ? s->request->host : NULL;
+    const int error = folder_spot_stat(s, at, found);
     if (error) return error;
     if (found->flags & ENTRY_DENIED) return EACCES;
-    const uint32_t flags = folder_access_flags(s, at, found);
-    const bool has_content = found->mode && !S_ISLNK(found->mode);
-    if (flags & ENTRY_DENIED ||
-        (has_content && mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head))) {
+    const uint32_t flags = folder_access_flags(s, host, at, found);
+    const bool has_content = found->mode && !S_ISLNK(found->mode) && !folder_frozen_find(s, at->path);
+    const bool is_starters_file = folder_host_is_own(s, host) && S_ISREG(found->mode);
+    if (flags & ENTRY_DENIED || (has_content && !is_starters_file && has_secret_content(s, at))) {
         // A host reads and lists ahead by itself.
         const bool is_programs_call = s->request && (wanted == RULE_WRITE || s->request->message->type == FOLDER_OPEN);
         if (is_programs_call) folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, 0);
         return EACCES;
     }
-    return wanted == RULE_WRITE && flags & ENTRY_READ_ONLY ? EROFS : 0;
+    if (wanted != RULE_WRITE) return 0;
+    return flags & ENTRY_READ_ONLY || folder_frozen_file(s, at->path) || folder_is_hidden(s, at->path) ? EROFS : 0;
 }

@@ -67,7 +67,7 @@ void folder_update_send(struct folder_server *s, struct folder_host *host, const
     folder_entry_describe(s, host, at, flags, &entry);
     folder_stream_send(&host->stream, &(struct folder_message){.type = FOLDER_UPDATE,
                                                                .path = at->watch->path,
-                                                               .id = at->watch->id,
+                                                               .id = at->watch->shown_id,
                                                                .mtime_ns = above.mtime_ns,
                                                                .data = {entry.data, entry.size}});
     host->told = s->serial;
@@ -139,12 +139,21 @@ static bool is_of_unnamed_file(struct folder_server *s, const struct inotify_eve
     return !folder_id_of(AT_FDCWD, folder_locate(s, path, located), AT_SYMLINK_NOFOLLOW);
 }
 
+// The hosts keep a frozen folder, whatever becomes of the live one. Only the live names in it change.
+static void take_frozen_event(struct folder_server *s, struct folder_watch *watch, const char *name, const char *path,
+                              uint32_t mask)
+{
+    s->serial++;
+    folder_update_name(s, watch, name, 0);
+    if (mask & (ENDS_FILE | IN_CREATE)) folder_watches_list_again(s, path);
+}
+
 static void take_event(struct folder_server *s, const struct inotify_event *event)
 {
     char path[JOINED_SIZE];
     const uint32_t mask = event->mask;
     struct folder_watch *watch = folder_watch_by_number(s, event->wd);
-    if (mask & IN_Q_OVERFLOW) folder_watches_list_again(s);
+    if (mask & IN_Q_OVERFLOW) folder_watches_list_again(s, "/");
     if (!watch || !event->len) return;
     if (folder_name_is_staging(event->name)) {
         folder_update_name(s, watch, event->name, 0);
@@ -152,12 +161,17 @@ static void take_event(struct folder_server *s, const struct inotify_event *even
     }
     snprintf(path, sizeof path, "%s/%s", watch->path, event->name);
     if (is_of_unnamed_file(s, event, path)) return;
+    if (folder_is_frozen_folder(s, path)) {
+        take_frozen_event(s, watch, event->name, path, mask);
+        return;
+    }
+    if (folder_frozen_file(s, path) || folder_is_hidden(s, path)) return;
 
     struct folder_spot at = {.watch = watch, .path = path, .name = event->name};
     const struct folder_host *author = find_author(s, path, mask);
     const bool has_moved_watches = author && mask & IN_MOVED_TO;
     if (mask & ENDS_FILE && !has_moved_watches) folder_watches_drop(s, path);
-    if (mask & IN_MODIFY && !author) folder_access_drop_result(s, path);
+    if (mask & IN_MODIFY && (!author || folder_host_is_own(s, author))) folder_access_drop_result(s, path);
     if (mask & IN_MODIFY) folder_drafts_note_write(s, path, author);
     s->serial++;
     if (mask & ENDS_FILE) folder_links_update_others(s, folder_change_find(&at), mask);
@@ -173,6 +187,7 @@ void folder_changes_take(struct folder_server *s)
     _Alignas(struct inotify_event) char bytes[64 << 10];
     for (int reads = 0; reads < READS_MAX; reads++) {
         const ssize_t size = read(s->events, bytes, sizeof bytes);
+        folder_thaws_take(s);
         for (ssize_t at = 0; at < size;) {
             const struct inotify_event *event = (const void *)(bytes + at);
             take_event(s, event);

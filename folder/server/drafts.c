@@ -93,7 +93,8 @@ int folder_draft_sync(struct folder_server *s, struct folder_request *r)
     draft->has_unsynced_bytes = false;
     if (draft->is_placed) return 0;
     folder_changes_take(s);  // fsync takes time.
-    const int error = folder_spot_open(s, r->path, &r->spot);
+    int error = folder_thaw(s, r->path, THAW_TO_WRITE);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (error) return error == ESTALE ? 0 : error;
     return inspect_and_place(s, r);
 }

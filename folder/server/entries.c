@@ -110,16 +110,20 @@ void folder_entry_describe(struct folder_server *s, const struct folder_host *ho
         folder_entry_write(out, &(struct folder_entry){.name = at->name});
         return;
     }
-    const int error = folder_entry_stat(at->folder, at->name, &entry);
+    const struct folder_frozen *frozen = folder_frozen_file(s, at->path);
+    const int error = folder_spot_stat(s, at, &entry);
     if (error == EACCES) {
         entry = (struct folder_entry){.name = at->name, .mode = S_IFREG, .flags = ENTRY_DENIED};
     } else if (error) {
         folder_server_fail(s, host, NOTICE_NOT_LISTED, at->path, error);
         return;
     }
-    if (!S_ISREG(entry.mode)) flags &= ~(uint32_t)ENTRY_REVOKED;
-    entry.flags |= flags | folder_access_flags(s, at, &entry);
-    if (S_ISLNK(entry.mode)) {
+    if (!S_ISREG(entry.mode) || frozen) flags &= ~(uint32_t)ENTRY_REVOKED;
+    entry.flags |= flags | folder_access_flags(s, host, at, &entry);
+    if (S_ISLNK(entry.mode) && frozen) {
+        folder_frozen_read_link(s, host, frozen, link);
+        entry.link = link;
+    } else if (S_ISLNK(entry.mode)) {
         const ssize_t size = readlinkat(at->folder, at->name, link, sizeof link - 1);
         link[MAX(size, 0)] = 0;  // If it has just been replaced, an update follows.
         entry.link = link;

@@ -49,12 +49,18 @@ int folder_open_regular(const struct folder_spot *at, int flags, mode_t mode)
     return -1;
 }
 
-// Opens the file that was checked, and that the host means.
-static int open_in_place(struct folder_request *r, const struct folder_entry *found, uint32_t wanted, int *fd)
+// Opens the file that was checked, and that the host means. For a frozen file, that is its copy.
+static int open_in_place(struct folder_server *s, struct folder_request *r, const struct folder_entry *found,
+                         uint32_t wanted, int *fd)
 {
     const bool is_new = wanted & OPEN_CREATE;
     int flags = wanted & OPEN_WRITE ? O_RDWR : O_RDONLY;
     if (!is_new && (!found->mode || found->id != r->message->id)) return ESTALE;
+    const struct folder_frozen *frozen = folder_frozen_file(s, r->path);
+    if (frozen) {
+        *fd = folder_frozen_open(s, r->host, frozen);
+        return *fd < 0 ? EIO : 0;
+    }
     if (is_new) flags |= wanted & OPEN_EXCLUSIVE ? O_CREAT | O_EXCL : O_CREAT;
     *fd = folder_open_regular(&r->spot, flags, r->message->mode & ACCESSPERMS);
     if (*fd < 0) return errno == ENOENT || errno == ELOOP ? ESTALE : errno;
@@ -109,6 +115,20 @@ static int open_git_marker(struct folder_request *r)
     return 0;
 }
 
+// The live file has another id, so its host must look it up again. A host doesn't say at the opening whether it will
+// append, so a frozen file that takes only appends gets its verdict at the first write.
+static int check_opening(struct folder_server *s, struct folder_request *r, struct folder_entry *found)
+{
+    const uint32_t wanted = r->message->flags;
+    const bool was_frozen = folder_frozen_file(s, r->path);
+    const bool may_append = wanted == OPEN_WRITE && folder_takes_only_appends(s, r->path);
+    const bool changes = wanted && !may_append;
+    int error = changes ? folder_thaw(s, r->path, THAW_TO_WRITE) : 0;
+    if (!error && wanted && s->snapshot.top) error = folder_spot_open(s, r->path, &r->spot);
+    if (!error) error = folder_access_check(s, &r->spot, changes ? RULE_WRITE : RULE_READ, found);
+    return !error && changes && was_frozen ? ESTALE : error;
+}
+
 // A handle that is open already keeps its locks.
 int folder_serve_open(struct folder_server *s, struct folder_request *r)
 {
@@ -119,9 +139,10 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     int fd = -1;
     if (!r->message->handle || (h && h->draft.is_private)) return EINVAL;
     if (is_git_marker(s, r)) return open_git_marker(r);
-    int error = folder_access_check(s, &r->spot, wanted ? RULE_WRITE : RULE_READ, &found);
+    int error = check_opening(s, r, &found);
     if (error) return error;
-    error = wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(r, &found, wanted, &fd);
+    error =
+        wanted & OPEN_DRAFT ? folder_draft_begin(s, r, &found, &draft, &fd) : open_in_place(s, r, &found, wanted, &fd);
     if (error) return error;
 
     struct folder_change *change = folder_change_find(&r->spot);
@@ -136,7 +157,8 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     }
     h->fd = fd;
     h->is_writable = wanted & (OPEN_WRITE | OPEN_DRAFT);
-    h->may_write = !(folder_access_flags(s, &r->spot, &found) & ENTRY_READ_ONLY);
+    h->frozen = folder_frozen_file(s, r->path);
+    h->may_write = !(folder_access_flags(s, r->host, &r->spot, &found) & ENTRY_READ_ONLY);
     h->is_name_synced = false;
     const bool starts_anew = wanted & (OPEN_TRUNCATE | OPEN_EXCLUSIVE | OPEN_DRAFT);
     h->extends_restored = h->is_writable && !starts_anew && folder_is_restored(s, r->path, &found);
@@ -178,7 +200,10 @@ static int read_range(struct folder_server *s, struct folder_request *r, int fd)
         size += (size_t)n;
     }
     r->reply.data = (struct slice){s->data, size};
-    return folder_reply_size_and_time(r, fd);
+    const int error = folder_reply_size_and_time(r, fd);
+    const struct folder_frozen *frozen = r->handle ? r->handle->frozen : folder_frozen_file(s, r->path);
+    if (frozen) r->reply.mtime_ns = frozen->file.mtime_ns;
+    return error;
 }
 
 int folder_serve_read(struct folder_server *s, struct folder_request *r)
@@ -190,7 +215,7 @@ int folder_serve_read(struct folder_server *s, struct folder_request *r)
     if (r->handle) return r->handle->draft.error ? r->handle->draft.error : read_range(s, r, r->handle->fd);
     int error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
-    if (!error) error = open_in_place(r, &found, 0, &fd);
+    if (!error) error = open_in_place(s, r, &found, 0, &fd);
     if (error) return error;
     error = read_range(s, r, fd);
     close(fd);
@@ -208,9 +233,33 @@ static int write_range(int fd, const struct folder_message *m)
     return 0;
 }
 
+// Lets a frozen file's handle go on in the live file.
+static int thaw_handle(struct folder_server *s, struct folder_request *r)
+{
+    struct folder_handle *h = r->handle;
+    struct folder_entry found;
+    if (!h->is_writable) return EBADF;
+    if (!(r->message->flags & WRITE_APPEND)) {
+        folder_server_note(s, r->host, NOTICE_NOT_THAWED, r->path, 0);
+        return EPERM;
+    }
+    int error = folder_thaw(s, r->path, THAW_TO_APPEND);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
+    if (!error) error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
+    if (error) return error;
+    const int fd = folder_open_regular(&r->spot, O_RDWR | O_CREAT, h->frozen->file.mode & ACCESSPERMS);
+    if (fd < 0) return errno;
+    close(h->fd);
+    h->fd = fd;
+    h->frozen = NULL;
+    return 0;
+}
+
 int folder_serve_write(struct folder_server *s, struct folder_request *r)
 {
     struct folder_handle *h = r->handle;
+    const int refusal = h->frozen ? thaw_handle(s, r) : 0;
+    if (refusal) return refusal;
     const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
     if (h->draft.is_private) h->draft.error = error;
     h->draft.has_unsynced_bytes = true;
@@ -239,15 +288,26 @@ int folder_serve_fsync(struct folder_server *s, struct folder_request *r)
 
 // ---- locks ----
 
-// NULL and errno.
-static struct folder_lock *find_or_open_lock(struct folder_handle *h, const struct folder_message *m)
+// Other programs lock the live file, and a copy stands for all files with its bytes. -1: there is no live one.
+static int open_live_for_lock(struct folder_server *s, struct folder_request *r)
 {
+    if (folder_spot_open(s, r->path, &r->spot)) return -1;
+    const int fd = r->handle->is_writable ? folder_open_regular(&r->spot, O_RDWR, 0) : -1;
+    return fd >= 0 ? fd : folder_open_regular(&r->spot, O_RDONLY, 0);
+}
+
+// NULL and errno.
+static struct folder_lock *find_or_open_lock(struct folder_server *s, struct folder_request *r)
+{
+    struct folder_handle *h = r->handle;
+    const struct folder_message *m = r->message;
     struct folder_lock *lock = LIST_FIRST(&h->locks);
     while (lock && lock->owner != m->owner) lock = LIST_NEXT(lock, link);
     if (lock) return lock;
     // A process's range locks share this descriptor, and it may later open the file for writing, as SQLite does.
     const bool may_need_writing = h->is_writable || (h->may_write && m->flags & LOCK_RANGE);
-    int fd = may_need_writing ? folder_reopen(h->fd, O_RDWR) : -1;
+    int fd = h->frozen ? open_live_for_lock(s, r) : -1;
+    if (!h->frozen && may_need_writing) fd = folder_reopen(h->fd, O_RDWR);
     if (fd < 0) fd = folder_reopen(h->fd, O_RDONLY);
     if (fd < 0) return NULL;
     lock = folder_allocate(sizeof *lock);
@@ -258,11 +318,10 @@ static struct folder_lock *find_or_open_lock(struct folder_handle *h, const stru
 
 int folder_serve_lock(struct folder_server *s, struct folder_request *r)
 {
-    (void)s;
     static const int whole_file[] = {[F_RDLCK] = LOCK_SH, [F_WRLCK] = LOCK_EX, [F_UNLCK] = LOCK_UN};
     const struct folder_message *m = r->message;
     if (m->mode >= sizeof whole_file / sizeof *whole_file) return EINVAL;
-    const struct folder_lock *lock = find_or_open_lock(r->handle, m);
+    const struct folder_lock *lock = find_or_open_lock(s, r);
     if (!lock) return errno;
     if (!(m->flags & LOCK_RANGE)) return flock(lock->fd, whole_file[m->mode] | LOCK_NB) ? errno : 0;
     struct flock range = {.l_type = (short)m->mode, .l_start = (off_t)m->offset, .l_len = (off_t)m->size};

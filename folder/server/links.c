@@ -51,7 +51,7 @@ void folder_links_update_others(struct folder_server *s, const struct folder_cha
     }
 }
 
-// A new name in a writable folder would make a read-only file writable. After EXDEV, programs copy it instead.
+// A new name in a writable folder would make a read-only or frozen file writable. After EXDEV, programs copy it.
 static int check_source(struct folder_server *s, const struct folder_spot *from, uint64_t id)
 {
     struct folder_entry found;
@@ -65,7 +65,10 @@ int folder_serve_link(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot from = {.folder = -1};
     struct folder_entry found;
-    int error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
+    int error = folder_thaw(s, r->path, THAW_TO_CREATE);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
+    if (error) return error;
+    error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
     if (found.mode) return EEXIST;
     if (!error) error = folder_spot_open(s, r->message->target, &from);
     if (!error) error = check_source(s, &from, r->message->id);

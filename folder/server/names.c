@@ -23,10 +23,14 @@ static int set_attributes(int fd, bool is_writable, const struct folder_message 
     return 0;
 }
 
-static int set_by_handle(struct folder_request *r)
+static int set_by_handle(struct folder_server *s, struct folder_request *r)
 {
     struct folder_handle *h = r->handle;
     if (!h->is_writable) return EBADF;
+    if (h->frozen) {
+        folder_server_note(s, r->host, NOTICE_NOT_THAWED, r->path, 0);
+        return EPERM;
+    }
     if (h->draft.is_overtaken && h->draft.error) return h->draft.error;  // Its descriptor is still the winner's file.
     if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
     if (r->message->flags & SET_SIZE) h->draft.has_unsynced_bytes = true;
@@ -51,14 +55,23 @@ static int set_on_mount(struct folder_server *s, struct folder_request *r, const
     return set_attributes(root->folder, false, &times);
 }
 
+// Scripts often say `chmod +x` of a file that is executable already.
+static bool leaves_frozen_file_as_it_is(const struct folder_server *s, const struct folder_request *r)
+{
+    const struct folder_frozen *frozen = folder_frozen_file(s, r->path);
+    return frozen && r->message->flags == SET_MODE && !((r->message->mode ^ frozen->file.mode) & ACCESSPERMS);
+}
+
 int folder_serve_set(struct folder_server *s, struct folder_request *r)
 {
     const struct folder_rule *rule = folder_access_rule(s, r->path);
     struct folder_entry found;
     if (!r->handle || folder_handle_is_visible(r->handle)) r->events = IN_MODIFY | IN_ATTRIB;
-    if (r->handle) return set_by_handle(r);
+    if (r->handle) return set_by_handle(s, r);
     if (rule && rule->is_mount) return set_on_mount(s, r, rule);
-    int error = folder_spot_open(s, r->path, &r->spot);
+    if (leaves_frozen_file_as_it_is(s, r)) return 0;
+    int error = folder_thaw(s, r->path, THAW_TO_WRITE);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
     if (error) return error;
     const int fd = openat(r->spot.folder, r->spot.name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -72,7 +85,10 @@ int folder_serve_make(struct folder_server *s, struct folder_request *r)
 {
     const struct folder_message *m = r->message;
     struct folder_entry found;
-    const int error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
+    int error = folder_thaw(s, r->path, THAW_TO_CREATE);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
+    if (error) return error;
+    error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
     if (found.mode) return EEXIST;
     if (error) return error;
     const int failed = S_ISDIR(m->mode) ? mkdirat(r->spot.folder, r->spot.name, m->mode & ACCESSPERMS)
@@ -93,7 +109,8 @@ static int check_removal(struct folder_server *s, const struct folder_spot *at)
 
 static int remove_name(struct folder_server *s, struct folder_request *r)
 {
-    int error = folder_spot_open(s, r->path, &r->spot);
+    int error = folder_thaw(s, r->path, THAW_TO_REMOVE);
+    if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = check_removal(s, &r->spot);
     if (error) return error;
     if (r->handle) return folder_draft_remove(s, r);
@@ -147,7 +164,8 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot to = {.folder = -1};
     const bool takes_path = r->handle && r->handle->draft.is_wanted && r->handle->draft.is_synced;
-    int error = takes_path ? folder_draft_sync_renamed(s, r->handle, r->message->target) : 0;
+    int error = folder_thaw_for_rename(s, r->path, r->message->target);
+    if (!error && takes_path) error = folder_draft_sync_renamed(s, r->handle, r->message->target);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = check_removal(s, &r->spot);
     if (!error) error = folder_spot_open(s, r->message->target, &to);

@@ -2,7 +2,7 @@
 //
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
-//             "restored": [path in hex..], "traces": boolean}
+//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -80,13 +80,17 @@ static bool add_folders(struct program *p, json_t *rows)
 }
 
 // A file's name needn't be UTF-8, as JSON's texts are.
+static bool decode_path(const char *digits, char out[PATH_MAX])
+{
+    memset(out, 0, PATH_MAX);
+    return digits && !sodium_hex2bin((uint8_t *)out, PATH_MAX - 1, digits, strlen(digits), NULL, NULL, NULL);
+}
+
 static bool guard_restored(struct program *p, const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        char path[PATH_MAX] = "";
-        const char *digits = json_string_value(json_array_get(rows, i));
-        if (!digits || sodium_hex2bin((uint8_t *)path, sizeof path - 1, digits, strlen(digits), NULL, NULL, NULL))
-            return false;
+        char path[PATH_MAX];
+        if (!decode_path(json_string_value(json_array_get(rows, i)), path)) return false;
         folder_server_guard_restored(p->server, path);
     }
     return true;
@@ -106,7 +110,7 @@ static bool add_hosts(struct program *p, json_t *rows)
     return true;
 }
 
-static void ask_to_prefetch(struct program *p, const json_t *rows)
+static void ask_to_prefetch(struct program *p, const json_t *rows, uint32_t first_lender)
 {
     struct writer paths = {0};
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -114,8 +118,20 @@ static void ask_to_prefetch(struct program *p, const json_t *rows)
         if (path && paths.size + strlen(path) < FOLDER_DATA_MAX) folder_append(&paths, path, strlen(path) + 1);
     }
     const struct folder_message m = {.type = FOLDER_PREFETCH, .data = {paths.data, paths.size}};
-    for (uint32_t i = 0; i < p->host_count; i++) folder_stream_send(p->streams[i], &m);
+    for (uint32_t i = first_lender; i < p->host_count; i++) folder_stream_send(p->streams[i], &m);
     free(paths.data);
+}
+
+// As open_program.
+static const char *freeze(struct program *p, const char *digits)
+{
+    static char problem[PATH_MAX + 128];
+    char path[PATH_MAX];
+    const int error = decode_path(digits, path) ? folder_server_freeze(p->server, path) : EINVAL;
+    if (!error) return NULL;
+    snprintf(problem, sizeof problem, "the frozen code in %s can't be read: %s", path,
+             error == EBADMSG ? "its manifest is damaged" : strerror(error));
+    return problem;
 }
 
 // Returns the problem; NULL: there is none.
@@ -124,21 +140,26 @@ static const char *open_program(struct program *p, json_t *settings)
     static const char invalid[] = "invalid settings";
     struct folder_server_options options = {.job = "job", .context = p, .notify = notify, .pass_fence = pass_fence};
     json_t *folders, *hosts, *prefetch, *restored = NULL;
-    int ranks, listener, traces = false;
-    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s, s?s, s?o, s?b}", "folders", &folders, "hosts",
-                    &hosts, "prefetch", &prefetch, "ranks", &ranks, "listener", &listener, "base", &options.base,
-                    "kept", &options.kept, "job", &options.job, "restored", &restored, "traces", &traces))
+    int ranks, listener, traces = false, has_own_host = false;
+    const char *snapshot = "";
+    if (json_unpack(settings, "{s:o, s:o, s:o, s:i, s:i, s:s, s:s, s?s, s?o, s?b, s?s, s?b}", "folders", &folders,
+                    "hosts", &hosts, "prefetch", &prefetch, "ranks", &ranks, "listener", &listener, "base",
+                    &options.base, "kept", &options.kept, "job", &options.job, "restored", &restored, "traces", &traces,
+                    "snapshot", &snapshot, "has_own_host", &has_own_host))
         return invalid;
     if (traces) options.trace = trace;
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
     options.own_ranks = (uint32_t)ranks;
+    options.has_own_host = has_own_host;
     options.is_alone = !ranks && json_array_size(hosts) == 1;
     options.kept_umask = umask(0);
     p->server = folder_server_open(&options);
     if (!p->server && errno == EMFILE) return "Linux allows no further watcher: raise fs.inotify.max_user_instances";
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
+    const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
+    if (problem) return problem;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
-    ask_to_prefetch(p, prefetch);
+    ask_to_prefetch(p, prefetch, options.has_own_host);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};
     p->polled[POLL_EVENTS] = (struct pollfd){.fd = folder_server_events(p->server)};
     p->polled[POLL_FENCES] = (struct pollfd){.fd = p->fences.ready, .events = POLLIN};

@@ -186,6 +186,7 @@ int folder_serve_publish(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     if (!h->draft.is_wanted) return EINVAL;
     int error = h->draft.error;
+    if (!error && !h->draft.is_placed) error = folder_thaw(s, r->path, THAW_TO_WRITE);  // Its folder may have gone.
     if (!error && h->draft.was_renamed && !h->draft.is_placed) error = folder_draft_sync_renamed(s, h, r->path);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = EEXIST;

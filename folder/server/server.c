@@ -276,7 +276,7 @@ struct folder_stream *folder_server_add_host(struct folder_server *s, const char
         if (!rule->is_mount) continue;
         if (folder_entry_stat(-1, rule->path, &entry) || !S_ISDIR(entry.mode))
             folder_server_fail(s, host, NOTICE_NOT_LISTED, rule->path, ENOTDIR);
-        if (rule->access != RULE_WRITE) entry.flags |= ENTRY_READ_ONLY;
+        if (rule->access != RULE_WRITE && !folder_host_is_own(s, host)) entry.flags |= ENTRY_READ_ONLY;
         folder_entry_write(&mounts, &entry);
     }
     folder_stream_send(&host->stream,
@@ -309,6 +309,7 @@ void folder_server_close(struct folder_server *s)
     folder_watches_drop(s, "/");
     folder_access_close(s);
     folder_restored_free(s);
+    folder_frozen_close(s);
     if (s->base >= 0) close(s->base);
     close(s->events);
     free(s);

@@ -17,6 +17,7 @@
 //   8. An abandoned draft that was never synced gives its path back to the file that it had replaced.
 //   9. A renamed file is synced before it replaces another.
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
+//  11. With a snapshot, hosts see its files until one of them writes there (frozen.c, thawing.c).
 #ifndef FOLDER_SERVER_SERVER_H
 #define FOLDER_SERVER_SERVER_H
 
@@ -28,6 +29,7 @@ struct folder_server;
 struct folder_server_options {
     uint32_t own_ranks;   // on this machine; they go before all hosts
     bool is_alone;        // the job has one host
+    bool has_own_host;    // Host 0 is this machine. It may write everywhere, and open secret files.
     const char *base;     // the working folder
     const char *kept;     // a name in it, for the folder of unpublished files
     const char *job;      // a short text for the names of its staging folders
@@ -44,6 +46,8 @@ struct folder_server_options {
 struct folder_server *folder_server_open(const struct folder_server_options *options);  // NULL and errno
 // The path has no links, and comes after those that hold it. It is a mount unless it lies within an earlier one.
 void folder_server_share(struct folder_server *s, const char *path, bool is_writable);
+// Shows the frozen files of the snapshot in that folder (folder/snapshot.h). Before all hosts. Returns an errno or 0.
+int folder_server_freeze(struct folder_server *s, const char *snapshot);
 // An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
 void folder_server_guard_restored(struct folder_server *s, const char *path);
 // After all folders, in the order of the hosts' ranks. The name is that of its folder for unpublished files.

@@ -8,8 +8,12 @@
 #include "folder/memory.h"
 #include "folder/programs.h"
 #include "folder/server/server.h"
+#include "folder/snapshot.h"
 
 #define STAGING_PREFIX ".mycel-draft-"  // of a staging folder's name, as in python/mycel/_ranks/_staging.py
+
+#define BYTECODE_FOLDER "__pycache__"
+#define PACKAGE_FILE    "__init__.py"
 
 enum { STARTER = -1 };  // as a host's number
 enum {
@@ -53,13 +57,33 @@ struct folder_change {
 
 struct folder_watch {
     char *path;
-    int number;  // inotify's
-    uint64_t id;
+    int number;         // inotify's; -1: the disk lacks this frozen folder
+    uint64_t id;        // on the disk
+    uint64_t shown_id;  // for the hosts; it differs for a frozen folder
     enum rule_access access;
     uint64_t hosts;  // a bit for each that has listed it
     void *changes;   // by name
     TAILQ_ENTRY(folder_watch) link;
 };
+
+// A path of the snapshot, or a thawed one.
+struct folder_frozen {
+    char *path;
+    struct folder_manifest_file file;  // without its path; a folder has only a mode and a time
+    bool is_live;
+    bool has_modules;  // frozen ones, at any depth
+    SLIST_HEAD(, folder_frozen) children;
+    SLIST_ENTRY(folder_frozen) sibling;
+};
+
+struct folder_snapshot {
+    struct folder_frozen *top;  // the project, which is an ordinary folder; NULL: nothing is frozen
+    void *by_path;
+    int copies, thawed, void_folder;  // descriptors
+    uint64_t taken_bytes;             // of the file `thawed`
+};
+
+enum folder_thaw { THAW_TO_WRITE, THAW_TO_APPEND, THAW_TO_CREATE, THAW_TO_REMOVE, THAW_TO_MOVE };
 
 // A name in a watched folder.
 struct folder_spot {
@@ -121,9 +145,10 @@ struct folder_handle {
     struct folder_host *host;
     int fd;
     bool is_writable;
-    bool may_write;         // by the rules, even if it is open only for reading
-    bool is_name_synced;    // Its folder has been synced since it has got its path.
-    bool extends_restored;  // Its next write causes NOTICE_APPENDED.
+    bool may_write;                      // by the rules, even if it is open only for reading
+    bool is_name_synced;                 // Its folder has been synced since it has got its path.
+    bool extends_restored;               // Its next write causes NOTICE_APPENDED.
+    const struct folder_frozen *frozen;  // `fd` is its copy, and if it is writable, it takes only an append
     char *path;
     struct folder_draft draft;
     LIST_HEAD(, folder_lock) locks;
@@ -182,6 +207,7 @@ struct folder_server {
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
+    struct folder_snapshot snapshot;
     int base;    // a descriptor of the working folder
     int events;  // inotify
     TAILQ_HEAD(, folder_watch) watches;
@@ -199,6 +225,11 @@ struct folder_server {
 static inline uint64_t folder_host_bit(const struct folder_host *host)
 {
     return UINT64_C(1) << host->number;
+}
+
+static inline bool folder_host_is_own(const struct folder_server *s, const struct folder_host *host)
+{
+    return s->options.has_own_host && host == s->hosts;
 }
 
 // True if the handle's writes reach a file that has its path, and so cause events.
@@ -221,11 +252,15 @@ void folder_access_hide_places(struct folder_server *s);
 void folder_access_close(struct folder_server *s);
 const struct folder_rule *folder_access_rule(const struct folder_server *s, const char *path);  // NULL: it has none
 bool folder_access_has_rule_within(const struct folder_server *s, const char *path);
-// The entry's flags, as far as its name and id tell them.
-uint32_t folder_access_flags(struct folder_server *s, const struct folder_spot *at, const struct folder_entry *entry);
+// The entry's flags for that host, as far as its name and id tell them. NULL stands for any lender.
+uint32_t folder_access_flags(struct folder_server *s, const struct folder_host *host, const struct folder_spot *at,
+                             const struct folder_entry *entry);
 // May the request's host read or change the name? It also looks at the content. `found` gets its entry.
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found);
+
+// The id of the folder that the disk has at a frozen folder's spot. 0: it has none, or a secret one.
+uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_spot *at);
 
 // A host gives a file that it may read this name. If secrets have such names, the file is a result all the same.
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id);
@@ -253,15 +288,38 @@ int folder_sync_names(int folder);  // takes a descriptor of O_PATH
 void folder_entry_describe(struct folder_server *s, const struct folder_host *host, const struct folder_spot *at,
                            uint32_t flags, struct writer *out);
 
+// ---- frozen.c ----
+struct folder_frozen *folder_frozen_node(const struct folder_server *s,
+                                         const char *path);  // also a live one, or the top
+struct folder_frozen *folder_frozen_find(const struct folder_server *s, const char *path);  // NULL: it isn't frozen
+struct folder_frozen *folder_frozen_file(const struct folder_server *s, const char *path);  // the same without folders
+bool folder_is_frozen_folder(const struct folder_server *s, const char *path);
+bool folder_is_hidden(const struct folder_server *s, const char *path);
+// As folder_entry_stat, for the name as hosts see it.
+int folder_spot_stat(const struct folder_server *s, const struct folder_spot *at, struct folder_entry *out);
+// A descriptor of its copy. -1: the server has failed.
+int folder_frozen_open(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node);
+void folder_frozen_read_link(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node,
+                             char out[PATH_MAX]);
+struct folder_frozen *folder_frozen_add(struct folder_server *s, const char *path);
+void folder_frozen_close(struct folder_server *s);
+
+// ---- thawing.c ---- these may drop watches, so open a spot after them
+void folder_thaws_take(struct folder_server *s);
+bool folder_takes_only_appends(struct folder_server *s, const char *path);  // It is frozen, and the live file differs.
+// Prepares the request's change of any path: thaws it, and makes the frozen folders above it that the disk lacks.
+int folder_thaw(struct folder_server *s, const char *path, enum folder_thaw purpose);
+int folder_thaw_for_rename(struct folder_server *s, const char *from, const char *to);
+
 // ---- watches.c ----
-// A descriptor; -1 and errno, ESTALE if it has moved within its mount.
+// A descriptor; -1 and errno, ESTALE if it has moved within its mount. A frozen folder then gives the void.
 int folder_watch_open(struct folder_server *s, const struct folder_watch *watch);
 int folder_spot_open(struct folder_server *s, const char *path, struct folder_spot *out);
 struct folder_watch *folder_watch_by_number(const struct folder_server *s, int number);
 void folder_watches_drop(struct folder_server *s, const char *path);  // also those below
 void folder_watches_move(struct folder_server *s, const char *from, const char *to);
-void folder_watches_list_again(struct folder_server *s);
-void folder_path_move(char **path, const char *from, const char *to);  // if it lies within `from`
+void folder_watches_list_again(struct folder_server *s, const char *path);  // also those below
+void folder_path_move(char **path, const char *from, const char *to);       // if it lies within `from`
 int folder_serve_list(struct folder_server *s, struct folder_request *r);
 int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r);
 

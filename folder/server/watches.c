@@ -44,7 +44,7 @@ static int open_where_last_seen(struct folder_server *s, const struct folder_wat
     return -1;
 }
 
-int folder_watch_open(struct folder_server *s, const struct folder_watch *watch)
+static int open_live(struct folder_server *s, const struct folder_watch *watch)
 {
     const int fd = open_where_last_seen(s, watch);
     if (fd >= 0 || errno != ESTALE) return fd;
@@ -54,9 +54,19 @@ int folder_watch_open(struct folder_server *s, const struct folder_watch *watch)
     return -1;
 }
 
+int folder_watch_open(struct folder_server *s, const struct folder_watch *watch)
+{
+    const int fd = open_live(s, watch);
+    if (fd >= 0 || errno != ESTALE || !folder_is_frozen_folder(s, watch->path)) return fd;
+    const struct folder_root *root = folder_root_find(s, watch->path);
+    if (root && !folder_root_is_deleted(root)) return fcntl(s->snapshot.void_folder, F_DUPFD_CLOEXEC, 0);
+    errno = ESTALE;
+    return -1;
+}
+
 static bool is_in_place(struct folder_server *s, const struct folder_watch *watch)
 {
-    const int fd = folder_watch_open(s, watch);
+    const int fd = open_live(s, watch);
     if (fd >= 0) close(fd);
     return fd >= 0;
 }
@@ -77,11 +87,18 @@ int folder_spot_open(struct folder_server *s, const char *path, struct folder_sp
 
 // ---- their life ----
 
+static void detach(struct folder_server *s, struct folder_watch *watch)
+{
+    if (watch->number < 0) return;
+    (void)inotify_rm_watch(s->events, watch->number);
+    (void)tdelete(watch, &s->watches_by_number, compare_numbers);
+    watch->number = -1;
+}
+
 static void drop_watch(struct folder_server *s, struct folder_watch *watch)
 {
-    (void)inotify_rm_watch(s->events, watch->number);
+    detach(s, watch);
     (void)tdelete(watch, &s->watches_by_path, folder_compare_texts);
-    (void)tdelete(watch, &s->watches_by_number, compare_numbers);
     TAILQ_REMOVE(&s->watches, watch, link);
     folder_changes_free(watch);
     free(watch->path);
@@ -129,23 +146,51 @@ void folder_watches_move(struct folder_server *s, const char *from, const char *
     }
 }
 
-static int add_watch(struct folder_server *s, struct folder_watch wanted, struct folder_watch **out)
+// Has inotify report the changes in the folder that has the watch's path and id.
+static int attach(struct folder_server *s, struct folder_watch *watch)
 {
     char by_descriptor[32];
-    const int fd = folder_watch_open(s, &wanted);
+    const int fd = open_live(s, watch);
     if (fd < 0) return errno;
     snprintf(by_descriptor, sizeof by_descriptor, "/proc/self/fd/%d", fd);
-    wanted.number = inotify_add_watch(s->events, by_descriptor, EVENTS);
+    const int number = inotify_add_watch(s->events, by_descriptor, EVENTS);
     const int error = errno;
     close(fd);
-    if (wanted.number < 0) return error;
-    const struct folder_watch *twin = folder_watch_by_number(s, wanted.number);
+    if (number < 0) return error;
+    const struct folder_watch *twin = folder_watch_by_number(s, number);
     if (twin) return is_in_place(s, twin) ? EMLINK : ESTALE;  // A bind mount gives it two paths, or it has just moved.
-    wanted.path = folder_copy_text(wanted.path);
-    *out = memcpy(folder_allocate(sizeof wanted), &wanted, sizeof wanted);
-    TAILQ_INSERT_TAIL(&s->watches, *out, link);
-    folder_tree_add(&s->watches_by_path, *out, folder_compare_texts);
-    folder_tree_add(&s->watches_by_number, *out, compare_numbers);
+    watch->number = number;
+    folder_tree_add(&s->watches_by_number, watch, compare_numbers);
+    return 0;
+}
+
+// For a frozen folder. It takes the live folder that has its path now, or else none.
+static int attach_again(struct folder_server *s, struct folder_watch *watch)
+{
+    struct folder_spot at = {.folder = -1};
+    const uint64_t id = folder_spot_open(s, watch->path, &at) ? 0 : folder_access_live_folder(s, &at);
+    if (at.folder >= 0) close(at.folder);
+    detach(s, watch);
+    watch->id = id;
+    const int error = id ? attach(s, watch) : 0;
+    if (error) watch->id = 0;
+    return error == ESTALE ? 0 : error;
+}
+
+static int add_watch(struct folder_server *s, struct folder_watch wanted, struct folder_watch **out)
+{
+    struct folder_watch *watch = memcpy(folder_allocate(sizeof wanted), &wanted, sizeof wanted);
+    watch->number = -1;
+    watch->shown_id = wanted.id;
+    const int error = folder_is_frozen_folder(s, wanted.path) ? attach_again(s, watch) : attach(s, watch);
+    if (error) {
+        free(watch);
+        return error;
+    }
+    watch->path = folder_copy_text(wanted.path);
+    TAILQ_INSERT_TAIL(&s->watches, watch, link);
+    folder_tree_add(&s->watches_by_path, watch, folder_compare_texts);
+    *out = watch;
     return 0;
 }
 
@@ -189,6 +234,20 @@ static DIR *open_for_listing(struct folder_server *s, const struct folder_watch 
     return fd < 0 ? NULL : fdopendir(fd);
 }
 
+static void describe_frozen_names(struct folder_server *s, struct folder_host *host, struct folder_spot at,
+                                  struct folder_message *listing, struct writer *entries)
+{
+    const struct folder_frozen *folder = folder_frozen_node(s, at.watch->path);
+    const struct folder_frozen *child = folder ? SLIST_FIRST(&folder->children) : NULL;
+    for (; child; child = SLIST_NEXT(child, sibling)) {
+        if (child->is_live) continue;
+        at.path = child->path;
+        at.name = strrchr(child->path, '/') + 1;
+        folder_entry_describe(s, host, &at, 0, entries);
+        if (entries->size >= LISTING_BYTES) send_entries(host, listing, entries);
+    }
+}
+
 // `flags` are for each entry.
 static int send_listing(struct folder_server *s, struct folder_host *host, struct folder_watch *watch, uint32_t flags)
 {
@@ -198,8 +257,12 @@ static int send_listing(struct folder_server *s, struct folder_host *host, struc
     DIR *folder = open_for_listing(s, watch);
     if (!folder) return errno;
     int error = folder_entry_stat(dirfd(folder), "", &own);
-    struct folder_message listing = {
-        .type = FOLDER_LISTING, .flags = LISTING_FIRST, .path = watch->path, .id = own.id, .mtime_ns = own.mtime_ns};
+    struct folder_message listing = {.type = FOLDER_LISTING,
+                                     .flags = LISTING_FIRST,
+                                     .path = watch->path,
+                                     .id = watch->shown_id,
+                                     .mtime_ns = own.mtime_ns};
+    describe_frozen_names(s, host, (struct folder_spot){.watch = watch, .folder = dirfd(folder)}, &listing, &entries);
     while (!error) {
         errno = 0;
         const struct dirent *found = readdir(folder);
@@ -207,6 +270,7 @@ static int send_listing(struct folder_server *s, struct folder_host *host, struc
         if (!found) break;
         if (!folder_name_is_valid(found->d_name) || folder_name_is_staging(found->d_name)) continue;
         snprintf(path, sizeof path, "%s/%s", watch->path, found->d_name);
+        if (folder_frozen_find(s, path) || folder_is_hidden(s, path)) continue;
         const struct folder_spot at = {.watch = watch, .folder = dirfd(folder), .path = path, .name = found->d_name};
         if (!watch->hosts) folder_change_infer(s, &at);
         folder_entry_describe(s, host, &at, flags, &entries);
@@ -248,13 +312,17 @@ int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r)
     return error;
 }
 
-// After inotify's queue has overflowed. A host sees in the listing above which folders are others than before.
-void folder_watches_list_again(struct folder_server *s)
+// After inotify's queue has overflowed, or a frozen folder has lost or got a live one. A host sees in the listing above
+// which folders are others than before. A frozen folder's watch comes after the one above it.
+void folder_watches_list_again(struct folder_server *s, const char *path)
 {
     s->serial++;
     for (struct folder_watch *watch = TAILQ_FIRST(&s->watches), *next; watch; watch = next) {
         next = TAILQ_NEXT(watch, link);
-        if (!is_in_place(s, watch)) {
+        if (!path_is_within(watch->path, path)) continue;
+        if (folder_is_frozen_folder(s, watch->path)) {
+            (void)judge_listing(s, s->hosts, watch->path, attach_again(s, watch));
+        } else if (!is_in_place(s, watch)) {
             drop_watch(s, watch);
             continue;
         }

@@ -19,15 +19,18 @@ class Kind(enum.IntEnum):
     SECRET = 3
     STAGING = 4
     MOVED = 5
-    CONFLICT = 6
-    DISPLACED = 7
-    UNFINISHED = 8
-    UNPUBLISHED = 9
-    APPENDED = 10
-    SUPPLANTED = 11
-    NOT_SAVED = 12
-    NOT_LISTED = 13
-    BAD_REQUEST = 14
+    THAWED = 6
+    NOT_THAWED = 7
+    CONFLICT = 8
+    DISPLACED = 9
+    UNFINISHED = 10
+    UNPUBLISHED = 11
+    APPENDED = 12
+    SUPPLANTED = 13
+    NOT_SAVED = 14
+    NOT_LISTED = 15
+    BAD_COPY = 16
+    BAD_REQUEST = 17
 
 
 # In the order of enum folder_refusal. Each follows the member's name.
@@ -100,6 +103,8 @@ def _describe_failure(notice: Notice, path: str) -> str:
             return f"{path} can't be mounted, since that folder has two paths in the mounts"
         case Kind.NOT_LISTED:
             return f"{path} can't be listed for {member}: {cause}"
+        case Kind.BAD_COPY:
+            return f"the frozen copy of {path} is missing or damaged ({cause}). Submit the job again"
     return f"{member} has broken the rules of the mounted folders: {cause}"
 
 
@@ -119,6 +124,11 @@ def describe(notice: Notice) -> str:
             return _describe_secret(member, path)
         case Kind.MOVED:
             return f"note: {notice.path} has moved to {notice.second}, and the job goes on there"
+        case Kind.THAWED:
+            return f"note: {member} writes to {path}, so that file is no longer frozen"
+        case Kind.NOT_THAWED:
+            return (f"warning: {member} may not change {path}, since that path has changed after the job's code was "
+                    "frozen. Write to another path, or submit the job again")
         case Kind.CONFLICT:
             return _describe_conflict(notice, path)
         case Kind.DISPLACED:

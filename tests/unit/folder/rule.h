@@ -30,7 +30,7 @@ static void make_folder(const char *name)
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
-static int call_on(struct lender *l, struct folder_call call)
+static inline int call_on(struct lender *l, struct folder_call call)
 {
     return perform(l, &call, NULL);
 }

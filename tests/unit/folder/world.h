@@ -52,6 +52,8 @@ static struct {
     struct rng rng;
     uint64_t seed, now_ms, passed_fences, openings;
     char top[TOP_SIZE], project[TOP_SIZE + 16];
+    char snapshot[TOP_SIZE + 16];  // empty: nothing is frozen
+    bool has_own_host;             // It is the first lender.
     struct folder_server *server;
     bool has_failed, is_interrupted;
     uint32_t lender_count, notices[NOTICE_BAD_REQUEST + 1];
@@ -393,6 +395,8 @@ static inline bool lender_has(struct lender *l, const char *name, struct slice e
 static inline void world_begin(uint64_t seed)
 {
     world.seed = seed;
+    world.snapshot[0] = 0;
+    world.has_own_host = false;
     world.rng = rng_from(seed, 134);
     snprintf(world.top, sizeof world.top, "/dev/shm/mycel-folder-XXXXXX");
     if (seed % 8 == 1) snprintf(world.top, sizeof world.top, "/var/tmp/mycel-folder-XXXXXX");
@@ -405,7 +409,8 @@ static inline void world_begin(uint64_t seed)
 // With one lender, the starter has no rank. The project's folder `fixed` is read-only.
 static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
 {
-    world.server = folder_server_open(&(struct folder_server_options){.own_ranks = lenders > 1,
+    world.server = folder_server_open(&(struct folder_server_options){.own_ranks = lenders > 1 && !world.has_own_host,
+                                                                      .has_own_host = world.has_own_host,
                                                                       .is_alone = lenders == 1,
                                                                       .base = world.top,
                                                                       .kept = "kept",
@@ -413,7 +418,7 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
                                                                       .trace = on_request,
                                                                       .notify = on_notice,
                                                                       .pass_fence = on_fence});
-    expect(world.server);
+    expect(world.server && (!world.snapshot[0] || folder_server_freeze(world.server, world.snapshot) == 0));
     folder_server_share(world.server, world.project, true);
     folder_server_share(world.server, join(world.project, "fixed"), false);
     memset(world.notices, 0, sizeof world.notices);
