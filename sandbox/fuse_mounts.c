@@ -257,7 +257,7 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
 
 // ---- the parent ----
 
-static bool refuse_device(int error, char why[SANDBOX_WHY_SIZE])
+bool fuse_mounts_refuse_device(int error, char why[SANDBOX_WHY_SIZE])
 {
     if (error == ENOENT || error == ENODEV)
         snprintf(why, SANDBOX_WHY_SIZE, "has no " DEVICE " (modprobe fuse, or give its container --device " DEVICE ")");
@@ -273,8 +273,8 @@ bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE])
 {
     const mode_t for_all = S_IROTH | S_IWOTH;
     struct stat st;
-    if (stat(DEVICE, &st) || access(DEVICE, R_OK | W_OK)) return refuse_device(errno, why);
-    if (geteuid() == 0 && (st.st_mode & for_all) != for_all) return refuse_device(EACCES, why);
+    if (stat(DEVICE, &st) || access(DEVICE, R_OK | W_OK)) return fuse_mounts_refuse_device(errno, why);
+    if (geteuid() == 0 && (st.st_mode & for_all) != for_all) return fuse_mounts_refuse_device(EACCES, why);
     return true;
 }
 
@@ -306,7 +306,7 @@ bool fuse_mounts_make(pid_t process, const char *list, uint64_t shared_bytes, in
     const struct progress last = mount_in_child(process, &points, shared_bytes, socket);
     const char *cause = last.error ? strerror(last.error) : "Killed";
     if (last.step == STEP_DONE) return true;
-    if (last.step == STEP_DEVICE) return refuse_device(last.error, why);
+    if (last.step == STEP_DEVICE) return fuse_mounts_refuse_device(last.error, why);
     if (last.step == STEP_FOLDER) {
         if (last.error == ENOTDIR) cause = "a file or a link of its own is in the way";
         if (last.error == EROFS) cause = "it lends a read-only folder around it";

@@ -38,6 +38,8 @@ struct fuse_devices {
 // ---- False: `why` continues a sentence that begins with this machine's name ----
 // Reads untrusted paths, joined by newlines. Pure.
 bool fuse_mounts_read(struct fuse_mount_points *out, const char *list, char why[SANDBOX_WHY_SIZE]);
+// Explains that errno of opening /dev/fuse, and returns false.
+bool fuse_mounts_refuse_device(int error, char why[SANDBOX_WHY_SIZE]);
 // May the user of this process's sandboxes open /dev/fuse?
 bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE]);
 // Mounts in the sandbox of `process`, and lets the program run that waits at the other end of `socket`. It also

@@ -152,6 +152,8 @@ int tools_main(int argc, char **argv, int (*lab)(struct call *call))
         if (sign_start()) return core_error_exit(CORE_ERR_FAILED);
         return is_server ? folder_serve_run() : mount_supervisor_main(argv + 2);
     }
+    if (strcmp(argv[1], OWN_MOUNT_VERB) == 0)
+        return sign_start() ? core_error_exit(CORE_ERR_FAILED) : own_mount_main(argv + 2);
     if (strcmp(argv[1], GPU_PROBE_VERB) == 0)
         return sign_start() ? core_error_exit(CORE_ERR_FAILED) : gpu_probe_main(argc - 2, argv + 2);
     if (argc > 4 && strcmp(argv[1], "job-waiter") == 0) return job_waiter_main(argv[2], argv[3], argv + 4);

@@ -23,6 +23,7 @@
 #define FOLDER_WORD        "mycel-folder"
 
 #define MOUNT_SUPERVISOR_VERB "folder-supervisor"
+#define OWN_MOUNT_VERB        "folder-own"
 #define MOUNT_PIPE_IN         "tmp/folder-in"  // to the client
 #define MOUNT_PIPE_OUT        "tmp/folder-out"
 #define MOUNT_CACHE           "mounted"  // in /task
@@ -67,6 +68,9 @@ void mount_channel_start(struct warm_channel *worker);  // once both are there, 
 
 // ---- mount_supervisor.c ---- the sandbox's program; `words`: the cache's size in bytes, and the agent's command
 int mount_supervisor_main(char **words);
+
+// ---- mount_own.c ---- the program around the starter's own agent, in a job with frozen code
+int own_mount_main(char **words);
 
 // ---- mount_trial.c ----
 // The reason why the member's ranks get no mounts here, as it follows this peer's name; "": they do.

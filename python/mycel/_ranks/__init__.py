@@ -15,6 +15,8 @@ The command plans the job
     _environment            the user's project, Python and variables, for `job run`
     _tools, _tool_folder    the user's tools that come along, and the folder through which single files are mounted
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
+    _edits, _project        the code at the submission, and the warning of later edits; a project's code
+    _snapshot               that code's manifest, and the copies of its frozen files
     _job                    the state that outlasts an attempt
 
 The command runs an attempt
@@ -24,6 +26,7 @@ The command runs an attempt
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
     _keys                   the keys of the ranks' torch.distributed.Store
     _mount_server           the server of the mounted folders; _mount_notices has the texts of its notices
+    _own_mount              this machine's own mounts, in a frozen job
     _staging, _restored     the files that a dead server has left, and those that a restart mustn't continue
     _output, _deleted       the rounds that copy --output, and the rescue of deleted files
     _endings, _growth       network drops, the halt before a stop, and --grow
@@ -33,7 +36,6 @@ The command reports
     _recorder, _figures     the job's record, and its figures for `mycel top`
     _progress, _remedies    advice on slow jobs, and on failures
     _unmounted, _caches     the paths that lenders miss or write outside of the mounts, and those that don't count
-    _edits                  the warning of files that have changed since the submission
     _wording, _paths        counts, lists and paths in messages
 
 An agent

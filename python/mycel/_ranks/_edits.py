@@ -1,42 +1,26 @@
-"""Fingerprints of a job's script and settings, by which each start names those that have changed since its submission.
+"""A job's code at its submission. A frozen job keeps it, and any other names later edits at each start.
 
-They cover the small text files that the command line or --send names, and the scripts and settings in sent folders.
+The code is the project's (_project.py). The small text files that the command line or --send names are compared, too.
 """
 import contextlib
-import hashlib
 import itertools
-import json
 import os
 import shlex
 from collections.abc import Iterator
 
+from mycel._base._errors import Error, LimitReached, Refused
+from mycel._ranks import _environment, _project, _snapshot
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._paths import shorten
-from mycel._ranks._wording import list_some
+from mycel._ranks._snapshot import REMEDY, Snapshot
+from mycel._ranks._wording import MAX_NAMED, list_some
 
-SUBMITTED = "MYCEL_JOB_FINGERPRINTS"  # with the command's process ID, since a job inside of a job inherits it
-MAX_FILES, MAX_FILE_BYTES = 100, 1 << 20
+CHANGED = "changed"  # in a record, as in tools/job/snapshot.c
+MAX_NAMED_FILES = 100
 MAX_VISITED = 1000  # files of a sent folder, which may be a data set
+MAX_WALKED, MAX_WALKED_TO_FREEZE = 20_000, 2_000_000  # names in the project
 SUFFIXES = (".py", ".sh", ".yaml", ".yml", ".json", ".toml", ".ini", ".cfg", ".conf", ".gin")
-
-
-def _read_text(path: str) -> bytes | None:
-    """Returns the content of a small text file, and None for any other path."""
-    with contextlib.suppress(OSError, ValueError):
-        if os.path.isfile(path) and os.path.getsize(path) <= MAX_FILE_BYTES:
-            with open(path, "rb") as file:
-                text = file.read(MAX_FILE_BYTES)
-            if b"\0" not in text:
-                return text
-    return None
-
-
-def _fingerprint(path: str) -> str:
-    text = _read_text(path)
-    if text is None:
-        return ""
-    return hashlib.blake2b(text, digest_size=8).hexdigest()
 
 
 def _find_named(words: list[str]) -> Iterator[str]:
@@ -64,7 +48,7 @@ def _walk_files(top: str) -> Iterator[str]:
 
 
 def _find_paths(options: Options) -> Iterator[str]:
-    """Yields the candidates for a fingerprint. They needn't exist."""
+    """Yields the paths that the command line or --send names. They needn't exist."""
     words = [options.script, *options.arguments]
     if options.module:
         words.insert(0, "-m")
@@ -73,7 +57,7 @@ def _find_paths(options: Options) -> Iterator[str]:
         if before == "-c":
             yield from _find_in_shell(word)
         elif word.endswith(".sh"):
-            yield from _find_in_shell(os.fsdecode(_read_text(word) or b""))
+            yield from _find_in_shell(os.fsdecode(_snapshot.read_small(word) or b""))
     for sent in map(os.path.expanduser, [*options.send, *options.prefetched]):
         yield sent
         for path in itertools.islice(_walk_files(sent), MAX_VISITED):
@@ -81,26 +65,100 @@ def _find_paths(options: Options) -> Iterator[str]:
                 yield path
 
 
-def note_submission(options: Options) -> None:
-    """Takes the fingerprints. A command that starts again after its wait keeps the first ones."""
-    if os.environ.get(SUBMITTED, "").startswith(f"{os.getpid()} "):
-        return
-    fingerprints: dict[str, str] = {}
+def _list_named(options: Options, project: str) -> list[str]:
+    """Returns the named text files, with their paths as a manifest has them."""
+    named: dict[str, None] = {}
     for path in map(os.path.abspath, _find_paths(options)):
-        if len(fingerprints) == MAX_FILES:
+        if len(named) == MAX_NAMED_FILES:
             break
-        fingerprint = _fingerprint(path)
-        if fingerprint:
-            fingerprints[path] = fingerprint
-    os.environ[SUBMITTED] = f"{os.getpid()} {json.dumps(fingerprints)}"
+        content = _snapshot.read_small(path)
+        if content is not None and b"\0" not in content:
+            named[path.removeprefix(f"{project}/") if project else path] = None
+    return list(named)
 
 
-def describe() -> str:
-    """Returns a warning that names the changed files, or an empty text."""
-    submitted = json.loads(os.environ[SUBMITTED].partition(" ")[2])
-    changed = [plain(shorten(path)) for path, fingerprint in submitted.items() if _fingerprint(path) != fingerprint]
+def _find_code(project: str, must_be_complete: bool) -> tuple[list[str], dict[str, object]]:
+    """Returns the paths of the project's code and settings, and the facts about its commit."""
+    walk = _project.Walk(project, MAX_WALKED_TO_FREEZE if must_be_complete else MAX_WALKED)
+    with contextlib.closing(_project.Repository(project)) as repository:
+        scripts = list(walk.find_scripts())
+        if must_be_complete and not walk.is_complete:
+            (largest, _), = walk.names.most_common(1)
+            raise LimitReached(f"the project has more than {MAX_WALKED_TO_FREEZE:,} names, most of them in "
+                               f"{plain(largest)}. Move that data out, and --mount it; or {REMEDY}")
+        tracked = []
+        try:
+            tracked = repository.list_tracked()
+        except _project.GitFailed as error:
+            if must_be_complete:
+                raise Refused(f"the tracked files can't be frozen ({plain(error)}); {REMEDY}") from None
+        return list(dict.fromkeys(scripts + tracked)), repository.describe(set(scripts))
+
+
+def _freeze(options: Options, project: str, code: list[str], named: list[str]) -> None:
+    """Saves a snapshot with copies. Its live files are the named ones, and the scripts that can't be frozen."""
+    with _snapshot.Copies(options.snapshot, project) as copies:
+        files = copies.freeze(code)
+        frozen = {file.path for file in files}
+        live = [path for path in dict.fromkeys(named + code) if path not in frozen]
+        live = [path for path in live
+                if os.path.realpath(os.path.join(project, path)).removeprefix(f"{project}/") not in frozen]
+        _snapshot.save(options.snapshot, Snapshot(project, files + _snapshot.note_live(project, live)))
+
+
+def note_submission(options: Options) -> dict[str, object]:
+    """Writes the manifest into `options.snapshot`, and returns fields for the job's row.
+
+    A job that isn't frozen does without a record, or room in it: `options.noted` then has its snapshot.
+    Raises an Error that names --no-freeze.
+    """
+    project = _environment.find_project()
+    project = project and os.path.realpath(project)
+    if options.freeze and not options.snapshot:
+        raise Refused(f"frozen code needs a record of the job; {REMEDY}")
+    if options.freeze and not project:
+        raise Refused(f"your home and the system's folders can't be frozen. Start in a project's folder, or {REMEDY}")
+    code: list[str] = []
+    facts: dict[str, object] = {"commit": None, "dirty": None}
+    if project:
+        code, facts = _find_code(project, must_be_complete=options.freeze)
+    named = _list_named(options, project)
+    if options.freeze:
+        try:
+            _freeze(options, project, code, named)
+        except OSError as error:
+            raise Error(f"the code can't be frozen in {options.snapshot}: {error.strerror}; {REMEDY}") from None
+    else:
+        options.noted = Snapshot(project, _snapshot.note_live(project, list(dict.fromkeys(named + code))))
+        if options.snapshot:
+            with contextlib.suppress(OSError):
+                _snapshot.save(options.snapshot, options.noted)
+    return facts | {"frozen": options.freeze}
+
+
+def _record_changes(record: str, paths: list[str]) -> None:
+    """Adds the paths that no earlier start has recorded."""
+    with contextlib.suppress(OSError), open(f"{record}/{CHANGED}", "a+b") as file:
+        file.seek(0)
+        known = set(file.read().split(b"\0"))
+        file.write(b"".join(path + b"\0" for path in map(os.fsencode, paths) if path not in known))
+
+
+def note_start(options: Options) -> str:
+    """Records the live files that have changed since the submission. Returns a warning that names them, or nothing."""
+    snapshot = options.noted or (options.snapshot and _snapshot.load(options.snapshot))
+    if not snapshot:
+        return ""
+    changed = [file for file in snapshot.files
+               if file.kind != _snapshot.FROZEN and _snapshot.has_changed(snapshot, file)]
     if not changed:
         return ""
-    names = list_some(changed)
+    names = list_some([plain(shorten(snapshot.locate(file))) for file in changed])
     verb = "has" if len(changed) == 1 else "have"
-    return f"warning: {names} {verb} changed since the job was submitted, and it starts with these edits"
+    warning = f"warning: {names} {verb} changed since the job was submitted, and it starts with these edits"
+    if not options.record:
+        return warning
+    _record_changes(options.record, [file.path for file in changed])
+    if len(changed) > MAX_NAMED:
+        warning += f". 'mycel job ls {os.path.basename(options.record)[:8]}' names them all"
+    return warning

@@ -15,6 +15,7 @@ from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
 from mycel._ranks._mount_notices import Kind, Notice, describe
+from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
 from mycel._scripts._launch import say
 
@@ -23,11 +24,12 @@ SEND_BUFFER_BYTES = 4 << 20
 
 
 class Client(NamedTuple):
-    """A lender that mounts the folders."""
+    """A host that mounts the folders: a lender, or in a frozen job also this machine, which then comes first."""
 
     member: str
     ranks: int
     channel: socket.socket
+    is_local: bool = False
 
 
 def _decode_path(digits: str) -> str:
@@ -37,19 +39,19 @@ def _decode_path(digits: str) -> str:
 class MountServer:
     """The server's process.
 
-    `lacks` tells whether only this machine has a path. `fail` gets the cause if the server ends the job.
+    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job.
     """
 
-    def __init__(self, clients: list[Client], restored: Restored, lacks: Callable[[str], bool],
+    def __init__(self, clients: list[Client], restored: Restored, payload: Payload | None,
                  fail: Callable[[str], None]) -> None:
         self.faults: dict[Kind, str] = {}  # the first text of each kind that forbids the status 0
         self.appended: set[str] = set()  # the restored paths that lenders have continued
-        self._clients, self._restored, self._lacks, self._fail = clients, restored, lacks, fail
+        self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
-        """Starts the server with the lenders' channels. This machine's ranks find its socket in `home`."""
+        """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -57,12 +59,15 @@ class MountServer:
             client.channel.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
             hosts.append((client.channel.fileno(), _paths.name_member_folder(client.member), client.ranks))
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
-            listener.bind(_fences.name_socket(home))
+            has_own_host = self._clients[0].is_local  # Its client takes the fences, so this socket gets no call.
+            listener.bind(_fences.name_socket(home) + ("-unused" if has_own_host else ""))
             listener.listen(socket.SOMAXCONN)
             settings = {"folders": options.mounts.list_rules(), "hosts": hosts, "ranks": own_ranks,
                         "listener": listener.fileno(), "base": os.getcwd(), "kept": _paths.name_kept_folder(job_id),
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
-                        "restored": [os.fsencode(path).hex() for path in self._restored.paths]}
+                        "restored": [os.fsencode(path).hex() for path in self._restored.paths],
+                        "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
+                        "has_own_host": has_own_host}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])
@@ -80,17 +85,26 @@ class MountServer:
         """Prints a notice, unless it is a repetition, or one hint too many."""
         told = self._told[notice.kind]
         subject = notice.error if notice.kind == Kind.REFUSED else text
-        is_spare_hint = notice.kind < Kind.STAGING and len(told) >= MAX_HINTS
+        if notice.kind == Kind.THAWED and len(told) >= MAX_HINTS:
+            subject = text = "note: further files are no longer frozen; 'mycel job ls ID' names them all"
+        is_hint = notice.kind < Kind.STAGING or notice.kind == Kind.NOT_THAWED
+        is_spare_hint = is_hint and len(told) >= MAX_HINTS
         if subject not in told and not is_spare_hint:
             told.add(subject)
             say(text)
+
+    def _is_missed(self, member: str, link: str) -> bool:
+        """Tells whether a host lacks the target of a link."""
+        if not self._payload or any(client.is_local and client.member == member for client in self._clients):
+            return False
+        return self._payload.lacks(os.path.realpath(link))
 
     def _take_notice(self, notice: Notice) -> None:
         if notice.kind == Kind.STAGING:  # It needn't lie beside a mount.
             self._staging_parents.add(os.path.dirname(notice.path))
             _staging.recover_in(os.path.dirname(notice.path))
             return
-        if notice.kind == Kind.OUTWARD_LINK and not self._lacks(os.path.realpath(notice.path)):
+        if notice.kind == Kind.OUTWARD_LINK and not self._is_missed(notice.member, notice.path):
             return
         if notice.kind == Kind.APPENDED:
             self.appended.add(notice.path)

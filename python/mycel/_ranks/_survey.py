@@ -15,7 +15,7 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error, NotFound
 from mycel._mesh import Mesh
-from mycel._ranks import _environment, _probe, _torch_version
+from mycel._ranks import _environment, _own_mount, _probe, _torch_version
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
@@ -244,6 +244,7 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
         host.withdrawal = offer.get("withdrawal", "")
         if options.runs_once:
             _describe_for_command(host, offer, options)
+            host.why = host.why or (_own_mount.find_obstacle() if options.freeze else "")
         else:
             _describe_this_machine(host, offer)
         return

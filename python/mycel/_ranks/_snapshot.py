@@ -1,0 +1,201 @@
+"""Snapshots of a job's code and settings, in its record. folder/snapshot.h has their format.
+
+Invariants
+  1. A manifest appears whole, and after its copies. Until then, a shared lock keeps them from being removed as unused.
+  2. No secret file is copied.
+"""
+import contextlib
+import fcntl
+import functools
+import hashlib
+import os
+import stat
+import tempfile
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from mycel._base import _secret_files
+from mycel._base._errors import LimitReached
+from mycel._scripts import _launch_secrets
+from mycel._scripts._launch import amount
+
+MAGIC, MANIFEST, COPIES, LOCK = "mycel-snapshot-1", "manifest", "copies", "lock"
+FROZEN, HASHED, TIMED = "F", "H", "T"
+HASH_BYTES = 20
+NO_HASH = "00" * HASH_BYTES
+MAX_FILE_BYTES = 1 << 20
+MAX_FILES, MAX_BYTES = 50_000, 250_000_000  # of frozen files
+MAX_HASHED_FILES, MAX_HASHED_BYTES = 2000, 16 << 20  # Further live files are compared by their sizes and times.
+REMEDY = "--no-freeze lets the job see later edits"
+
+
+class File(NamedTuple):
+    """A line of a manifest. Its path begins in the project, unless it is absolute."""
+
+    kind: str
+    mode: int
+    size: int
+    mtime_ns: int
+    hash: str
+    path: str
+
+
+class Snapshot(NamedTuple):
+    """A manifest's content. `project` is a real path, or empty."""
+
+    project: str
+    files: list[File]
+
+    def locate(self, file: File) -> str:
+        return os.path.join(self.project, file.path)
+
+
+def _hash(content: bytes) -> str:
+    return hashlib.blake2b(content, digest_size=HASH_BYTES).hexdigest()
+
+
+def read_small(path: str) -> bytes | None:
+    """Returns a file's content, or None if it is large, unreadable or no regular file."""
+    with contextlib.suppress(OSError, ValueError):
+        descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY)
+        try:
+            found = os.fstat(descriptor)
+            if stat.S_ISREG(found.st_mode) and found.st_size <= MAX_FILE_BYTES:
+                content = os.read(descriptor, found.st_size + 1)
+                return content if len(content) == found.st_size else None
+        finally:
+            os.close(descriptor)
+    return None
+
+
+# ---- live files ----
+
+def note_live(project: str, paths: list[str]) -> list[File]:
+    """Returns the means to notice changes of these files. It leaves out other paths."""
+    files: list[File] = []
+    room = MAX_HASHED_BYTES
+    for path in paths[:MAX_FILES]:
+        whole = os.path.join(project, path)
+        try:
+            found = os.stat(whole)
+        except (OSError, ValueError):
+            continue
+        if not stat.S_ISREG(found.st_mode) or (found.st_size > MAX_FILE_BYTES and not path.endswith(".py")):
+            continue
+        file = File(TIMED, found.st_mode, found.st_size, found.st_mtime_ns, NO_HASH, path)
+        has_room = len(files) < MAX_HASHED_FILES and found.st_size <= room
+        is_secret = _launch_secrets.FILE.fullmatch(os.path.basename(path))  # A hash would let others guess it.
+        content = read_small(whole) if has_room and not is_secret else None
+        if content is not None:
+            room -= len(content)
+            file = file._replace(kind=HASHED, size=len(content), hash=_hash(content))
+        files.append(file)
+    return files
+
+
+def has_changed(snapshot: Snapshot, file: File) -> bool:
+    """Compares a live file with its line."""
+    if file.kind == HASHED:
+        content = read_small(snapshot.locate(file))
+        return content is None or _hash(content) != file.hash
+    try:
+        found = os.stat(snapshot.locate(file))
+    except OSError:
+        return True
+    return (found.st_size, found.st_mtime_ns) != (file.size, file.mtime_ns)
+
+
+# ---- frozen files ----
+
+def _place(folder: str, name: str, content: bytes) -> None:
+    descriptor, temporary = tempfile.mkstemp(dir=folder)
+    try:
+        with open(descriptor, "wb") as file:
+            file.write(content)
+        os.replace(temporary, f"{folder}/{name}")
+    except OSError:
+        os.unlink(temporary)
+        raise
+
+
+class Copies:
+    """The copies beside a snapshot's folder. Use it in `with`, and save the manifest in there."""
+
+    def __init__(self, snapshot_folder: str, project: str) -> None:
+        self._folder, self._project = f"{os.path.dirname(os.path.normpath(snapshot_folder))}/{COPIES}", project
+        self._may_enter = functools.cache(self._judge_folder)
+
+    def __enter__(self) -> "Copies":
+        os.makedirs(self._folder, mode=0o700, exist_ok=True)
+        self._lock = os.open(f"{self._folder}/{LOCK}", os.O_RDWR | os.O_CREAT, 0o600)
+        fcntl.flock(self._lock, fcntl.LOCK_SH)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        os.close(self._lock)
+
+    def _judge_folder(self, inside: str) -> bool:
+        """Tells whether a folder and all above it in the project are neither links nor secrets."""
+        if not inside:
+            return True
+        above, name = os.path.split(inside)
+        whole = f"{self._project}/{inside}"
+        has_secret_name = name.startswith(".") and _launch_secrets.FILE.fullmatch(name)
+        return self._may_enter(above) and not (has_secret_name or os.path.islink(whole) or _secret_files.describe(whole))
+
+    def _find_candidates(self, paths: list[str]) -> Iterator[tuple[str, os.stat_result]]:
+        for path in paths:
+            folder, name = os.path.split(path)
+            if _launch_secrets.FILE.fullmatch(name) or not self._may_enter(folder):
+                continue
+            with contextlib.suppress(OSError):
+                found = os.lstat(f"{self._project}/{path}")
+                if stat.S_ISLNK(found.st_mode) or (stat.S_ISREG(found.st_mode) and found.st_size <= MAX_FILE_BYTES):
+                    yield path, found
+
+    def _read(self, path: str, mode: int) -> bytes | None:
+        whole = f"{self._project}/{path}"
+        if stat.S_ISLNK(mode):
+            return os.readlink(os.fsencode(whole))
+        return None if _secret_files.describe(whole) else read_small(whole)
+
+    def freeze(self, paths: list[str]) -> list[File]:
+        """Copies those of the project's files that can be frozen. Raises LimitReached before the first, or OSError."""
+        candidates = list(self._find_candidates(paths))
+        size = sum(found.st_size for _, found in candidates)
+        if len(candidates) > MAX_FILES or size > MAX_BYTES:
+            raise LimitReached(f"the project has {len(candidates):,} files with {amount(size)} to freeze, and the limits "
+                               f"are {MAX_FILES:,} and {amount(MAX_BYTES)}; {REMEDY}")
+        files = []
+        for path, found in candidates:
+            content = self._read(path, found.st_mode)
+            if content is None:
+                continue
+            name = _hash(content)
+            if read_small(f"{self._folder}/{name}") != content:  # A crash may have damaged it.
+                _place(self._folder, name, content)
+            files.append(File(FROZEN, found.st_mode, len(content), found.st_mtime_ns, name, path))
+        return files
+
+
+# ---- the manifest ----
+
+def save(folder: str, snapshot: Snapshot) -> None:
+    """Writes the manifest. Its frozen files must come first."""
+    texts = [MAGIC, snapshot.project]
+    texts += [f"{file.kind} {file.mode:o} {file.size} {file.mtime_ns} {file.hash} {file.path}" for file in snapshot.files]
+    _place(folder, MANIFEST, os.fsencode("\0".join(texts) + "\0"))
+
+
+def load(folder: str) -> Snapshot | None:
+    """Returns None if the folder has no readable manifest, as for a job of mycel 1.7."""
+    try:
+        with open(f"{folder}/{MANIFEST}", "rb") as manifest:
+            magic, project, *texts, _ = os.fsdecode(manifest.read()).split("\0")
+        files = []
+        for text in texts:
+            kind, mode, size, mtime_ns, digits, path = text.split(" ", 5)
+            files.append(File(kind, int(mode, 8), int(size), int(mtime_ns), digits, path))
+    except (OSError, ValueError):
+        return None
+    return Snapshot(project, files) if magic == MAGIC else None
