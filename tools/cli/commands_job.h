@@ -15,6 +15,8 @@ static const struct flag job_run_flags[] = {
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
+    {"freeze", 0, FLAG_SWITCH, NULL, "run the code as it is now, despite later edits (no)", false},
+    {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},

@@ -5,6 +5,7 @@
 #include "node/look/work_list.h"
 #include "tools/cli/verbs.h"
 #include "tools/job/lookup.h"
+#include "tools/job/snapshot.h"
 #include "tools/look/work_causes.h"
 #include "tools/look/work_text.h"
 
@@ -79,6 +80,7 @@ static void print_details(const json_t *row)
         const double number = field_number(row, numbers[i], -1);
         if (number >= 0) printf("%-*s%.0f\n", LABEL_WIDTH, numbers[i], number);
     }
+    job_snapshot_print(row, print_fact);
     print_fact("waits", work_text_reason(text, row));
     print_fact("cause", field_text(row, "cause", ""));
 }
@@ -88,6 +90,9 @@ static int list_one(struct call *call)
     json_t *row;
     const int status = job_find(call, call->args.words[0], &row);
     if (status) return status;
+    char record[PATH_MAX];
+    job_record_path(record, call->home, field_text(row, "id", ""), "");
+    if (field_true(row, "own")) job_snapshot_describe(row, record, record);
     if (call->out.json) {
         output_json(json_pack("{s:[o], s:i}", "jobs", row, "left_out", 0));
         return 0;

@@ -210,6 +210,7 @@ void recorder_take_note(struct recorder *r, const json_t *note)
     if (output) recorder_add_output(r, (struct slice){(const uint8_t *)output, strlen(output)});
     if (json_object_get(note, "start")) take_start(r, json_object_get(note, "start"));
     if (json_object_get(note, "figures")) take_figures(r, note);
+    if (json_object_update(r->row, json_object_get(note, "facts")) == 0) (void)save(r, r->row, DRAFT, JOB_RECORD_ROW);
     copy_field(r->row, note, "cause");
     if (json_object_get(note, "why")) {
         copy_field(r->facts, note, "why");

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "node/control/digits.h"
+#include "node/task/ranks/copies.h"
 #include "sandbox/folder.h"
 
 enum { DAY_SECONDS = 86400 };
@@ -152,15 +153,19 @@ void job_records_sweep(const char *home)
 {
     size_t count, ended = 0;
     uint64_t bytes = 0;
+    struct job_copies counted = {0};
     struct record_entry *list = list_records(home, &count);
     const time_t oldest = time(NULL) - (time_t)JOB_RECORDS_DAYS * DAY_SECONDS;
     for (size_t i = 0; i < count; i++) {
         char path[PATH_MAX];
         if (job_record_is_live(home, list[i].id)) continue;
         bytes += measure_record(job_record_path(path, home, list[i].id, ""));
+        bytes += job_copies_add(&counted, path);
         ended++;
         const bool is_surplus = ended > JOB_RECORDS_MAX || bytes > JOB_RECORDS_BYTES;
         if (is_surplus || list[i].changed.tv_sec < oldest) folder_remove(path);
     }
     free(list);
+    job_copies_free(&counted);
+    job_copies_sweep(home);
 }

@@ -6,6 +6,7 @@
 //                    figures.json  has the latest figures of its ranks, and its curves
 //                    output.N      is a segment of its output (tools/job/output_log.h)
 //                    cancel        asks the supervisor to cancel the job, while no peer runs
+//                    manifest      has the project's files at the submission (folder/snapshot.h)
 #ifndef NODE_TASK_RANKS_RECORDS_H
 #define NODE_TASK_RANKS_RECORDS_H
 

@@ -61,7 +61,7 @@ class Agent:
         self._command_variables: dict[str, str] = {}
         self._launcher: asyncio.StreamWriter | None = None  # in that command, while it waits for its ranks
         self._python = sys.executable  # of the job's environment
-        self._has_mounts = False  # on a lender
+        self._has_mounts = bool(os.environ.pop("MYCEL_RANKS_MOUNTED", ""))  # on a lender, or in a frozen job
         self._has_failure = False  # of a rank, in any launch
         self._publishing = asyncio.Lock()
         self._own_round = 0  # the latest round of --output that this agent has asked for

@@ -21,7 +21,7 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
-SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
+SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json", "freeze")  # They never win an older abbreviation.
 Options = argparse.Namespace
 
 
@@ -142,7 +142,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     for name in ("--network", "--detach", "--grow", "--json"):
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
-    parser.set_defaults(runs_once=False, gpus=0, host=[])
+    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False)
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -218,7 +218,8 @@ def _check(options: Options) -> None:
         raise UsageError("--gpu-memory and --nproc-per-node cpu exclude each other")
     if options.standalone and options.nnodes and options.nnodes[0] > 1:
         raise UsageError("--standalone stays on this machine, so it excludes --nnodes above 1")
-    _check_script(options)
+    if not (options.freeze and os.environ.get("MYCEL_JOB_ID")):  # After the submission, the snapshot has the script.
+        _check_script(options)
     for path in options.outputs:
         if os.path.exists(path) and not os.path.isdir(path):
             raise UsageError(f"--output names {path}, which is no folder")
@@ -296,6 +297,8 @@ def parse_job(words: list[str]) -> Options:
     parser = _make_parser("job run")
     parser.add_argument("--gpus", type=_count, default=0)
     parser.add_argument("--host", action="append")
+    parser.add_argument("--freeze", action="store_true")
+    parser.add_argument("--no-freeze", action="store_false", dest="freeze", default=False)
     flags, command = _split(parser, words)
     options = parser.parse_args(flags)
     if not command:
@@ -322,6 +325,7 @@ def _complete(options: Options) -> Options:
     """Checks the options of either verb, and adds those that follow from them."""
     options.trust, options.host = _names.expand(options.trust), _names.expand(options.host)
     options.reach = _reach.asked(options.folder, options.env, options.network)
+    options.record, options.snapshot, options.noted = "", "", None  # _recorder.submit and _edits set them.
     _check(options)
     _apply_mounts(options)
     return options

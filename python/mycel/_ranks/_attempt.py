@@ -348,7 +348,7 @@ class Attempt:
         """Fails the job and drops its lenders, whose ranks would wait for the mounts' server, even after SIGKILL."""
         self._fail_for_files(text)
         for node in self._nodes:
-            if not node.host.is_local:
+            if node.has_mounts:
                 self._outcome.result().lost.append(node.host.id)
                 node.close()
 
@@ -371,14 +371,15 @@ class Attempt:
             stored = list(program)
             if node.host.needs_packages:
                 stored += packages
-            await node.open(self.id, self._placement.home, stored, self._handlers(node))
+            await node.open(self.id, self._placement.home, stored, self._handlers(node), is_alone=not lenders)
             node.line.ended.add_done_callback(functools.partial(self._lose, node))
 
-    async def _serve_mounts(self, lenders: list[Node]) -> None:
-        assert self._placement and self._job.payload
-        clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id)) for node in lenders]
-        server = MountServer(clients, self._restored, self._job.payload.lacks, self._lose_mounts)
-        await server.start(self._options, self.id, self._placement.home, own_ranks=lenders[0].ranks.start)
+    async def _serve_mounts(self, nodes: list[Node]) -> None:
+        assert self._placement
+        clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local)
+                   for node in nodes]
+        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts)
+        await server.start(self._options, self.id, self._placement.home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 
     async def _prepare(self, node: Node) -> None:
@@ -402,8 +403,8 @@ class Attempt:
         if self._options.outputs and lenders:
             self._output = Output(self._options.outputs, self.id)
         await self._open_agents()
-        if self._options.mounts and lenders:
-            await self._serve_mounts(lenders)
+        if mounting := [node for node in self._nodes if node.has_mounts]:
+            await self._serve_mounts(mounting)
         preparing = asyncio.gather(*map(self._prepare, lenders))
         slow = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, self._tell_slow_start, lenders)
         try:
@@ -413,7 +414,7 @@ class Attempt:
         if self._outcome.done():
             return
         self._job.growth.note_start([node.host for node in self._nodes])
-        for warning in filter(None, [self._job.growth.describe_loss(), _edits.describe()]):
+        for warning in filter(None, [self._job.growth.describe_loss(), _edits.note_start(self._options)]):
             say(warning)
         self._started = time.time()
         self._record_start()
@@ -523,11 +524,13 @@ class Attempt:
         if outcome.text:
             say(outcome.text)
         for node in self._nodes:
-            if node.host.is_local or node.host.id in outcome.lost:
+            if (node.host.is_local and not node.has_mounts) or node.host.id in outcome.lost:
                 continue
             try:
                 if self._mount_server:
                     await node.line.ask("last_fence")
+                if node.host.is_local:
+                    continue
                 if self._output:
                     await self._output.publish(node.number, pushes=False)
                 await node.fetch_strays(name_kept_folder(self.id), self._own_start)
@@ -541,7 +544,7 @@ class Attempt:
         """Forbids the status 0 if a file isn't at its path, or if any attempt has continued the wrong version."""
         faults = dict(self._mount_server.faults) if self._mount_server else {}
         appended = self._mount_server.appended if self._mount_server else set()
-        if outcome.has_run and any(node.host.is_local for node in self._nodes):
+        if outcome.has_run and any(node.host.is_local and not node.has_mounts for node in self._nodes):
             for path, is_certain in self._restored.find_own_appends():
                 if path in appended:
                     continue

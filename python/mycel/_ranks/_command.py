@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
+from mycel._ranks import _arguments, _log, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._growth import Growth
 from mycel._ranks._job import Job
@@ -37,7 +37,6 @@ class Command:
 
     def __init__(self, options: _arguments.Options) -> None:
         self._options = options
-        _edits.note_submission(options)
         run_id = options.rdzv_id or secrets.token_hex(8)
         self._job = Job(connect(options.home), options, run_id, Growth(options, self._make_plan))
         self._waiting = Waiting(self._job)

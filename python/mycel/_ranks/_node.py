@@ -12,6 +12,7 @@ from typing import Any
 
 from mycel._base._errors import Error
 from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer, _unmounted
+from mycel._ranks import _own_mount
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._job import Job
 from mycel._ranks._line import Handlers, Line, LineEnded
@@ -53,23 +54,32 @@ class Node:
         self._inbox = _transfer.Inbox(".")
         if job.options.outputs:
             self._inbox.parent = _output.inbox_parent(job.options.outputs[0])
+        self.has_mounts = job.options.freeze if host.is_local else bool(job.options.mounts)
+        self._own_channel: socket.socket | None = None  # from this machine's mounts to their server
         self._missed_offset = 0  # in the lender's log of missed paths
         self._cleanup = contextlib.ExitStack()
 
-    async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers) -> None:
+    async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers, is_alone: bool) -> None:
         """Starts the host's agent, and opens the line to it. A lender first fetches the `stored` folders."""
         log.debug("starting the agent on %s, for ranks %d to %d", self.host.name, self.ranks[0], self.ranks[-1])
         ours, theirs = socket.socketpair()
-        with theirs:
+        with theirs, contextlib.ExitStack() as handed:
             if self.host.is_local:
                 words = [sys.executable, _start.__file__, "agent", str(theirs.fileno()), home]
                 sandbox, variables = _own_gpus.confine(home, hides_others=self._options.runs_once)
-                words = sandbox + words
-                self._cleanup.enter_context(subprocess.Popen(words, env=variables, pass_fds=[theirs.fileno()],
+                words, passed = sandbox + words, [theirs.fileno()]
+                if self.has_mounts:
+                    self._own_channel, channel = socket.socketpair()
+                    passed.append(handed.enter_context(channel).fileno())
+                    words = _own_mount.wrap(self._options, home, channel.fileno(), is_alone) + words
+                    variables[_own_mount.MOUNTED] = "1"
+                self._cleanup.enter_context(subprocess.Popen(words, env=variables, pass_fds=passed,
                                                              start_new_session=True))
             else:
                 self._job.mesh.command("worker_open", file=theirs.fileno(), member=self.host.id, connection=job_id,
                                        program=self._worker_words(), stored=stored)
+        if self._own_channel:
+            self._cleanup.callback(self._hang_up, self._own_channel)
         self._cleanup.callback(self._inbox.clear)
         self._cleanup.callback(self._hang_up, ours.dup())
         self.line = Line(*await asyncio.open_unix_connection(sock=ours), {**handlers, "piece": self._inbox.add_piece})
@@ -100,6 +110,8 @@ class Node:
 
     def open_folder_channel(self, job_id: str) -> socket.socket:
         """Opens the lender's channel to the mounts' server. `close` cuts it, even if the lender can't be reached."""
+        if self._own_channel:
+            return self._own_channel
         ours, theirs = socket.socketpair()
         self._cleanup.callback(self._hang_up, ours)
         with theirs:

@@ -75,16 +75,29 @@ def _detach(options: Options) -> None:
     """Has the supervisor leave the terminal, so that the job runs on in the background."""
     if not options.quiet:
         say("the job outlives this login, but this machine and its peer must stay on")
-        say("it reads your files when it starts and while it runs, so it sees later edits")
+        if options.freeze:
+            say("its code is frozen, so you can go on editing")
+        else:
+            say("it reads your files when it starts and while it runs, so it sees later edits")
         say(f"to follow it: mycel job logs -f {shown_id('')}")
     with open(os.devnull, "rb") as nothing:
         os.dup2(nothing.fileno(), sys.stdin.fileno())
     _ask(detach=True, json=options.json)
 
 
+def _locate_record(options: Options) -> None:
+    folder = f"{os.path.abspath(options.home)}/job-logs/{os.environ.get(ID)}"
+    options.record = options.snapshot = folder if os.environ.get(ID) and os.path.isdir(folder) else ""
+
+
 def submit(options: Options, created: float, gpus: int) -> None:
     """Gives the job its ID and its record, and detaches it. Only the first call counts."""
+    from mycel._ranks import _edits  # It needs _console, which needs this module.
+
     if ID in os.environ or NOTES not in os.environ:
+        _locate_record(options)
+        if ID not in os.environ and not options.noted:
+            _edits.note_submission(options)
         return
     command = shlex.join([options.script, *options.arguments])[:MAX_COMMAND]
     answer = _ask(submit={"home": os.path.abspath(options.home), "title": title_of(options), "gpus": gpus,
@@ -94,8 +107,15 @@ def submit(options: Options, created: float, gpus: int) -> None:
         if options.detach:
             raise Refused(f"--detach needs a record of the job, but {answer['error']}")
         say(f"warning: the job gets no record, since {answer['error']}")
-    elif options.detach:
+    _locate_record(options)
+    note_facts(_edits.note_submission(options))
+    if options.detach:
         _detach(options)
+
+
+def note_facts(facts: dict[str, object]) -> None:
+    """Merges fields into the job's row."""
+    _send(facts=facts)
 
 
 def note_wait(why: str) -> None:
