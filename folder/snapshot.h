@@ -2,11 +2,12 @@
 // them, and the server shows their frozen files (server/frozen.c). Any thread.
 //
 //   HOME/job-logs/ID/manifest     is written once, by a rename
+//                    folder       has the path of a frozen job's working folder
 //                    thawed       grows while jobs write to frozen paths; its writer holds its flock
 //                 copies/HASH     is the content of a frozen file, or the target of a frozen link
 //                 copies/lock     A submission holds a shared flock on it until its manifest is in place.
 //
-// Both files are sequences of texts, each with a zero at its end.
+// `manifest` and `thawed` are sequences of texts, each with a zero at its end.
 //
 //   manifest   "mycel-snapshot-1" | the project's path | for each file "KIND MODE SIZE MTIME_NS HASH PATH"
 //   thawed     for each path its THAWED_ letter and the path

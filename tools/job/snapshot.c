@@ -1,6 +1,7 @@
 #include "tools/job/snapshot.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _log, _payload, _plan, _recorder, _remedies, _survey
+from mycel._ranks import _arguments, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._growth import Growth
 from mycel._ranks._job import Job
@@ -290,6 +290,8 @@ def main(words: list[str]) -> int:
         pathlib.Path("/proc/self/comm").write_text("mycel")
     try:
         if words[0] == "job":
+            if record := _recorder.find_record(home=words[2]):  # tools/torchrun.c puts --home first.
+                _edits.enter_working_folder(record)
             _check_working_folder()
             options = _arguments.parse_job(words[1:])
         else:

@@ -5,6 +5,7 @@ The code is the project's (_project.py). The small text files that the command l
 import contextlib
 import itertools
 import os
+import pathlib
 import shlex
 from collections.abc import Iterator
 
@@ -17,6 +18,7 @@ from mycel._ranks._snapshot import REMEDY, Snapshot
 from mycel._ranks._wording import MAX_NAMED, list_some
 
 CHANGED = "changed"  # in a record, as in tools/job/snapshot.c
+WORKING_FOLDER = "folder"  # beside a frozen job's manifest
 MAX_NAMED_FILES = 100
 MAX_VISITED = 1000  # files of a sent folder, which may be a data set
 MAX_WALKED, MAX_WALKED_TO_FREEZE = 20_000, 2_000_000  # names in the project
@@ -92,7 +94,7 @@ def _find_code(project: str, must_be_complete: bool) -> tuple[list[str], dict[st
         except _project.GitFailed as error:
             if must_be_complete:
                 raise Refused(f"the tracked files can't be frozen ({plain(error)}); {REMEDY}") from None
-        return list(dict.fromkeys(scripts + tracked)), repository.describe(set(scripts))
+        return list(dict.fromkeys(scripts + tracked)), repository.describe(set(scripts).difference(tracked))
 
 
 def _freeze(options: Options, project: str, code: list[str], named: list[str]) -> None:
@@ -103,6 +105,7 @@ def _freeze(options: Options, project: str, code: list[str], named: list[str]) -
         live = [path for path in dict.fromkeys(named + code) if path not in frozen]
         live = [path for path in live
                 if os.path.realpath(os.path.join(project, path)).removeprefix(f"{project}/") not in frozen]
+        pathlib.Path(options.snapshot, WORKING_FOLDER).write_bytes(os.getcwdb())
         _snapshot.save(options.snapshot, Snapshot(project, files + _snapshot.note_live(project, live)))
 
 
@@ -134,6 +137,24 @@ def note_submission(options: Options) -> dict[str, object]:
             with contextlib.suppress(OSError):
                 _snapshot.save(options.snapshot, options.noted)
     return facts | {"frozen": options.freeze}
+
+
+def enter_working_folder(snapshot_folder: str) -> None:
+    """Returns a frozen job to the path of its submission. Call it in each later process, before the options are parsed.
+
+    A renamed working folder would have live code, and a switch of branches may have removed it.
+    """
+    try:
+        path = os.fsdecode(pathlib.Path(snapshot_folder, WORKING_FOLDER).read_bytes())
+    except FileNotFoundError:
+        return  # The job isn't frozen.
+    snapshot = _snapshot.load(snapshot_folder)
+    if not snapshot:
+        raise Error(f"the manifest of the job's frozen code in {snapshot_folder} is damaged")
+    if not os.path.isdir(snapshot.project) or os.path.realpath(path) != path:
+        raise Error(f"the job's code was frozen in {plain(path)}, which has moved or gone. Submit the job again")
+    os.makedirs(path, exist_ok=True)
+    os.chdir(path)
 
 
 def _record_changes(record: str, paths: list[str]) -> None:

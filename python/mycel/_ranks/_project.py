@@ -69,7 +69,7 @@ class Repository:
     _QUESTIONS = {"tracked": ["ls-files", "-z", "--recurse-submodules"],
                   "commit": ["rev-parse", "--verify", "--quiet", "HEAD"],
                   "status": ["status", "--porcelain", "--untracked-files=no"],
-                  "untracked": ["ls-files", "-z", "--others", "--exclude-standard", "--", "*.py", "*.sh"]}
+                  "ignored": ["check-ignore", "-z", "--stdin"]}
 
     def __init__(self, project: str) -> None:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
@@ -80,7 +80,7 @@ class Repository:
                      if name not in ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE")} | {"GIT_OPTIONAL_LOCKS": "0"}
         try:
             for name, words in self._QUESTIONS.items() if self.exists else ():
-                self._processes[name] = subprocess.Popen(["git", "-C", project, *words], stdin=subprocess.DEVNULL,
+                self._processes[name] = subprocess.Popen(["git", "-C", project, *words], stdin=subprocess.PIPE,
                                                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=variables)
         except OSError as error:
             self._failure = f"git: {error.strerror}"
@@ -90,31 +90,34 @@ class Repository:
             with process:
                 process.kill()
 
-    def _await(self, name: str) -> bytes:
+    def _await(self, name: str, given: bytes = b"") -> bytes:
         if self._failure:
             raise GitFailed(self._failure)
         try:
-            output, errors = self._processes[name].communicate(timeout=GIT_SECONDS)
+            output, errors = self._processes[name].communicate(given, timeout=GIT_SECONDS)
         except subprocess.TimeoutExpired:
             raise GitFailed(f"git has taken more than {GIT_SECONDS} s") from None
-        if self._processes[name].returncode:
-            raise GitFailed(errors.decode(errors="replace").strip().partition("\n")[0])
+        status = self._processes[name].returncode
+        has_found_nothing = status == 1 and not errors
+        if status and not has_found_nothing:
+            raise GitFailed(errors.decode(errors="replace").strip().partition("\n")[0] or f"git's status is {status}")
         return output
 
-    def _await_paths(self, name: str) -> list[str]:
-        return os.fsdecode(self._await(name)).split("\0")[:-1]
+    def _has_unignored(self, paths: set[str]) -> bool:
+        return self._await("ignored", b"".join(os.fsencode(f"./{path}\0") for path in paths)).count(0) < len(paths)
 
     def list_tracked(self) -> list[str]:
         """Returns their paths in the project. Raises GitFailed."""
         if not self.exists:
             return []
-        return [path for path in self._await_paths("tracked") if BYTECODE_FOLDER not in path.split("/")]
+        paths = os.fsdecode(self._await("tracked")).split("\0")[:-1]
+        return [path for path in paths if f"/{BYTECODE_FOLDER}/" not in f"/{path}"]
 
-    def describe(self, scripts: set[str]) -> dict[str, object]:
-        """Returns a job's `commit` and `dirty`, each None if Git doesn't know. New `scripts` count unless ignored."""
+    def describe(self, untracked: set[str]) -> dict[str, object]:
+        """Returns a job's `commit` and `dirty`, each None if Git doesn't know. `untracked` has the new scripts."""
         facts: dict[str, object] = {"commit": None, "dirty": None}
         if self.exists:
             with contextlib.suppress(GitFailed):
-                facts["commit"] = self._await("commit").decode().strip()
-                facts["dirty"] = bool(self._await("status")) or not scripts.isdisjoint(self._await_paths("untracked"))
+                facts["commit"] = self._await("commit").decode().strip() or None
+                facts["dirty"] = bool(self._await("status")) or self._has_unignored(untracked)
         return facts

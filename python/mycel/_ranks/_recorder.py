@@ -85,9 +85,10 @@ def _detach(options: Options) -> None:
     _ask(detach=True, json=options.json)
 
 
-def _locate_record(options: Options) -> None:
-    folder = f"{os.path.abspath(options.home)}/job-logs/{os.environ.get(ID)}"
-    options.record = options.snapshot = folder if os.environ.get(ID) and os.path.isdir(folder) else ""
+def find_record(home: str) -> str:
+    """Returns the folder of the job's record. Empty: it has none yet."""
+    folder = f"{home}/job-logs/{os.environ.get(ID)}"
+    return os.path.abspath(folder) if os.environ.get(ID) and os.path.isdir(folder) else ""
 
 
 def submit(options: Options, created: float, gpus: int) -> None:
@@ -95,7 +96,7 @@ def submit(options: Options, created: float, gpus: int) -> None:
     from mycel._ranks import _edits  # It needs _console, which needs this module.
 
     if ID in os.environ or NOTES not in os.environ:
-        _locate_record(options)
+        options.record = options.snapshot = find_record(options.home)
         if ID not in os.environ and not options.noted:
             _edits.note_submission(options)
         return
@@ -107,7 +108,7 @@ def submit(options: Options, created: float, gpus: int) -> None:
         if options.detach:
             raise Refused(f"--detach needs a record of the job, but {answer['error']}")
         say(f"warning: the job gets no record, since {answer['error']}")
-    _locate_record(options)
+    options.record = options.snapshot = find_record(options.home)
     note_facts(_edits.note_submission(options))
     if options.detach:
         _detach(options)

@@ -25,7 +25,7 @@ HASH_BYTES = 20
 NO_HASH = "00" * HASH_BYTES
 MAX_FILE_BYTES = 1 << 20
 MAX_FILES, MAX_BYTES = 50_000, 250_000_000  # of frozen files
-MAX_HASHED_FILES, MAX_HASHED_BYTES = 2000, 16 << 20  # Further live files are compared by their sizes and times.
+MAX_HASHED_FILES, MAX_HASHED_BYTES = 1000, 8 << 20  # Further live files are compared by their sizes and times.
 REMEDY = "--no-freeze lets the job see later edits"
 
 
@@ -141,7 +141,9 @@ class Copies:
         above, name = os.path.split(inside)
         whole = f"{self._project}/{inside}"
         has_secret_name = name.startswith(".") and _launch_secrets.FILE.fullmatch(name)
-        return self._may_enter(above) and not (has_secret_name or os.path.islink(whole) or _secret_files.describe(whole))
+        if has_secret_name or not self._may_enter(above):
+            return False
+        return not os.path.islink(whole) and not _secret_files.describe(whole)
 
     def _find_candidates(self, paths: list[str]) -> Iterator[tuple[str, os.stat_result]]:
         for path in paths:
@@ -164,8 +166,8 @@ class Copies:
         candidates = list(self._find_candidates(paths))
         size = sum(found.st_size for _, found in candidates)
         if len(candidates) > MAX_FILES or size > MAX_BYTES:
-            raise LimitReached(f"the project has {len(candidates):,} files with {amount(size)} to freeze, and the limits "
-                               f"are {MAX_FILES:,} and {amount(MAX_BYTES)}; {REMEDY}")
+            raise LimitReached(f"the project has {len(candidates):,} files with {amount(size)} to freeze, and the "
+                               f"limits are {MAX_FILES:,} and {amount(MAX_BYTES)}; {REMEDY}")
         files = []
         for path, found in candidates:
             content = self._read(path, found.st_mode)
@@ -183,7 +185,8 @@ class Copies:
 def save(folder: str, snapshot: Snapshot) -> None:
     """Writes the manifest. Its frozen files must come first."""
     texts = [MAGIC, snapshot.project]
-    texts += [f"{file.kind} {file.mode:o} {file.size} {file.mtime_ns} {file.hash} {file.path}" for file in snapshot.files]
+    for file in snapshot.files:
+        texts.append(f"{file.kind} {file.mode:o} {file.size} {file.mtime_ns} {file.hash} {file.path}")
     _place(folder, MANIFEST, os.fsencode("\0".join(texts) + "\0"))
 
 
