@@ -46,10 +46,11 @@ def test_tracked_files_and_other_scripts_are_frozen(submit, tmp_path):
     write("large.bin", "x" * ((1 << 20) + 1))
     os.symlink("a.yaml", "link")
     commit()
-    for name in ("new.py", "deep/er/run.sh", "notes.txt", "env/pyvenv.cfg", "env/a.py", "conda/conda-meta/a", "conda/a.py"):
+    for name in ("new.py", "deep/er/run.sh", "notes.txt", "env/pyvenv.cfg", "env/a.py", "c/conda-meta/a", "c/a.py"):
         write(name, "same")
     first, second = submit("--freeze"), submit("--freeze")
-    assert frozen(first) == frozen(second) == {"a.yaml", "twin.yaml", odd, "limit.bin", "link", "new.py", "deep/er/run.sh"}
+    assert frozen(first) == frozen(second)
+    assert frozen(first) == {"a.yaml", "twin.yaml", odd, "limit.bin", "link", "new.py", "deep/er/run.sh"}
     assert sorted(path.stat().st_size for path in (tmp_path / "job-logs/copies").iterdir()) == [0, 4, 6, 1 << 20]
 
 
@@ -113,6 +114,13 @@ def test_a_start_names_the_live_files_that_have_changed(submit, project):
     os.utime("touched.py", (1, 1))
     assert _edits.note_start(live).startswith(f"warning: named.yaml, {outside}, module.py have changed")
     assert _edits.note_start(kept).startswith(f"warning: named.yaml, {outside} have changed")
+
+
+def test_a_frozen_job_doesnt_follow_its_project_to_live_code(submit, project):
+    options = submit("--freeze")
+    project.rename(project.with_name("moved"))
+    with pytest.raises(Error, match="has moved or gone"):
+        _edits.enter_working_folder(options.snapshot)
 
 
 def test_files_beyond_the_hashed_ones_are_compared_by_their_times(submit, monkeypatch):

@@ -121,6 +121,14 @@ def jobs_cross_to_1_7_and_back(world: World) -> None:
     hand_over(world, world.env["HOME"])
     Job(world, ben, python, "--trust=anna", "--host=anna", "--", "sh", "-c", "tool", verb="job run",
         PATH=f"{python}/bin:{tool.parent}:/usr/bin:/bin").ends(0, "the tool runs", "since that needs mycel 1.8")
+    module = write(world, "code/model.py", "print('the submitted module')")
+    job = Job(world, ben, python, "--trust=anna", "--host=anna", "--freeze", "--", "sh", "-ec",
+              "echo is up; while [ -e table ]; do sleep 0.1; done; python code/model.py; echo '# more' >>code/model.py",
+              verb="job run").says("is up")
+    shutil.rmtree(module.parent)
+    table.unlink()
+    job.ends(0, "the submitted module", "no longer frozen")
+    equal(module.read_text(), "# more\n", "the live file")
     for peer in (anna, ben):
         equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")
 

@@ -102,7 +102,8 @@ def run_through_edits(world: World, count: int) -> None:
     equal(shell(world, "ls -d layers settings helper.py 2>/dev/null || true; cat model.py"), "LAYERS = 99",
           "the author's files")
     row = row_of(anna, id_of(jobs[-1]))
-    equal([row[key] for key in ("commit", "dirty", "frozen", "changed", "thawed")], [commit, False, True, [], []], "its row")
+    facts = [row[key] for key in ("commit", "dirty", "frozen", "changed", "thawed")]
+    equal(facts, [commit, False, True, [], []], "its row")
     equal(len(files_with(anna.home, b"LAYERS = 12")), 1, "the copies of one module")
 
 
@@ -114,6 +115,7 @@ def jobs_run_the_submitted_code(world: World) -> None:
 
 @case
 def twenty_jobs_run_the_submitted_code(world: World) -> None:
+    """The same, with ten jobs on each host."""
     run_through_edits(world, 20)
 
 
@@ -124,7 +126,8 @@ def results_thaw_their_files(world: World) -> None:
     make_project(world)
     for host in HOSTS:
         shell(world, """
-            rm -rf go moved made.py; mkdir -p old gone; for name in best log edited saved old/a gone/b; do echo 1 >$name; done
+            rm -rf go moved made.py; mkdir -p old gone
+            for name in best log edited saved old/a gone/b; do echo 1 >$name; done
             echo 'echo ran' >run.sh; chmod +x run.sh; git add .; git commit --allow-empty -qm more""")
         job = start("--host", host, "--freeze", "--", "sh", "-ec", WAIT.format("go") + """
             echo 2 >best; echo 2 >>log; echo 2 >new; mv new saved; mv old moved; rm -r gone; chmod +x run.sh; ./run.sh
@@ -135,7 +138,8 @@ def results_thaw_their_files(world: World) -> None:
             echo 'print("generated")' >made.py; python -c 'import made'; echo seen $(cat best log edited saved moved/a)
             """).says("is up")
         shell(world, "echo mine >>log; echo mine >edited; touch go")
-        job.ends(0, "seen 2 1 mine 2 1 2 1", "ran", "generated", "best, so that file is no longer", "may not change edited")
+        job.ends(0, "seen 2 1 mine 2 1 2 1", "ran", "generated", "best, so that file is no longer",
+                 "may not change edited")
         equal(shell(world, "echo $(cat best log edited saved moved/a); ls -d old gone __pycache__ 2>/dev/null || true"),
               "2 1 mine 2 mine 2 1", "the live files")
         equal(row_of(anna, id_of(job))["thawed"], ["best", "log", "saved", "old/a", "gone/b"], "the thawed files")
@@ -173,7 +177,7 @@ def the_starter_keeps_its_rights_and_its_secrets(world: World) -> None:
     outside = world.path("lab/anna/outside")
     look = f"cat .env; id -u >{outside}; echo hidden-value >token; stat -fc 'in %T' . env"
     text = start("--host=anna", "--freeze", "--", "sh", "-ec", look).ends(0, "hidden-value")
-    equal([kind.startswith("fuse") for kind in re.findall("^in (.*)", text, re.M)], [True, False], "project, environment")
+    equal([kind.startswith("fuse") for kind in re.findall("^in (.*)", text, re.M)], [True, False], "mounted folders")
     equal(int(pathlib.Path(outside).read_text()), os.stat(anna.home).st_uid, "its user")
     start("--host=ben", "--freeze", "--", "cat", ".env").ends(1, "Permission denied")
     copies = os.path.join(anna.home, "job-logs/copies")
@@ -190,10 +194,25 @@ def frozen_code_spans_hosts_and_restarts(world: World) -> None:
         from mycel._ranks import _launchers
         sys.exit(_launchers._launch(2, [sys.executable, "rank.py"]))""")
     write(world, "rank.py", "import os, model; open('results/' + os.environ['RANK'], 'w').write(str(model.LAYERS))")
-    command = f"{WAIT.format('go')}; [ -e failed ] || {{ touch failed; exit 3; }}; python ranks.py; echo all $(cat results/*)"
+    command = WAIT.format("go") + "; [ -e failed ] || { touch failed; exit 3; }"
+    command += "; python ranks.py; echo all $(cat results/*)"
     job = start("--nnodes=2", "--max-restarts=1", "--freeze", "--", "sh", "-ec", command).says("is up")
     shell(world, "rm model.py rank.py; touch go")
     job.ends(0, "restart 1 of 1", "all 1212")
+
+
+@case
+def a_waiting_job_keeps_its_working_folder(world: World) -> None:
+    """That folder is renamed, and its code edited."""
+    anna, start = begin(world)
+    make_project(world)
+    first = start("--host=anna", "--", "sh", "-c", WAIT.format("go")).says("is up")
+    job = shell(world, f"cd layers/deep; {world.binary} --home {anna.home} job run --freeze --detach -- cat block.py")
+    until(lambda: "waiting:" in anna.run("job", "logs", job).out, "it waits")
+    shell(world, "mv layers moved; echo 'WIDTH = 1' >moved/deep/block.py; touch go")
+    first.ends()
+    anna.run("job", "wait", job)
+    expect("WIDTH = 64" in anna.run("job", "logs", job).out, anna.run("job", "logs", job).out)
 
 
 @case
@@ -209,7 +228,7 @@ def a_lost_mount_ends_the_starters_command(world: World) -> None:
         process = min(map(int, subprocess.check_output(["pgrep", "-P", str(process), "-f", pattern]).split()))
     os.kill(process, signal.SIGKILL)
     job.ends(1, "lost anna")
-    until(lambda: subprocess.run(["pgrep", "-f", outside], capture_output=True, check=False).returncode, "all have ended")
+    until(lambda: subprocess.run(["pgrep", "-f", outside], capture_output=True, check=False).returncode, "their end")
     expect(not os.path.exists(outside), "the command has missed a file")
     saves = "trap 'echo whole >saved; exit 0' INT; echo is up; while :; do sleep 0.1; done"
     job = start("--host=anna", "--freeze", "--", "sh", "-c", saves).says("is up")
