@@ -176,7 +176,8 @@ def the_starter_keeps_its_rights_and_its_secrets(world: World) -> None:
                  "-m venv --without-pip env; echo installed >env/lib/module.py")
     outside = world.path("lab/anna/outside")
     look = f"cat .env; id -u >{outside}; echo hidden-value >token; stat -fc 'in %T' . env"
-    text = start("--host=anna", "--freeze", "--", "sh", "-ec", look).ends(0, "hidden-value")
+    hidden = "bwrap", "--dev-bind", "/", "/", "--ro-bind", "/dev/null", "/dev/fuse"  # as for a machine's other GPUs
+    text = start("--host=anna", "--freeze", "--", *hidden, "sh", "-ec", look).ends(0, "hidden-value")
     equal([kind.startswith("fuse") for kind in re.findall("^in (.*)", text, re.M)], [True, False], "mounted folders")
     equal(int(pathlib.Path(outside).read_text()), os.stat(anna.home).st_uid, "its user")
     start("--host=ben", "--freeze", "--", "cat", ".env").ends(1, "Permission denied")
