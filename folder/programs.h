@@ -20,7 +20,7 @@ struct folder_mount_options {
 
 // Does this machine have libfuse3? It then stays loaded, so that it can be copied along with the program. Any thread.
 bool folder_has_library(void);
-// The client, in a lender's sandbox or beside the starter's agent. It returns only after a failure, with an exit status.
+// The client, in a lender's sandbox or on the starter. It returns only after a failure, with an exit status.
 int folder_mount_run(const struct folder_mount_options *options);
 // The server, a child of the job's command. Its settings are a line of JSON on stdin, whose end ends it.
 int folder_serve_run(void);

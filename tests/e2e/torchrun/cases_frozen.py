@@ -11,8 +11,8 @@ from support.mounts import allow_mounts
 from support.rank_jobs import Job, hand_over, lends, mesh, stand_in, write
 
 COVERS = ("folder", "tools/job", "node/task/ranks", "python/mycel/_ranks")
-MAIN_CASES = ("jobs_run_the_submitted_code",)
-GATE_CASES = ("results_thaw_their_files", "other_jobs_name_their_edits")
+MAIN_CASES = ("results_thaw_their_files",)
+GATE_CASES = ("jobs_run_the_submitted_code", "other_jobs_name_their_edits")
 HOSTS = ("anna", "ben")
 WAIT = "echo is up; until [ -e {} ]; do sleep 0.1; done"
 TRAIN = """

@@ -33,7 +33,8 @@ static const char *copy_of(const char *content)
 static void add_to_manifest(const char *path)
 {
     char line[TEXT_MAX];
-    const int size = sprintf(line, "F 100644 %zu 5 %s %s", strlen(path), strrchr(copy_of(path), '/') + 1, path);
+    const int size =
+        snprintf(line, sizeof line, "F 100644 %zu 5 %s %s", strlen(path), strrchr(copy_of(path), '/') + 1, path);
     disk_save(path, text(path));
     put(copy_of(path), O_TRUNC, text(path));
     put(join(world.snapshot, SNAPSHOT_MANIFEST), O_APPEND, (struct slice){(uint8_t *)line, (size_t)size + 1});
@@ -44,7 +45,7 @@ static void submit(void)
     char head[TEXT_MAX];
     snprintf(world.snapshot, sizeof world.snapshot, "%s/record", world.top);
     expect(mkdir(world.snapshot, 0700) == 0 && mkdir(join(world.top, "copies"), 0700) == 0);
-    const int size = sprintf(head, "mycel-snapshot-1%c%s", 0, world.project);
+    const int size = snprintf(head, sizeof head, "mycel-snapshot-1%c%s", 0, world.project);
     put(join(world.snapshot, SNAPSHOT_MANIFEST), 0, (struct slice){(uint8_t *)head, (size_t)size + 1});
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) make_folder(folders[i]);
     for (size_t i = 0; i < FILES; i++) add_to_manifest(paths[i]);
@@ -82,7 +83,7 @@ static int try_write(struct lender *l, const char *name, uint32_t flags, const c
 static void thaw_elsewhere(const char *name)
 {
     char line[TEXT_MAX];
-    const int size = sprintf(line, "F%s", name);
+    const int size = snprintf(line, sizeof line, "F%s", name);
     put(join(world.snapshot, SNAPSHOT_THAWED), O_APPEND, (struct slice){(uint8_t *)line, (size_t)size + 1});
 }
 
