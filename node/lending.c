@@ -137,6 +137,13 @@ static bool take_cpus(struct node_options *o, const json_t *value)
     return good;
 }
 
+static bool take_job_time(struct node_options *o, const json_t *value)
+{
+    const json_int_t seconds = json_integer_value(value);
+    o->job_seconds = (uint32_t)seconds;
+    return json_is_integer(value) && seconds >= 0 && seconds <= UINT32_MAX;
+}
+
 static bool take_memory(struct node_options *o, const json_t *value)
 {
     return read_number(value, INT64_MAX, &o->memory_bytes);
@@ -176,6 +183,7 @@ static const struct {
     {"lend_display", "lend-display", "true or false", take_display},
     {"lend_amd_nodes", "lend-amd-nodes", "true or false", take_amd_nodes},
     {"lend_python", "lend-python", "a folder, or none", take_python},
+    {"lend_job_time", "lend-job-time", "a number of seconds, or 0", take_job_time},
     {"when", "when", "always or idle", take_when},
     {"cpus", "cpus", "a number above 0", take_cpus},
     {"memory", "memory", "a number of bytes above 0", take_memory},
@@ -224,7 +232,7 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
     json_t *folders = json_array();
     for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b}", "lend",
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b,s:I}", "lend",
                      nothing || o->no_models ? "none"
                      : tasks && render       ? "tasks,render"
                      : tasks                 ? "tasks"
@@ -236,7 +244,7 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
                      "gpus", o->gpus ? o->gpus : "all", "share",
                      (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "lend_display",
                      o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none", "lend_amd_nodes",
-                     o->lends_amd_nodes);
+                     o->lends_amd_nodes, "lend_job_time", (json_int_t)o->job_seconds);
 }
 
 // ---- the home ----

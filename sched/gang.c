@@ -9,8 +9,10 @@
 
 // ---- a host ----
 
-static bool is_older(const struct gang_request *a, const struct gang_request *b)
+static bool is_earlier(const struct gang_request *a, const struct gang_request *b)
 {
+    if (a->is_restart != b->is_restart) return a->is_restart;
+    if (a->holdings != b->holdings) return a->holdings < b->holdings;
     if (a->created_ms != b->created_ms) return a->created_ms < b->created_ms;
     return memcmp(a->job.bytes, b->job.bytes, CORE_HASH_SIZE) < 0;
 }
@@ -57,7 +59,7 @@ static struct gang_claim *insert_claim(struct gang_host *h, const struct gang_re
 {
     uint32_t i = 0;
     check(h->count < GANG_CLAIMS_MAX);
-    while (i < h->count && is_older(&h->claims[i].request, r)) i++;
+    while (i < h->count && is_earlier(&h->claims[i].request, r)) i++;
     memmove(&h->claims[i + 1], &h->claims[i], (h->count - i) * sizeof *h->claims);
     h->count++;
     h->claims[i] = (struct gang_claim){.request = *r, .until_ms = now_ms + GANG_LEASE_MS};
@@ -85,7 +87,8 @@ static bool needs_room(const struct gang_claim *c)
 
 static bool compete(const struct gang_request *a, const struct gang_request *b)
 {
-    return a->is_exclusive || b->is_exclusive || !a->card_count == !b->card_count;
+    const bool has_load_limit = a->is_sized || b->is_sized;
+    return a->is_exclusive || b->is_exclusive || has_load_limit || !a->card_count == !b->card_count;
 }
 
 static bool goes_before(const struct gang_claim *other, const struct gang_claim *waiting)
@@ -108,6 +111,7 @@ static uint64_t find_left(const struct gang_host *h, const struct gang_claim *wa
                           uint64_t occupied)
 {
     uint64_t left = ~(occupied | gang_host_cards(h));
+    if (!gang_turns_has_load_room(h, waiting) || gang_turns_awaits_successor(h, &waiting->request)) return 0;
     for (const struct gang_claim *c = h->claims; c < h->claims + h->count && left; c++) {
         if (!goes_before(c, waiting)) continue;
         const bool excludes = c->request.is_exclusive || waiting->request.is_exclusive;
@@ -115,10 +119,17 @@ static uint64_t find_left(const struct gang_host *h, const struct gang_claim *wa
         const bool can_start = c->request.suffices && c->room.free >= MAX(c->request.card_count, 1);
         if (excludes && (!only_looks || can_start)) return 0;
         if (excludes) continue;
+        const bool shares_processors = c->request.is_sized && waiting->request.is_sized;
+        if (!c->request.card_count && shares_processors) continue;
         if (c->is_held && !c->cards) left &= ~GANG_PROCESSORS;
         if (c->is_held) continue;
-        left &=
-            ~(c->request.takes_turns ? gang_turns_promised(h, c, gpus, left) : find_promised(gpus, &c->request, left));
+        if (!c->request.takes_turns) {
+            left &= ~find_promised(gpus, &c->request, left);
+            continue;
+        }
+        const uint64_t promised = gang_turns_promised(h, c, gpus, left);
+        if (gang_turns_has_next_turn(&c->request, promised, &waiting->request)) return 0;
+        left &= ~promised;
     }
     return left;
 }
@@ -150,6 +161,7 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
         c->until_ms = now_ms + (r->can_wait && r->want == GANG_KEEP ? GANG_LONG_LEASE_MS : GANG_LEASE_MS);
         return GANG_HELD;
     }
+    if (c && r->want != GANG_WAIT) gang_turns_expect_successor(h, c, now_ms);
     gang_host_remove(h, &r->job);
     if (r->want == GANG_LEAVE) return GANG_UNANSWERED;
     const uint32_t large = sched_gpus_count(sched_gpus_large_enough(gpus, r->usable, r->gpu_memory));
@@ -204,6 +216,12 @@ void gang_leader_park(struct gang_leader *l, bool is_parked, uint64_t now_ms)
         c->share = 0;
     }
     enter(l, GANG_QUEUED, want, want, now_ms);
+}
+
+void gang_leader_ask_again(struct gang_leader *l, uint64_t now_ms)
+{
+    for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++)
+        if (l->phase == GANG_QUEUED && c->want == GANG_WAIT) c->ask_ms = now_ms;
 }
 
 void gang_leader_add_candidate(struct gang_leader *l, uint64_t now_ms)

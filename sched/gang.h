@@ -14,8 +14,9 @@
 // Invariants
 //   1. No card of a host belongs to two claims, and an exclusive claim holds its host alone.
 //   2. A QUEUED job holds nothing, and TAKING lasts GANG_TAKE_MS at most. So no job waits while it holds a place.
-//   3. All hosts order jobs alike, by age. A job gets nothing that an older one waits for, so the oldest always starts.
-//      But a job that waits for other programs' memory, or for another peer's booking, holds up no other.
+//   3. All hosts order jobs alike: restarts first, then by the GPUs that their starters hold, and then by age. A job
+//      gets nothing that an earlier one waits for, so the first always starts. But a job that waits for other programs'
+//      memory, or for another peer's booking, holds up no other.
 //   4. A claim ends GANG_LEASE_MS after its last request, and KEEP never makes one. A leader gives up on a host sooner.
 #ifndef SCHED_GANG_H
 #define SCHED_GANG_H
@@ -29,8 +30,9 @@
 enum {
     GANG_HOSTS_MAX = 64,
     GANG_CANDIDATES_MAX = 96,
-    GANG_CLAIMS_MAX = 512,  // on one host
-    GANG_SHARE_MAX = 16,    // GPUs of one job on one host
+    GANG_CLAIMS_MAX = 512,      // on one host
+    GANG_SHARE_MAX = 16,        // GPUs of one job on one host
+    GANG_WHOLE_LOAD = 1 << 20,  // all of a host's processors and memory
     GANG_REFUSED_ASK_MS = 2000,
     GANG_ASK_MS = 500,
     GANG_TAKE_MS = 3000,
@@ -58,9 +60,13 @@ struct gang_request {
     uint64_t usable;      // .. of these
     uint64_t gpu_memory;  // as sched_gpu_need.memory_bytes
     bool is_exclusive;
-    bool takes_turns;  // as sched/gang_turns.h says
-    bool reserves;     // Later jobs must leave it units of this host.
-    bool suffices;     // It needs no other host.
+    bool takes_turns;   // as sched/gang_turns.h says
+    bool reserves;      // Later jobs must leave it units of this host.
+    bool suffices;      // It needs no other host.
+    bool is_restart;    // It has just held these places.
+    uint32_t holdings;  // the GPUs that count against its starter (sched/job_queue.h)
+    uint32_t load;      // its part of GANG_WHOLE_LOAD
+    bool is_sized;      // Its load has room for the processors or the memory that it has asked for.
 };
 
 // The numbers of a host's units for a job that takes turns.
@@ -80,10 +86,14 @@ struct gang_claim {
 
 // It starts zeroed.
 struct gang_host {
-    struct gang_claim claims[GANG_CLAIMS_MAX];  // the oldest job first
+    struct gang_claim claims[GANG_CLAIMS_MAX];  // in their order
     uint32_t count;
     uint64_t unsettled;                      // GPUs whose readings may show the memory of a job, ..
     uint64_t settled_ms[SCHED_MAX_DEVICES];  // .. until then
+    struct {
+        uint32_t holdings;  // A starter with so many may be about to ask for its next job, ..
+        uint64_t until_ms;  // .. so those with more wait until then. 0: nobody waits
+    } successor;
 };
 
 // `occupied`: the cards that other kinds of work have. UNANSWERED: the request is outdated, or a LEAVE.
@@ -141,6 +151,7 @@ bool gang_leader_next(struct gang_leader *l, uint64_t now_ms, uint32_t *candidat
 void gang_leader_end(struct gang_leader *l, uint64_t now_ms);
 // For a QUEUED job that takes turns. It begins parked.
 void gang_leader_park(struct gang_leader *l, bool is_parked, uint64_t now_ms);
+void gang_leader_ask_again(struct gang_leader *l, uint64_t now_ms);  // after a change of its place in the order
 void gang_leader_add_candidate(struct gang_leader *l, uint64_t now_ms);
 
 static inline bool gang_is_chosen(const struct gang_candidate *c)

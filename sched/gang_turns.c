@@ -5,6 +5,7 @@
 #include "core/check.h"
 
 enum { SETTLE_MS = 5000 };  // For so long, a reading may show an ended job's memory as another program's.
+enum { SUCCESSOR_MS = 1500, HOLDINGS_MAX = 1023 };
 
 struct units {
     uint64_t suitable, reachable, vacant, free;  // Each is a part of the one before.
@@ -14,6 +15,7 @@ void gang_turns_note_bookings(struct gang_host *h, const struct sched_gpus *gpus
 {
     const uint64_t held = gang_host_cards(h);
     h->unsettled = 0;
+    if (now_ms >= h->successor.until_ms) h->successor.until_ms = 0;
     for (uint32_t i = 0; i < SCHED_MAX_DEVICES; i++) {
         const bool is_booked = MAX(gpus->gpu[i].own_booking, gpus->gpu[i].other_booking) == SCHED_BOOKED_ALONE;
         if (is_booked || held >> i & 1) h->settled_ms[i] = now_ms + SETTLE_MS;
@@ -26,6 +28,15 @@ static bool has_memory(const struct sched_gpu *g, uint64_t wanted_bytes, uint64_
 {
     if (wanted_bytes) return g->total_bytes - g->used_bytes + freed_bytes >= wanted_bytes;
     return !sched_gpu_is_filled(g->outside_bytes, g->total_bytes);
+}
+
+// Times until the year 2106 have 42 bits, and 32 in seconds.
+static uint64_t order_of(const struct gang_request *r)
+{
+    const uint64_t first_holder = UINT64_C(1) << 42, turn_ms = MIN(MAX(r->created_ms, 2), first_holder - 1);
+    if (r->is_restart) return 1;
+    if (!r->holdings) return turn_ms;
+    return first_holder | (uint64_t)MIN(r->holdings, HOLDINGS_MAX) << 32 | MIN(turn_ms / 1000, UINT32_MAX);
 }
 
 static struct units find_units(const struct gang_host *h, const struct gang_request *r, const struct sched_gpus *gpus,
@@ -42,7 +53,7 @@ static struct units find_units(const struct gang_host *h, const struct gang_requ
         if (g->keeps_model || g->other_booking == SCHED_BOOKED_SHARED || !will_have_memory) continue;
         units.reachable |= unit;
 
-        const bool is_others_turn = g->other_turn_ms && g->other_turn_ms < r->created_ms;
+        const bool is_others_turn = g->other_turn_ms && g->other_turn_ms < order_of(r);
         if (g->other_booking || is_others_turn || !(left & unit)) continue;
         units.vacant |= unit;
         if (has_memory(g, r->gpu_memory, 0)) units.free |= unit;
@@ -96,9 +107,44 @@ uint64_t gang_turns_assess(const struct gang_host *h, struct gang_claim *c, cons
     return c->room.free >= wanted ? choose_units(gpus, units.free, wanted) : 0;
 }
 
+bool gang_turns_has_load_room(const struct gang_host *h, const struct gang_claim *waiting)
+{
+    uint64_t load = waiting->request.load;
+    bool is_any_sized = waiting->request.is_sized;
+    for (const struct gang_claim *c = h->claims; c < h->claims + h->count; c++) {
+        const bool can_start = c->request.suffices && c->room.free >= count_wanted(&c->request);
+        const bool is_next = c < waiting && !c->waits_for_outsiders && (c->request.reserves || can_start);
+        if (!c->is_held && !is_next) continue;
+        load += c->request.load;
+        is_any_sized |= c->request.is_sized;
+    }
+    return !is_any_sized || !waiting->request.load || load <= GANG_WHOLE_LOAD;
+}
+
+bool gang_turns_has_next_turn(const struct gang_request *earlier, uint64_t promised, const struct gang_request *later)
+{
+    const bool can_start =
+        earlier->suffices && earlier->card_count && sched_gpus_count(promised) == earlier->card_count;
+    return can_start && (uint64_t)earlier->holdings + earlier->card_count < later->holdings;
+}
+
+void gang_turns_expect_successor(struct gang_host *h, const struct gang_claim *c, uint64_t now_ms)
+{
+    const struct gang_request *r = &c->request;
+    if (c->is_held || !r->takes_turns || !r->card_count || c->room.free < r->card_count) return;
+    const uint32_t holdings = MIN(r->holdings, HOLDINGS_MAX) + r->card_count;
+    h->successor.holdings = h->successor.until_ms ? MIN(h->successor.holdings, holdings) : holdings;
+    if (!h->successor.until_ms || h->successor.holdings == holdings) h->successor.until_ms = now_ms + SUCCESSOR_MS;
+}
+
+bool gang_turns_awaits_successor(const struct gang_host *h, const struct gang_request *r)
+{
+    return h->successor.until_ms && r->holdings > h->successor.holdings;
+}
+
 uint64_t gang_turns_first(const struct gang_host *h, uint32_t gpu)
 {
     for (const struct gang_claim *c = h->claims; c < h->claims + h->count; c++)
-        if (!c->is_held && c->awaited >> gpu & 1) return MAX(c->request.created_ms, 1);
+        if (!c->is_held && c->awaited >> gpu & 1) return order_of(&c->request);
     return 0;
 }

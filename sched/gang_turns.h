@@ -7,7 +7,11 @@
 //   free       if it is vacant, and the readings show its memory as free
 //
 // A waiting job is promised vacant units only where it reserves, or where it can start at once. So a freed GPU goes to
-// the first job that fits, whichever leader asks first.
+// the first job that fits, whichever leader asks first. Of a starter's equal jobs only one asks at a time. So if
+// several GPUs are freed at once, starters who hold more wait while that one starts, and for a moment after it.
+//
+// A *sized* job has asked for processors or memory. Beside one, the loads of all jobs must fit into the host, and sized
+// jobs without GPUs share the processors.
 #ifndef SCHED_GANG_TURNS_H
 #define SCHED_GANG_TURNS_H
 
@@ -22,7 +26,13 @@ uint64_t gang_turns_promised(const struct gang_host *h, const struct gang_claim 
 // Sets the waiting claim's `room`, `awaited` and `waits_for_outsiders`. Returns the units that it can take; 0: none.
 uint64_t gang_turns_assess(const struct gang_host *h, struct gang_claim *c, const struct sched_gpus *gpus,
                            uint64_t left);
-// The turn of the first job that waits for the GPU, which the host's other peers must know; 0: there is none.
+bool gang_turns_has_load_room(const struct gang_host *h, const struct gang_claim *waiting);
+// Would the starter of the `earlier` job come before the `later` one again, once it has taken the `promised` GPUs?
+bool gang_turns_has_next_turn(const struct gang_request *earlier, uint64_t promised, const struct gang_request *later);
+void gang_turns_expect_successor(struct gang_host *h, const struct gang_claim *c, uint64_t now_ms);  // as it starts
+bool gang_turns_awaits_successor(const struct gang_host *h, const struct gang_request *r);
+// The place in the order of the first job that waits for the GPU, which the host's other peers must know; 0: there is
+// none. It is the job's turn if its starter holds nothing, as in mycel 1.7, and at most 2^43.
 uint64_t gang_turns_first(const struct gang_host *h, uint32_t gpu);
 
 #endif

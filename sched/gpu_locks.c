@@ -12,7 +12,7 @@
 #include "core/check.h"
 #include "core/hash.h"
 
-#define TURN_MAX_MS (UINT64_C(1) << 42)  // in the year 2109
+#define TURN_MAX_MS (UINT64_C(1) << 43)  // as gang_turns_first gives them; 1.7 reads the lower half
 
 // All releases must compute the same offset. A network namespace counts as a host, as it does for the mesh.
 static int64_t offset_of(const char *address)

@@ -57,6 +57,7 @@
         {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the network", false},                \
         {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},               \
         {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},          \
+        {"lend-job-time", 0, FLAG_DURATION, "TIME", "longest time of another member's job (none)", false},          \
         {"gpu-env", 0, FLAG_TEXT, "NAME=VALUE", "a setting of NCCL or a GPU's driver; repeatable", true},           \
         {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts", false},                     \
         {"trust", 0, FLAG_CHOICE, "lasting|none", "members whose objects Python unpickles (none)", false},          \
@@ -75,6 +76,7 @@ static const struct flag lend_flags[] = {
     {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},
     {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},
     {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts, or none", false},
+    {"lend-job-time", 0, FLAG_DURATION, "TIME", "longest time of another member's job; 0: none", false},
     {"when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start", false},
     {"cpus", 0, FLAG_COUNT, "N", "CPUs to compute with", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory limit: 4GB", false},

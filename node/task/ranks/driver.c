@@ -88,7 +88,8 @@ static void verb_cancel(void *own, struct session *s)
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel status' lists the work", "this peer has no such job of ranks");
         return;
     }
-    ranks_place_refuse(all, p, refusal_words(REFUSAL_CANCELLED_JOB));
+    for (; p; p = find_place(all, digits))  // A sweep may have several.
+        ranks_place_refuse(all, p, refusal_words(REFUSAL_CANCELLED_JOB));
     session_end(s, 0, json_pack("{s:s, s:b}", "id", digits, "only_here", true));
 }
 

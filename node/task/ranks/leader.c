@@ -38,12 +38,12 @@ struct ranks_job {
     struct ranks *all;
     struct session *session;
     uint64_t number, created_ms;
-    uint64_t gpu_memory;           // as in gang_request
+    struct ranks_request needs;    // its title, size and GPU memory, and whether it is a restart
     struct core_hash id, lasting;  // of this attempt, and of its job (registry.h)
-    char title[RANKS_TITLE_SIZE];
     struct gang_leader gang;
-    struct job_queue_entry entry;  // if it takes turns
-    bool stands_in;                // Its session is a waiter's (queue.h).
+    struct job_queue_entry entry;
+    uint32_t told_holdings;
+    bool stands_in;  // for a job that waits without a Python (queue.h)
     bool is_cancelled;
     bool saves_at_stop;  // Its command ends the ranks in order when it hears that this peer is stopping.
     uint64_t stop_ms;    // when it has heard that; 0: it hasn't
@@ -72,11 +72,22 @@ static void hear(struct ranks_job *j, uint32_t index)
     gang_leader_hear(&j->gang, index, j->gang.serial, told->answer, j->all->parts->rt->now_ms);
 }
 
+// All hosts of a job must order it alike, and those of 1.7 know no holdings.
+static bool can_tell_holdings(const struct ranks_job *j)
+{
+    for (uint32_t i = 0; j->gang.shape.most > 1 && i < j->gang.shape.candidates; i++) {
+        const bool is_old = !warm_has_level(j->all->parts->tasks, &j->hosts[i].id, LEVEL_1_8);
+        if (is_old && j->gang.candidates[i].share) return false;
+    }
+    return true;
+}
+
 static void add_turn(struct ranks_job *j, uint32_t index, struct message_ranks_ask *ask)
 {
     struct gang_request request = {.want = j->gang.candidates[index].want};
     gang_shares_request(&j->gang, index, &request);
     if (request.card_count) j->hosts[index].ranks = request.card_count;
+    j->needs.gang.holdings = can_tell_holdings(j) ? job_queue_holdings(&j->all->queue, &j->entry, request.reserves) : 0;
     ask->created_ms = j->entry.turn_ms;
     ask->want = ranks_want_pack(&request);
     ask->ranks = j->hosts[index].ranks;
@@ -102,10 +113,7 @@ static void ask(struct ranks_job *j, uint32_t index)
     size_t count = 0;
     for (uint32_t i = 0; i < j->gang.shape.candidates && j->gang.candidates[index].want == GANG_TAKE; i++)
         if (gang_is_chosen(&j->gang.candidates[i])) chosen[count++] = j->hosts[i].id;
-    uint8_t bytes[RANKS_TITLE_SIZE + sizeof j->gpu_memory];
-    struct writer title = writer_over(bytes, sizeof bytes);
-    ranks_title_write(&title, j->title, j->gpu_memory);
-    const uint32_t level = j->gpu_memory || j->gang.shape.takes_turns ? LEVEL_1_7 : LEVEL_1_6;
+    const uint32_t level = j->needs.gang.gpu_memory || j->gang.shape.takes_turns ? LEVEL_1_7 : LEVEL_1_6;
     struct message m = {.type = MESSAGE_RANKS_ASK};
     m.ranks_ask = (struct message_ranks_ask){.number = j->number,
                                              .created_ms = j->created_ms,
@@ -113,9 +121,12 @@ static void ask(struct ranks_job *j, uint32_t index)
                                              .want = j->gang.candidates[index].want,
                                              .ranks = host->ranks,
                                              .usable = host->usable,
-                                             .hosts = {(const uint8_t *)chosen, count * sizeof *chosen},
-                                             .title = {bytes, title.size}};
+                                             .hosts = {(const uint8_t *)chosen, count * sizeof *chosen}};
     if (j->gang.shape.takes_turns) add_turn(j, index, &m.ranks_ask);
+    uint8_t bytes[RANKS_TITLE_SIZE + RANKS_TAIL_SIZE];
+    struct writer title = writer_over(bytes, sizeof bytes);
+    ranks_title_write(&title, &j->needs, warm_has_level(parts->tasks, &host->id, LEVEL_1_8) ? LEVEL_1_8 : level);
+    m.ranks_ask.title = (struct slice){bytes, title.size};
     if (id_equal(&host->id, &parts->self->key.id)) {
         struct ranks_request request;
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
@@ -135,9 +146,24 @@ static void ask_all_due(struct ranks_job *j)
     for (uint32_t index; gang_leader_next(&j->gang, j->all->parts->rt->now_ms, &index);) ask(j, index);
 }
 
+// The hosts must know the new holdings of this peer's waiting jobs before they give away the GPUs that it frees.
+static void tell_holdings(struct ranks *all)
+{
+    for (struct ranks_job *j = all->jobs; j; j = j->next) {
+        const bool asks = j->gang.shape.takes_turns && j->gang.phase == GANG_QUEUED && !j->gang.is_parked;
+        const uint32_t holdings = asks ? job_queue_holdings(&all->queue, &j->entry, false) : j->told_holdings;
+        if (holdings == j->told_holdings) continue;
+        j->told_holdings = holdings;
+        gang_leader_ask_again(&j->gang, all->parts->rt->now_ms);
+        ask_all_due(j);
+    }
+}
+
 static void end_job(struct ranks_job *j)
 {
+    job_queue_remove(&j->all->queue, &j->entry);
     if (j->gang.phase == GANG_ENDED) return;
+    if (j->gang.phase != GANG_QUEUED) tell_holdings(j->all);
     gang_leader_end(&j->gang, j->all->parts->rt->now_ms);
     if (!j->gang.is_parked) ask_all_due(j);
 }
@@ -194,6 +220,7 @@ static void adopt_places(struct ranks_job *j, struct ranks_job *waiter)
         j->gang = waiter->gang;
         memcpy(j->hosts, waiter->hosts, sizeof j->hosts);
         waiter->gang = (struct gang_leader){.phase = GANG_ENDED};
+        job_queue_remove(&j->all->queue, &waiter->entry);
     }
     session_end(waiter->session, 0, NULL);
 }
@@ -287,13 +314,21 @@ static void explain_wait(const struct ranks_job *j, char out[CAUSE_SIZE])
     if (!out[0] && !j->cause[0] && !j->entry.asks) snprintf(out, CAUSE_SIZE, "earlier jobs go first");
 }
 
+static void count_as_running(struct ranks_job *j)
+{
+    j->entry.gpus = 0;
+    for (uint32_t i = 0; i < j->gang.shape.candidates; i++)
+        if (gang_is_chosen(&j->gang.candidates[i])) j->entry.gpus += sched_gpus_count(j->hosts[i].told.cards);
+    job_queue_start(&j->all->queue, &j->entry, node_wall_ms());
+    tell_holdings(j->all);
+}
+
 static void advance(struct ranks_job *j)
 {
     char cause[CAUSE_SIZE];
     if (j->gang.shape.takes_turns && j->gang.phase == GANG_QUEUED) follow_queue(j);
     ask_all_due(j);
-    if (j->gang.phase == GANG_PLACED && j->reported != GANG_PLACED)
-        job_queue_start(&j->all->queue, &j->entry, node_wall_ms());
+    if (j->gang.phase == GANG_PLACED && j->reported != GANG_PLACED) count_as_running(j);
     review_patience(j);
     const bool is_news = j->gang.phase != j->reported;
     j->reported = j->gang.phase;
@@ -334,7 +369,7 @@ void ranks_jobs_list(const struct ranks *all, struct work_list *l)
                                              .progress = progress,
                                              .left_s = json_number_value(json_object_get(progress, "left_s")),
                                              .owner = &all->parts->self->key.id,
-                                             .title = j->title,
+                                             .title = j->needs.title,
                                              .state = runs ? WORK_RUNNING : WORK_WAITING,
                                              .created_s = j->created_ms / 1000,
                                              .cause = j->cause[0] ? j->cause : "its hosts haven't answered yet",
@@ -395,10 +430,15 @@ bool ranks_job_is_placed(const struct ranks *all, const char *digits)
 
 void ranks_job_evict(struct ranks *all, const char *digits)
 {
-    struct ranks_job *j = find_job(all, digits);
-    if (!j) return;
-    job_queue_remove(&all->queue, &j->entry);
-    end_job(j);
+    for (struct ranks_job *j = all->jobs; j; j = j->next)
+        if (is_named(j, digits)) end_job(j);
+}
+
+bool ranks_job_has_number(const struct ranks *all, uint64_t number)
+{
+    const struct ranks_job *j = all->jobs;
+    while (j && j->number != number) j = j->next;
+    return j;
 }
 
 void verb_ranks_figures(void *own, struct session *s)
@@ -487,7 +527,6 @@ void verb_ranks_place(void *own, struct session *s)
 {
     struct ranks *all = own;
     json_t *rows = json_object_get(s->request, "hosts");
-    const char *title = session_text(s, "title");
     struct gang_shape shape = {.candidates = (uint32_t)json_array_size(rows),
                                .least = session_count(s, "least", 0),
                                .most = session_count(s, "most", 0)};
@@ -516,8 +555,11 @@ void verb_ranks_place(void *own, struct session *s)
     j->lasting = ranks_lasting_id(&all->parts->self->key.id, j->number);
     j->id = ranks_job_id(&all->parts->self->key.id, j->number);
     j->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));
-    j->gpu_memory = (uint64_t)json_integer_value(json_object_get(s->request, "gpu_memory"));
-    snprintf(j->title, sizeof j->title, "%s", title ? title : "");
+    j->entry.created_ms = j->created_ms;
+    ranks_queue_read_needs(s, &j->needs);
+    j->needs.gang.is_restart =
+        shape.takes_turns && replaced && !replaced->stands_in && replaced->reported != GANG_QUEUED;
+    if (j->needs.gang.is_restart) j->entry.priority = UINT64_MAX;
     shape.needs_first = !shape.takes_turns && id_equal(&j->hosts[0].id, &all->parts->self->key.id);
     gang_leader_begin(&j->gang, shape, all->parts->rt->now_ms);
     j->all = all;

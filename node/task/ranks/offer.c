@@ -87,6 +87,8 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
                            json_pack("{s:s, s:i, s:I, s:b, s:n}", "no_card", no_card, "cpus", (int)tasks_slots(tasks),
                                      "memory_bytes", (json_int_t)part_room_memory(tasks), "may_rest",
                                      o->when_idle || !all->parts->rest_control->rules.never, "python"));
+    json_object_update_new(offer, json_pack("{s:I, s:i}", "longest_s", (json_int_t)o->job_seconds, "gpu_count",
+                                            (int)sched_gpus_count(ranks_cards_for(all, member))));
     const struct job_gpus gpus = job_gpus_find(tasks, member);
     job_gpus_offer(tasks, &gpus, offer);
     return offer;

@@ -56,7 +56,8 @@ uint64_t registry_number_attempt(struct ranks *all, const struct session *s)
         j->has_unused_number = false;
         return number;
     }
-    random_bytes(&attempt, sizeof attempt);
+    do random_bytes(&attempt, sizeof attempt);  // A sweep has many attempts at a time.
+    while (ranks_job_has_number(all, number + 1 + attempt % RANKS_ATTEMPT_MASK));
     return number + 1 + attempt % RANKS_ATTEMPT_MASK;
 }
 
@@ -179,6 +180,9 @@ void registry_list_own(const struct ranks *all, struct work_list *l)
         json_object_update_new(l->row,
                                json_pack("{s:I, s:I, s:o?}", "gpus", fact_of(j, "gpus"), "restarts",
                                          fact_of(j, "restarts"), "started", started_s ? json_time(started_s) : NULL));
+        if (fact_of(j, "created_s"))
+            json_object_set_new(l->row, "created", json_time((uint64_t)fact_of(j, "created_s")));
+        json_object_set(l->row, "sweep", json_object_get(j->facts, "sweep"));
     }
 }
 

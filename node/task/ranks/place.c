@@ -9,6 +9,7 @@
 
 #include "client/refusal.h"
 #include "core/check.h"
+#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
@@ -202,6 +203,17 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
     return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
 }
 
+// A starter of 1.7 doesn't tell its holdings, so those on this host count.
+static uint32_t count_holdings(const struct ranks *all, const struct core_id *leader)
+{
+    uint64_t cards = 0;
+    for (const struct ranks_place *p = all->places; p; p = p->next) {
+        const struct gang_claim *c = gang_host_find(&all->claims, &p->request.scope.job);
+        if (c && id_equal(&p->leader, leader)) cards |= c->cards;
+    }
+    return sched_gpus_count(cards);
+}
+
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
@@ -213,7 +225,10 @@ static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_r
     request.can_wait = ranks_place_can_wait(all, p);
     request.usable = job_gpus_narrow(&gpus, request.usable);
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
-    if (request.takes_turns) request.is_exclusive &= !request.card_count && holder_socket();
+    ranks_size_weigh(all, p, &request);
+    if (request.takes_turns) request.is_exclusive &= !request.card_count && !request.is_sized && holder_socket();
+    if (request.suffices && !warm_has_level(all->parts->tasks, &p->leader, LEVEL_1_8))
+        request.holdings = count_holdings(all, &p->leader);
     out->answer = answer_and_book(all, p, request);
     const struct gang_claim *c = gang_host_find(&all->claims, &request.job);
     if (out->answer == GANG_UNANSWERED) return;
@@ -255,6 +270,8 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
     if (worker && worker->retires) ranks_place_refuse(all, p, "lends something else now");
     if (p->is_used && all->parts->rt->now_ms >= p->until_ms)
         ranks_place_refuse(all, p, "has waited too long for the job");
+    if (p->limit_ms && all->parts->rt->now_ms >= p->limit_ms)
+        ranks_place_refuse(all, p, "has ended the job after the longest time that its owner allows");
     if (!p->refusal[0]) claim(all, p, r, out);
     const struct gang_claim *c = gang_host_find(&all->claims, &r->scope.job);
     if (out->answer != GANG_UNANSWERED) p->until_ms = c ? c->until_ms : all->parts->rt->now_ms + GANG_LEASE_MS;

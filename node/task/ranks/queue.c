@@ -18,7 +18,8 @@ enum {
 
 static uint64_t hash_needs(const json_t *request)
 {
-    static const char *const fields[] = {"gpus", "gpu_memory", "least", "most", "hosts", "later", "unfit"};
+    static const char *const fields[] = {"gpus", "gpu_memory", "cpus",  "memory", "least",
+                                         "most", "hosts",      "later", "unfit"};
     json_t *needs = json_object();
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         json_object_set(needs, fields[i], json_object_get(request, fields[i]));
@@ -29,6 +30,11 @@ static uint64_t hash_needs(const json_t *request)
     struct reader r = reader_over(hash.bytes, sizeof hash.bytes);
     free(text);
     return read_u64(&r);
+}
+
+static uint64_t read_amount(const struct session *s, const char *field)
+{
+    return (uint64_t)json_integer_value(json_object_get(s->request, field));
 }
 
 bool ranks_queue_admit(struct session *s, struct gang_shape *shape, struct job_queue_entry *entry)
@@ -46,9 +52,18 @@ bool ranks_queue_admit(struct session *s, struct gang_shape *shape, struct job_q
         session_fail(s, CORE_ERR_LIMIT, "wait until some have started", "this peer's queue is full, at %u jobs", most);
         return false;
     }
-    entry->created_ms = (uint64_t)json_integer_value(json_object_get(s->request, "created_ms"));
     entry->needs = hash_needs(s->request);
+    entry->priority = read_amount(s, "priority");
+    entry->gpus = shape->gpus;
     return true;
+}
+
+void ranks_queue_read_needs(const struct session *s, struct ranks_request *out)
+{
+    const char *title = session_text(s, "title");
+    snprintf(out->title, sizeof out->title, "%s", title ? title : "");
+    out->gang.gpu_memory = read_amount(s, "gpu_memory");
+    out->size = (struct ranks_size){session_count(s, "cpus", 0), read_amount(s, "memory")};
 }
 
 void ranks_queue_follow(struct ranks *all, const struct session *s, const struct job_queue_entry *entry,

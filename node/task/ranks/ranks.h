@@ -32,7 +32,7 @@
 // A worker's words: this one, its reach as in warm_reach.h or an empty word, and in a closed lab the starter's Python.
 #define RANKS_WORD "mycel-ranks"
 
-enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_KEPT_MAX = 16 };
+enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_TAIL_SIZE = 32, RANKS_KEPT_MAX = 16 };
 
 // The further words of a worker's order.
 struct ranks_words {
@@ -40,11 +40,18 @@ struct ranks_words {
     const char *mounts, *python;  // NULL: none
 };
 
+// The processors and the memory that a job needs on each host; 0: its GPUs' share.
+struct ranks_size {
+    uint32_t cpus;
+    uint64_t memory_bytes;
+};
+
 // A RANKS_ASK, as a host has read it.
 struct ranks_request {
     struct gang_request gang;
     struct job_scope scope;  // without hosts, unless it takes the place
     uint32_t ranks;
+    struct ranks_size size;
     char title[RANKS_TITLE_SIZE];
 };
 
@@ -60,6 +67,7 @@ struct ranks_place {
     struct core_id leader;
     struct ranks_request request;
     uint64_t came_ms, until_ms;
+    uint64_t limit_ms;            // when its worker's longest time and its last save are over; 0: never
     bool is_used;                 // it has had a worker or a socket
     int listener;                 // -1: none
     char refusal[TASK_WHY_SIZE];  // it has ended, and stays until its leader knows; "": it hasn't
@@ -94,8 +102,10 @@ struct ranks {
 // ---- request.c ---- pure
 struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
 struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number);  // from any attempt's number
-// The field `title` of a RANKS_ASK: the text | with --gpu-memory, which needs LEVEL_1_7: u8 0 | u64 its bytes.
-void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory);
+// The field `title` of a RANKS_ASK, for a host of that level. It has the text, and from LEVEL_1_7 on it may have a
+// tail:
+//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus | u64 bytes of memory
+void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level);
 // For untrusted messages. MALFORMED.
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
                                                const struct core_id *self, const struct message_ranks_ask *ask);
@@ -129,6 +139,7 @@ bool ranks_job_cancel(struct ranks *all, const char *digits);  // false: this pe
 void ranks_jobs_await_saves(void *own);                        // the hook `going` of node/driver.h
 bool ranks_job_is_placed(const struct ranks *all, const char *digits);
 void ranks_job_evict(struct ranks *all, const char *digits);  // It loses its places at once.
+bool ranks_job_has_number(const struct ranks *all, uint64_t number);
 void ranks_jobs_list(const struct ranks *all, struct work_list *l);
 void verb_ranks_figures(void *own, struct session *s);
 json_t *ranks_job_overview(const struct ranks *all, const char *digits);  // NULL: this peer leads no such job
@@ -153,6 +164,12 @@ void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *wh
 void ranks_places_accept(struct ranks *all);
 void ranks_places_expire(struct ranks *all, uint64_t now_ms);
 void ranks_places_list(const struct ranks *all, struct work_list *l);
+
+// ---- size.c ----
+// Sets the request's `load` and `is_sized`, from the place's size and the request's GPUs.
+void ranks_size_weigh(const struct ranks *all, const struct ranks_place *p, struct gang_request *r);
+// The processors and the memory that a lender gives the place's worker.
+struct ranks_size ranks_size_granted(const struct ranks *all, const struct ranks_place *p, const struct gang_claim *c);
 
 // ---- worker.c ----
 // Makes a member's order that of a script in its place. Its words are then in `words`. `why` gets a text if it must be

@@ -1,6 +1,7 @@
 // Decoders for the messages and words of jobs of ranks (ranks.h).
 #include <string.h>
 
+#include "gossip/level.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/scripts.h"
 
@@ -40,15 +41,20 @@ struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number)
     return ranks_job_id(leader, number & ~RANKS_ATTEMPT_MASK);
 }
 
-void ranks_title_write(struct writer *w, const char *title, uint64_t gpu_memory)
+void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level)
 {
-    write_bytes(w, title, strlen(title));
-    if (!gpu_memory) return;
+    write_bytes(w, r->title, strlen(r->title));
+    if (!r->gang.gpu_memory && level < LEVEL_1_8) return;
     write_u8(w, 0);
-    write_u64(w, gpu_memory);
+    write_u64(w, r->gang.gpu_memory);
+    if (level < LEVEL_1_8) return;
+    write_u8(w, r->gang.is_restart);
+    write_u32(w, r->gang.holdings);
+    write_u32(w, r->size.cpus);
+    write_u64(w, r->size.memory_bytes);
 }
 
-// False: it is cut short. Bytes behind the number are left for later releases.
+// False: it is cut short. Further bytes are left for later releases.
 static bool read_title(struct ranks_request *out, struct slice field)
 {
     const size_t size = field.size ? strnlen((const char *)field.data, field.size) : 0;
@@ -56,6 +62,11 @@ static bool read_title(struct ranks_request *out, struct slice field)
     if (size == field.size) return true;
     struct reader tail = reader_over(field.data + size + 1, field.size - size - 1);
     out->gang.gpu_memory = read_u64(&tail);
+    if (tail.at == tail.size) return !tail.failed;
+    out->gang.is_restart = read_u8(&tail);
+    out->gang.holdings = read_u32(&tail);
+    out->size.cpus = read_u32(&tail);
+    out->size.memory_bytes = read_u64(&tail);
     return !tail.failed;
 }
 

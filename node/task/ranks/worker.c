@@ -17,10 +17,13 @@
 #include "node/folder_glob.h"
 #include "node/home/self.h"
 #include "node/rest_control.h"
+#include "node/runtime.h"
 #include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
+
+enum { LAST_SAVE_MS = 60000 };  // after the longest time, at which a job's supervisor stops it
 
 // ---- on the worker's thread ----
 
@@ -89,21 +92,21 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
     }
     memcpy(folders.list, order->folders.data, order->folders.size);
     script_write_words(words, asked.reach, &folders, python);
-    const uint32_t lent = (uint32_t)__builtin_popcountll(ranks_cards_for(all, &p->leader) | claim->cards);
-    const uint32_t slots = tasks_slots(tasks);
     *order = (struct warm_order){.member = order->member,
                                  .connection = order->connection,
                                  .program = {words->data, words->overflowed ? 0 : words->size},
                                  .folders = order->folders,
-                                 .cpus = claim->cards ? slots * claim->request.card_count / lent : slots,
+                                 .cpus = ranks_size_granted(all, p, claim).cpus,
                                  .is_script = true};
-    order->cpus = MAX(order->cpus, 1);
 }
 
 void ranks_worker_adopt(struct warm_channel *c)
 {
     struct ranks *all = c->all->ranks;
-    ranks_place_find(all, &c->content)->is_used = true;
+    struct ranks_place *p = ranks_place_find(all, &c->content);
+    const uint32_t longest_s = all->parts->self->options->job_seconds;
+    p->is_used = true;
+    if (longest_s) p->limit_ms = all->parts->rt->now_ms + longest_s * UINT64_C(1000) + LAST_SAVE_MS;
     c->gpus = gang_host_find(&all->claims, &c->content)->cards;
     c->is_script = true;
     c->run = run_agent;
@@ -119,10 +122,10 @@ bool ranks_worker_prepare(struct warm_channel *c)
     if (!gang_host_find(&all->claims, &c->content)) return false;
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
     if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
-    // With fewer slots than GPUs, jobs that take turns share a slot, and divide its memory.
-    const uint32_t lent = sched_gpus_count(ranks_cards_for(all, &p->leader) | c->gpus);
-    if (p->request.gang.takes_turns && c->gpus && tasks_slots(c->all) < lent)
-        c->limits.memory_bytes = part_room_memory(c->all) / lent * sched_gpus_count(c->gpus);
+    // Jobs that take turns may share a slot, or fill only a part of theirs.
+    const struct gang_claim *claim = gang_host_find(&all->claims, &c->content);
+    if (p->request.gang.takes_turns && (claim->cards || claim->request.is_sized))
+        c->limits.memory_bytes = ranks_size_granted(all, p, claim).memory_bytes;
     c->limits.seconds = UINT32_MAX;
     c->limits.processes *= p->request.ranks;
     ranks_kept_note(all, &c->peer);
