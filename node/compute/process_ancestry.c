@@ -24,7 +24,7 @@ static size_t read_file(uint32_t pid, const char *name, char text[TEXT_SIZE])
     return (size_t)size;
 }
 
-// `mycel torchrun` turns into the user's Python (tools/torchrun.c), which starts the ranks of its own machine.
+// `mycel torchrun` turns into the user's Python (tools/job/python.c), which starts the ranks of its own machine.
 static bool starts_ranks(uint32_t pid)
 {
     static const char script[] = "/mycel/_ranks/_start.py";

@@ -3,9 +3,10 @@ import os
 
 import pytest
 from files import write
+from job_flags import parse_job
 
 from mycel import LimitReached, UsageError
-from mycel._ranks._arguments import parse, parse_job
+from mycel._ranks._arguments import parse
 
 
 def torchrun(flags, *arguments):
@@ -65,14 +66,3 @@ def test_mounted_paths_are_not_copied(project):
     options = torchrun("--mount . --send data --send ../other --output out --output ../far")
     assert (options.send, options.prefetched) == (["../other"], [str(project / "data")])
     assert options.outputs == [str(project.parent / "far")]
-
-
-def test_each_host_of_a_command_needs_a_gpu():
-    assert parse_job("--gpus 2 --nnodes 1:8 -- true".split()).nnodes == (1, 2)
-    with pytest.raises(UsageError, match="3 hosts need 3"):
-        parse_job("--gpus 2 --nnodes 3 -- true".split())
-
-
-def test_gpu_memory_asks_for_a_gpu():
-    options = parse_job("--gpu-memory 1.5GiB -- true".split())
-    assert (options.gpus, options.gpu_memory) == (1, 3 << 29)

@@ -6,10 +6,10 @@ import sys
 
 import pytest
 from files import write
+from job_flags import parse_job
 
 from mycel import LimitReached, UsageError
 from mycel._ranks import _environment
-from mycel._ranks._arguments import parse_job
 from mycel._ranks._mounts import Mounts
 
 

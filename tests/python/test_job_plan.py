@@ -3,6 +3,7 @@ import itertools
 import random
 
 import pytest
+from job_flags import parse_job
 
 from mycel import Error, LimitReached
 from mycel._ranks import _arguments, _environment, _plan, _probe, _survey
@@ -43,7 +44,7 @@ class Members:
         return self.plan(_arguments.parse([*flags.split(), "-m", "train"]))
 
     def job(self, flags=""):
-        return self.plan(_arguments.parse_job([*flags.split(), "--", "true"]))
+        return self.plan(parse_job([*flags.split(), "--", "true"]))
 
 
 @pytest.fixture

@@ -4,10 +4,10 @@ import subprocess
 
 import pytest
 from files import write
+from job_flags import parse_job
 
 from mycel import Error, LimitReached
 from mycel._ranks import _edits, _snapshot
-from mycel._ranks._arguments import parse_job
 
 
 def git(*words):

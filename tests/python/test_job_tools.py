@@ -4,10 +4,10 @@ import time
 
 import pytest
 from files import write
+from job_flags import parse_job
 
 from mycel import UsageError
 from mycel._ranks import _environment, _pythons, _shell, _tool_folder, _uv
-from mycel._ranks._arguments import parse_job
 from mycel._ranks._tools import Tools
 
 
@@ -128,13 +128,11 @@ def test_the_usual_mounts_exclude_the_home(line):
     os.symlink(os.path.expanduser("~"), os.path.expanduser("~/link"))
     write("data/rows")
     write("~/.ssh/config")
-    os.environ["MYCEL_JOB_MOUNTS"] = f"{line}\n"
     with pytest.raises(UsageError, match=r"in mycel\.conf"):
-        parse_job(["--", "true"])
+        parse_job(["--", "true"], [line])
 
 
 def test_a_flag_overrides_a_usual_mount():
     rows = write("~/data/rows")
-    os.environ["MYCEL_JOB_MOUNTS"] = "~/data:ro\n"
-    assert not parse_job(["--", "true"]).mounts.is_writable(rows)
-    assert parse_job(["--mount", "~/data", "--", "true"]).mounts.is_writable(rows)
+    assert not parse_job(["--", "true"], ["~/data:ro"]).mounts.is_writable(rows)
+    assert parse_job(["--mount", "~/data", "--", "true"], ["~/data:ro"]).mounts.is_writable(rows)

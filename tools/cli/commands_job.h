@@ -1,4 +1,4 @@
-// The rows of `job` in the command table. python/mycel/_ranks/_arguments.py reads the flags of `job run`, too.
+// The rows of `job` in the command table.
 #ifndef TOOLS_CLI_COMMANDS_JOB_H
 #define TOOLS_CLI_COMMANDS_JOB_H
 
@@ -8,14 +8,27 @@
 static const struct flag job_run_flags[] = {
     {"gpus", 0, FLAG_NUMBER, "N", "wait for so many free GPUs, in all (none)", false},
     {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
+    {"cpus", 0, FLAG_COUNT, "N", "processors that it needs on each host (its GPUs' share)", false},
+    {"memory", 0, FLAG_SIZE, "SIZE", "memory that it needs on each host (its GPUs' share)", false},
     {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (one)", false},
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
     {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its program's)", false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
+    {"each", 0, FLAG_TEXT, "WHAT", "a sweep over files ('*.yaml'; repeatable), 1-240", true},
+    {"list", 0, FLAG_FILE, "A,B,C", "a sweep over these texts; repeat it for combinations", true},
+    {"lines", 0, FLAG_FILE, "FILE|-", "a sweep over its lines, as texts", true},
+    {"table", 0, FLAG_FILE, "FILE|-", "a sweep over the rows of a CSV or TSV file", true},
+    {"literal", 0, FLAG_SWITCH, NULL, "a sweep replaces only {} (no)", false},
+    {"jobs", 'j', FLAG_COUNT, "N", "run at most N jobs of a sweep at a time (any)", false},
+    {"halt", 0, FLAG_COUNT, "N", "begin no more of them once N have failed (never)", false},
+    {"resume", 0, FLAG_SWITCH, NULL, "run only those that failed or are missing (all)", false},
+    {"after", 0, FLAG_TEXT, "ID", "begin when that job has succeeded; repeatable", true},
+    {"priority", 0, FLAG_NUMBER, "N", "go before your jobs with a lower number (0)", false},
+    {"timeout", 0, FLAG_DURATION, "TIME", "time limit, before 30 s for a last save (none)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
-    {"freeze", 0, FLAG_SWITCH, NULL, "run the code as it is now, despite later edits (no)", false},
+    {"freeze", 0, FLAG_SWITCH, NULL, "run the code as it is now, despite later edits (in a sweep)", false},
     {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
@@ -43,7 +56,9 @@ static const struct flag job_cancel_flags[] = {
      "mycel job run --gpus 8 --nnodes 2 -- ./train.sh\n" \
      "The command runs once, on a trusted host that sees your project and your activated environment. Its exit " \
      "status is the job's. With --nnodes, the launchers of PyTorch, Accelerate and DeepSpeed start their ranks on " \
-     "all hosts of the job (docs/jobs.md).", \
+     "all hosts of the job (docs/jobs.md).\n" \
+     "A sweep makes a job for each text, with the placeholders of 'mycel task run'. Its jobs' IDs are ID.1, ID.2 " \
+     "and so on.", \
      command_job_run}, \
     {"job", "ls", "[ID]", 0, 1, false, FLAGS(job_ls_flags), "list jobs, or show one with its command and cause", \
      "It includes those of 'mycel torchrun', and in a cluster those of all members.", command_job_ls}, \

@@ -21,14 +21,19 @@ static json_t *given_ids(const struct args *args)
 // Returns the job's row, after its end or at that time. NULL: it has no record here.
 static json_t *await_end(const struct call *call, const char *id, uint64_t until_ms)
 {
-    while (job_record_is_live(call->home, id) && node_clock_ms() < until_ms) usleep(LOOK_US);
-    return job_record_read(call->home, id);
+    struct job_watch watch;
+    job_watch_open(&watch, call->home, id);
+    while (job_watch_status(&watch) == JOB_WATCH_GOES_ON && node_clock_ms() < until_ms) usleep(LOOK_US);
+    json_t *row = job_watch_row(&watch);
+    job_watch_close(&watch);
+    return row;
 }
 
 // ---- job wait ----
 
 static int wait_for_one(const struct call *call, const char *id)
 {
+    char shown[JOB_ID_SIZE];
     json_t *row = await_end(call, id, UINT64_MAX);
     if (!row) {
         output_error(&call->out, "IO", "the record of job %.8s can't be read", id);
@@ -38,7 +43,7 @@ static int wait_for_one(const struct call *call, const char *id)
     if (call->out.json) output_json(json_incref(row));
     client_make_safe(row);
     if (status)
-        output_note(&call->out, "%.8s has ended with status %d: %s", id, status,
+        output_note(&call->out, "%s has ended with status %d: %s", job_shorten_id(shown, id), status,
                     field_text(row, "cause", "its output may say why"));
     json_decref(row);
     return status;
@@ -49,7 +54,7 @@ int command_job_wait(struct call *call)
     json_t *ids = given_ids(&call->args);
     int refusal = 0, status = 0;
     for (size_t i = 0; !refusal && i < json_array_size(ids); i++) {
-        char id[JOB_ID_DIGITS + 1] = "";
+        char id[JOB_ID_SIZE] = "";
         refusal = job_find_record(call, json_string_value(json_array_get(ids, i)), id);
         json_array_set_new(ids, i, json_string(id));
     }
@@ -95,21 +100,28 @@ static int find_named_jobs(struct call *call, json_t *targets)
     return status;
 }
 
-// A job may be waiting for its stopped peer. False: the peer lists the job, or the home can't be written.
-static bool cancel_without_peer(const struct call *call, const json_t *row)
+// The peer knows no single job of a sweep, and a job may be waiting for its stopped peer. False: the peer lists the
+// job, or the home can't be written.
+static bool cancel_by_record(const struct call *call, const json_t *row)
 {
-    char path[PATH_MAX];
+    const char *id = field_text(row, "id", "");
+    const uint32_t number = job_number_in_sweep(id);
+    char record[JOB_ID_SIZE], path[PATH_MAX];
     if (json_object_get(row, "cancel")) return false;
+    snprintf(record, sizeof record, "%.*s", JOB_ID_DIGITS, id);
     job_records_act_as_owner(call->home);
-    job_record_path(path, call->home, field_text(row, "id", ""), JOB_RECORD_CANCEL);
-    const int mark = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    return mark >= 0 && close(mark) == 0;
+    job_record_path(path, call->home, record, number ? SWEEP_CANCEL_LIST : JOB_RECORD_CANCEL);
+    const int mark = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (mark < 0) return false;
+    const bool is_written = !number || dprintf(mark, "%u\n", number) > 0;
+    return close(mark) == 0 && is_written;
 }
 
 // `answer` is the peer's, or the job's row if the peer wasn't asked.
 static void report(const struct call *call, const json_t *answer, uint64_t until_ms)
 {
     const char *id = field_text(answer, "id", ""), *text = "Cancelled.";
+    char shown[JOB_ID_SIZE];
     json_t *row = await_end(call, id, until_ms);
     const char *state = field_text(row, "state", "cancelled");
     if (field_true(answer, "only_here")) {
@@ -124,7 +136,7 @@ static void report(const struct call *call, const json_t *answer, uint64_t until
     if (call->out.json)
         output_json(json_pack("{s:s, s:s}", "id", id, "state", state));
     else
-        output_note(&call->out, "%.8s: %s", id, text);
+        output_note(&call->out, "%s: %s", job_shorten_id(shown, id), text);
     json_decref(row);
 }
 
@@ -140,7 +152,7 @@ int command_job_cancel(struct call *call)
     size_t i;
     json_array_foreach(targets, i, row)
     {
-        if (job_has_ended(row) || cancel_without_peer(call, row)) {
+        if (job_has_ended(row) || cancel_by_record(call, row)) {
             json_array_append(answers, row);
             continue;
         }

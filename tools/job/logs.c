@@ -97,18 +97,23 @@ static void print_news(struct log_reader *r)
 
 int command_job_logs(struct call *call)
 {
-    char id[JOB_ID_DIGITS + 1], size[TEXT_SIZE];
+    char id[JOB_ID_SIZE], size[TEXT_SIZE];
+    struct job_watch watch;
     struct log_reader r = {.out = &call->out, .file = -1};
     const int status = job_find_record(call, call->args.words[0], id);
     if (status) return status;
     job_record_path(r.folder, call->home, id, "");
-    while (args_has(&call->args, "follow") && !ferror(stdout) && job_record_is_live(call->home, id)) {
+    job_watch_open(&watch, call->home, id);
+    while (args_has(&call->args, "follow") && !ferror(stdout) && job_watch_status(&watch) == JOB_WATCH_GOES_ON) {
         print_news(&r);
         usleep(FOLLOW_US);
     }
     print_news(&r);
     if (r.file >= 0) close(r.file);
-    json_t *row = job_record_read(call->home, id);
+    json_t *row = job_watch_row(&watch);
+    job_watch_close(&watch);
+    if (r.file < 0 && job_number_in_sweep(id))
+        output_note(&call->out, "This job hasn't started, or has lost its output to later ones of its sweep.");
     const double lost = field_number(row, "lost_bytes", 0);
     if (lost > 0) fprintf(stderr, "mycel: warning: the disk has refused %s of this output\n", text_bytes(size, lost));
     json_decref(row);

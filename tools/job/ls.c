@@ -4,6 +4,7 @@
 #include "node/clock.h"
 #include "node/look/work_list.h"
 #include "tools/cli/verbs.h"
+#include "tools/job/events.h"
 #include "tools/job/lookup.h"
 #include "tools/job/snapshot.h"
 #include "tools/look/work_causes.h"
@@ -23,10 +24,20 @@ static const char *describe_time(char out[TEXT_SIZE], const json_t *row)
     return out;
 }
 
+static void add_id_and_state(struct table *table, const json_t *row)
+{
+    const char *state = field_text(row, "state", "?");
+    char id[JOB_ID_SIZE];
+    table_add(table, TINT_NONE, "%s", job_shorten_id(id, field_text(row, "id", "")));
+    if (strcmp(state, "failed") == 0)
+        table_add(table, TINT_BAD, "failed %.0f", field_number(row, "status", 1));
+    else
+        table_add(table, TINT_NONE, "%s", state);
+}
+
 static void add_row(struct table *table, const json_t *row)
 {
     const json_t *hosts = json_object_get(row, "hosts");
-    const char *state = field_text(row, "state", "?");
     char time[TEXT_SIZE], names[TABLE_CELL_MAX] = "", gpus[TEXT_SIZE] = "-";
     for (size_t i = 0; i < json_array_size(hosts); i++) {
         const size_t used = strlen(names);
@@ -34,11 +45,7 @@ static void add_row(struct table *table, const json_t *row)
                  field_text(json_array_get(hosts, i), "peer", "?"));
     }
     if (json_object_get(row, "gpus")) snprintf(gpus, sizeof gpus, "%.0f", field_number(row, "gpus", 0));
-    table_add(table, TINT_NONE, "%.8s", field_text(row, "id", ""));
-    if (strcmp(state, "failed") == 0)
-        table_add(table, TINT_BAD, "failed %.0f", field_number(row, "status", 1));
-    else
-        table_add(table, TINT_NONE, "%s", state);
+    add_id_and_state(table, row);
     table_add(table, TINT_NONE, "%s", field_text(row, "by", "?"));
     table_add(table, TINT_NONE, "%s", gpus);
     table_add(table, TINT_NONE, "%s", describe_time(time, row));
@@ -85,20 +92,54 @@ static void print_details(const json_t *row)
     print_fact("cause", field_text(row, "cause", ""));
 }
 
+static void print_sweeps_jobs(const struct call *call, const json_t *rows)
+{
+    static const struct table_column columns[] = {{"ID", false, 0}, {"STATE", false, 0}, {"NAME", false, 50}};
+    struct table table;
+    table_open(&table, columns, sizeof columns / sizeof *columns);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        add_id_and_state(&table, json_array_get(rows, i));
+        table_add(&table, TINT_NONE, "%s", field_text(json_array_get(rows, i), "title", ""));
+    }
+    putchar('\n');
+    table_print(&table, &call->out);
+}
+
+// Adds what only this home knows: the job's events, its code's changes, and a sweep's jobs.
+static void add_own_facts(const char *home, json_t *row)
+{
+    char record[PATH_MAX], snapshot[PATH_MAX], id[JOB_ID_SIZE], outer[JOB_ID_SIZE];
+    struct sweep_ledger ledger;
+    snprintf(id, sizeof id, "%s", field_text(row, "id", ""));
+    snprintf(outer, sizeof outer, "%.*s", JOB_ID_DIGITS, id);
+    job_snapshot_describe(row, job_record_path(snapshot, home, outer, ""), job_record_path(record, home, id, ""));
+    json_t *list = json_array();
+    if (sweep_ledger_open(&ledger, home, id)) {
+        for (uint32_t number = 1; number <= ledger.count; number++)
+            json_array_append_new(list, job_row_in_sweep(row, &ledger, number));
+        json_object_set_new(row, "jobs", list);
+        sweep_ledger_close(&ledger);
+        return;
+    }
+    FILE *events = job_events_open(home, id);
+    for (json_t *event; events && (event = job_events_next(events));) json_array_append_new(list, event);
+    if (events) fclose(events);
+    json_object_set_new(row, "events", list);
+}
+
 static int list_one(struct call *call)
 {
     json_t *row;
     const int status = job_find(call, call->args.words[0], &row);
     if (status) return status;
-    char record[PATH_MAX];
-    job_record_path(record, call->home, field_text(row, "id", ""), "");
-    if (field_true(row, "own")) job_snapshot_describe(row, record, record);
+    if (field_true(row, "own")) add_own_facts(call->home, row);
     if (call->out.json) {
         output_json(json_pack("{s:[o], s:i}", "jobs", row, "left_out", 0));
         return 0;
     }
     client_make_safe(row);
     print_details(row);
+    if (json_object_get(row, "jobs")) print_sweeps_jobs(call, json_object_get(row, "jobs"));
     json_decref(row);
     return 0;
 }

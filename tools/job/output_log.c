@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/file.h"
@@ -22,8 +23,8 @@ static const char *name_segment(char out[NAME_SIZE], uint32_t segment)
 static bool append(struct output_log *log, struct slice data)
 {
     char name[NAME_SIZE];
-    if (log->file >= 0 && log->size + data.size > OUTPUT_SEGMENT_BYTES) {
-        close(log->file);
+    if (log->size && log->size + data.size > OUTPUT_SEGMENT_BYTES) {
+        if (log->file >= 0) close(log->file);
         log->file = -1;
         log->size = 0;
         if (++log->segment > OUTPUT_LAST_SEGMENTS)
@@ -68,6 +69,18 @@ static uint32_t find_segment(DIR *entries, uint32_t least)
         if (number >= least) first = MIN(first, number);
     }
     return first;
+}
+
+void output_log_resume(struct output_log *log)
+{
+    char name[NAME_SIZE];
+    struct stat st;
+    const int folder = openat(log->folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *entries = folder < 0 ? NULL : fdopendir(folder);
+    if (!entries) return;
+    for (uint32_t number = 0; (number = find_segment(entries, number)) != UINT32_MAX; number++) log->segment = number;
+    closedir(entries);
+    if (fstatat(log->folder, name_segment(name, log->segment), &st, 0) == 0) log->size = (size_t)st.st_size;
 }
 
 // The writer may delete a segment just after it was listed.

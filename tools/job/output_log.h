@@ -20,6 +20,7 @@ struct output_log {
     uint64_t lost_bytes, unreported_bytes;
 };
 
+void output_log_resume(struct output_log *log);  // goes on behind the output that its folder has
 void output_log_add(struct output_log *log, struct slice data);
 // For readers. Opens the first kept segment from `*segment` on, and sets its number. -1: there is none.
 int output_log_open_segment(const char *folder, uint32_t *segment);

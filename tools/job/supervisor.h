@@ -1,24 +1,32 @@
-// The supervisor of a job: a small process that is the parent of the job's command (python/mycel/_ranks). It passes
-// signals in and output out, records the job (recorder.h), and ends as the command does.
+// The supervisor: the process that leads the job or the sweep of one submission, from its first plan to its end. It
+// holds the places, starts a Python for each plan and attempt, passes signals in and output out, and keeps the record.
 //
-//   shell --> [front] --> supervisor --> command --> agent --> this machine's ranks
+//   shell --> [front] --> supervisor --> Python --> agent --> this machine's ranks
 //
-// The command's stdout and stderr are pseudo-terminals where the user's are terminals, and pipes otherwise. It reads
-// the user's stdin itself. Its notes come as JSON lines, on the socket that MYCEL_JOB_NOTES names. There is a *front*
-// only with --detach: it waits in the shell's place until the job is submitted, and then ends with status 0.
-//
-//   planning --"submit"--> submitted --"detach"--> detached        the command's end ends each state
-//
-// Invariants
-//   1. A job has an ID and a record only once it is submitted, so usage errors, refusals and dry runs leave none.
-//   2. A child leads its own session, so each signal reaches it once, through its parent.
-//   3. The command dies with the supervisor, and the supervisor with the front unless it is detached.
+// Read machine.h, job.h and sweep.h first, in that order. One thread.
 #ifndef TOOLS_JOB_SUPERVISOR_H
 #define TOOLS_JOB_SUPERVISOR_H
 
-#include <stdbool.h>
+#include "tools/job/lookup.h"
+#include "tools/job/sweep.h"
 
-// Returns only in the process that is to become the command. False with errno: there is no such process.
-bool supervisor_start(bool may_detach);
+struct supervisor {
+    struct submission submission;
+    struct job_policy policy;
+    struct sweep *sweep;      // NULL: it has one job
+    struct job_watch *after;  // the jobs that must succeed first
+    size_t after_count;
+    // The functions below set the rest.
+    struct job *first;  // the only job, or a sweep's planner
+    struct job *jobs;   // that haven't ended
+    int signals;
+    bool has_begun_sweep;
+    int stop_status;  // after a cancellation or a signal
+    char stop_cause[SUBMISSION_CAUSE_SIZE];
+};
+
+// Makes `first`, whose Python gets `words`. With a front, it returns only in the child. False with errno.
+bool supervisor_open(struct supervisor *s, const char *const *words, bool may_detach);
+_Noreturn void supervisor_run(struct supervisor *s);
 
 #endif

@@ -1,11 +1,11 @@
 // The wait of a job that takes turns (`mycel job run`), in the peer that leads it (leader.c). Loop's thread.
 //
-//   the command's process            its peer
-//   Python   ranks_place -->         queues the job (sched/job_queue.h)
-//            <-- "waiting"
-//   waiter   .. with "stands_in" --> queues it again, by its age, and adds members that come later to its candidates
-//            <-- "placed"            keeps the places, since the waiter's socket outlives its exec
-//   Python   .. with "replaces" -->  hands them over if the new plan allows them, and else queues the job again
+//   the supervisor (tools/job/places.h)   its peer
+//   ranks_place, for an attempt -->       queues the job (sched/job_queue.h)
+//   <-- "waiting"
+//   .. with "stands_in" -->               queues it again, by its age, and also asks members that come later
+//   <-- "placed"                          keeps the places while a new Python plans
+//   .. with "replaces" -->                hands them over if the new plan allows them, and else queues the job again
 #ifndef NODE_TASK_RANKS_QUEUE_H
 #define NODE_TASK_RANKS_QUEUE_H
 
@@ -13,6 +13,8 @@
 
 // Completes the shape, and fills in the entry. False: the session has failed.
 bool ranks_queue_admit(struct session *s, struct gang_shape *shape, struct job_queue_entry *entry);
+// Reads the title, the size and the GPUs' memory, also of a job that takes no turns.
+void ranks_queue_read_needs(const struct session *s, struct ranks_request *out);
 // Lets the job ask its hosts, or parks it.
 void ranks_queue_follow(struct ranks *all, const struct session *s, const struct job_queue_entry *entry,
                         struct gang_leader *gang);

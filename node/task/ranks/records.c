@@ -33,7 +33,11 @@ void job_records_act_as_owner(const char *home)
 
 const char *job_record_path(char out[PATH_MAX], const char *home, const char *id, const char *file)
 {
-    snprintf(out, PATH_MAX, "%s/job-logs/%s/%s", home, id, file);
+    const char *dot = strchr(id, '.');
+    if (dot)
+        snprintf(out, PATH_MAX, "%s/job-logs/%.*s/" JOB_RECORD_JOBS "/%s/%s", home, (int)(dot - id), id, dot + 1, file);
+    else
+        snprintf(out, PATH_MAX, "%s/job-logs/%s/%s", home, id, file);
     return out;
 }
 
@@ -122,28 +126,44 @@ static struct record_entry *list_records(const char *home, size_t *count)
     return list;
 }
 
-json_t *job_records_ended(const char *home, size_t most)
+static json_t *read_rows(const char *home, size_t most, bool only_ended)
 {
     size_t count;
     struct record_entry *list = list_records(home, &count);
     json_t *rows = json_array();
     for (size_t i = 0; i < count && json_array_size(rows) < most; i++) {
         json_t *row = job_record_read(home, list[i].id);
-        if (json_is_integer(json_object_get(row, "status"))) json_array_append(rows, row);
+        if (!only_ended || json_is_integer(json_object_get(row, "status"))) json_array_append(rows, row);
         json_decref(row);
     }
     free(list);
     return rows;
 }
 
-static uint64_t measure_record(const char *path)
+json_t *job_records_ended(const char *home, size_t most)
 {
+    return read_rows(home, most, true);
+}
+
+json_t *job_records_all(const char *home)
+{
+    return read_rows(home, SIZE_MAX, false);
+}
+
+// A sweep's row has the sum of its jobs' records, which may be many.
+uint64_t job_record_measure(const char *home, const char *id)
+{
+    char path[PATH_MAX];
     uint64_t bytes = 0;
-    DIR *folder = opendir(path);
+    DIR *folder = opendir(job_record_path(path, home, id, ""));
     if (!folder) return 0;
     for (const struct dirent *entry; (entry = readdir(folder));) {
         struct stat st;
         if (!fstatat(dirfd(folder), entry->d_name, &st, 0) && S_ISREG(st.st_mode)) bytes += (uint64_t)st.st_size;
+        if (strcmp(entry->d_name, JOB_RECORD_JOBS) != 0) continue;
+        json_t *row = load_object(home, id, JOB_RECORD_ROW);
+        bytes += (uint64_t)json_integer_value(json_object_get(row, "jobs_bytes"));
+        json_decref(row);
     }
     closedir(folder);
     return bytes;
@@ -159,8 +179,8 @@ void job_records_sweep(const char *home)
     for (size_t i = 0; i < count; i++) {
         char path[PATH_MAX];
         if (job_record_is_live(home, list[i].id)) continue;
-        bytes += measure_record(job_record_path(path, home, list[i].id, ""));
-        bytes += job_copies_add(&counted, path);
+        bytes += job_record_measure(home, list[i].id);
+        bytes += job_copies_add(&counted, job_record_path(path, home, list[i].id, ""));
         ended++;
         const bool is_surplus = ended > JOB_RECORDS_MAX || bytes > JOB_RECORDS_BYTES;
         if (is_surplus || list[i].changed.tv_sec < oldest) folder_remove(path);

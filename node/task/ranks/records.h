@@ -2,11 +2,12 @@
 // commands and the peer read it. Any thread.
 //
 //   HOME/job-logs/ID/lock          is locked while the supervisor lives
-//                    job.json      is a row of `job ls --json` (docs/reference/json.md)
+//                    events        has a line for each change of the job's state (tools/job/events.h)
+//                    job.json      is their sum, as a row of `job ls --json` (docs/reference/json.md)
 //                    figures.json  has the latest figures of its ranks, and its curves
 //                    output.N      is a segment of its output (tools/job/output_log.h)
 //                    cancel        asks the supervisor to cancel the job, while no peer runs
-//                    manifest      has the project's files at the submission (folder/snapshot.h)
+//                    jobs/N/       is the record of a sweep's job with the ID `ID.N` (tools/job/sweep.h)
 #ifndef NODE_TASK_RANKS_RECORDS_H
 #define NODE_TASK_RANKS_RECORDS_H
 
@@ -19,9 +20,11 @@
 #define JOB_RECORD_CANCEL  "cancel"
 #define JOB_RECORD_ROW     "job.json"
 #define JOB_RECORD_FIGURES "figures.json"
+#define JOB_RECORD_JOBS    "jobs"
 
 enum {
     JOB_ID_DIGITS = 16,
+    JOB_ID_SIZE = 32,  // with the number of a sweep's job
     JOB_RECORDS_DAYS = 30,
     JOB_RECORDS_MAX = 5000,          // of ended jobs
     JOB_RECORDS_BYTES = 1000000000,  // of ended jobs
@@ -39,6 +42,9 @@ json_t *job_record_read(const char *home, const char *id);
 json_t *job_record_figures(const char *home, const char *id);  // NULL: there are none
 // Returns the rows of the `most` jobs that have ended last, the latest first.
 json_t *job_records_ended(const char *home, size_t most);
+json_t *job_records_all(const char *home);  // also the rows of jobs that run or wait
+// Returns the size of a record's files, with those of a sweep's jobs.
+uint64_t job_record_measure(const char *home, const char *id);
 // Deletes the oldest records of ended jobs, until the others are within all limits.
 void job_records_sweep(const char *home);
 

@@ -94,7 +94,8 @@ class _Missing:
         raise UsageError("a call on a member can't reach the mesh: use mycel only in the program that maps")
 
 
-library: Any = _Missing() if "MYCEL_WORKER" in os.environ else _load()
+_is_in_call = "MYCEL_WORKER" in os.environ and "MYCEL_JOB_ID" not in os.environ  # A job has both.
+library: Any = _Missing() if _is_in_call else _load()
 
 
 def declare(name: str, result: Any, *arguments: Any) -> None:

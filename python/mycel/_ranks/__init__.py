@@ -1,15 +1,18 @@
 """`mycel torchrun` and `mycel job run`: they start a job's processes on the mesh's hosts (docs/reference/torchrun.md).
 
-    the command (_command, _attempt) <--a line--> an agent on each host (_agent) <--a socket--> its ranks (_rank)
+    supervisor (tools/job) --> the command (_command) <--a line--> an agent on each host (_agent) <--> its ranks (_rank)
 
-The command leads the job from the starter's machine. Its peer gets the places, and a lender's agent is a warm worker
-(node/task/ranks/ranks.h). Collectives don't pass through this package: each rank has its own connections to its peer
-(mycel/torch/_backend). Read _command, _attempt, _node and _agent first, in that order. A *card* is a GPU.
+The supervisor leads the job from the starter's machine, and starts the *command* anew for each plan and attempt. A
+lender's agent is a warm worker (node/task/ranks/ranks.h). Collectives don't pass through this package: each rank has
+its own connections to its peer (mycel/torch/_backend). Read _command, _attempt, _node and _agent first, in that order.
+A *card* is a GPU.
 
 The command plans the job
-    _start, _command        the entry point, and the loop over attempts
-    _arguments, _names      the command line, and ranges of names such as n[1-4]
-    _survey, _plan          the members' offers, and the choice of hosts and ranks
+    _start, _command        the entry point, and the way from a plan to its attempt
+    _order, _findings       the supervisor's order, and the state that outlasts an attempt
+    _arguments, _names      the options, and ranges of names such as n[1-4]
+    _planner, _survey, _plan  the members' offers, and the choice of hosts and ranks
+    _sizes                  a job's processors, memory and time on a host
     _probe, _torch_version  a host's PyTorch and GPUs, and the supported versions
     _payload, _mounts       the files that other hosts get, and the folders that they mount
     _environment            the user's project, Python and variables, for `job run`
@@ -17,11 +20,10 @@ The command plans the job
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
     _edits, _project        the code at the submission, and the warning of later edits; a project's code
     _snapshot               that code's manifest, and the copies of its frozen files
-    _job                    the state that outlasts an attempt
+    _briefing               the lines that tell the user all this
 
 The command runs an attempt
     _attempt, _run_once     an attempt of `torchrun`, and its subclass for `job run`
-    _placement, _waiting    the request for places, and the wait in the queue
     _outcome, _gpu_plan     an attempt's end, and the GPUs that a plan may count on
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
     _keys                   the keys of the ranks' torch.distributed.Store
@@ -33,7 +35,7 @@ The command runs an attempt
 
 The command reports
     _console, _log          the ranks' output, and the log of -v
-    _recorder, _figures     the job's record, and its figures for `mycel top`
+    _recorder, _figures     the line to the supervisor, and the job's figures for `mycel top`
     _progress, _remedies    advice on slow jobs, and on failures
     _unmounted, _caches     the paths that lenders miss or write outside of the mounts, and those that don't count
     _wording, _paths        counts, lists and paths in messages

@@ -1,7 +1,7 @@
 """A host's agent, which starts its ranks and stands between them and the command. It ends them when its line ends.
 
     the command   probe, look, offer, piece, settle, try_environment, interpreters    before the start, on a lender
-                  verbose, start, halt, stop
+                  verbose, name, start, halt, stop
                   start_command, close_output, launch_fence, launch_output    for `job run` (_run_once.py)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   unmounted                            while the job runs (_unmounted.py)
@@ -69,6 +69,7 @@ class Agent:
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
         self._line = Line(reader, writer, {
             "verbose": self._on_verbose,
+            "name": self._on_name,
             "probe": self._on_probe,
             "look": self._on_look,
             "offer": self._on_offer,
@@ -98,6 +99,9 @@ class Agent:
         os.environ["MYCEL_RANKS_VERBOSE"] = "1"
         log.debug("Python %s, PyTorch %s (GPUs: %s), %s", platform.python_version(), _probe.find_version() or "none",
                   _probe.find_vendor() or "none", platform.platform())
+
+    def _on_name(self, host: str, job: str) -> None:
+        os.environ.update(MYCEL_WORKER=host, MYCEL_JOB_ID=job)
 
     def _on_probe(self, has_cards: bool) -> dict[str, object]:
         """Reports this host's PyTorch and the GPUs that it sees. A text in "why" says that the host is unfit."""

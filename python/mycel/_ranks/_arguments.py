@@ -1,10 +1,11 @@
-"""The command line: torchrun's flags, their PET_ variables, and our own flags."""
+"""A job's options: from the command line of `torchrun` with its PET_ variables, or from the flags of `job run`."""
 import argparse
 import os
 import re
 import shutil
 import signal
-from typing import NoReturn
+from collections.abc import Sequence
+from typing import Any, NoReturn
 
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
@@ -21,7 +22,7 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
-SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json", "freeze")  # They never win an older abbreviation.
+SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
 Options = argparse.Namespace
 
 
@@ -142,7 +143,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     for name in ("--network", "--detach", "--grow", "--json"):
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
-    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False)
+    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0)
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -195,7 +196,7 @@ def _check_script(options: Options) -> None:
         raise UsageError(f"program {script} not found")
 
 
-def _check(options: Options) -> None:
+def _check_torchruns_flags(options: Options, is_first: bool) -> None:
     """Raises UsageError for flags that can't work, and names those that have no effect."""
     def given(names: tuple[str, ...]) -> str:
         return ", ".join(f"--{name}" for name in names if getattr(options, name.replace("-", "_")))
@@ -210,32 +211,32 @@ def _check(options: Options) -> None:
     has_host_range = options.nnodes and options.nnodes[0] < options.nnodes[1]
     if options.grow and not has_host_range:
         raise UsageError("--grow needs a range of hosts, such as --nnodes 2:4")
-    if options.grow and options.gpus:
-        say("ignoring --grow, since a job with --gpus never shrinks: a restart waits for all its GPUs")
     if options.module and options.no_python:
         raise UsageError("--no-python and -m exclude each other")
     if options.gpu_memory and options.nproc_per_node == "cpu":
         raise UsageError("--gpu-memory and --nproc-per-node cpu exclude each other")
     if options.standalone and options.nnodes and options.nnodes[0] > 1:
         raise UsageError("--standalone stays on this machine, so it excludes --nnodes above 1")
-    if not (options.freeze and os.environ.get("MYCEL_JOB_ID")):  # After the submission, the snapshot has the script.
-        _check_script(options)
+    if given(UNNEEDED) and is_first:
+        say(f"ignoring {given(UNNEEDED)}, since the mesh places, connects and watches the ranks")
+
+
+def _check_paths(options: Options) -> None:
+    _check_script(options)
     for path in options.outputs:
         if os.path.exists(path) and not os.path.isdir(path):
             raise UsageError(f"--output names {path}, which is no folder")
     for path in options.send:
         if not os.path.exists(os.path.expanduser(path)):
             raise UsageError(f"--send names {path}, which doesn't exist")
-    if given(UNNEEDED):
-        say(f"ignoring {given(UNNEEDED)}, since the mesh places, connects and watches the ranks")
 
 
-def _apply_mounts(options: Options) -> None:
+def _apply_mounts(options: Options, usual_mounts: Sequence[str]) -> None:
     """Sets `mounts`, and takes the mounted paths out of `send` and `outputs`.
 
     Below a mount, --send only prefetches, and --output only makes its folder.
     """
-    mounts = options.mounts = Mounts(options.mount + list_usual(options.mount))
+    mounts = options.mounts = Mounts(options.mount + list_usual(usual_mounts, options.mount))
     mounts.check_count()
     if options.runs_once:
         _environment.add_mounts(mounts, options.script)
@@ -265,8 +266,8 @@ def _find_script(path: str) -> str:
     return installed if os.path.exists(installed) else path
 
 
-def parse(words: list[str]) -> Options:
-    """Parses the command line of `mycel torchrun`.
+def parse(words: list[str], usual_mounts: Sequence[str] = (), is_first: bool = True) -> Options:
+    """Parses the command line of `mycel torchrun`. Only the job's first Python prints notes about it.
 
     Beside the flags, the result has:
         script, arguments   the user's command
@@ -286,46 +287,37 @@ def parse(words: list[str]) -> Options:
     options.script, options.arguments = _find_script(command[0]), command[1:]
     if options.run_path:
         options.no_python = options.module = False
-    return _complete(options)
+    _check_torchruns_flags(options, is_first)
+    _check_paths(options)
+    return _complete(options, usual_mounts)
 
 
-def parse_job(words: list[str]) -> Options:
-    """Parses the command line of `mycel job run`, whose flags tools/cli/commands_job.h has checked.
+def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[str] = (),
+             is_first: bool = True) -> Options:
+    """Takes the flags of `mycel job run`, which tools/job/run.c has read and checked.
 
     The result is like that of `parse`, and its `script` is the command's program.
     """
-    parser = _make_parser("job run")
-    parser.add_argument("--gpus", type=_count, default=0)
-    parser.add_argument("--host", action="append")
-    parser.add_argument("--freeze", action="store_true")
-    parser.add_argument("--no-freeze", action="store_false", dest="freeze", default=False)
-    flags, command = _split(parser, words)
-    options = parser.parse_args(flags)
-    if not command:
-        parser.error("name a command after --")
+    options = _make_parser("job run").parse_args([])
+    vars(options).update({name.replace("-", "_"): value for name, value in flags.items()})
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
-    if options.gpu_memory and not options.gpus:
-        options.gpus = 1
-    least, most = options.nnodes or (1, 1)
-    if 0 < options.gpus < least:
-        raise UsageError(f"--gpus counts the GPUs of all hosts, so {least} hosts need {least} or more")
-    if options.gpus:
-        most = min(most, options.gpus)
-    options.nnodes = least, most
-    if _environment.has_input():
+    options.nnodes = tuple(options.nnodes or (1, 1))
+    if is_first and _environment.has_input():
         say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     project = _environment.find_project()
     if project:
-        options.mount.insert(0, project)
-    return _complete(options)
+        options.mount = [project, *options.mount]
+    if is_first or not options.freeze:  # After the submission, the snapshot has the files.
+        _check_paths(options)
+    return _complete(options, usual_mounts)
 
 
-def _complete(options: Options) -> Options:
-    """Checks the options of either verb, and adds those that follow from them."""
+def _complete(options: Options, usual_mounts: Sequence[str]) -> Options:
+    """Adds the options that follow from those of either verb."""
     options.trust, options.host = _names.expand(options.trust), _names.expand(options.host)
     options.reach = _reach.asked(options.folder, options.env, options.network)
-    options.record, options.snapshot, options.noted = "", "", None  # _recorder.submit and _edits set them.
-    _check(options)
-    _apply_mounts(options)
+    options.id = options.shown_id = options.record = options.snapshot = ""  # _command.py sets them.
+    options.noted = None  # as _edits.py does this one
+    _apply_mounts(options, usual_mounts)
     return options

@@ -10,6 +10,7 @@ Invariants
 """
 import asyncio
 import contextlib
+import dataclasses
 import functools
 import os
 import pathlib
@@ -19,21 +20,20 @@ import time
 from typing import Any
 
 from mycel._base import _refusals
-from mycel._base._errors import Error, MemberLost, Mismatch, NoPeer
+from mycel._base._errors import Error, MemberLost, Mismatch
 from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
-from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mount_notices import Kind
 from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
+from mycel._ranks._order import Job
 from mycel._ranks._outcome import Outcome
 from mycel._ranks._output import THIS_MACHINE, Output
 from mycel._ranks._paths import name_kept_folder, shorten
 from mycel._ranks._payload import store_program
-from mycel._ranks._placement import Placement
 from mycel._ranks._progress import GroupState, Progress, Report
 from mycel._ranks._restored import Restored
 from mycel._ranks._survey import Host
@@ -43,7 +43,6 @@ from mycel._scripts._launch import say
 TICK_SECONDS = 2
 SLOW_START_SECONDS, UNJOINED_SECONDS = 5, 300
 MAX_MISSED = 5  # files that are named
-CANCELLED = 128 + signal.SIGINT
 NOT_AT_PATH = "not all of its files are at their paths"
 APPENDED = "a restart has appended to a file that lacked the job's earlier bytes"
 
@@ -54,7 +53,7 @@ class Attempt:
     def __init__(self, job: Job, plan: _plan.Plan) -> None:
         self.id = ""
         self._job, self._plan, self._options = job, plan, job.options
-        self._placement: Placement | None = None
+        self._home = ""  # the temporary folder with the peer's socket for this attempt
         self._nodes: list[Node] = []
         self._output: Output | None = None
         self._mount_server: MountServer | None = None
@@ -67,19 +66,14 @@ class Attempt:
         self._started = 0.0
         self._has_joined = False
         self._signal = 0
-        self._is_cancelled = self._is_peer_stopping = False
+        self._is_stopped = self._is_peer_stopping = self._has_lost_peer = False
         self._drops = _endings.Drops()
-        self._restored = Restored(job.restored)
+        self._restored = Restored(job.findings.restored)
         self._has_restarted_ranks = False  # by a launcher in the command
 
     @property
     def _world_size(self) -> int:
         return self._nodes[-1].ranks.stop
-
-    def release(self) -> None:
-        """Gives the attempt's places back."""
-        if self._placement:
-            self._placement.close()
 
     def _end(self, outcome: Outcome) -> None:
         """Decides the outcome, unless an earlier cause has. `run` then stops the ranks."""
@@ -88,7 +82,7 @@ class Attempt:
             return
         log.debug("the attempt ends with status %d, and has lost %d hosts", outcome.status, len(outcome.lost))
         if _refusals.has(outcome.text, _refusals.CANCELLED_JOB):
-            self._job.unfit |= dict.fromkeys(outcome.lost, "has cancelled the job")
+            self._job.findings.unfit |= dict.fromkeys(outcome.lost, "has cancelled the job")
         outcome.has_run = bool(self._started)
         if not self._started and _refusals.has(outcome.text, _refusals.GPU_WITHDRAWN):
             outcome.lost = []  # The next plan has the host's other GPUs.
@@ -105,40 +99,24 @@ class Attempt:
                 node.close()
 
     def _is_interrupted(self) -> bool:
-        return bool(self._signal) or self._is_cancelled
+        return bool(self._signal) or self._is_stopped
 
     # ---- places ----
 
-    def _ask_for_places(self, replaces: str) -> None:
-        plan = self._plan
-        hosts = plan.hosts if plan.is_local else plan.candidates
-        rows = [_plan.describe_row(host, plan.has_cards) for host in hosts]
-        request = {"hosts": rows, "least": plan.least, "most": plan.most, "created_ms": int(1000 * self._job.created),
-                   "replaces": replaces, "gpu_memory": self._options.gpu_memory, "saves_at_stop": not plan.is_local}
-        request |= _recorder.describe_job(self._options)
-        if plan.runs_once:
-            request |= {"runs_once": True, "gpus": self._options.gpus}
+    def _ask_for_places(self, held_lines: list[str]) -> None:
+        plan, options = self._plan, self._options
+        request = _plan.describe_request(plan, options) | {"title": _recorder.title_of(options)}
         # Nothing could keep an abandoned rank from writing to a lent folder, so such a job waits for its host.
-        writes_lent_folder = any(is_writable for _, is_writable in self._options.reach.folders)
-        request["may_restart"] = self._job.restarts < self._options.max_restarts and not writes_lent_folder
+        writes_lent_folder = any(is_writable for _, is_writable in options.reach.folders)
+        request["may_restart"] = self._job.restarts < options.max_restarts and not writes_lent_folder
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
-        self._placement = Placement(self._job.mesh, request | plan.later_hosts, self._hear_placement)
+        _recorder.listen(self._hear_supervisor)
+        _recorder.ask_for_places(request, dataclasses.replace(self._job.findings, has_waited=True), held_lines)
 
-    def _leave_to_waiter(self, cause: str) -> None:
-        """Ends the attempt, so that the job waits in the queue without a Python process (_waiting.py)."""
-        assert self._placement
-        self._end(Outcome(text=f"waiting: {cause}", waiting_request=self._placement.request | {"cause": cause}))
-
-    def _hear_placement(self, answer: dict[str, Any]) -> None:
-        """Handles each answer of this machine's peer about the places, from the wait for them to their loss."""
+    def _hear_supervisor(self, answer: dict[str, Any]) -> None:
+        """Handles the order to stop, and each answer of this machine's peer about the places, up to their loss."""
         log.debug("the job's places: %s", answer["state"])
         match answer["state"]:
-            case "waiting" if self._plan.runs_once:
-                self._leave_to_waiter(answer["why"])
-            case "ended" if self._plan.runs_once and not self._placed.done() and isinstance(answer["error"], NoPeer):
-                self._leave_to_waiter("this machine's peer has stopped")
-            case "waiting":
-                say(f"waiting: {answer['why']}")
             case "placed" if not self._placed.done():
                 self._placed.set_result(answer)
             case "failed":
@@ -152,17 +130,17 @@ class Attempt:
                     if node.host.id == answer["member"]:
                         self._drops.note(node, is_silent=answer["state"] == "silent")
                 self._abandon_silent_hosts()
-            case "cancelled":
-                self._is_cancelled = True
-                self._end(Outcome(CANCELLED, "the job was cancelled", is_final=True))
+            case "stop":
+                self._is_stopped = True
+                self._end(Outcome(answer["status"], answer["why"], is_final=True))
             case "stopping":  # The peer waits for the end of the attempt, since it carries the lenders' last saves.
-                self._job.has_lost_peer = self._is_peer_stopping = True
+                self._has_lost_peer = self._is_peer_stopping = True
                 self._end(Outcome(text="this machine's peer has stopped", is_final=not self._options.max_restarts))
-            case "ended" if self._options.max_restarts and isinstance(answer["error"], NoPeer):
-                self._job.has_lost_peer = True
+            case "ended" if self._options.max_restarts and answer["has_lost_peer"]:
+                self._has_lost_peer = True
                 self._end(Outcome(text="this machine's peer has stopped"))
             case "ended":
-                self._end(Outcome(text=f"this machine's peer has ended the job: {answer['error']}", is_final=True))
+                self._end(Outcome(text=f"this machine's peer has ended the job: {answer['why']}", is_final=True))
 
     def _choose_hosts(self, cards: dict[str, int]) -> list[Host]:
         """Returns the candidates that have got a place. `cards` has the bits of the granted GPUs, by members' ids."""
@@ -173,17 +151,20 @@ class Attempt:
                 say(line)
         return hosts
 
+    def _tell_places(self, _hosts: list[Host], advice: str) -> None:
+        say(advice)
+
     def _take_places(self, answer: dict[str, Any]) -> None:
         """Makes a node for each host that the peer has granted, and numbers the ranks."""
-        self.id = answer["job"]
+        self.id, self._home = answer["job"], answer["home"]
         cards = {row["member"]: row["cards"] for row in answer["hosts"]}
         hosts = self._choose_hosts(cards)
         warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
         for host in hosts:
             if warnings[host.id]:
                 say(f"warning: {host.name} {plain(warnings[host.id])}; --gpu-memory SIZE would wait for a free one")
-        say(f"to watch it: mycel top {_recorder.shown_id(self.id)}")
-        logs = f"{self._job.logs}/attempt_{self._job.restarts}"
+        self._tell_places(hosts, f"to watch it: mycel top {(self._options.id or self.id)[:8]}")
+        logs = f"{self._job.findings.logs}/attempt_{self._job.restarts}"
         first = 0
         for number, host in enumerate(hosts):
             given = []
@@ -229,9 +210,9 @@ class Attempt:
 
     def _on_error_file(self, node: Node, local_rank: int, data: bytes) -> None:
         """Keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs, as torchrun does."""
-        if self._options.log_dir or self._job.logs:
+        if self._options.log_dir or self._job.findings.logs:
             self._job.make_logs()
-            folder = pathlib.Path(self._job.logs, f"attempt_{self._job.restarts}", str(node.ranks[local_rank]))
+            folder = pathlib.Path(self._job.findings.logs, f"attempt_{self._job.restarts}", str(node.ranks[local_rank]))
             folder.mkdir(parents=True, exist_ok=True)
             (folder / "error.json").write_bytes(data)
 
@@ -366,20 +347,18 @@ class Attempt:
             program = [store_program(job.mesh)]
         if job.payload and any(host.needs_packages for host in lenders):
             packages = await asyncio.to_thread(job.payload.store_packages, job.mesh, self._plan.has_cards)
-        assert self._placement
         for node in self._nodes:
             stored = list(program)
             if node.host.needs_packages:
                 stored += packages
-            await node.open(self.id, self._placement.home, stored, self._handlers(node), is_alone=not lenders)
+            await node.open(self.id, self._home, stored, self._handlers(node), is_alone=not lenders)
             node.line.ended.add_done_callback(functools.partial(self._lose, node))
 
     async def _serve_mounts(self, nodes: list[Node]) -> None:
-        assert self._placement
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local)
                    for node in nodes]
         server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts)
-        await server.start(self._options, self.id, self._placement.home, own_ranks=nodes[0].ranks.start)
+        await server.start(self._options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 
     async def _prepare(self, node: Node) -> None:
@@ -393,9 +372,8 @@ class Attempt:
     async def _launch(self) -> None:
         """Waits for the places, prepares the hosts, starts the ranks, and watches them until `run` cancels it."""
         self._take_places(await self._placed)
-        assert self._placement
         for node in self._nodes:  # A lender's peer checks its GPUs unasked.
-            if node.host.is_local and self._plan.has_cards and (why := await _own_gpus.check(self._placement.home)):
+            if node.host.is_local and self._plan.has_cards and (why := await _own_gpus.check(self._home)):
                 self._end(Outcome(text=f"{node.host.name} {why}"))
         if self._outcome.done():
             return
@@ -474,7 +452,9 @@ class Attempt:
         job = self._job
         figures, curves = job.figures.describe(), job.figures.pop_curves()
         _recorder.note_figures(figures, curves)
-        with contextlib.suppress(Error):  # the placement tells of the peer's end
+        if "." in self._options.id:  # A sweep's jobs have one ID in the mesh, so their curves would mix.
+            return
+        with contextlib.suppress(Error):  # the supervisor tells of the peer's end
             await asyncio.to_thread(job.mesh.command, "ranks_figures", job=self.id, figures=figures, curves=curves)
 
     async def _watch(self) -> None:
@@ -553,17 +533,17 @@ class Attempt:
                     say(faults[Kind.APPENDED])
                 else:
                     say("warning: " + self._restored.describe_append("this machine", path, "may have appended"))
-        self._job.restored = self._restored.encode()
-        self._job.has_wrong_append |= Kind.APPENDED in faults
+        self._job.findings.restored = self._restored.encode()
+        self._job.findings.has_wrong_append |= Kind.APPENDED in faults
         if self._has_restarted_ranks:  # As after a restart of the job, the failed ranks' files are only named.
             faults.pop(Kind.UNPUBLISHED, None)
-        if not outcome.status and (faults or self._job.has_wrong_append):
+        if not outcome.status and (faults or self._job.findings.has_wrong_append):
             outcome.status = 1
-            outcome.text = "the job has failed, since " + (APPENDED if self._job.has_wrong_append else NOT_AT_PATH)
+            outcome.text = "the job has failed, since " + (APPENDED if self._job.findings.has_wrong_append else NOT_AT_PATH)
             say(outcome.text)
 
-    async def run(self, replaces: str) -> Outcome:
-        """Runs the attempt to its end. `replaces` is the id of the attempt whose places it takes over, or empty."""
+    async def run(self, held_lines: list[str]) -> Outcome:
+        """Runs the attempt to its end. The user gets `held_lines` if the job has to wait."""
         loop = asyncio.get_running_loop()
         self._outcome: asyncio.Future[Outcome] = loop.create_future()
         self._placed: asyncio.Future[dict[str, Any]] = loop.create_future()
@@ -571,7 +551,7 @@ class Attempt:
             is_under_nohup = number == signal.SIGHUP and signal.getsignal(number) == signal.SIG_IGN
             if not is_under_nohup:
                 loop.add_signal_handler(number, self._take_signal, number)
-        self._ask_for_places(replaces)
+        self._ask_for_places(held_lines)
         launch: asyncio.Future[Any] = asyncio.create_task(self._launch())
         try:
             await asyncio.wait([launch, self._outcome], return_when=asyncio.FIRST_COMPLETED)
@@ -582,11 +562,12 @@ class Attempt:
             if outcome.has_run:
                 await self._wind_up(outcome)
                 await self._tell_figures()
-            else:
+            elif outcome.text:
                 say(outcome.text)
+            outcome.has_lost_peer = self._has_lost_peer
             if self._is_interrupted():
                 outcome.is_final = True
-                if outcome.grows or outcome.waiting_request:
+                if outcome.grows:
                     outcome.status = 128 + (self._signal or signal.SIGINT)
         finally:
             for node in self._nodes:

@@ -19,6 +19,7 @@ from mycel._ranks._wording import MAX_NAMED, list_some
 
 CHANGED = "changed"  # in a record, as in tools/job/snapshot.c
 WORKING_FOLDER = "folder"  # beside a frozen job's manifest
+THAWED = "thawed"  # beside a manifest, as in folder/snapshot.h
 MAX_NAMED_FILES = 100
 MAX_VISITED = 1000  # files of a sent folder, which may be a data set
 MAX_WALKED, MAX_WALKED_TO_FREEZE = 20_000, 2_000_000  # names in the project
@@ -121,6 +122,8 @@ def note_submission(options: Options) -> dict[str, object]:
         raise Refused(f"frozen code needs a record of the job; {REMEDY}")
     if options.freeze and not project:
         raise Refused(f"your home and the system's folders can't be frozen. Start in a project's folder, or {REMEDY}")
+    if options.snapshot:
+        pathlib.Path(options.snapshot, THAWED).unlink(missing_ok=True)  # A resumed sweep may take new code.
     code: list[str] = []
     facts: dict[str, object] = {"commit": None, "dirty": None}
     if project:
@@ -181,5 +184,5 @@ def note_start(options: Options) -> str:
         return warning
     _record_changes(options.record, [file.path for file in changed])
     if len(changed) > MAX_NAMED:
-        warning += f". 'mycel job ls {os.path.basename(options.record)[:8]}' names them all"
+        warning += f". 'mycel job ls {options.shown_id}' names them all"
     return warning

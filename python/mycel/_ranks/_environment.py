@@ -1,6 +1,6 @@
 """The user's side of `mycel job run`: the project, the activated environment, and the variables that a command gets.
 
-The job's command runs in that environment's Python (tools/torchrun.c), so `sys` describes it.
+The job's command runs in that environment's Python (tools/job/python.c), so `sys` describes it.
 """
 import contextlib
 import fcntl
@@ -34,7 +34,7 @@ LOGIN_VARIABLE = re.compile(
     r"|XDG_(\w+_(HOME|DIRS?)|SESSION_\w+|CURRENT_DESKTOP|MENU_PREFIX|SEAT\w*|VTNR|ACTIVATION_TOKEN)"
     r"|DBUS_(SESSION|STARTER)_\w+|WAYLAND_DISPLAY|GNOME_(TERMINAL|SHELL|DESKTOP|SETUP|KEYRING)_\w+"
     r"|KDE_(FULL_SESSION|SESSION_\w+|APPLICATIONS_AS_SCOPE)|SYSTEMD_EXEC_PID|SUDO_(USER|UID|GID|COMMAND|HOME|TTY)"
-    r"|WSL_(DISTRO_NAME|INTEROP)|MYCEL_(PROGRAM|JOB_\w+|HOME|CONF|LIBRARY)|BASH_FUNC_(_?module\w*|ml|which|scl)%%"
+    r"|WSL_(DISTRO_NAME|INTEROP)|MYCEL_(PROGRAM|WORKER|JOB_\w+|HOME|CONF|LIBRARY)|BASH_FUNC_(_?module\w*|ml|which|scl)%%"
     r"|XAUTHORITY|HOSTNAME|PWD|OLDPWD|SHLVL|LS_COLORS|_")
 # A login sets these to a path or a display. Any other value is a script's setting.
 LOGIN_VALUES = {"TMPDIR": "/", "TMP": "/", "TEMP": "/", "MAIL": "/", "DISPLAY": ":"}

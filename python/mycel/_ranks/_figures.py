@@ -50,10 +50,10 @@ def _describe_absence(host: Host, why: str, cause: str, remedy: str) -> dict[str
 
 
 class Figures:
-    """The figures of one job. They outlast its attempts, so that its progress never falls."""
+    """The figures of one job. They begin at the earlier attempts' step, so that its progress never falls."""
 
-    def __init__(self) -> None:
-        self.step = self._total = 0
+    def __init__(self, step: int = 0, total: int = 0) -> None:
+        self.step, self.total = step, total
         self._ranks: list[Rank] = []
         self._absent: list[dict[str, str]] = []
         self._points: dict[str, dict[int, dict[int, float]]] = {}  # that the peer lacks, by name, step and rank
@@ -80,7 +80,7 @@ class Figures:
             own.steps = [*own.steps, (float(seconds), float(taken))][-KEPT_REPORTS:]
         if rank == 0:  # often only that one reports
             self.step = max(self.step, own.step)
-            self._total = _bounded(total) or self._total
+            self.total = _bounded(total) or self.total
 
     def take_points(self, rank: int, points: list[tuple[str, int, float]]) -> None:
         """Notes a rank's points of curves such as the loss. Infinities and NaN are dropped."""
@@ -123,16 +123,16 @@ class Figures:
         return rows
 
     def _describe_progress(self) -> dict[str, object] | None:
-        if not self.step and not self._total:
+        if not self.step and not self.total:
             return None
-        if not self._total:
+        if not self.total:
             return {"steps": self.step, "total": None, "share": None, "left_s": None}
-        step = min(self.step, self._total)
+        step = min(self.step, self.total)
         pace = _slope(self._ranks[0].steps)
         left_seconds = None
         if pace:
-            left_seconds = max(self._total - self._ranks[0].step, 0) / pace
-        return {"steps": step, "total": self._total, "share": step / self._total, "left_s": left_seconds}
+            left_seconds = max(self.total - self._ranks[0].step, 0) / pace
+        return {"steps": step, "total": self.total, "share": step / self.total, "left_s": left_seconds}
 
     def describe(self) -> dict[str, object]:
         """Returns the figures as the verb ranks_figures takes them."""

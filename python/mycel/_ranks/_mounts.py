@@ -3,7 +3,7 @@ import contextlib
 import importlib.util
 import os
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from mycel._base import _secret_files
 from mycel._base._errors import LimitReached, UsageError
@@ -14,7 +14,6 @@ from mycel._workers._world import is_within
 
 MAX_MOUNTS = 32  # without the user's environment and tools; a lender of 1.7 takes no more with them
 MAX_POINTS = 96  # with them, as in folder/programs.h
-USUAL_MOUNTS = "MYCEL_JOB_MOUNTS"  # the lines of the key `mount` in mycel.conf (tools/torchrun.c)
 # A sandbox has its own files there (sandbox/fuse_mounts.c).
 SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64")
 SYSTEM_PARENTS = ("/", "/tmp", "/opt")
@@ -50,11 +49,11 @@ def holds_home(folder: str) -> bool:
     return is_within(os.path.realpath(os.path.expanduser("~")), os.path.realpath(folder))
 
 
-def list_usual(flags: list[str]) -> list[str]:
-    """Returns the mounts of the user's mycel.conf, except the folders that `flags` name. Raises UsageError."""
+def list_usual(lines: Sequence[str], flags: list[str]) -> list[str]:
+    """Returns the `lines` of the key `mount` in mycel.conf, except the folders that `flags` name. Raises UsageError."""
     given = {os.path.realpath(_parse_flag(flag)[0]) for flag in flags}
     usual = []
-    for line in os.environ.get(USUAL_MOUNTS, "").splitlines():
+    for line in lines:
         named, is_writable = _parse_flag(line)
         try:
             if not os.path.isabs(named):
@@ -207,6 +206,21 @@ class Mounts:
     def takes_results(self) -> bool:
         """Tells whether ranks can write to any mount besides the caches."""
         return any(self._named.values())
+
+    def summarize(self, sent: list[str]) -> str:
+        """One line with all that the job's hosts can read and change; empty if that is nothing."""
+        changed = self.list_writable()
+        read = [path for path, is_writable in self._named.items() if not is_writable] + sent
+        if self._has_hub:
+            changed.append("Hugging Face's cache")
+        if self.tools:
+            read.append("your tools")
+        rights = []
+        if changed:
+            rights.append(f"read and change {', '.join(changed)}")
+        if read:
+            rights.append(f"read {', '.join(read)}")
+        return f"mounted: its hosts can {', and '.join(rights)}, except secret files" if rights else ""
 
     def describe(self) -> Iterator[str]:
         """The plan's lines about what the job's hosts can read and change."""

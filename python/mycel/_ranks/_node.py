@@ -14,9 +14,9 @@ from mycel._base._errors import Error
 from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer, _unmounted
 from mycel._ranks import _own_mount
 from mycel._ranks._console import STDERR, STDOUT, plain
-from mycel._ranks._job import Job
 from mycel._ranks._line import Handlers, Line, LineEnded
 from mycel._ranks._log import log
+from mycel._ranks._order import Job
 from mycel._ranks._paths import name_member_folder, shorten
 from mycel._ranks._wording import MAX_NAMED, counted, list_some
 from mycel._scripts._launch import amount, say
@@ -86,6 +86,8 @@ class Node:
         self._cleanup.callback(self.line.close, "it was given up")
         if self._options.verbose:
             self.line.tell("verbose")
+        if self._options.runs_once:
+            self.line.tell("name", host=self.host.name, job=self._options.id or job_id[:16])
 
     def _list_watched(self) -> list[str]:
         return self._job.payload.list_watched() if self._job.payload and self.host.watches_homes else []
@@ -138,10 +140,10 @@ class Node:
             unseen = {card.pci for card in self._cards} - {card.pci for card in seen}
             why = f"lends {counted(len(self._cards) - len(seen), 'card')} that its PyTorch can't use"
             if seen and unseen:  # a PyTorch is built for one vendor
-                self._job.unusable_cards |= {(self.host.id, pci) for pci in unseen}
+                self._job.findings.unusable_cards += [[self.host.id, pci] for pci in unseen]
                 raise Unfit(why)
         if why:
-            self._job.unfit[self.host.id] = why
+            self._job.findings.unfit[self.host.id] = why
             raise Unfit(why)
         self._cards = seen[:len(self._cards)]
         self.host.versions = self.host.versions | {"torch": plain(found["torch"])}
@@ -203,7 +205,7 @@ class Node:
         found = await self.line.ask("try_environment", needs=_environment.describe_needs())
         cause = plain(found["why"] or _environment.judge_libc(found["libc"]))
         if cause:
-            self._job.unsuited[self.host.id] = cause
+            self._job.findings.unsuited[self.host.id] = cause
             raise Unfit(f"can't run your environment, since {cause}")
 
     # ---- its ranks ----

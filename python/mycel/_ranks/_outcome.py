@@ -1,20 +1,19 @@
 """How an attempt has ended (_attempt.py)."""
 import dataclasses
 import signal
-from typing import Any
 
 from mycel._ranks._node import Node
 
 
 @dataclasses.dataclass
 class Outcome:
-    """The end of an attempt, from which _command.py decides whether another one follows."""
+    """The end of an attempt, from which the supervisor decides whether another one follows."""
 
     status: int = 1
     text: str = ""
     is_final: bool = False  # no further attempt would help
     has_run: bool = False  # its processes were started
-    waiting_request: dict[str, Any] | None = None  # The job goes on as a waiter (_waiting.py).
+    has_lost_peer: bool = False  # this machine's
     grows: bool = False  # the next attempt uses up no restart
     failed: Node | None = None  # the host of the rank that has failed
     lost: list[str] = dataclasses.field(default_factory=list)  # members' ids

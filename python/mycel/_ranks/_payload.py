@@ -18,10 +18,12 @@ from mycel._base._library import library
 from mycel._mesh import Mesh
 from mycel._ranks import _caches, _environment, _transfer
 from mycel._ranks._arguments import Options
+from mycel._ranks._findings import Findings
 from mycel._ranks._mounts import is_system
 from mycel._ranks._output import is_secret, warn_of_unreadable
 from mycel._ranks._paths import KEPT_PREFIX
 from mycel._ranks._tools import Tools
+from mycel._ranks._wording import Alert
 from mycel._scheduler import _tasks
 from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
 from mycel._shipping import _imports, _packages
@@ -49,6 +51,12 @@ def _is_shared(variable: str) -> bool:
     if _launch_secrets.VARIABLE.fullmatch(variable):
         return False
     return variable in TORCH_SETTINGS or bool(SHARED_VARIABLE.fullmatch(variable))
+
+
+def _share_hash_seed(findings: Findings) -> None:
+    """Gives sets one order in all ranks and attempts."""
+    findings.hash_seed = findings.hash_seed or str(secrets.randbits(32))
+    os.environ.setdefault("PYTHONHASHSEED", findings.hash_seed)
 
 
 def _check_readable(path: pathlib.Path) -> bool:
@@ -107,10 +115,10 @@ class Payload:
 
     tools: Tools | None = None  # only for `job run`
 
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, findings: Findings) -> None:
         self._options, self.mounts = options, options.mounts
         self.arguments = _launch_secrets.withhold(options.arguments)
-        os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))  # so that sets have one order in all ranks
+        _share_hash_seed(findings)
         imported = {"torch"}
         if options.module:
             imported.add(options.script)
@@ -176,6 +184,10 @@ class Payload:
                 modules[name] = list(filter(_check_readable, _launch._module_files(places)))
         self._import_folders = [os.path.abspath(folder) for folder in dict.fromkeys(folders) if folder != top]
         return modules
+
+    def give_way(self, cause: str) -> bool:
+        """Drops a tool that a lender has refused for this cause. False: there is none."""
+        return bool(self.tools and self.tools.give_way(cause))
 
     def _travels(self, path: pathlib.Path) -> bool:
         return not any(is_within(str(path), folder) for folder in self.common_folders)
@@ -280,25 +292,26 @@ class Payload:
 class CommandPayload(Payload):
     """The payload of `job run`, whose code is mounted. It has only what --send names outside of the mounts."""
 
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, findings: Findings) -> None:
         self._options, self.mounts, self.arguments = options, options.mounts, options.arguments
         self.groups = _launch._named_paths(options.send, _check_readable)
         self._import_folders = []
         self.warnings = []
         if options.nnodes[1] > 1:
-            os.environ.setdefault("PYTHONHASHSEED", str(secrets.randbits(32)))
+            _share_hash_seed(findings)
         if not self.mounts.holds("."):
             self.warnings.append(f"warning: other hosts don't see {os.getcwd()}, since your home and the system's "
                                  "folders aren't mounted unasked. Start the job in a project's folder, or add --mount")
         passed = dict(options.reach.env)
         withheld = [name for name in _environment.list_secret_variables() if name not in passed]
         if withheld:
-            self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret")
+            self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret"))
         withheld = [name for name in _environment.list_machine_variables() if name not in passed]
         if withheld:
-            self.warnings.append(f"note: other hosts don't get {', '.join(withheld)}, since such names describe a "
-                                 "machine; --env NAME passes one")
+            self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "
+                                       "a machine; --env NAME passes one"))
         self.tools = Tools(options)
+        self.tools.apply_findings(findings)
 
     def _list_partial_folders(self) -> list[str]:
         return [*map(os.path.dirname, self._list_sent()), *super()._list_partial_folders()]

@@ -2,25 +2,22 @@
 import collections
 import dataclasses
 import heapq
+import math
 import os
 import sys
 from collections.abc import Iterator
 
 from mycel._base._errors import LimitReached
-from mycel._ranks import _environment, _gpu_plan, _torch_version
+from mycel._ranks import _environment, _gpu_plan, _sizes, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
 from mycel._ranks._mounts import MAX_MOUNTS, MAX_POINTS
 from mycel._ranks._payload import Payload
 from mycel._ranks._survey import LEVEL_1_8, MAX_WORD_BYTES, Host, judge_torch, reach_of
-from mycel._ranks._wording import MAX_NAMED, counted, list_some
+from mycel._ranks._wording import MAX_NAMED, Alert, counted, list_some
 from mycel._scripts._launch import amount
 
 MAX_CANDIDATES = 96  # as in sched/gang.h
 WATCHED_BYTES = 500  # of a worker's words, which the tools leave for the watched folders
-
-
-class Alert(str):
-    """A line of the plan that --quiet shows, too."""
 
 
 def names_of(hosts: list[Host]) -> str:
@@ -44,7 +41,7 @@ class Plan:
     most: int
     has_cards: bool
     runs_once: bool = False
-    later_hosts: dict[str, object] = dataclasses.field(default_factory=dict)  # of `describe_later_hosts`, _waiting.py
+    later_hosts: dict[str, object] = dataclasses.field(default_factory=dict)  # fields of ranks_place (_planner.py)
 
     @property
     def hosts(self) -> list[Host]:
@@ -63,6 +60,17 @@ def describe_row(host: Host, has_cards: bool) -> dict[str, object]:
     if has_cards and 0 not in bits:
         cards = sum(bits)
     return {"member": host.id, "ranks": host.ranks, "cards": cards}
+
+
+def describe_request(plan: Plan, options: Options) -> dict[str, object]:
+    """Returns the fields of ranks_place that follow from the plan, and the hosts' longest times for the supervisor."""
+    hosts = plan.hosts if plan.is_local else plan.candidates
+    longest = {host.id: {"name": host.name, "seconds": host.longest_seconds} for host in hosts if host.longest_seconds}
+    request = {"hosts": [describe_row(host, plan.has_cards) for host in hosts], "least": plan.least, "most": plan.most,
+               "gpu_memory": options.gpu_memory, "saves_at_stop": not plan.is_local, "longest_times": longest}
+    if plan.runs_once:
+        request |= {"runs_once": True, "gpus": options.gpus, "cpus": options.cpus, "memory": options.memory}
+    return request | plan.later_hosts
 
 
 def _leave_out(host: Host, why: str) -> None:
@@ -150,6 +158,7 @@ def make(hosts: list[Host], options: Options, has_cards: bool | None = None) -> 
     """
     for host in hosts:
         _drop_small_gpus(host, options.gpu_memory)
+        host.why = host.why or _sizes.judge(host, options)
     _gpu_plan.narrow(hosts, options)
     if options.runs_once:
         return _plan_command(hosts, options)
@@ -256,6 +265,9 @@ def describe_ranks(hosts: list[Host], has_cards: bool) -> Iterator[str]:
     versions = describe_torch_versions(hosts)
     if versions:
         yield Alert(f"warning: {versions}")
+    for host in hosts:
+        if host.longest_seconds:
+            yield Alert(f"note: {host.name} ends the job after {_sizes.describe_seconds(host.longest_seconds)}")
     resting = [host for host in hosts if host.may_rest]
     if resting:
         yield (f"note: the job fails if {names_of(resting)} should rest, as a lender does while its owner needs it. "
@@ -270,10 +282,13 @@ def _describe_environment(host: Host) -> str:
     return "with its system's programs"
 
 
-def describe_place(host: Host) -> str:
+def describe_place(host: Host, options: Options) -> str:
     """The place that a command has got."""
     gpus = ", ".join(_count_alike([card.name for card in host.cards]))
-    return f"{host.name}, with {gpus or counted(host.cpus, 'processor')}, {_describe_environment(host)}"
+    room = gpus or counted(_sizes.count_cpus(host, 0, options), "processor")
+    if not host.is_local:
+        room += f" and {_sizes.describe_limits(host, len(host.cards), options)}"
+    return f"{host.name}, with {room}, {_describe_environment(host)}"
 
 
 def describe_command(plan: Plan, options: Options) -> Iterator[str]:
@@ -286,11 +301,12 @@ def describe_command(plan: Plan, options: Options) -> Iterator[str]:
         yield f"the command gets {counted(options.gpus, 'free GPU')} on {hosts} of these:"
     else:
         yield f"without --gpus, the command gets processors and no GPU, on {hosts} of these:"
-    by_environment = collections.defaultdict(list)
+    by_place = collections.defaultdict(list)
     for host in plan.candidates:
-        by_environment[_describe_environment(host)].append(host)
-    for environment, alike in by_environment.items():
-        yield f"  {names_of(alike)}: {environment}"
+        gpus = min(host.ranks, math.ceil(options.gpus / plan.least))
+        by_place[f"{_describe_environment(host)}, and {_sizes.describe_limits(host, gpus, options)}"].append(host)
+    for place, alike in by_place.items():
+        yield f"  {names_of(alike)}: {place}"
 
 
 def describe_surroundings(plan: Plan, payload: Payload, options: Options) -> Iterator[str]:
@@ -299,9 +315,10 @@ def describe_surroundings(plan: Plan, payload: Payload, options: Options) -> Ite
     lent = [host for host in lenders if host.lent_cause]
     withheld = [name for name in _environment.list_environment_variables() if name not in dict(options.reach.env)]
     if lent and withheld:
-        yield f"note: {name_each(lent)} doesn't get {', '.join(withheld)}, since it uses its lent environment"
+        yield Alert(f"note: {name_each(lent)} doesn't get {', '.join(withheld)}, since it uses its lent environment")
     if not options.reach.network and "WANDB_MODE" not in os.environ:
-        yield "note: without --network, other hosts run wandb and Hugging Face's libraries offline (WANDB_MODE=offline)"
+        yield Alert("note: without --network, other hosts run wandb and Hugging Face's libraries offline "
+                    "(WANDB_MODE=offline)")
     if not (options.runs_once or payload.mounts) or payload.mounts.holds(os.path.expanduser("~")):
         return
     causes = collections.defaultdict(list)

@@ -1,39 +1,75 @@
-"""Notes for the job's supervisor (tools/job/supervisor.h), which keeps its record and shows it to the mesh.
+"""The line to the job's supervisor (tools/job/job.h), which keeps its places and its record.
 
-The supervisor sees this process's output and its end by itself. The state here is in variables, since a waiting job's
-process starts Python again.
+The supervisor sees this process's output and its exit status by itself.
 """
+import asyncio
 import contextlib
+import dataclasses
 import json
 import os
 import re
 import shlex
-import sys
+import socket
+from collections.abc import Callable, Iterator
+from typing import Any
 
-from mycel._base._errors import Refused
 from mycel._ranks._arguments import Options
-from mycel._scripts._launch import say
+from mycel._ranks._findings import Findings
 
-NOTES = "MYCEL_JOB_NOTES"  # the socket's descriptor
-ID, NUMBER = "MYCEL_JOB_ID", "MYCEL_JOB_NUMBER"  # They are empty if the peer couldn't register the job.
 MAX_CAUSE, MAX_COMMAND = 2000, 20000  # characters
 MAX_TITLE_BYTES = 95  # as in node/task/ranks/ranks.h
+READ_BYTES = 1 << 16
 INTERPRETER = re.compile(r"python[\d.]*|(ba|z)?sh|torchrun|accelerate|deepspeed|uv")
+Message = dict[str, Any]
+
+_line: socket.socket | None = None
+_received = bytearray()
+
+
+def connect(descriptor: int) -> None:
+    global _line
+    _line = socket.socket(fileno=descriptor)
+    _line.set_inheritable(False)
 
 
 def _send(**note: object) -> None:
-    """Sends the supervisor a note, if the job has one."""
-    if NOTES not in os.environ:
-        return
-    line = json.dumps(note, ensure_ascii=False).encode(errors="replace") + b"\n"
-    with contextlib.suppress(OSError), open(int(os.environ[NOTES]), "wb", closefd=False) as notes:
-        notes.write(line)
+    """A path's bytes that aren't UTF-8 become question marks."""
+    if _line:
+        with contextlib.suppress(OSError):
+            _line.sendall(json.dumps(note, ensure_ascii=False).encode(errors="replace") + b"\n")
 
 
-def _ask(**note: object) -> dict[str, str]:
-    _send(**note)
-    with open(int(os.environ[NOTES]), "rb", closefd=False) as notes:
-        return dict(json.loads(notes.readline()))
+def _read_more() -> None:
+    assert _line
+    data = _line.recv(READ_BYTES)
+    if not data:
+        os._exit(1)  # The supervisor has died, and Linux is about to kill this process.
+    _received.extend(data)
+
+
+def _take_received() -> Iterator[Message]:
+    while (end := _received.find(b"\n")) >= 0:
+        message = json.loads(_received[:end])
+        del _received[:end + 1]
+        yield message
+
+
+def receive() -> Message:
+    """Waits for the supervisor's next message."""
+    while b"\n" not in _received:
+        _read_more()
+    return next(_take_received())
+
+
+def listen(hear: Callable[[Message], None]) -> None:
+    """Passes each further message to `hear`, as long as the running loop lasts."""
+    def read() -> None:
+        _read_more()
+        for message in _take_received():
+            hear(message)
+
+    assert _line
+    asyncio.get_running_loop().add_reader(_line, read)
 
 
 def _find_script(arguments: list[str]) -> str:
@@ -61,57 +97,26 @@ def title_of(options: Options) -> str:
     return printable.encode()[:MAX_TITLE_BYTES].decode(errors="ignore")
 
 
-def describe_job(options: Options) -> dict[str, object]:
-    """The fields of `ranks_place` that are the same for all attempts."""
-    return {"title": title_of(options), "job_number": int(os.environ.get(NUMBER) or 0)}
+def quote_command(options: Options) -> str:
+    return shlex.join([options.script, *options.arguments])[:MAX_COMMAND]
 
 
-def shown_id(attempt_id: str) -> str:
-    """Returns the short ID that users type: the job's, or without a record the attempt's."""
-    return (os.environ.get(ID) or attempt_id)[:8]
+def submit(options: Options, gpus: int) -> Message:
+    """Has the job registered and its record begun. The answer has its `id`, or an `error`, or both without a record."""
+    _send(submit={"title": title_of(options), "gpus": gpus, "command": quote_command(options), "folder": os.getcwd(),
+                  "max_restarts": options.max_restarts, "detach": options.detach, "json": options.json})
+    return receive()
 
 
-def _detach(options: Options) -> None:
-    """Has the supervisor leave the terminal, so that the job runs on in the background."""
-    if not options.quiet:
-        say("the job outlives this login, but this machine and its peer must stay on")
-        if options.freeze:
-            say("its code is frozen, so you can go on editing")
-        else:
-            say("it reads your files when it starts and while it runs, so it sees later edits")
-        say(f"to follow it: mycel job logs -f {shown_id('')}")
-    with open(os.devnull, "rb") as nothing:
-        os.dup2(nothing.fileno(), sys.stdin.fileno())
-    _ask(detach=True, json=options.json)
+def ask_for_places(request: Message, findings: Findings, held_lines: list[str]) -> None:
+    """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python may be killed."""
+    _send(place=request, findings=dataclasses.asdict(findings), held_lines=held_lines)
 
 
-def find_record(home: str) -> str:
-    """Returns the folder of the job's record. Empty: it has none yet."""
-    folder = f"{home}/job-logs/{os.environ.get(ID)}"
-    return os.path.abspath(folder) if os.environ.get(ID) and os.path.isdir(folder) else ""
-
-
-def submit(options: Options, created: float, gpus: int) -> None:
-    """Gives the job its ID and its record, and detaches it. Only the first call counts."""
-    from mycel._ranks import _edits  # It needs _console, which needs this module.
-
-    if ID in os.environ or NOTES not in os.environ:
-        options.record = options.snapshot = find_record(options.home)
-        if ID not in os.environ and not options.noted:
-            _edits.note_submission(options)
-        return
-    command = shlex.join([options.script, *options.arguments])[:MAX_COMMAND]
-    answer = _ask(submit={"home": os.path.abspath(options.home), "title": title_of(options), "gpus": gpus,
-                          "created_s": int(created), "command": command, "folder": os.getcwd()})
-    os.environ.update({ID: answer.get("id", ""), NUMBER: str(answer.get("job_number", ""))})
-    if "error" in answer:
-        if options.detach:
-            raise Refused(f"--detach needs a record of the job, but {answer['error']}")
-        say(f"warning: the job gets no record, since {answer['error']}")
-    options.record = options.snapshot = find_record(options.home)
-    note_facts(_edits.note_submission(options))
-    if options.detach:
-        _detach(options)
+def note_outcome(sequel: str, has_lost_peer: bool, findings: Findings, last_words: list[str]) -> None:
+    """Advises the supervisor: "final", "restart" or "retry". The user gets `last_words` if the job ends."""
+    _send(outcome={"sequel": sequel, "has_lost_peer": has_lost_peer, "last_words": last_words},
+          findings=dataclasses.asdict(findings))
 
 
 def note_facts(facts: dict[str, object]) -> None:
@@ -120,7 +125,7 @@ def note_facts(facts: dict[str, object]) -> None:
 
 
 def note_wait(why: str) -> None:
-    """Records why the job waits between two attempts. The peer knows the reasons of its other waits."""
+    """Records why the planner waits for members, and gives up the places of the attempt before."""
     _send(why=why)
 
 
@@ -139,7 +144,7 @@ def note_hidden_output(text: str) -> None:
 
 
 def note_cause(text: str) -> None:
-    """Records why the job has ended. A long traceback loses its middle."""
+    """Records why the attempt has ended. A long traceback loses its middle."""
     if len(text) > MAX_CAUSE:
         text = f"{text[:MAX_CAUSE // 4]}\n...\n{text[-3 * MAX_CAUSE // 4:]}"
     _send(cause=text or None)

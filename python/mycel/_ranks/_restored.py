@@ -17,7 +17,7 @@ from mycel._ranks._paths import shorten
 from mycel._scripts._launch import say
 
 COMPARED_BYTES = 64 << 10
-MAX_TEXT_LENGTH = 64 << 10  # It travels in a variable while the job waits, and holds some thousand paths.
+MAX_TEXT_LENGTH = 64 << 10  # It holds some thousand paths.
 
 
 class Entry(NamedTuple):

@@ -22,10 +22,10 @@ from mycel._ranks._arguments import MAX_HOST_RANKS
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._console import MAX_TAIL, STDERR, STDOUT, plain
 from mycel._ranks._exports import Exports
-from mycel._ranks._job import Job
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers
 from mycel._ranks._node import Node
+from mycel._ranks._order import Job
 from mycel._ranks._outcome import Outcome
 from mycel._ranks._processes import COMMAND
 from mycel._ranks._survey import Host
@@ -76,8 +76,11 @@ class CommandAttempt(Attempt):
             if host.id in cards:
                 given = host.select_cards(cards[host.id])
                 hosts.append(dataclasses.replace(host, cards=given, ranks=len(given) or 1))
-                say(f"starting on {_plan.describe_place(hosts[-1])}")
         return hosts
+
+    def _tell_places(self, hosts: list[Host], advice: str) -> None:
+        places = "; ".join(f"starting on {_plan.describe_place(host, self._options)}" for host in hosts)
+        say(places if "." in self._options.id else f"{places}; {advice}")
 
     def _start_processes(self) -> None:
         variables = {}

@@ -62,6 +62,8 @@ class Host:
     withdrawn_count: int = 0  # of those that the plan has removed from `cards`
     cpus: int = 0
     memory_bytes: int = 0
+    gpu_count: int = 0  # among which it divides these
+    longest_seconds: int = 0  # of a job there; 0: its owner has set no limit
     versions: dict[str, str] = dataclasses.field(default_factory=dict)
     needs_packages: bool = False  # it gets the user's Python and packages through the store
     lends_python: bool = False
@@ -166,6 +168,8 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
         return
     host.can_mount, host.watches_homes = offer.get("no_mount") == "", bool(offer.get("watches_homes"))
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
+    host.gpu_count = int(offer.get("gpu_count", len(offer["cards"])))
+    host.longest_seconds = max(int(offer.get("longest_s", 0)), 0)
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
     host.withdrawal = plain(offer.get("withdrawal", ""))
     if options.runs_once:
@@ -241,6 +245,7 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
     if host.is_local:
         offer = mesh.command("ranks_survey", member=host.id)["offer"]
         host.cpus = len(os.sched_getaffinity(0))
+        host.memory_bytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE")
         host.withdrawal = offer.get("withdrawal", "")
         if options.runs_once:
             _describe_for_command(host, offer, options)
@@ -295,6 +300,9 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     novelty = _name_novelty(options)
     if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
         raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
+    if (options.cpus or options.memory or options.priority) and answer["peers"][0]["level"] < LEVEL_1_8:
+        raise Error("--cpus, --memory and --priority need a peer of mycel 1.8: restart it with 'mycel down' and "
+                    "'mycel up --detach'")
     named = {find_member_id(mesh, options, name) for name in options.host}
     hosts = []
     for row in answer["peers"]:

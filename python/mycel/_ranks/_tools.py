@@ -20,6 +20,7 @@ from mycel._base import _secret_files
 from mycel._ranks import _environment, _pythons, _shell, _tool_folder, _uv
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
+from mycel._ranks._findings import Findings
 from mycel._ranks._mounts import is_system
 from mycel._ranks._paths import shorten
 from mycel._ranks._wording import list_some
@@ -217,19 +218,26 @@ class Tools:
         self._mounts.add_tool(folder, is_first=True)
         self._mounts.aliases |= {path: folder + path for path in self._files}
 
-    def protect(self, interpreters: dict[str, str]) -> list[str]:
-        """Makes the environments read-only whose Pythons differ on a host, and returns them."""
-        exposed = [folder for folder, own in self.interpreters.items() if own and interpreters.get(folder) != own]
-        for folder in exposed:
+    def apply_findings(self, findings: Findings) -> None:
+        """Applies what the two methods below have found in earlier attempts, and lets them add to that."""
+        self._findings = findings
+        for folder in set(findings.refused_tools).intersection(self._mounts.tools):
+            self._mounts.drop_tool(folder)
+        for folder in findings.protected:
             self._mounts.add(folder, is_writable=False)
-            del self.interpreters[folder]
+            self.interpreters.pop(folder, None)
+
+    def protect(self, interpreters: dict[str, str]) -> list[str]:
+        """Returns the environments whose Pythons differ on a host. Later attempts get them read-only."""
+        exposed = [folder for folder, own in self.interpreters.items() if own and interpreters.get(folder) != own]
+        self._findings.protected += exposed
         return exposed
 
     def give_way(self, cause: str) -> bool:
-        """Drops a tool that a lender has refused to mount, as when it lends that path itself. False: there is none."""
+        """Later attempts drop a tool that a lender has refused, as when it lends that path. False: there is none."""
         refused = [folder for folder in self._mounts.tools if f"can't mount {folder[:REFUSED_PATH_BYTES]}:" in cause]
+        self._findings.refused_tools += refused
         for folder in refused:
-            self._mounts.drop_tool(folder)
             say(f"warning: the job goes on without {self.name(folder)}")
         return bool(refused)
 

@@ -46,11 +46,11 @@ def _quote(path: str) -> str:
 class Unmounted:
     """The notices of one job."""
 
-    def __init__(self, payload: Payload) -> None:
+    def __init__(self, payload: Payload, missed: list[str]) -> None:
         self._payload = payload
         self._home = os.path.realpath(os.path.expanduser("~"))
         self._caches = _caches.list_folders(_launch_hub.variables())
-        self._missed: set[str] = set()
+        self._missed = missed  # that earlier attempts have named, too
         self._unwatched: set[str] = set()  # hosts
         self._written: dict[str, dict[str, str]] = {}  # by host and folder: the first stray
 
@@ -75,7 +75,7 @@ class Unmounted:
                 return
             if not self._is_worth_naming(path):
                 continue
-            self._missed.add(path)
+            self._missed.append(path)
             flag = f"--mount {_quote(path)}"
             if not os.path.isdir(path):
                 flag = f"--send {_quote(path)}, or --mount {_quote(os.path.dirname(path))}"

@@ -2,6 +2,10 @@
 MAX_NAMED = 8
 
 
+class Alert(str):
+    """A line of a plan that the user gets even with --quiet, or in the short form of `job run`."""
+
+
 def counted(number: int, noun: str) -> str:
     """Returns a text such as "1 host" or "2 hosts"."""
     if number == 1:

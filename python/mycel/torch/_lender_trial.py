@@ -135,7 +135,7 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    if "MYCEL_WORKER" in os.environ:
+    if "MYCEL_WORKER" in os.environ and "MYCEL_JOB_ID" not in os.environ:
         _train_in_sandbox()
     else:
         main()

@@ -10,7 +10,7 @@ from support.mounts import allow_mounts
 from support.rank_jobs import Job, await_mesh, hand_over, lends, rows, script, stand_in, write
 from support.releases import as_released
 
-COVERS = ("node/task/ranks", "python/mycel/_ranks", "tools/torchrun.c", "tools/job", "tools/job_waiter.c")
+COVERS = ("node/task/ranks", "python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
 GATE_CASES = ("jobs_of_1_7_wait_through_the_upgrade", "jobs_cross_to_1_7_and_back")
 RELEASES_NEEDED = {"a_member_of_1_6_lends_to_todays_ranks": "1.6", "todays_member_lends_to_ranks_of_1_6": "1.6",
@@ -119,7 +119,7 @@ def jobs_cross_to_1_7_and_back(world: World) -> None:
     tool = write(world, f"{world.env['HOME']}/bin/tool", "#!/bin/sh\necho the tool runs")
     tool.chmod(0o755)
     hand_over(world, world.env["HOME"])
-    Job(world, ben, python, "--trust=anna", "--host=anna", "--", "sh", "-c", "tool", verb="job run",
+    Job(world, ben, python, "--trust=anna", "--host=anna", "-v", "--", "sh", "-c", "tool", verb="job run",
         PATH=f"{python}/bin:{tool.parent}:/usr/bin:/bin").ends(0, "the tool runs", "since that needs mycel 1.8")
     module = write(world, "code/model.py", "print('the submitted module')")
     job = Job(world, ben, python, "--trust=anna", "--host=anna", "--freeze", "--", "sh", "-ec",

@@ -1,7 +1,9 @@
 """A mesh whose people queue jobs of `mycel job run`, on lenders with one slot and emulated GPUs."""
+import contextlib
 import os
 import pathlib
 import re
+import subprocess
 import time
 
 from harness import Peer, World, await_lending, until
@@ -12,6 +14,10 @@ from support.mounts import allow_mounts
 MEMORY = 8 * GIB
 STATUS = 7  # With 0, a job on several hosts would fail for want of a launcher.
 SCRIPT = f'echo "began $(date +%s.%N)"; eval "$0"; echo "ended $(date +%s.%N)"; exit {STATUS}'
+
+
+def _has_child(process: str) -> bool:
+    return not subprocess.run(["pgrep", "-P", process], capture_output=True, check=False).returncode
 
 
 class QueuedJob(rank_jobs.Job):
@@ -67,15 +73,17 @@ class QueueMesh:
         return job
 
     def find_waiters(self, peer: Peer) -> list[int]:
-        """Their process IDs."""
+        """The process IDs of the supervisors that have a record and no Python, and of the waiters of 1.7."""
         found = []
-        for pid in filter(str.isdigit, os.listdir("/proc")):
-            try:
-                words = pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
-            except OSError:
-                continue
-            if words[1:3] == ["job-waiter", peer.home]:
-                found.append(int(pid))
+        for process in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                words = (process / "cmdline").read_text(errors="replace").split("\0")
+                is_waiter = words[1:3] == ["job-waiter", peer.home]
+                if not is_waiter and words[1:5] != ["--home", peer.home, "job", "run"]:
+                    continue
+                has_record = any("job-logs" in os.readlink(file) for file in (process / "fd").iterdir())
+                if is_waiter or (has_record and not _has_child(process.name)):
+                    found.append(int(process.name))
         return found
 
     def await_waiters(self, peer: Peer, count: int) -> None:

@@ -214,5 +214,5 @@ def count_processes(word: str) -> int:
 
 
 def command_of(job: Job) -> int:
-    """The process of the job's Python, or of its waiter. The job's own process is their supervisor."""
+    """The process of the job's Python. The job's own process is its supervisor."""
     return int(subprocess.check_output(["pgrep", "-P", str(job.process.pid)]))

@@ -6,7 +6,7 @@ from harness import World, case, equal, expect
 from support.home_jobs import Home
 from support.rank_jobs import Job
 
-COVERS = ("python/mycel/_ranks", "sandbox", "node/task/ranks", "tools/torchrun.c")
+COVERS = ("python/mycel/_ranks", "sandbox", "node/task/ranks", "tools/job")
 MAIN_CASES = ("missed_paths_in_the_home_are_named",)
 GATE_CASES = ("files_outside_of_the_mounts_are_named_and_come_back",)
 

@@ -9,7 +9,7 @@ from support.job_queues import STATUS, QueuedJob, QueueMesh
 from support.kernels.fake_gpus import lanes
 from support.rank_jobs import rows
 
-COVERS = ("sched", "node/task/ranks", "python/mycel/_ranks", "tools/job_waiter.c")
+COVERS = ("sched", "node/task/ranks", "python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
 GATE_CASES = ("jobs_wait_for_really_free_gpus",)
 JOBS = 60 if os.environ.get("MYCEL_FULL") else 12

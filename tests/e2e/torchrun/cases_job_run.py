@@ -51,7 +51,7 @@ def commands_run_once_in_their_project(world: World) -> None:
     hand_over(world, own)
     job = start("--host", "ben", "--env", "ASKED_TOKEN", "--", "python", "look.py", "--gpus", "a b", "", "--",
                 environment=own, RATE="1", MY_API_KEY="secret", ASKED_TOKEN="asked")
-    job.ends(7, "processors and no GPU", f"in your environment {own}", "MY_API_KEY")
+    job.ends(7, "1 processor and", f"in your environment {own}", "MY_API_KEY")
     equal(json.loads(read(world, "seen")),
           {"prefix": own, "folder": world.path("project"), "data": "text", "words": ["--gpus", "a b", "", "--"],
            "patches": [], "variables": ["ASKED_TOKEN", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")

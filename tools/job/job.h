@@ -1,0 +1,65 @@
+// One job in its supervisor. It carries out the effects of its machine (machine.h), and turns the notes of its Python
+// and the answers of its peer into that machine's events. One thread.
+//
+//   its Python                      the supervisor                  its peer
+//              <-- the order
+//   submit     --> <-- the ID       --ranks_register-->             only the first planner
+//   place      -->                  --ranks_place-->
+//              <-- each answer      <-- placed, silent, failed ..   "waiting" ends the Python of `job run`
+//   start, figures, output, cause --> the record
+//              <-- stop             after a cancellation, or at a time limit
+//   outcome    --> and its exit
+//
+// `place` and `outcome` have the job's *findings*, which the next Python's order repeats. They stay off the disk, as do
+// its variables.
+#ifndef TOOLS_JOB_JOB_H
+#define TOOLS_JOB_JOB_H
+
+#include "tools/job/machine.h"
+#include "tools/job/places.h"
+#include "tools/job/submission.h"
+
+enum { JOB_POLLS = CONSOLE_SIDES + 2 };
+
+struct job {
+    struct job *next;
+    struct submission *submission;
+    uint32_t number;  // in its sweep; 0: it is the submission's only job, or a sweep's planner
+    char **words;     // for its Python
+    struct job_machine machine;
+    struct places places;
+    struct recorder *record, own_record;  // A sweep's job has its own, from its first places on.
+    json_t *own_row;                      // for that
+    struct console_stream streams[CONSOLE_SIDES];
+    struct text_buffer lines[CONSOLE_SIDES];  // unfinished ones of a sweep's job
+
+    pid_t python;  // 0: none
+    struct control_client line;
+    bool is_asking;    // The places' session is this Python's.
+    bool has_started;  // the user's processes, in any attempt
+    json_t *findings, *outcome;
+    json_t *held_lines;  // of the plan, which the user gets if the job has to wait
+    int ending;          // of the latest Python, as waitpid gives it
+    uint64_t created_ms;
+    uint32_t earlier_restarts;  // under 1.7
+    char run_id[17];
+    char cause[SUBMISSION_CAUSE_SIZE];  // of its end, if the supervisor has decided that
+    char hosts_limit[SUBMISSION_CAUSE_SIZE];
+};
+
+// Copies `words`, which end with NULL. NULL with errno.
+struct job *job_new(struct submission *s, uint32_t number, const char *const *words);
+// With a `plan`, it takes that job's request and findings, and begins in the queue.
+void job_begin(struct job *j, struct job_policy policy, const struct job *plan, bool is_blocked);
+void job_step(struct job *j, struct job_event event);
+void job_cancel(struct job *j, const char *cause);
+void job_signal(struct job *j, int number);
+void job_list_polls(const struct job *j, struct pollfd out[JOB_POLLS]);
+void job_serve(struct job *j);
+void job_reap(struct job *j, int ending);  // Its Python has exited.
+void job_drain(struct job *j);             // reads the output that it has written so far
+// Prints the cause of an ENDED job, and records its end. Returns its ending, as waitpid would give it.
+int job_finish(struct job *j);
+void job_free(struct job *j);
+
+#endif

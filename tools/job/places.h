@@ -1,0 +1,37 @@
+// A job's places, which this machine's peer keeps for as long as a session of ranks_place is open
+// (node/task/ranks/queue.h). One thread.
+//
+// A session is either an attempt's, or stands in for a job that waits. Each new one replaces the one before, which
+// stays open until the peer has answered, so that no other job slips in between.
+#ifndef TOOLS_JOB_PLACES_H
+#define TOOLS_JOB_PLACES_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "client/control.h"
+#include "core/hash.h"
+
+#define PLACES_FOLDER "/tmp/mycel-ranks-XXXXXX"  // TMPDIR may be too long for a socket.
+
+struct places {
+    const char *home;
+    json_t *request;  // of the latest plan
+    struct control_client session, former;
+    bool stands_in;
+    char attempt[2 * CORE_HASH_SIZE + 1];  // the ID of the session that has got places last
+    char folder[sizeof PLACES_FOLDER];     // of an attempt, with the socket at which the peer serves its ranks
+    uint64_t retry_ms;                     // for a stand-in without a session
+    bool is_closed;                        // The session's end has been reported.
+};
+
+void places_init(struct places *p, const char *home);
+void places_ask(struct places *p);  // for an attempt
+void places_queue(struct places *p);
+void places_release(struct places *p);
+void places_remove_folder(struct places *p);
+// Returns the next news, which the caller releases; NULL: there is none. It is an answer of the peer, or has the state
+// "ended", with `why` and `has_lost_peer`. A stand-in asks again by itself, and "ended" is then final.
+json_t *places_hear(struct places *p);
+
+#endif

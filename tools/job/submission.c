@@ -1,0 +1,122 @@
+#include "tools/job/submission.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "core/check.h"
+#include "core/json_values.h"
+#include "node/clock.h"
+#include "tools/cli/client.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/conf.h"
+#include "tools/job/logout.h"
+#include "tools/job/process.h"
+
+enum { ORDER_VERSION = 1 };
+
+// The lines of the key `mount` in mycel.conf.
+static json_t *list_usual_mounts(const char *home)
+{
+    static struct conf conf;
+    char error[ARGS_ERROR_SIZE];
+    json_t *mounts = json_array();
+    conf_open(&conf, &command_table);
+    if (conf_read(&conf, home, error)) fprintf(stderr, "mycel: warning: %s\n", error);
+    const struct conf_line *line;
+    for (size_t i = 0; (line = conf_of(&conf, &conf_mount, i)); i++)
+        json_array_append_new(mounts, output_text(line->value));
+    conf_close(&conf);
+    return mounts;
+}
+
+void submission_init(struct submission *s, const char *home, const char *verb, json_t *flags)
+{
+    *s = (struct submission){
+        .home = home, .row = json_object(), .created_ms = node_wall_ms(), .registration.peer.fd = -1, .outer.fd = -1};
+    recorder_init(&s->record);
+    job_interpreter_find(&s->interpreter, verb);
+    s->interpreter.home = home;
+    s->order = json_pack("{s:i, s:o?, s:o}", "version", ORDER_VERSION, "flags", flags, "usual_mounts",
+                         list_usual_mounts(home));
+}
+
+const char *submission_id(const struct submission *s)
+{
+    return field_text(s->order, "id", "");
+}
+
+static void copy_fields(json_t *to, const json_t *from, const char *const *keys)
+{
+    for (; *keys; keys++) json_object_set(to, *keys, json_object_get(from, *keys));
+}
+
+static json_t *make_row(const struct submission *s, const json_t *note, const json_t *answer)
+{
+    json_t *row = json_pack("{s:s, s:s, s:b, s:o, s:n, s:n, s:n, s:n, s:i, s:[], s:i}", "kind", "ranks", "state",
+                            "waiting", "own", true, "created", json_time(s->created_ms / 1000), "started", "ended",
+                            "status", "cause", "restarts", 0, "hosts", "host_count", 0);
+    json_object_update(row, s->row);
+    copy_fields(row, answer, (const char *const[]){"id", "by", "by_id", s->is_sweep ? "job_number" : NULL, NULL});
+    copy_fields(row, note, (const char *const[]){"title", "gpus", "command", "folder", NULL});
+    if (s->is_sweep) copy_fields(row, s->row, (const char *const[]){"command", NULL});
+    return row;
+}
+
+json_t *submission_register(struct submission *s, const json_t *note)
+{
+    json_t *facts = json_pack("{s:I}", "created_s", (json_int_t)(s->created_ms / 1000));
+    copy_fields(facts, note, (const char *const[]){"title", "gpus", NULL});
+    copy_fields(facts, s->row, (const char *const[]){"job_number", "sweep", NULL});
+    s->detaches = field_true(note, "detach");
+    s->prints_json = field_true(note, "json");
+    json_t *answer = registration_open(&s->registration, s->home, facts);
+    if (!json_object_get(answer, "id")) return answer;
+    copy_fields(s->order, answer, (const char *const[]){"id", "job_number", NULL});
+    if (recorder_open(&s->record, s->home, make_row(s, note, answer)))
+        json_object_set_new(s->order, "has_record", json_true());
+    else if (errno == EWOULDBLOCK)
+        json_object_set_new(answer, "error", json_string("another command has resumed it"));
+    else
+        json_object_set_new(answer, "error", json_sprintf("the home can't be written: %s", strerror(errno)));
+    return answer;
+}
+
+void submission_detach(struct submission *s)
+{
+    check(submission_id(s)[0]);
+    s->detaches = false;
+    console_flush(&s->console, true);
+    logout_warn_if_fatal();
+    if (s->prints_json)
+        output_json(json_pack("{s:s}", "id", submission_id(s)));
+    else
+        puts(submission_id(s));
+    fflush(stdout);
+    console_leave(&s->console);
+    (void)job_process_leave_front();
+}
+
+void submission_write(struct submission *s, enum console_side side, struct slice data)
+{
+    recorder_add_output(&s->record, data);
+    console_write(&s->console, side, data);
+}
+
+void submission_say(struct submission *s, const char *format, ...)
+{
+    char *text;
+    va_list list;
+    va_start(list, format);
+    const int size = vasprintf(&text, format, list);
+    va_end(list);
+    if (size < 0) return;
+    output_safe(text);
+    struct text_buffer line = {0};
+    text_buffer_add(&line, text_slice("mycel: "));
+    text_buffer_add(&line, text_slice(text));
+    text_buffer_add(&line, text_slice("\n"));
+    submission_write(s, CONSOLE_ERR, text_buffer_from(&line, 0));
+    text_buffer_free(&line);
+    free(text);
+}

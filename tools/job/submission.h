@@ -1,0 +1,44 @@
+// A submission: one call of `job run` or `torchrun`, with all that its jobs share. It has one job, or those of a sweep.
+// One thread.
+//
+// Invariant: it gets an ID and a record only from its first planner's note "submit", so usage errors, refusals and dry
+// runs leave none.
+#ifndef TOOLS_JOB_SUBMISSION_H
+#define TOOLS_JOB_SUBMISSION_H
+
+#include "tools/job/console.h"
+#include "tools/job/python.h"
+#include "tools/job/recorder.h"
+#include "tools/job/registration.h"
+
+enum { SUBMISSION_CAUSE_SIZE = 512 };
+
+struct submission {
+    const char *home;
+    struct job_interpreter interpreter;
+    json_t *order;        // the fields of each Python's order that are the same (python/mycel/_ranks/_order.py)
+    json_t *row;          // further fields for the record's row, and for the peer; `job_number` names an earlier ID
+    uint64_t created_ms;  // by the wall clock
+    bool is_sweep;
+
+    struct console console;
+    struct registration registration;
+    struct recorder record;
+    struct control_client outer;  // to a supervisor of 1.7, which has the last two (from_1_7.h)
+    bool detaches, prints_json;
+    bool is_planned;                    // The first planner has no more words for the user.
+    uint32_t placed;                    // jobs that hold places
+    char cause[SUBMISSION_CAUSE_SIZE];  // of the wait, as it was printed last
+};
+
+// Takes `flags`, which are NULL if the planner reads them itself.
+void submission_init(struct submission *s, const char *home, const char *verb, json_t *flags);
+const char *submission_id(const struct submission *s);  // "": it has none
+// Registers it and begins its record. The caller releases the answer to the planner.
+json_t *submission_register(struct submission *s, const json_t *note);
+// Prints the ID, and leaves the terminal. The job's output has been read.
+void submission_detach(struct submission *s);
+void submission_write(struct submission *s, enum console_side side, struct slice data);  // also to the record
+__attribute__((format(printf, 2, 3))) void submission_say(struct submission *s, const char *format, ...);
+
+#endif
