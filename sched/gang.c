@@ -161,7 +161,9 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
         c->until_ms = now_ms + (r->can_wait && r->want == GANG_KEEP ? GANG_LONG_LEASE_MS : GANG_LEASE_MS);
         return GANG_HELD;
     }
-    if (c && r->want != GANG_WAIT) gang_turns_expect_successor(h, c, now_ms);
+    const bool has_waited = c && c->has_waited;
+    const bool takes_elsewhere = c && c->request.suffices && !r->suffices;
+    if (c && (r->want != GANG_WAIT || takes_elsewhere)) gang_turns_expect_successor(h, c, now_ms);
     gang_host_remove(h, &r->job);
     if (r->want == GANG_LEAVE) return GANG_UNANSWERED;
     const uint32_t large = sched_gpus_count(sched_gpus_large_enough(gpus, r->usable, r->gpu_memory));
@@ -170,7 +172,9 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
     uint64_t cards;
     c = insert_claim(h, r, now_ms);
     c->waits_for_outsiders = sched_gpus_wait_for_outsiders(gpus, need_of(r, UINT64_MAX));
-    if (!find_cards(h, c, gpus, occupied, &cards)) return GANG_BUSY;
+    const bool is_busy = !find_cards(h, c, gpus, occupied, &cards);
+    c->has_waited = has_waited || is_busy;
+    if (is_busy) return GANG_BUSY;
     if (r->want == GANG_WAIT) return !r->takes_turns && sched_gpus_contended(gpus, cards) ? GANG_CONTENDED : GANG_FREE;
     c->is_held = true;
     c->cards = cards;

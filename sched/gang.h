@@ -78,6 +78,7 @@ struct gang_claim {
     struct gang_request request;  // the latest
     uint64_t until_ms;
     bool is_held;
+    bool has_waited;           // It has been BUSY.
     bool waits_for_outsiders;  // at its latest request
     uint64_t cards;
     struct gang_room room;  // at its latest request

@@ -131,10 +131,12 @@ bool gang_turns_has_next_turn(const struct gang_request *earlier, uint64_t promi
 void gang_turns_expect_successor(struct gang_host *h, const struct gang_claim *c, uint64_t now_ms)
 {
     const struct gang_request *r = &c->request;
-    if (c->is_held || !r->takes_turns || !r->card_count || c->room.free < r->card_count) return;
-    const uint32_t holdings = MIN(r->holdings, HOLDINGS_MAX) + r->card_count;
-    h->successor.holdings = h->successor.until_ms ? MIN(h->successor.holdings, holdings) : holdings;
-    if (!h->successor.until_ms || h->successor.holdings == holdings) h->successor.until_ms = now_ms + SUCCESSOR_MS;
+    if (c->is_held || !r->takes_turns || !r->card_count || c->waits_for_outsiders) return;
+    // A stream of short jobs that never wait mustn't keep others off idle GPUs.
+    const bool is_successor = h->successor.until_ms && r->holdings == h->successor.holdings;
+    if ((!c->has_waited && !is_successor) || gang_turns_awaits_successor(h, r)) return;
+    h->successor.holdings = MIN(r->holdings, HOLDINGS_MAX) + r->card_count;
+    h->successor.until_ms = now_ms + SUCCESSOR_MS;
 }
 
 bool gang_turns_awaits_successor(const struct gang_host *h, const struct gang_request *r)

@@ -29,7 +29,8 @@ uint64_t gang_turns_assess(const struct gang_host *h, struct gang_claim *c, cons
 bool gang_turns_has_load_room(const struct gang_host *h, const struct gang_claim *waiting);
 // Would the starter of the `earlier` job come before the `later` one again, once it has taken the `promised` GPUs?
 bool gang_turns_has_next_turn(const struct gang_request *earlier, uint64_t promised, const struct gang_request *later);
-void gang_turns_expect_successor(struct gang_host *h, const struct gang_claim *c, uint64_t now_ms);  // as it starts
+void gang_turns_expect_successor(struct gang_host *h, const struct gang_claim *c,
+                                 uint64_t now_ms);  // as it stops waiting
 bool gang_turns_awaits_successor(const struct gang_host *h, const struct gang_request *r);
 // The place in the order of the first job that waits for the GPU, which the host's other peers must know; 0: there is
 // none. It is the job's turn if its starter holds nothing, as in mycel 1.7, and at most 2^43.

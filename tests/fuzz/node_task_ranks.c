@@ -42,6 +42,8 @@ static void ask_host(struct gang_host *host, struct reader *in, struct slice tex
     check(r.gang.want != GANG_TAKE || job_scope_hosts(&r.scope).size);
     check_scope(&r.scope, text);
     r.gang.is_exclusive = !r.gang.card_count;
+    r.gang.is_sized = r.size.cpus;
+    r.gang.load = r.size.cpus % (GANG_WHOLE_LOAD + 1);
     static const struct sched_gpus gpus = {
         .gpu = {{.total_bytes = 1 << 30},
                 {.total_bytes = 1 << 30, .other_booking = SCHED_BOOKED_ALONE},

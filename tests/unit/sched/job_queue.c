@@ -3,6 +3,7 @@
 #include "sched/job_queue.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/philox.h"
 #include "sched/gang_shares.h"
@@ -25,7 +26,7 @@ struct sim_job {
     struct job_queue_entry entry;
     struct gang_shape shape;
     struct core_hash id;
-    uint32_t person;
+    uint32_t person, load;
     uint64_t work_ms, placed_ms;
     bool repeats, has_begun, is_running, is_over;
 };
@@ -83,7 +84,8 @@ static void deliver(struct letter l)
     if (l.answer) post(l);
 
     uint32_t on_processors = 0;
-    for (c = h->claims.claims; c < h->claims.claims + h->claims.count; c++) on_processors += c->is_held && !c->cards;
+    for (c = h->claims.claims; c < h->claims.claims + h->claims.count; c++)
+        on_processors += c->is_held && !c->cards && !c->request.is_sized;
     require(on_processors <= 1, "two jobs have a host's processors");
     require(!sched_gpus_contended(&h->gpus, gang_host_cards(&h->claims)), "a job has a filled GPU");
 }
@@ -98,6 +100,9 @@ static void ask(struct sim_job *j)
                                           .want = j->leader.candidates[l.host].want,
                                           .usable = (1u << world.hosts[l.host].size) - 1};
         gang_shares_request(&j->leader, l.host, &l.request);
+        l.request.holdings = job_queue_holdings(&world.queues[j->person], &j->entry, l.request.reserves);
+        l.request.is_sized = j->load;
+        l.request.load = j->load ? j->load : GANG_WHOLE_LOAD / MAX(world.hosts[l.host].size, 1) * l.request.card_count;
         post(l);
     }
 }
@@ -140,6 +145,7 @@ static void run_job(struct sim_job *j)
     const bool is_done = j->is_running && world.now_ms >= j->placed_ms + j->work_ms;
     if (!is_done && j->leader.phase != GANG_FAILED) return;
     require(j->is_running, "a job has failed while it waited");
+    job_queue_remove(queue, &j->entry);
     gang_leader_end(&j->leader, world.now_ms);
     ask(j);
     j->has_begun = j->is_running = false;
@@ -185,7 +191,8 @@ static struct sim_job *submit(uint32_t person, uint32_t gpus, uint32_t least, ui
     struct sim_job *j = &world.jobs[world.job_count++];
     j->shape =
         (struct gang_shape){.candidates = HOSTS, .least = least, .most = most, .takes_turns = true, .gpus = gpus};
-    j->entry = (struct job_queue_entry){.created_ms = world.now_ms, .needs = gpus << 16 | least << 8 | most};
+    j->entry =
+        (struct job_queue_entry){.created_ms = world.now_ms, .needs = gpus << 16 | least << 8 | most, .gpus = gpus};
     j->id.bytes[0] = (uint8_t)world.job_count;
     j->person = person;
     j->work_ms = work_ms;
@@ -262,6 +269,88 @@ static void people_alternate(void **state)
         assert_in_range(world.jobs[order[i]].placed_ms - world.jobs[order[i - 1]].placed_ms, 5000, 8000);
 }
 
+static uint32_t count_running(uint32_t person)
+{
+    uint32_t count = 0;
+    for (const struct sim_job *j = world.jobs; j < world.jobs + world.job_count; j++)
+        count += j->person == person && j->is_running;
+    return count;
+}
+
+// Ben's jobs have waited longer, but he holds four GPUs.
+static void gpus_that_are_freed_at_once_even_out_the_holdings(void **state)
+{
+    begin_world(0, 0);
+    world.hosts[0].size = world.hosts[1].size = 4;
+    const struct sim_job *large = submit(CLEO, 4, 1, 1, 20000);
+    run_for(1000);
+    for (uint32_t i = 0; i < 8; i++) submit(BEN, 1, 1, 1, HOUR_MS);
+    run_for(10000);
+    for (uint32_t i = 0; i < 8; i++) submit(ANNA, 1, 1, 1, HOUR_MS);
+    await_end(large);
+    run_for(10000);
+    assert_int_equal(count_running(ANNA), 4);
+}
+
+// Anna's own small jobs keep her holdings above those of Ben, who always waits, too.
+static void a_holders_large_job_still_reserves(void **state)
+{
+    begin_world(0, 2);
+    for (uint32_t i = 0; i < 12; i++) submit(i % 2 ? ANNA : BEN, 1, 1, 1, 6000 + draw(6000))->repeats = true;
+    run_for(5000);
+    const struct sim_job *large = submit(ANNA, 6, 3, 3, 1000);
+    world.repeated = (uint32_t)world.now_ms;
+    await_end(large);
+}
+
+static void short_jobs_keep_no_holder_off_idle_gpus(void **state)
+{
+    begin_world(0, 0);
+    world.hosts[0].size = 8;
+    submit(ANNA, 1, 1, 1, 200)->repeats = true;
+    for (uint32_t i = 0; i < 6; i++) submit(BEN, 1, 1, 1, HOUR_MS);
+    run_for(10000);
+    assert_int_equal(count_running(BEN), 6);
+}
+
+static void a_priority_orders_only_its_starters_jobs(void **state)
+{
+    begin_world(0, 0);
+    world.hosts[0].size = 1;
+    submit(CLEO, 1, 1, 1, 9000);
+    const struct sim_job *order[4];
+    static const uint32_t places[] = {0, 3, 2, 1}, people[] = {BEN, ANNA, CLEO, ANNA};
+    for (uint32_t i = 0; i < 4; i++) {
+        run_for(1500);
+        struct sim_job *j = submit(people[i], 1, 1, 1, 3000);
+        j->entry.priority = i == 3;
+        order[places[i]] = j;
+    }
+    await_end(order[3]);
+    for (uint32_t i = 1; i < 4; i++)
+        assert_true(order[i - 1]->is_over && order[i - 1]->placed_ms < order[i]->placed_ms);
+}
+
+static void sized_jobs_share_a_host_and_none_starves(void **state)
+{
+    begin_world(0, 0);
+    for (uint32_t i = 1; i < HOSTS; i++) world.hosts[i].back_ms = UINT64_MAX;
+    world.hosts[0].size = 4;
+    for (uint32_t i = 0; i < 8; i++) {
+        struct sim_job *j = submit(ANNA, 0, 1, 1, 20000 + 1000 * i);
+        j->load = GANG_WHOLE_LOAD / 3;
+        j->repeats = true;
+        j->entry.created_ms = ++world.repeated;
+    }
+    run_for(10000);
+    assert_int_equal(count_running(ANNA), 3);
+    struct sim_job *large = submit(BEN, 1, 1, 1, 5000);
+    large->load = GANG_WHOLE_LOAD / 4 * 3;
+    while (!large->is_running && world.now_ms < START_MS + HOUR_MS / 60) run_for(STEP_MS);
+    assert_true(large->is_running);
+    assert_int_equal(count_running(ANNA), 0);
+}
+
 static void jobs_that_cant_start_hide_no_other(void **state)
 {
     begin_world(0, 2);
@@ -302,9 +391,16 @@ static void a_job_outlasts_hours_without_hosts(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_job_starves),          cmocka_unit_test(a_large_job_reserves_one_host_and_moves_on),
-        cmocka_unit_test(people_alternate),        cmocka_unit_test(jobs_that_cant_start_hide_no_other),
-        cmocka_unit_test(shares_are_few_and_even), cmocka_unit_test(a_job_outlasts_hours_without_hosts)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(no_job_starves),
+                                       cmocka_unit_test(a_large_job_reserves_one_host_and_moves_on),
+                                       cmocka_unit_test(people_alternate),
+                                       cmocka_unit_test(jobs_that_cant_start_hide_no_other),
+                                       cmocka_unit_test(shares_are_few_and_even),
+                                       cmocka_unit_test(a_job_outlasts_hours_without_hosts),
+                                       cmocka_unit_test(gpus_that_are_freed_at_once_even_out_the_holdings),
+                                       cmocka_unit_test(short_jobs_keep_no_holder_off_idle_gpus),
+                                       cmocka_unit_test(a_holders_large_job_still_reserves),
+                                       cmocka_unit_test(a_priority_orders_only_its_starters_jobs),
+                                       cmocka_unit_test(sized_jobs_share_a_host_and_none_starves)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
