@@ -182,7 +182,8 @@ static enum core_err add_implied_lines(struct conf *conf, const char *where, cha
     const struct flag *key = find_key(conf, "lend-amd-nodes");
     const bool lends_all = find_cluster_line(conf, "lend-gpu", "yes") && find_cluster_line(conf, "lend-display", "yes");
     if (!key || !trust || !lends_all || find_cluster_line(conf, key->name, NULL)) return CORE_ERR_OK;
-    const struct conf_line implied = {.key = key, .value = "yes", .from = CONF_CLUSTER, .line = trust->line};
+    const struct conf_line implied = {
+        .key = key, .value = "yes", .from = CONF_CLUSTER, .line = trust->line, .is_implied = true};
     return add_line(conf, implied, where, error);
 }
 
@@ -278,7 +279,7 @@ enum core_err conf_read_settings(struct conf *conf, const char *home, char error
 
 // ---- what they come to ----
 
-const struct conf_line *conf_of(const struct conf *conf, const struct flag *key, size_t index)
+static const struct conf_line *find_line(const struct conf *conf, const struct flag *key, size_t index)
 {
     for (int from = 0; from < CONF_FROM_COUNT; from++) {
         bool said = false;
@@ -294,6 +295,20 @@ const struct conf_line *conf_of(const struct conf *conf, const struct flag *key,
     return NULL;
 }
 
+static bool withholds_gpu(const char *display, const char *gpus)
+{
+    return strcmp(display, "yes") != 0 || strcmp(gpus, "all") != 0;
+}
+
+const struct conf_line *conf_of(const struct conf *conf, const struct flag *key, size_t index)
+{
+    const struct conf_line *line = find_line(conf, key, index);
+    if (!line || !line->is_implied) return line;
+    const struct conf_line *display = find_line(conf, find_key(conf, "lend-display"), 0);
+    const struct conf_line *gpus = find_line(conf, find_key(conf, "gpus"), 0);
+    return withholds_gpu(display ? display->value : "no", gpus ? gpus->value : "all") ? NULL : line;
+}
+
 enum core_err conf_apply(const struct conf *conf, const struct command_table *table, struct args *args)
 {
     for (size_t i = 0; i < conf->key_count; i++) {
@@ -303,6 +318,9 @@ enum core_err conf_apply(const struct conf *conf, const struct command_table *ta
         for (size_t n = 0; (line = conf_of(conf, conf->keys[i], n)); n++) {
             bool is_switch = flag->kind == FLAG_SWITCH;
             if ((is_switch || flag->kind == FLAG_YES_NO) && strcmp(line->value, "yes") != 0) continue;
+            if (line->is_implied &&
+                withholds_gpu(args_text(args, "lend-display", "yes"), args_text(args, "gpus", "all")))
+                continue;
             args->from_conf = true;
             if (args_add(args, flag, is_switch ? "" : line->value))
                 return args_refuse(args->error, "more than %d flags with those of mycel.conf; leave some out",

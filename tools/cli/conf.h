@@ -28,7 +28,8 @@ struct conf_line {
     const struct flag *key;
     const char *value;  // "" if it has none
     enum conf_from from;
-    unsigned line;  // from 1; 0: the environment
+    unsigned line;    // from 1; 0: the environment
+    bool is_implied;  // by a cluster's other lines. It counts only while this host lends all of its GPUs.
 };
 
 struct conf {

@@ -216,6 +216,14 @@ static void a_cluster_for_jobs_lends_amd_nodes(void **state)
         assert_int_equal(parse(w, cases[i].from, cases[i].text), CORE_ERR_OK);
         assert_string_equal(value_of(w, "lend-amd-nodes", 0), cases[i].value);
     }
+    static const char *const withholding[] = {"lend-display = no\n", "gpus = amd:0\n"};
+    for (size_t i = 0; i < sizeof withholding / sizeof *withholding; i++) {
+        conf_close(&w->conf);
+        conf_open(&w->conf, &command_table);
+        assert_int_equal(parse(w, CONF_HOME, withholding[i]), CORE_ERR_OK);
+        assert_int_equal(parse(w, CONF_CLUSTER, for_jobs), CORE_ERR_OK);
+        assert_string_equal(value_of(w, "lend-amd-nodes", 0), "-");
+    }
 }
 
 int main(void)
