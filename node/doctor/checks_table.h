@@ -253,8 +253,8 @@
       "check `dmesg` and reinstall the vendor's driver; until then the CPU does the work (`mycel hw` lists devices)")  \
     X(DRIVER_FORBIDDEN, "driver-forbidden", DEVICES, WARN, "the GPU {device} cannot be used: {why}",                   \
       "`sudo usermod -aG render,video \"$USER\"`, log in again and restart the peer; with lingering, as after "        \
-      "`cluster up`, a login isn't enough: `sudo systemctl restart user@$(id -u)`; or leave it: the CPU does the "     \
-      "work")                                                                                                          \
+      "`cluster up`, a login isn't enough: `sudo systemctl restart user@$(id -u)` restarts all your "                  \
+      "services; or leave it: the CPU does the work")                                                                  \
     X(DRIVER_MISSING, "driver-missing", DEVICES, WARN, "this machine has {device}, but no driver for it",              \
       "install the vendor's driver, or leave it: the CPU does the work")                                               \
     X(DRIVER_HANGS, "driver-hangs", DEVICES, WARN, "{driver} hasn't answered for {time}, so {effect}",                 \

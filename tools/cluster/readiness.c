@@ -64,7 +64,8 @@ static void add_group_advice(struct remote *host)
 {
     add_lack(host, "  there, run: sudo usermod -aG render,video \"$USER\"");
     if (host->boot && strcmp(host->boot, "systemd") == 0)
-        add_lack(host, "  a new login isn't enough, so then: sudo systemctl restart user@$(id -u)");
+        add_lack(host,
+                 "  a new login isn't enough, so then restart all your services: sudo systemctl restart user@$(id -u)");
     else
         add_lack(host, "  then restart its peer from a new login: mycel down, and mycel up --detach");
 }
