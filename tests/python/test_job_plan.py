@@ -6,7 +6,7 @@ import pytest
 from job_flags import parse_job
 
 from mycel import Error, LimitReached
-from mycel._ranks import _arguments, _environment, _plan, _probe, _survey
+from mycel._ranks import _arguments, _environment, _plan, _probe, _survey, _wording
 
 GIB = 1 << 30
 
@@ -69,7 +69,7 @@ def lines(plan):
 
 def alerts(plan):
     """The text that --quiet shows."""
-    return "\n".join(line for line in lines(plan) if isinstance(line, _plan.Alert))
+    return "\n".join(line for line in lines(plan) if isinstance(line, _wording.Alert))
 
 
 def test_gpus_and_processors_are_never_mixed(mesh):

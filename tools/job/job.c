@@ -394,7 +394,10 @@ void job_free(struct job *j)
     }
     for (char **word = j->words; *word; word++) free(*word);
     free(j->words);
-    json_t *const values[] = {j->places.request, j->own_row, j->findings, j->outcome, j->held_lines};
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++) json_decref(values[i]);
+    json_decref(j->places.request);
+    json_decref(j->own_row);
+    json_decref(j->findings);
+    json_decref(j->outcome);
+    json_decref(j->held_lines);
     free(j);
 }

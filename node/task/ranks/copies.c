@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <search.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -30,13 +31,30 @@ static void add_hash(struct job_copies *set, const char *hash)
     set->is_incomplete = true;
 }
 
-// Frozen files come first in a manifest. A damaged one starts no job, and so needs no copies.
+// Frozen files come first in a manifest. Most have none, and each job's end looks at all of them.
+static bool begins_with_live_file(const char *record)
+{
+    char path[PATH_MAX];
+    uint8_t head[3 * PATH_MAX];
+    struct folder_manifest manifest;
+    struct folder_manifest_file file;
+    snprintf(path, sizeof path, "%s/" SNAPSHOT_MANIFEST, record);
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return false;
+    const ssize_t size = read(fd, head, sizeof head);
+    close(fd);
+    return size > 0 && folder_manifest_begin((struct slice){head, (size_t)size}, &manifest) &&
+           folder_manifest_next(&manifest, &file) && file.kind != SNAPSHOT_FROZEN;
+}
+
+// A damaged manifest starts no job, and so needs no copies.
 uint64_t job_copies_add(struct job_copies *set, const char *record)
 {
     struct writer bytes;
     struct folder_manifest manifest;
     struct folder_manifest_file file;
     uint64_t added = 0;
+    if (begins_with_live_file(record)) return 0;
     const int error = folder_snapshot_load(record, SNAPSHOT_MANIFEST, &bytes);
     if (error && error != ENOENT && error != ENOTDIR) set->is_incomplete = true;
     (void)folder_manifest_begin((struct slice){bytes.data, bytes.size}, &manifest);

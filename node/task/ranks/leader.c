@@ -166,6 +166,8 @@ static void end_job(struct ranks_job *j)
     if (j->gang.phase != GANG_QUEUED) tell_holdings(j->all);
     gang_leader_end(&j->gang, j->all->parts->rt->now_ms);
     if (!j->gang.is_parked) ask_all_due(j);
+    for (struct ranks_job *other = j->all->jobs; other && j->reported == GANG_PLACED; other = other->next)
+        gang_leader_ask_again(&other->gang, j->all->parts->rt->now_ms);
 }
 
 // ---- taking turns ----

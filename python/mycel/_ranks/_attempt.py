@@ -21,7 +21,7 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
-from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies
+from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
@@ -334,7 +334,11 @@ class Attempt:
                 node.close()
 
     def _lose(self, node: Node, cause: asyncio.Future[str]) -> None:
-        self._end(Outcome(text=f"lost {node.host.name}: {plain(cause.result())}", lost=[node.host.id]))
+        text = f"lost {node.host.name}: {plain(cause.result())}"
+        if _remedies.EXCEEDED_MEMORY in text and self._plan.runs_once:
+            memory = _sizes.describe_memory(node.host, len(node.host.cards), self._options)
+            text = f"the job has exceeded its {memory} on {node.host.name}; {_remedies.MORE_MEMORY}"
+        self._end(Outcome(text=text, lost=[node.host.id]))
 
     # ---- its course ----
 
@@ -363,7 +367,10 @@ class Attempt:
 
     async def _prepare(self, node: Node) -> None:
         try:
-            await node.prepare(self._output)
+            if self._plan.runs_once:  # Its answer also keeps the agent's own start out of --timeout.
+                await node.line.ask("name", host=node.host.name, job=self._options.id or self.id[:16])
+            if not node.host.is_local:
+                await node.prepare(self._output)
         except Unfit as error:
             self._end(Outcome(text=f"{node.host.name} {error}"))
         except LineEnded:
@@ -383,7 +390,7 @@ class Attempt:
         await self._open_agents()
         if mounting := [node for node in self._nodes if node.has_mounts]:
             await self._serve_mounts(mounting)
-        preparing = asyncio.gather(*map(self._prepare, lenders))
+        preparing = asyncio.gather(*map(self._prepare, self._nodes))
         slow = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, self._tell_slow_start, lenders)
         try:
             await preparing
@@ -539,7 +546,8 @@ class Attempt:
             faults.pop(Kind.UNPUBLISHED, None)
         if not outcome.status and (faults or self._job.findings.has_wrong_append):
             outcome.status = 1
-            outcome.text = "the job has failed, since " + (APPENDED if self._job.findings.has_wrong_append else NOT_AT_PATH)
+            cause = APPENDED if self._job.findings.has_wrong_append else NOT_AT_PATH
+            outcome.text = f"the job has failed, since {cause}"
             say(outcome.text)
 
     async def run(self, held_lines: list[str]) -> Outcome:

@@ -10,7 +10,7 @@ from mycel._ranks import _plan, _remedies, _sizes
 from mycel._ranks._arguments import Options
 from mycel._ranks._output import Output
 from mycel._ranks._payload import Payload
-from mycel._ranks._wording import MAX_NAMED
+from mycel._ranks._wording import MAX_NAMED, Alert
 from mycel._scripts._launch import amount, say
 
 
@@ -30,7 +30,7 @@ def tell_plan(plan: _plan.Plan, options: Options) -> list[str]:
         head = _plan.describe_ranks(plan.hosts, plan.has_cards)
     held = []
     for line in [*head, *_plan.describe_others(plan)]:
-        if options.quiet and not isinstance(line, _plan.Alert):
+        if options.quiet and not isinstance(line, Alert):
             continue
         if is_brief(options) and not _is_warning(line):
             held.append(line)
@@ -81,7 +81,7 @@ def _describe_longest_times(plan: _plan.Plan) -> Iterator[str]:
 def tell_payload(plan: _plan.Plan, payload: Payload, options: Options) -> None:
     lines = [*_describe_payload(payload, options), *_plan.describe_surroundings(plan, payload, options)]
     if is_brief(options):
-        notes = [line.removeprefix("note: ") for line in lines if isinstance(line, _plan.Alert)]
+        notes = [line.removeprefix("note: ") for line in lines if isinstance(line, Alert)]
         if options.detach:  # Otherwise the line of its start names that.
             notes += _describe_longest_times(plan)
         lines = [payload.mounts.summarize(list(payload.groups)), *filter(_is_warning, lines)]

@@ -50,8 +50,9 @@ class Command:
         self._is_submitted = order.findings is not None
         mesh = connect(options.home)
         self._planner = Planner(mesh, options, findings, is_restart=bool(order.restarts))
-        self._job = Job(mesh, options, options.rdzv_id or order.run_id, order.restarts, findings,
-                        Growth(options, findings, self._planner.make_plan), Figures(findings.step, findings.total_steps))
+        growth = Growth(options, findings, self._planner.make_plan)
+        self._job = Job(mesh, options, options.rdzv_id or order.run_id, order.restarts, findings, growth,
+                        Figures(findings.step, findings.total_steps))
 
     def _submit(self, plan: _plan.Plan) -> None:
         """Gives the job its ID, its record and its snapshot, unless it has them."""
@@ -209,7 +210,7 @@ def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
 
 
 def main(words: list[str]) -> int:
-    """`words` are the supervisor's descriptor, the home, "job" or "torchrun", and its words. Returns the exit status."""
+    """`words` are the supervisor's descriptor, the home, "job" or "torchrun", and its words. Returns the status."""
     with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     _recorder.connect(int(words[0]))

@@ -86,8 +86,6 @@ class Node:
         self._cleanup.callback(self.line.close, "it was given up")
         if self._options.verbose:
             self.line.tell("verbose")
-        if self._options.runs_once:
-            self.line.tell("name", host=self.host.name, job=self._options.id or job_id[:16])
 
     def _list_watched(self) -> list[str]:
         return self._job.payload.list_watched() if self._job.payload and self.host.watches_homes else []

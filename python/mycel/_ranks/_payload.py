@@ -305,7 +305,8 @@ class CommandPayload(Payload):
         passed = dict(options.reach.env)
         withheld = [name for name in _environment.list_secret_variables() if name not in passed]
         if withheld:
-            self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret"))
+            note = f"note: other hosts don't get {', '.join(withheld)}; --env NAME passes a secret"
+            self.warnings.append(Alert(note))
         withheld = [name for name in _environment.list_machine_variables() if name not in passed]
         if withheld:
             self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "

@@ -109,7 +109,7 @@ def submit(options: Options, gpus: int) -> Message:
 
 
 def ask_for_places(request: Message, findings: Findings, held_lines: list[str]) -> None:
-    """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python may be killed."""
+    """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python ends."""
     _send(place=request, findings=dataclasses.asdict(findings), held_lines=held_lines)
 
 

@@ -8,6 +8,8 @@ from mycel._ranks._payload import Payload
 
 LAST_LINES = 6
 OFFLINE = re.compile("OfflineMode|LocalEntryNotFound|couldn't connect to|failure in name resolution|Network is unreach")
+EXCEEDED_MEMORY = "more memory than this peer lends"  # as in node/task/workers/warm_worker.c
+MORE_MEMORY = "--memory SIZE asks for more"
 COPIES = ("note: the hosts have copies of the files, which agree only at barriers, and folders are listed in sorted "
           "order. --mount shares a folder itself")
 NOT_JOINED = ("the script {} init_process_group, so each of its {} ranks works on a copy of its own, and nothing is "
@@ -21,7 +23,9 @@ def name_flags(path: str) -> str:
 
 
 def explain_loss(cause: str) -> str:
-    """The last line of a job that has lost a host, and has no restart left."""
+    """The last line of a job that has lost a host, and has no restart left. Empty: the cause says it all."""
+    if MORE_MEMORY in cause:
+        return ""
     if _refusals.has(cause, _refusals.OWNERS_TASKS):
         return ("the job has failed, since a task of a lender's owner needed its place; outside of a cluster, the "
                 "owner goes first. --max-restarts starts the job again")

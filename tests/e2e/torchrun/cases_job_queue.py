@@ -1,5 +1,6 @@
 """The queue of `mycel job run`."""
 import os
+import re
 import shutil
 import signal
 
@@ -11,7 +12,7 @@ from support.rank_jobs import rows
 
 COVERS = ("sched", "node/task/ranks", "python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
-GATE_CASES = ("jobs_wait_for_really_free_gpus",)
+GATE_CASES = ("jobs_wait_for_really_free_gpus", "a_freed_gpu_goes_to_the_person_who_holds_the_fewest")
 JOBS = 60 if os.environ.get("MYCEL_FULL") else 12
 
 
@@ -61,6 +62,35 @@ def peoples_jobs_alternate(world: World) -> None:
     anna, ben = mesh.peers[0], mesh.add_peer("ben", host)
     expect_alternation(mesh, ben, anna, "--host=n1")
     expect_alternation(mesh, ben, anna, "--host=ben")
+
+
+@case
+def a_freed_gpu_goes_to_the_person_who_holds_the_fewest(world: World) -> None:
+    """Ben holds both GPUs, and his third job has waited longer than Anna's. A restart of his keeps its GPU."""
+    mesh = QueueMesh(world)
+    mesh.add_lender("n1", 2)
+    anna, ben = mesh.peers[0], mesh.add_peer("ben")
+    first = mesh.submit(ben, "--gpus=1", "--max-restarts=1").says("began")
+    mesh.submit(ben, "--gpus=1").says("began")
+    third = mesh.submit(ben, "--gpus=1", seconds=0).says("waiting: ")
+    hers = mesh.submit(anna, "--gpus=1", seconds=0).says("waiting: ")
+    first.finish()
+    expect("waiting" not in first.says("began", 2).text, first.text)
+    expect_order([hers, third])
+    restart_end = float(re.findall(r"^ended ([\d.]+)$", first.text, re.M)[1])
+    expect(restart_end < hers.time_of("began"), "the restart has gone first")
+
+
+@case
+def a_priority_goes_before_older_jobs(world: World) -> None:
+    """Of the same starter."""
+    mesh = QueueMesh(world)
+    anna = mesh.peers[0]
+    first = mesh.submit(anna).says("began")
+    jobs = [mesh.submit(anna, f"--priority={priority}", seconds=0).says("waiting: ") for priority in (0, 5, 2)]
+    mesh.await_waiters(anna, 3)
+    first.finish()
+    expect_order([first, jobs[1], jobs[2], jobs[0]])
 
 
 @case

@@ -303,6 +303,25 @@ static void a_holders_large_job_still_reserves(void **state)
     await_end(large);
 }
 
+static void overtakers_do_not_count_where_a_job_reserves(void **state)
+{
+    struct job_queue queue = {0};
+    struct job_queue_entry older = {.created_ms = 1, .gpus = 3}, large = {.created_ms = 2, .needs = 1, .gpus = 2};
+    struct job_queue_entry single = {.created_ms = 3, .needs = 2, .gpus = 1}, later[JOB_QUEUE_OVERTAKERS];
+    job_queue_start(&queue, &older, 1);
+    job_queue_add(&queue, &large);
+    job_queue_add(&queue, &single);
+    for (uint32_t i = 0; i < JOB_QUEUE_OVERTAKERS; i++) {
+        assert_int_equal(job_queue_holdings(&queue, &single, true), 3 + i);
+        later[i] = (struct job_queue_entry){.created_ms = 4 + i, .gpus = 1};
+        job_queue_add(&queue, &later[i]);
+        job_queue_start(&queue, &later[i], 4 + i);
+        assert_int_equal(job_queue_holdings(&queue, &large, true), 3);
+        assert_int_equal(job_queue_holdings(&queue, &large, false), 4 + i);
+    }
+    assert_int_equal(job_queue_holdings(&queue, &single, true), 3);
+}
+
 static void short_jobs_keep_no_holder_off_idle_gpus(void **state)
 {
     begin_world(0, 0);
@@ -399,6 +418,7 @@ int main(void)
                                        cmocka_unit_test(a_job_outlasts_hours_without_hosts),
                                        cmocka_unit_test(gpus_that_are_freed_at_once_even_out_the_holdings),
                                        cmocka_unit_test(short_jobs_keep_no_holder_off_idle_gpus),
+                                       cmocka_unit_test(overtakers_do_not_count_where_a_job_reserves),
                                        cmocka_unit_test(a_holders_large_job_still_reserves),
                                        cmocka_unit_test(a_priority_orders_only_its_starters_jobs),
                                        cmocka_unit_test(sized_jobs_share_a_host_and_none_starves)};
