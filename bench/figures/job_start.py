@@ -1,8 +1,9 @@
 """The start of `mycel job run` on a lender at 1 Gbit/s, with the starter's environment mounted. Needs root.
 
-The command only imports libraries. "At home" is the same command without mycel. Times are medians of three runs, but
+The command is `true`, or only imports libraries. "At home" is the same command without mycel. Times are medians of three runs, but
 for the first start, which fills the lender's cache."""
 import argparse
+import os
 import statistics
 import subprocess
 import time
@@ -15,6 +16,7 @@ from support.rank_jobs import Job, mesh_on_hosts, real_torch
 from figures.common import load, open_world, print_head, print_machine, print_row
 
 PROGRAMS = ("pass", "import torch", "from transformers import Trainer")
+COMMANDS = (("true",), *(("python", "-c", program) for program in PROGRAMS))
 
 
 def time_calls(call: Callable[[], object], count: int) -> str:
@@ -23,7 +25,7 @@ def time_calls(call: Callable[[], object], count: int) -> str:
         began = time.monotonic()
         call()
         times.append(time.monotonic() - began)
-    return f"{statistics.median(times):.1f} s"
+    return f"{statistics.median(times):.2f} s"
 
 
 def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
@@ -35,11 +37,12 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
         allow_mounts(world)
         starter = mesh_on_hosts(world, 2, python, limits=("--rate", "1gbit"), cpus=2)[0]
 
-        def run_job(program: str) -> None:
+        def run_job(command: tuple[str, ...]) -> None:
             flags = "--trust", "ben", "--host", "ben"
-            Job(world, starter, python, *flags, "--", "python", "-c", program, verb="job run").ends()
+            Job(world, starter, python, *flags, "--", *command, verb="job run").ends()
 
-        for program in PROGRAMS:
-            at_home = partial(subprocess.run, [f"{python}/bin/python", "-c", program], check=True)
-            lent = partial(run_job, program)
-            print_row(f"`{program}`", time_calls(at_home, 3), time_calls(lent, 1), time_calls(lent, 3))
+        variables = os.environ | {"PATH": f"{python}/bin:{os.environ['PATH']}"}
+        for command in COMMANDS:
+            at_home = partial(subprocess.run, command, env=variables, check=True)
+            lent = partial(run_job, command)
+            print_row(f"`{command[-1]}`", time_calls(at_home, 3), time_calls(lent, 1), time_calls(lent, 3))

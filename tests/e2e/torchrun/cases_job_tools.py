@@ -47,7 +47,7 @@ def tools_and_environments_come_along(world: World) -> None:
         touch deep/er/env/new ~/.local/bin/new
         ! grep -Rs private ~/.local/bin ~/opt ~/.cache || exit""", 0o755)
     mounts = [f"--mount=~/data-{number}" for number in range(1, 32)]
-    home.start(*mounts, "--", "make", "train").ends(
+    home.start("-v", *mounts, "--", "make", "train").ends(
         0, "solves 42", "linter runs", "trainer runs", "inner runs", f"lint, solver in {home.path}/.local/bin")
     expect((home.project / "deep/er/env/new").exists(), "the project's environment is read-only")
     home.shell("! echo >>~/.local/bin/lint && ! touch ~/.cache/mycel/tools/*/new", "--mount", "~/.cache").ends()
@@ -79,10 +79,11 @@ def uv_runs_a_synced_project(world: World) -> None:
         add .venv by_hand""")
     home.write("project/Makefile",
                "train:\n\tcd trainer && uv sync --inexact && uv run python -c 'import trainer, by_hand'\n")
-    text = home.start("--", "make").ends(0, "by_hand runs", "UV_NO_SYNC=1")
+    text = home.start("-v", "--", "make").ends(0, "by_hand runs", "UV_NO_SYNC=1")
     expect("Building" not in text, text)
     home.run("cd trainer; uv init -q --lib --vcs none helper; uv add -q --no-sync ./helper")
-    text = home.shell("cd trainer; uv run python -c 'import helper, by_hand'").ends(0, "by_hand runs", "isn't synced")
+    job = home.shell("cd trainer; uv run python -c 'import helper, by_hand'", "-v")
+    text = job.ends(0, "by_hand runs", "isn't synced")
     expect("UV_NO_SYNC" not in text, text)
 
 
