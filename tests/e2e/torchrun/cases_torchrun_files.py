@@ -190,7 +190,8 @@ def unreadable_files_end_no_job(world: World) -> None:
         barrier()""")
     text = Job(world, anna, python, "--trust=ben", "--output=out", "--send=data", name).ends()
     closed[1].chmod(0o700)
-    equal(sorted(re.findall(r"([^/]+) can't be read on ben", text)), ["locked", "results", "stray"], "ben's")
+    equal(sorted(re.findall(r"([^/]+) can't be read on ben", text)), ["locked", "results"], "ben's")
+    expect("only ranks on ben wrote stray" in text, text)
     if os.stat(world.folder).st_uid:  # root reads everything
         equal(sorted(re.findall(r"([^/]+) can't be read on this", text)), ["b", "lost+found", "theirs"], "anna's")
     equal(result.read_text(), "stays", "the file in the closed folder")
