@@ -114,7 +114,8 @@ void work_list_add(struct work_list *l, const struct work_item *item)
     hex_encode(id, item->id.data, item->id.size);
     hex_encode(key, item->id.data, WORK_ID_SIZE);
     l->row = work_list_find(l, item->id.data);
-    if (l->row && !item->partial) json_object_update_new(l->row, item_json(l->parts, item, id));
+    const bool is_outranked = item->state != WORK_RUNNING && json_object_get(l->places, id);
+    if (l->row && !item->partial && !is_outranked) json_object_update_new(l->row, item_json(l->parts, item, id));
     if (l->row) return;
     const bool was_counted = json_object_get(l->by_id, key);
     if (item->state != WORK_RUNNING && (was_counted || l->resting++ >= l->resting_max)) {
@@ -126,7 +127,7 @@ void work_list_add(struct work_list *l, const struct work_item *item)
     if (json_array_append_new(l->rows, row) == 0 && json_object_set(l->by_id, key, row) == 0) l->row = row;
 }
 
-static void add_to(json_t *row, const char *key, uint32_t more)
+static void add_to(json_t *row, const char *key, json_int_t more)
 {
     json_t *sum = json_object_get(row, key);
     json_integer_set(sum, json_integer_value(sum) + more);
@@ -150,6 +151,38 @@ void work_list_host(struct work_list *l, const struct core_id *member, uint32_t 
                                     "id", id, "busy", (json_int_t)busy));
 }
 
+// The first place replaces the figure that the host's load has told.
+void work_list_place(struct work_list *l, const struct core_id *member, uint32_t busy)
+{
+    char id[2 * CORE_ID_SIZE + 1];
+    if (!l->row) return;
+    const char *row_id = json_string_value(json_object_get(l->row, "id"));
+    if (!json_object_get(l->places, row_id)) json_object_set_new(l->places, row_id, json_object());
+    json_t *places = json_object_get(l->places, row_id), *hosts = json_object_get(l->row, "hosts");
+    hex_encode(id, member->bytes, CORE_ID_SIZE);
+    const json_int_t sum = json_integer_value(json_object_get(places, id)) + busy;
+    json_object_set_new(places, id, json_integer(sum));
+    work_list_host(l, member, 0);
+    json_int_t more = busy;
+    for (size_t i = 0; i < json_array_size(hosts); i++) {
+        json_t *host = json_array_get(hosts, i);
+        if (strcmp(json_string_value(json_object_get(host, "id")), id) != 0) continue;
+        more = sum - json_integer_value(json_object_get(host, "busy"));
+        json_object_set_new(host, "busy", json_integer(sum));
+    }
+    add_to(l->row, "busy", more);
+    if (id_equal(member, &l->parts->self->key.id)) json_object_set_new(l->row, "busy_here", json_integer(sum));
+}
+
+// One job's steps say nothing about the sweep.
+void work_list_sweep(struct work_list *l, json_t *counts)
+{
+    if (!l->row || !json_is_object(counts)) return;
+    json_object_set(l->row, "sweep", counts);
+    json_object_del(l->row, "progress");
+    json_object_set_new(l->row, "left_s", json_null());
+}
+
 bool work_list_has_room(const struct work_list *l)
 {
     return l->resting < l->resting_max;
@@ -165,14 +198,16 @@ void work_list_omit(struct work_list *l, uint32_t count)
 
 struct work_list work_list_open(const struct work_parts *p, uint32_t resting_max)
 {
-    return (struct work_list){.parts = p, .rows = json_array(), .by_id = json_object(), .resting_max = resting_max};
+    return (struct work_list){
+        .parts = p, .rows = json_array(), .by_id = json_object(), .places = json_object(), .resting_max = resting_max};
 }
 
 static void close_list(struct work_list *l)
 {
     json_decref(l->rows);
     json_decref(l->by_id);
-    l->rows = l->by_id = l->row = NULL;
+    json_decref(l->places);
+    l->rows = l->by_id = l->places = l->row = NULL;
 }
 
 uint32_t work_list_omitted(const struct work_list *l)

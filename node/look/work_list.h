@@ -68,6 +68,7 @@ struct work_item {
 struct work_list {
     const struct work_parts *parts;
     json_t *rows, *by_id;
+    json_t *places;    // for each row that has any, an object with its hosts' ids as keys
     json_t *row;       // the latest one; NULL: it was only counted
     uint32_t resting;  // rows that aren't running, listed or not
     uint32_t resting_max;
@@ -92,6 +93,10 @@ json_t *work_list_find(const struct work_list *l, const uint8_t *id);  // NULL: 
 void work_list_add(struct work_list *l, const struct work_item *item);
 // A member works on the latest item: it runs `busy` of its parts, shards, calls or programs now, or 0 between two.
 void work_list_host(struct work_list *l, const struct core_id *member, uint32_t busy);
+// The same for one of a job's places. The places of a sweep add up, and while it has one, no report makes it wait.
+void work_list_place(struct work_list *l, const struct core_id *member, uint32_t busy);
+// Makes the latest item a sweep with these counts of jobs, which stay the caller's. NULL: it is none.
+void work_list_sweep(struct work_list *l, json_t *counts);
 // A driver with a long queue adds rows while there is room, and counts the rest by work_list_omit.
 bool work_list_has_room(const struct work_list *l);
 void work_list_omit(struct work_list *l, uint32_t count);

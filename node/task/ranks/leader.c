@@ -379,7 +379,7 @@ void ranks_jobs_list(const struct ranks *all, struct work_list *l)
                                              .cancel_field = "job"});
         for (uint32_t i = 0; runs && i < j->gang.shape.candidates; i++) {
             if (!gang_is_chosen(&j->gang.candidates[i])) continue;
-            work_list_host(l, &j->hosts[i].id, j->hosts[i].ranks);
+            work_list_place(l, &j->hosts[i].id, j->hosts[i].ranks);
             registry_note_silence(l, "host", &j->hosts[i].id);
         }
     }

@@ -323,6 +323,6 @@ void ranks_places_list(const struct ranks *all, struct work_list *l)
                                              .cause = "not all of its hosts are free",
                                              .cancel_verb = "ranks_cancel",
                                              .cancel_field = "job"});
-        if (p->is_used) work_list_host(l, &all->parts->self->key.id, p->request.ranks);
+        if (p->is_used) work_list_place(l, &all->parts->self->key.id, p->request.ranks);
     }
 }
