@@ -25,7 +25,8 @@ const pages = [_]Page{
             "home.js",                              "friends.js",
             "machine.js",                           "machines.js",
             "work_pictures.js",                     "work.js",
-            "training.js",                          "start.js",
+            "training.js",                          "home_jobs.js",
+            "start.js",
         },
     },
 };

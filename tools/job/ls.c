@@ -1,5 +1,6 @@
 // job ls: the jobs that the peer lists, below this home's ended ones; or all that is known of one job.
 #include <string.h>
+#include <sys/param.h>
 
 #include "node/clock.h"
 #include "node/look/work_list.h"
@@ -10,7 +11,7 @@
 #include "tools/look/work_causes.h"
 #include "tools/look/work_text.h"
 
-enum { ENDED_SHOWN = 10, LABEL_WIDTH = 9 };
+enum { ENDED_SHOWN = 10, LABEL_WIDTH = 9, WIDE = 120 };
 
 // The time for which the job has run, or has waited for its first start.
 static const char *describe_time(char out[TEXT_SIZE], const json_t *row)
@@ -35,6 +36,29 @@ static void add_id_and_state(struct table *table, const json_t *row)
         table_add(table, TINT_NONE, "%s", state);
 }
 
+// A narrow table has room only for the jobs that are done, and those that have failed.
+static void add_counts(struct table *table, const json_t *row)
+{
+    const double failed = field_number(json_object_get(row, "sweep"), "failed", 0);
+    char text[WORK_TEXT_SIZE];
+    if (!work_is_sweep(row))
+        table_add(table, TINT_NONE, "-");
+    else if (table->width >= WIDE)
+        table_add(table, TINT_NONE, "%s", work_text_sweep(text, row, true));
+    else if (failed > 0)
+        table_add(table, TINT_NONE, "%s, %.0f failed", work_text_progress(text, row, true), failed);
+    else
+        table_add(table, TINT_NONE, "%s done", work_text_progress(text, row, true));
+}
+
+// A running sweep shows the GPUs of all its jobs.
+static double count_gpus(const json_t *row)
+{
+    const double each = field_number(row, "gpus", 0);
+    const bool runs = strcmp(field_text(row, "state", ""), "running") == 0;
+    return each > 0 && runs && work_is_sweep(row) ? MAX(field_number(row, "busy", 0), each) : each;
+}
+
 static void add_row(struct table *table, const json_t *row)
 {
     const json_t *hosts = json_object_get(row, "hosts");
@@ -44,7 +68,7 @@ static void add_row(struct table *table, const json_t *row)
         snprintf(names + used, sizeof names - used, "%s%s", i ? "," : "",
                  field_text(json_array_get(hosts, i), "peer", "?"));
     }
-    if (json_object_get(row, "gpus")) snprintf(gpus, sizeof gpus, "%.0f", field_number(row, "gpus", 0));
+    if (json_object_get(row, "gpus")) snprintf(gpus, sizeof gpus, "%.0f", count_gpus(row));
     add_id_and_state(table, row);
     table_add(table, TINT_NONE, "%s", field_text(row, "by", "?"));
     table_add(table, TINT_NONE, "%s", gpus);
@@ -55,12 +79,18 @@ static void add_row(struct table *table, const json_t *row)
 
 static void print_table(const struct call *call, json_t *rows)
 {
-    static const struct table_column columns[] = {{"ID", false, 0},   {"STATE", false, 0}, {"BY", false, 8},
-                                                  {"GPUS", true, 0},  {"TIME", true, 0},   {"HOSTS", false, 12},
-                                                  {"NAME", false, 20}};
+    // Only a line that is too long cuts names.
+    static const struct table_column columns[] = {{"ID", false, 0},   {"STATE", false, 0}, {"BY", false, TABLE_CELL_MAX},
+                                                  {"GPUS", true, 0},  {"TIME", true, 0},   {"HOSTS", false, TABLE_CELL_MAX},
+                                                  {"NAME", false, TABLE_CELL_MAX}, {"JOBS", false, 0}};
     struct table table;
-    table_open(&table, columns, sizeof columns / sizeof *columns);
-    for (size_t i = 0; i < json_array_size(rows); i++) add_row(&table, json_array_get(rows, i));
+    bool has_sweep = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) has_sweep |= work_is_sweep(json_array_get(rows, i));
+    table_open(&table, columns, sizeof columns / sizeof *columns - !has_sweep);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        add_row(&table, json_array_get(rows, i));
+        if (has_sweep) add_counts(&table, json_array_get(rows, i));
+    }
     table_print(&table, &call->out);
     fflush(stdout);
     work_say_causes(&call->out, rows, "job ls");
@@ -94,7 +124,7 @@ static void print_details(const json_t *row)
 
 static void print_sweeps_jobs(const struct call *call, const json_t *rows)
 {
-    static const struct table_column columns[] = {{"ID", false, 0}, {"STATE", false, 0}, {"NAME", false, 50}};
+    static const struct table_column columns[] = {{"ID", false, 0}, {"STATE", false, 0}, {"NAME", false, TABLE_CELL_MAX}};
     struct table table;
     table_open(&table, columns, sizeof columns / sizeof *columns);
     for (size_t i = 0; i < json_array_size(rows); i++) {

@@ -43,14 +43,15 @@ static enum core_err draw(const struct call *call, const struct atlas_snapshot *
 static void list_jobs(const struct call *call, FILE *out)
 {
     json_t *status = client_ask_quietly(call->home, "status", json_object(), CLIENT_PATIENCE_MS), *row;
-    char text[WORK_TEXT_SIZE];
+    char text[WORK_TEXT_SIZE], counts[WORK_TEXT_SIZE];
     size_t i;
     json_array_foreach(json_object_get(status, "work"), i, row)
     {
         if (strcmp(field_text(row, "kind", ""), "ranks") != 0) continue;
         if (!work_text_hosts(text, row)[0]) work_text_reason(text, row);
-        fprintf(out, "job %.8s  %s for %s: %s\n", field_text(row, "id", ""), field_text(row, "title", ""),
-                field_text(row, "by", "?"), text);
+        work_text_sweep(counts, row, true);
+        fprintf(out, "job %.8s  %s for %s: %s%s%s\n", field_text(row, "id", ""), field_text(row, "title", ""),
+                field_text(row, "by", "?"), counts, counts[0] ? "; " : "", text);
     }
     json_decref(status);
 }

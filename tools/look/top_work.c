@@ -66,12 +66,14 @@ static bool has_matching_job(const json_t *queue, const char *filter)
 // Below a row: the hosts that work on it, and the reason why it doesn't run.
 static void add_notes(const json_t *row, const struct top_display *display, struct top_lines *out)
 {
-    char text[WORK_TEXT_SIZE], failed[2 * TEXT_SIZE] = "";
+    char text[WORK_TEXT_SIZE], counts[WORK_TEXT_SIZE], failed[2 * TEXT_SIZE] = "";
     const bool waits = strcmp(field_text(row, "state", ""), "waiting") == 0;
     if (field_number(row, "failed", 0) > 0)
         snprintf(failed, sizeof failed, BAD "%.0f failed " DIM, field_number(row, "failed", 0));
-    if (work_text_hosts(text, row)[0] || failed[0])
-        top_lines_say(out, display->width, INDENT, "%*s" DIM "%s%s", INDENT, "", failed, text);
+    work_text_sweep(counts, row, true);
+    if (work_text_hosts(text, row)[0] || failed[0] || counts[0])
+        top_lines_say(out, display->width, INDENT, "%*s" DIM "%s%s%s%s", INDENT, "", failed, counts,
+                      counts[0] && text[0] ? "; " : "", text);
     if (work_text_reason(text, row)[0])
         top_lines_say(out, display->width, INDENT, "%*s%s%s", INDENT, "", waits || work_is_job(row) ? WARN : DIM, text);
 }
@@ -101,10 +103,26 @@ static void add_row(const json_t *row, struct widths w, const struct top_display
         top_lines_add(out, "%*s%s", INDENT, "", what);
 }
 
+// Names are whole while the longest line has room.
+static size_t find_owner_max(const json_t *all, const struct top_display *display)
+{
+    enum { NARROW_FIXED = 29, FIXED = 44 };  // columns without the owner, the progress and the title
+    const bool is_narrow = display->width < TOP_NARROW;
+    size_t done = sizeof "DONE" - 1, title = 0;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        char text[WORK_TEXT_SIZE];
+        done = MAX(done, strlen(work_text_progress(text, json_array_get(all, i), true)));
+        title = MAX(title, text_width(field_text(json_array_get(all, i), "title", "")));
+    }
+    const size_t used = done + (is_narrow ? NARROW_FIXED : FIXED + title);
+    const size_t room = MIN(display->width - MIN(used, display->width), ATLAS_LABEL_MAX);
+    return is_narrow ? MAX(room, NARROW_OWNER_MAX) : MAX(room, OWNER_MAX);
+}
+
 static void add_list(const json_t *all, const struct top_display *display, struct top_lines *out)
 {
     struct widths w = {sizeof "FOR" - 1, sizeof "DONE" - 1};
-    const size_t owner_max = display->width < TOP_NARROW ? NARROW_OWNER_MAX : OWNER_MAX;
+    const size_t owner_max = find_owner_max(all, display);
     const json_t *row;
     size_t i;
     json_array_foreach(all, i, row)

@@ -26,6 +26,11 @@ bool work_is_queue(const json_t *row)
     return strcmp(field_text(row, "kind", ""), "queue") == 0;
 }
 
+bool work_is_sweep(const json_t *row)
+{
+    return json_is_object(json_object_get(row, "sweep"));
+}
+
 bool work_is_job(const json_t *row)
 {
     return strcmp(field_text(row, "kind", ""), "ranks") == 0;
@@ -49,8 +54,43 @@ char *work_text_absence(char out[WORK_TEXT_SIZE], const json_t *entry)
     return out;
 }
 
+static void append_count(char *out, double count, const char *one, const char *several)
+{
+    if (count > 0) append(out, "%s%.0f %s", out[0] ? ", " : "", count, count == 1 ? one : several);
+}
+
+// An ended sweep may still count jobs as waiting or running.
+char *work_text_sweep(char out[WORK_TEXT_SIZE], const json_t *row, bool with_done)
+{
+    const json_t *counts = json_object_get(row, "sweep");
+    const double running = field_number(counts, "running", 0), waiting = field_number(counts, "waiting", 0);
+    const char *state = field_text(row, "state", "");
+    const bool has_ended = strcmp(state, "running") != 0 && strcmp(state, "waiting") != 0;
+    out[0] = 0;
+    append_count(out, has_ended ? 0 : running, "running", "running");
+    append_count(out, has_ended ? 0 : waiting, "waiting", "waiting");
+    append_count(out, with_done ? field_number(counts, "done", 0) : 0, "done", "done");
+    append_count(out, field_number(counts, "failed", 0), "failed", "failed");
+    append_count(out, field_number(counts, "cancelled", 0), "cancelled", "cancelled");
+    append_count(out, has_ended ? running + waiting : 0, "not run", "not run");
+    return out;
+}
+
+static char *describe_sweeps_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
+{
+    const json_t *counts = json_object_get(row, "sweep");
+    const double total = field_number(counts, "total", 0);
+    char others[WORK_TEXT_SIZE];
+    snprintf(out, WORK_TEXT_SIZE, "%.0f%s%.0f", field_number(counts, "done", 0), brief ? "/" : " of ", total);
+    if (brief) return out;
+    append(out, total == 1 ? " job" : " jobs");
+    if (work_text_sweep(others, row, false)[0]) append(out, " (%s)", others);
+    return out;
+}
+
 char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
 {
+    if (work_is_sweep(row)) return describe_sweeps_progress(out, row, brief);
     const json_t *steps = json_object_get(row, "progress");
     const bool has_steps = json_is_object(steps);
     const double done = field_number(steps, "steps", field_number(row, "done", -1));
@@ -88,11 +128,6 @@ char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row)
     const char *remedy = field_text(wait, "remedy", "");
     snprintf(out, WORK_TEXT_SIZE, "%s%s%s", field_text(wait, "cause", ""), remedy[0] ? "; " : "", remedy);
     return out;
-}
-
-static void append_count(char *out, double count, const char *one, const char *several)
-{
-    if (count > 0) append(out, "%s%.0f %s", out[0] ? ", " : "", count, count == 1 ? one : several);
 }
 
 char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)

@@ -11,10 +11,13 @@ enum { WORK_TEXT_SIZE = 1024 };
 // The object whose `work` and `work_omitted` people see: the status's folded list if it has one, or else the status.
 const json_t *work_shown(const json_t *status);
 bool work_is_queue(const json_t *row);
+bool work_is_sweep(const json_t *row);
 
 // Each returns `out`.
 // "3 of 8 parts, 1 failed", "41 steps"; with `brief` "3/8", "41". "": it isn't known.
 char *work_text_progress(char out[WORK_TEXT_SIZE], const json_t *row, bool brief);
+// "2 running, 14 waiting, 3 done, 1 failed", or without the `done` ones. "": it is no sweep.
+char *work_text_sweep(char out[WORK_TEXT_SIZE], const json_t *row, bool with_done);
 // "on anna (2), ben (1) and 3 more"; "": no host works on it.
 char *work_text_hosts(char out[WORK_TEXT_SIZE], const json_t *row);
 // The reason why it doesn't run, and the remedy; "": it runs.

@@ -8,6 +8,8 @@ enum { VERSION = 1 };
 
 static const char domain[] = "mycel job board v1";
 
+const char *const board_count_names[BOARD_COUNTS] = {"total", "waiting", "running", "done", "failed", "cancelled"};
+
 void board_write(struct writer *w, const struct board *board, const struct core_key *key)
 {
     write_u8(w, VERSION);
@@ -73,5 +75,36 @@ bool board_row_read(struct reader *in, struct board_row *out)
         read_bytes(in, out->hosts[i].id.bytes, CORE_ID_SIZE);
         out->hosts[i].busy = read_u32(in);
     }
+    return !in->failed;
+}
+
+// ---- sweeps ----
+
+_Static_assert(BOARD_MARK_BYTES == WORK_ID_SIZE + 1 + 8 * BOARD_NUMBERS + 4, "the mark includes a title's size");
+
+void board_mark_write(struct writer *w)
+{
+    for (int i = 0; i < BOARD_MARK_BYTES; i++) write_u8(w, UINT8_MAX);
+}
+
+void board_sweep_write(struct writer *w, const struct board_sweep *sweep)
+{
+    write_bytes(w, sweep->id, sizeof sweep->id);
+    for (int i = 0; i < BOARD_COUNTS; i++) write_u32(w, sweep->counts[i]);
+}
+
+struct reader board_find_sweeps(struct slice rows)
+{
+    struct reader in = reader_over(rows.data, rows.size), behind = in;
+    for (struct board_row row; board_row_read(&in, &row);) behind = in;
+    for (int i = 0; i < BOARD_MARK_BYTES; i++)
+        if (read_u8(&behind) != UINT8_MAX) behind.failed = true;
+    return behind;
+}
+
+bool board_sweep_read(struct reader *in, struct board_sweep *out)
+{
+    read_bytes(in, out->id, sizeof out->id);
+    for (int i = 0; i < BOARD_COUNTS; i++) out->counts[i] = read_u32(in);
     return !in->failed;
 }

@@ -112,14 +112,19 @@ static json_t *progress_json(const struct board_row *row)
                      (double)MIN(steps, total) / (double)total, "left_s", left_s);
 }
 
+static bool is_started_by(const json_t *row, const struct core_id *member)
+{
+    json_t *id = json_id(member);
+    const bool is_starter = json_equal(json_object_get(row, "by_id"), id);
+    json_decref(id);
+    return is_starter;
+}
+
 static void list_row(struct work_list *l, const struct core_id *member, const struct board_row *row, bool may_cancel)
 {
     const int64_t *numbers = row->numbers;
     const json_t *known = work_list_find(l, row->id);
-    json_t *owner = json_id(member);
-    const bool is_foreign = known && !json_equal(json_object_get(known, "by_id"), owner);
-    json_decref(owner);
-    if (is_foreign) return;
+    if (known && !is_started_by(known, member)) return;
     const bool has_place_here = json_is_object(json_object_get(known, "cancel"));
     json_t *progress = progress_json(row);
     work_list_add(l, &(struct work_item){.kind = WORK_OF_RANKS,
@@ -148,12 +153,27 @@ static void list_row(struct work_list *l, const struct core_id *member, const st
     json_object_set_new(l->row, "busy", json_integer(MIN(numbers[BOARD_BUSY], INT32_MAX)));
 }
 
+static void list_sweeps(struct work_list *l, const struct board *board)
+{
+    struct reader in = board_find_sweeps(board->rows);
+    for (struct board_sweep sweep; board_sweep_read(&in, &sweep);) {
+        l->row = work_list_find(l, sweep.id);
+        if (!is_started_by(l->row, &board->member)) continue;
+        json_t *counts = json_object();
+        for (int i = 0; i < BOARD_COUNTS; i++)
+            json_object_set_new(counts, board_count_names[i], json_integer(sweep.counts[i]));
+        work_list_sweep(l, counts);
+        json_decref(counts);
+    }
+}
+
 void boards_list(const struct ranks *all, struct work_list *l)
 {
     const bool may_cancel = all->registry.boards && boards_may_cancel(all, &all->parts->self->key.id);
     for (const struct heard_board *heard = all->registry.boards; heard; heard = heard->next) {
         struct reader in = reader_over(heard->bytes, heard->board.rows.size);
         for (struct board_row row; board_row_read(&in, &row);) list_row(l, &heard->board.member, &row, may_cancel);
+        list_sweeps(l, &heard->board);
         l->unlisted += MIN(heard->board.omitted, OMITTED_MAX);
     }
 }
@@ -206,20 +226,38 @@ static void describe_row(const json_t *listed, struct board_row *row)
     }
 }
 
+// Writes the counts of the sweeps among the first `count` rows.
+static void write_sweeps(struct writer *w, const json_t *listed, size_t count)
+{
+    const size_t rows_end = w->size;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *row = json_array_get(listed, i), *counts = json_object_get(row, "sweep");
+        struct board_sweep sweep;
+        if (!counts) continue;
+        if (w->size == rows_end) board_mark_write(w);
+        check(hex_decode(sweep.id, sizeof sweep.id, json_string_value(json_object_get(row, "id"))));
+        for (int k = 0; k < BOARD_COUNTS; k++) sweep.counts[k] = (uint32_t)number_of(counts, board_count_names[k]);
+        board_sweep_write(w, &sweep);
+    }
+}
+
 // Returns the number of rows that didn't fit.
 static uint32_t write_rows(struct writer *w, const json_t *listed, bool with_progress)
 {
-    for (size_t i = 0; i < json_array_size(listed); i++) {
+    size_t i = 0, sweeps_bytes = BOARD_MARK_BYTES;
+    for (; i < json_array_size(listed); i++) {
         const json_t *progress = with_progress ? json_object_get(json_array_get(listed, i), "progress") : NULL;
         struct board_row row;
-        if (w->size + 2 * sizeof row > BOARD_ROWS_BYTES) return (uint32_t)(json_array_size(listed) - i);
+        if (json_object_get(json_array_get(listed, i), "sweep")) sweeps_bytes += BOARD_SWEEP_BYTES;
+        if (w->size + 2 * sizeof row + sweeps_bytes > BOARD_ROWS_BYTES) break;
         describe_row(json_array_get(listed, i), &row);
         row.numbers[BOARD_STEPS] = number_of(progress, "steps");
         row.numbers[BOARD_TOTAL] = number_of(progress, "total");
         row.numbers[BOARD_LEFT_S] = number_of(progress, "left_s");
         board_row_write(w, &row);
     }
-    return 0;
+    write_sweeps(w, listed, i);
+    return (uint32_t)(json_array_size(listed) - i);
 }
 
 // Progress alone is no news: it goes along with each repetition. `scratch` has room for two boards.

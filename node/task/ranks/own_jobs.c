@@ -182,7 +182,8 @@ void registry_list_own(const struct ranks *all, struct work_list *l)
                                          fact_of(j, "restarts"), "started", started_s ? json_time(started_s) : NULL));
         if (fact_of(j, "created_s"))
             json_object_set_new(l->row, "created", json_time((uint64_t)fact_of(j, "created_s")));
-        json_object_set(l->row, "sweep", json_object_get(j->facts, "sweep"));
+        work_list_sweep(l, json_object_get(j->facts, "sweep"));
+        if (json_object_get(j->facts, "sweep")) json_object_set(l->row, "title", json_object_get(j->facts, "title"));
     }
 }
 

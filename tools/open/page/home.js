@@ -73,6 +73,8 @@ async function lookAtHome() {
   say($("home-title"), `The mesh ${status.mesh_title}`);
   $("first-task").hidden = shownWork(status).work.length > 0 || Boolean(status.cluster);  // An administrator shouldn't lend.
   say($("headline"), headline(status, map.peers, runs));
+  showGpus(status);
+  showQueue(status);
   renew($("news"), all, () => all.map(newsRow));
   $("alone").hidden = !alone;
   $("map").parentNode.hidden = alone;

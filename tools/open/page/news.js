@@ -18,7 +18,7 @@ function newsText(w) {
 }
 
 function newsOfWork(w) {
-  const thing = { calls: "Python program", ranks: "job" }[w.kind] || w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
+  const thing = w.kind === "calls" ? "Python program" : w.kind, about = w.own ? `Your ${thing}` : `A ${thing} of ${w.by}`;
   return { icon: "work", room: "work", id: w.id, about, title: w.title, text: newsText(w), done: shareDone(w), all: w.state === "running" && shareDone(w) !== null && 1 };
 }
 
@@ -33,8 +33,8 @@ function news(status, runs, credits, nameOf) {
   const served = status.served.map((s) => ({ icon: "talk", about: s.name, room: "friends",
     text: s.state !== "ready" ? `${s.state === "loading" ? "is being loaded to answer" : `can't answer: ${s.why}`}.` : `answers whoever may ask${others(s).length ? `, with the help of ${inWords(others(s))}` : ""}. ${s.questions ? `It has answered ${many(s.questions, "question", "questions")}.` : "Nobody has asked yet."}` }));
   const helps = (status.computes || []).map((c) => ({ icon: "models", about: "This machine", text: `computes a part of a model for ${c.peer}.` }));
-  const { work: rows, work_omitted: omitted } = shownWork(status), tasks = rows.filter((w) => w.kind !== "run" && w.state !== "idle").map(newsOfWork);
-  const more = omitted ? [{ icon: "work", about: `${omitted} more`, text: "that aren't running: mycel task ls lists them." }] : [];
+  const { work: rows, work_omitted: omitted } = shownWork(status), tasks = rows.filter((w) => !["run", "ranks"].includes(w.kind) && w.state !== "idle").map(newsOfWork);
+  const more = omitted ? [{ icon: "work", about: `${omitted} more`, text: "that aren't running: mycel task ls and mycel job ls list them." }] : [];
   return [...tasks, ...more, ...active.map((r) => newsOfRun(r, status.id, nameOf)), ...served, ...helps, ...newsOfStore(credits, status.id)];
 }
 
@@ -42,8 +42,9 @@ function news(status, runs, credits, nameOf) {
 function headline(status, peers, runs) {
   const here = peers.filter((p) => !p.self && p.state === "alive").map((p) => p.name), away = peers.filter((p) => !p.self && ["dead", "suspect"].includes(p.state)).length;
   const inState = (state, verb) => {
-    const countOf = (w) => (w.kind === "queue" ? jobCounts(w)[state] : Number(w.kind !== "run" && w.state === state));
-    const all = shownWork(status).work.filter(countOf), noun = all.every((w) => ["task", "queue"].includes(w.kind)) ? "task" : "program";
+    const countOf = (w) => (w.kind === "queue" ? jobCounts(w) : w.sweep)?.[state] ?? Number(w.kind !== "run" && w.state === state);
+    const all = shownWork(status).work.filter(countOf), nouns = new Set(all.map((w) => ({ task: "task", queue: "task", ranks: "job" })[w.kind] || "program"));
+    const noun = nouns.size === 1 ? [...nouns][0] : "program";
     return all.length > 0 && many(all.reduce((sum, w) => sum + countOf(w), 0), `${noun} ${verb}s`, `${noun}s ${verb}`);
   };
   const learning = runs.filter((r) => r.state === "running"), answering = status.served.filter((s) => s.state === "ready");
@@ -51,5 +52,5 @@ function headline(status, peers, runs) {
   const alone = peers.length === 1, who = alone ? "" : here.length === 0 ? "Nobody else is here" : here.length <= 3 ? `${inWords(here)} ${here.length === 1 ? "is" : "are"} here with you` : `${here.length} members are here with you`;
   const what = [inState("running", "run"), inState("waiting", "wait"), these(learning, "is learning", "are learning"), these(answering, "answers questions", "answer questions")].filter(Boolean);
   const text = what.length ? inWords(what) : away && !here.length ? "" : alone ? "This machine is ready" : "All is quiet";
-  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task|program)/, "One ")].filter(Boolean).join(". ")}.`;
+  return `${[who && `${who}${away ? `, ${many(away, "machine is", "machines are")} away` : ""}`, text.replace(/^one (?=model|task|job|program)/, "One ")].filter(Boolean).join(". ")}.`;
 }

@@ -6,7 +6,8 @@ const KINDS = { task: "Task", queue: "Queue", kernel: "Kernel", loop: "Loop", ca
 const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
 const isRecord = (w) => w.kind === "ranks" && Number.isInteger(w.status);  // of an ended job
 const isActive = (w) => !["done", "cancelled"].includes(w.state) && !isRecord(w);
-const titleOf = (w) => w.title || KINDS[w.kind] || w.kind;
+const kindOf = (w) => (w.sweep ? "Sweep" : KINDS[w.kind] || w.kind);
+const titleOf = (w) => w.title || kindOf(w);
 const shownWork = (status) => ({ work: [], work_omitted: 0, ...(status.folded || status) });  // a long queue is one row, with its jobs in `work`
 const jobCounts = (q) => ({ running: q.total - q.done - q.jobs_waiting, ready: q.done - q.failed, failed: q.failed, waiting: q.jobs_waiting });
 const linkTo = (id) => `#work/${id.slice(0, 16)}`;
@@ -15,11 +16,20 @@ const roughly = (s) => (s < 120 ? `${Math.ceil(s)} s` : s < 7200 ? `${Math.round
 
 // 0 to 1; null if the end isn't known.
 function shareDone(w) {
+  if (w.sweep) return (w.sweep.done + w.sweep.failed + w.sweep.cancelled) / (w.sweep.total || 1);
   if (w.progress) return w.progress.share;
   return w.total ? w.done / w.total : null;
 }
 
+// An ended sweep may still count jobs as waiting or running.
+function sweepText(w) {
+  const { total, running, waiting, done, failed, cancelled } = w.sweep;
+  const counts = isRecord(w) ? { done, failed, cancelled, "not run": running + waiting } : { running, waiting, done, failed, cancelled };
+  return `${many(total, "job", "jobs")}: ${Object.entries(counts).filter(([, count]) => count).map(([state, count]) => `${count} ${state}`).join(", ")}`;
+}
+
 function progressText(row) {
+  if (row.sweep) return sweepText(row);
   const w = row.progress ? { done: row.progress.steps, total: row.progress.total, unit: "step" } : row;
   if (w.done === null) return "";
   return w.total ? `${w.done} of ${w.total} ${w.unit}${w.total === 1 ? "" : "s"}` : many(w.done, w.unit, `${w.unit}s`);
@@ -162,7 +172,7 @@ async function showChosen(w) {
   if (w.id !== work.chosen) return;  // another one was chosen meanwhile
   const { hosts = [], span_ms: span = 0, failures = [], preview, summed } = told || {};
   say($("work-order"), titleOf(w));
-  say($("work-facts"), `${KINDS[w.kind] || w.kind} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""} ${hostsText(w)}`.trim());
+  say($("work-facts"), `${kindOf(w)} ${w.id.slice(0, 8)}: ${workText(w)}.${w.failure ? ` ${w.failure}.` : ""} ${hostsText(w)}`.trim());
   say($("work-reason"), reasonText(w));
   $("work-reason").hidden = !w.waiting || (w.kind === "queue" && !w.waiting.remedy);  // its counts have the cause
   $("work-reason").className = w.state === "waiting" ? "waits" : "dim";
