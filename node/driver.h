@@ -162,6 +162,8 @@ struct driver {
     json_t *(*training)(void *own, struct session *s);
     // Adds what it knows of this peer's part in the training with that key. Every member may read it.
     void (*training_part)(void *own, const uint8_t *key, json_t *part);
+    // A page of the lines of this host's jobs (node/task/ranks/history.h). NULL: they can't be read.
+    json_t *(*history)(void *own, uint64_t since_s, uint64_t position);
 };
 
 struct drivers {

@@ -25,6 +25,7 @@
 //                         (node/home/settings.c)
 //   HOME/log, log.1       output of a detached peer, and the log before (node/home/log_file.h)
 //   HOME/job-logs/ID      the records of jobs (node/task/ranks/records.h)
+//   HOME/job-history/     in a cluster, the jobs that have run here (node/task/ranks/history_log.h)
 //   HOME/rates            measured rates of the devices: JSON (node/compute/rates.h)
 //   HOME/models/NAME      a pretrained model, by its name (llm/node/models/models.h)
 //   HOME/serve            the served models, and the API's address (llm/node/serve/serving.h)

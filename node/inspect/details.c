@@ -1,7 +1,7 @@
-// The verb member: another member's hardware, checks, log, subtotal, part in a training or scripts' output; and this
-// peer's own, for others.
+// The verb member: another member's hardware, checks, log, subtotal, part in a training, scripts' output or job
+// history; and this peer's own, for others.
 //
-// Every member may see hardware. Checks and the log go to a cluster's administrators, and with `up --show logs` to the
+// Every member may see hardware and the history. Checks and the log go to a cluster's administrators, and with `up --show logs` to the
 // owner's other machines. A founder of a mesh of friends has no right to them. The driver of a total decides who may
 // see its subtotal, and a training's logbook who may read that.
 #include <stdlib.h>
@@ -41,6 +41,7 @@ static const struct {
     [DETAILS_SUBTOTAL] = {"subtotal", INSPECT_SUBTOTAL, LEVEL_1_4, true},
     [DETAILS_TRAINING] = {"training", INSPECT_TRAINING, LEVEL_1_6, true},
     [DETAILS_OUTPUT] = {"output", INSPECT_OUTPUT, LEVEL_1_6, true},
+    [DETAILS_HISTORY] = {"history", INSPECT_HISTORY, LEVEL_1_8, true},
 };
 
 // ---- this peer's ----
@@ -105,6 +106,15 @@ static json_t *training_json(const struct work_parts *p, const struct message_in
     return book ? logbook_output_json(book, ask->argument) : NULL;
 }
 
+static json_t *history_json(const struct work_parts *p, const struct message_inspect_ask *ask)
+{
+    struct reader body = reader_over(ask->body.data, ask->body.size);
+    const uint64_t since_s = read_u64(&body);
+    json_t *page = NULL;
+    DRIVERS_EACH(p->drivers, history, page = row->history(own, since_s, ask->argument));
+    return page;
+}
+
 static json_t *own_json(struct inspect *all, enum details kind, const struct message_inspect_ask *ask,
                         const struct core_id *asker)
 {
@@ -116,6 +126,7 @@ static json_t *own_json(struct inspect *all, enum details kind, const struct mes
     case DETAILS_SUBTOTAL: whole = subtotal_json(p, ask, asker); break;
     case DETAILS_TRAINING:
     case DETAILS_OUTPUT: whole = training_json(p, ask, asker ? asker : &p->self->key.id); break;
+    case DETAILS_HISTORY: whole = history_json(p, ask); break;
     default: whole = hardware_json(p, asker);
     }
     json_t *filtered = details_filter(whole, kind);
@@ -176,6 +187,8 @@ static void end(struct question *q, enum core_err err, json_t *answer)
     else if (err == CORE_ERR_NOT_FOUND && q->kind == DETAILS_OUTPUT)
         session_fail(s, err, "only the training's starter and that machine's owner may read it",
                      "%s has no output of that training for this peer", name);
+    else if (err == CORE_ERR_NOT_FOUND && q->kind == DETAILS_HISTORY)
+        session_fail(s, CORE_ERR_IO, "check the folder job-history in its home", "%s can't read its history", name);
     else
         session_fail(s, err, "`mycel status --all` shows what is known of it", "no answer from %s: %s", name,
                      core_error_text(err));
@@ -218,7 +231,7 @@ void verb_member(struct inspect *all, struct session *s)
     struct gossip_member m;
     while (kind < DETAILS_KINDS && (!what || strcmp(what, kinds[kind].name) != 0)) kind++;
     if (kind == DETAILS_KINDS) {
-        session_fail(s, CORE_ERR_USAGE, "give hw, checks, log, subtotal, training or output",
+        session_fail(s, CORE_ERR_USAGE, "give hw, checks, log, subtotal, training, output or history",
                      "invalid value of 'what'");
         return;
     }

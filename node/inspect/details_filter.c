@@ -20,6 +20,7 @@ static const char *const fields[DETAILS_KINDS] = {
     [DETAILS_TRAINING] =
         " sent to bytes_per_s output_lines curves name points card speed computing sending waiting cause remedy ",
     [DETAILS_OUTPUT] = " lines next ",
+    [DETAILS_HISTORY] = " lines next ",
 };
 
 static json_t *plain(const char *text)

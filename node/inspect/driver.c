@@ -94,6 +94,7 @@ static enum core_err asked(struct inspect *all, const struct core_id *from, cons
     case INSPECT_SUBTOTAL:
     case INSPECT_TRAINING:
     case INSPECT_OUTPUT:
+    case INSPECT_HISTORY:
     case INSPECT_LOG: details_asked(all, from, ask); break;
     case INSPECT_PROBE: path_probe_asked(all, from, ask->nonce); break;
     default: inspect_tell(all, from, ask->nonce, CORE_ERR_UNSUPPORTED, (struct slice){0});

@@ -36,6 +36,7 @@ enum inspect_what {
     INSPECT_TRAINING = 8,  // from LEVEL_1_6 on; body: a training's id; answer: JSON (node/overview/overview.h)
     INSPECT_OUTPUT = 9,    // the same; argument: the number of the first line
     INSPECT_GPUS = 10,     // from LEVEL_1_7 on; as INSPECT_LOAD, with the rows of gpu_report.h
+    INSPECT_HISTORY = 11,  // from LEVEL_1_8 on; body: u64 Unix time; argument: a position; answer: JSON
 };
 
 enum { INSPECT_BODY_MAX = 120000, INSPECT_ANSWER_MS = 5000, INSPECT_ASKERS = 64 };

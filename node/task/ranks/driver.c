@@ -96,6 +96,7 @@ static void verb_cancel(void *own, struct session *s)
 static void open_ranks(void *own, struct work_parts *p)
 {
     ((struct ranks *)own)->parts = p;
+    ((struct ranks *)own)->history.home = p->rt->home.path;
     p->tasks->ranks = own;
 }
 
@@ -106,6 +107,7 @@ static void second(void *own)
     ranks_pins_renew(all);
     ranks_kept_expire(all);
     registry_second(all);
+    ranks_history_second(all);
     mount_trial_second(all);
     mount_cache_second(all);
     for (const struct ranks_place *p = all->places; p; p = p->next)
@@ -145,6 +147,7 @@ static void stop(void *own)
 {
     struct ranks *all = own;
     ranks_places_expire(all, UINT64_MAX);
+    history_log_close(&all->history);
     mount_trial_stop(all);
     if (all->ready > 0) close(all->ready);
     all->ready = 0;
@@ -176,4 +179,5 @@ const struct driver ranks_driver = {.verbs = verbs,
                                     .descriptor = descriptor,
                                     .ready = ready,
                                     .list_work = list_work,
+                                    .history = ranks_history_page_json,
                                     .training = training};

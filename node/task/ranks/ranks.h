@@ -23,6 +23,7 @@
 
 #include "node/control/job_scope.h"
 #include "node/look/work_list.h"
+#include "node/task/ranks/history.h"
 #include "node/task/ranks/mounts.h"
 #include "node/task/ranks/registry.h"
 #include "node/task/workers/warm_worker.h"
@@ -32,7 +33,7 @@
 // A worker's words: this one, its reach as in warm_reach.h or an empty word, and in a closed lab the starter's Python.
 #define RANKS_WORD "mycel-ranks"
 
-enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_TAIL_SIZE = 32, RANKS_KEPT_MAX = 16 };
+enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_TAIL_SIZE = 48, RANKS_KEPT_MAX = 16 };
 
 // The further words of a worker's order.
 struct ranks_words {
@@ -52,6 +53,7 @@ struct ranks_request {
     struct job_scope scope;  // without hosts, unless it takes the place
     uint32_t ranks;
     struct ranks_size size;
+    struct history_claim claim;  // Its state and status count when the job leaves.
     char title[RANKS_TITLE_SIZE];
 };
 
@@ -67,9 +69,10 @@ struct ranks_place {
     struct core_id leader;
     struct ranks_request request;
     uint64_t came_ms, until_ms;
-    uint64_t limit_ms;            // when its worker's longest time and its last save are over; 0: never
-    bool is_used;                 // it has had a worker or a socket
-    int listener;                 // -1: none
+    uint64_t limit_ms;  // when its worker's longest time and its last save are over; 0: never
+    bool is_used;       // it has had a worker or a socket
+    int listener;       // -1: none
+    struct history_meter meter;
     char refusal[TASK_WHY_SIZE];  // it has ended, and stays until its leader knows; "": it hasn't
 };
 
@@ -95,6 +98,7 @@ struct ranks {
         uint64_t used_ms;  // 0: unused
     } kept[RANKS_KEPT_MAX];
     struct job_registry registry;
+    struct history_log history;
     struct mount_trial mount_trial;
     struct mount_cache_sweep mount_sweep;
 };
@@ -104,7 +108,8 @@ struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
 struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number);  // from any attempt's number
 // The field `title` of a RANKS_ASK, for a host of that level. It has the text, and from LEVEL_1_7 on it may have a
 // tail:
-//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus | u64 bytes of memory
+//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus | u64 bytes of memory |
+//   u32 number in its sweep | u32 the sweep's jobs | u8 enum history_state | u8 status
 void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level);
 // For untrusted messages. MALFORMED.
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
