@@ -53,6 +53,17 @@ static void complete_request(struct job *j)
     json_object_set_new(j->places.request, "created_ms", json_integer((json_int_t)j->created_ms));
     json_object_set(j->places.request, "job_number", json_object_get(order, "job_number"));
     json_object_set(j->places.request, "priority", json_object_get(json_object_get(order, "flags"), "priority"));
+    json_object_set_new(j->places.request, "sweep_job", json_integer(j->number));
+    json_object_set(j->places.request, "sweep_total",
+                    json_object_get(json_object_get(j->submission->record.row, "sweep"), "total"));
+}
+
+// A job's end may be decided while its planner still lives.
+static void tell_end(struct job *j)
+{
+    struct job_machine ended = j->machine;
+    ended.state = JOB_ENDED;
+    places_tell_end(&j->places, ended.ending ? job_machine_state_name(&ended) : "restarted", ended.status);
 }
 
 static void carry_out(struct job *j, unsigned effects)
@@ -64,6 +75,7 @@ static void carry_out(struct job *j, unsigned effects)
                                  m->ending == JOB_BY_CANCELLATION ? "the job was cancelled" : ""));
     if (effects & (JOB_ASK_FOR_PLACES | JOB_ENTER_QUEUE | JOB_RELEASE_PLACES))
         j->is_asking = effects & JOB_ASK_FOR_PLACES;
+    if (effects & (JOB_ENTER_QUEUE | JOB_RELEASE_PLACES)) tell_end(j);
     if (effects & (JOB_ASK_FOR_PLACES | JOB_ENTER_QUEUE)) complete_request(j);
     if (effects & JOB_ASK_FOR_PLACES) places_ask(&j->places);
     if (effects & JOB_ENTER_QUEUE) places_queue(&j->places);

@@ -74,6 +74,13 @@ void places_queue(struct places *p)
     open_session(p, json_pack("{s:b}", "stands_in", true), -1);
 }
 
+void places_tell_end(struct places *p, const char *state, int status)
+{
+    json_t *end = json_pack("{s:s, s:i}", "state", state, "status", status);
+    job_line_send(&p->session, end, -1);
+    json_decref(end);
+}
+
 void places_release(struct places *p)
 {
     control_close(&p->session);

@@ -28,6 +28,7 @@ struct places {
 void places_init(struct places *p, const char *home);
 void places_ask(struct places *p);  // for an attempt
 void places_queue(struct places *p);
+void places_tell_end(struct places *p, const char *state, int status);  // of their attempt, for the hosts' history
 void places_release(struct places *p);
 void places_remove_folder(struct places *p);
 // Returns the next news, which the caller releases; NULL: there is none. It is an answer of the peer, or has the state

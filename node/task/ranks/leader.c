@@ -469,6 +469,11 @@ static void tick_session(struct session *s, uint64_t now_ms)
     advance(s->state);
 }
 
+static size_t hear_end(struct session *s, const uint8_t *data, size_t size)
+{
+    return history_claim_hear(&((struct ranks_job *)s->state)->needs.claim, data, size);
+}
+
 static void close_session(struct session *s)
 {
     struct ranks_job *j = s->state, **link = &j->all->jobs;
@@ -569,9 +574,10 @@ void verb_ranks_place(void *own, struct session *s)
     j->next = all->jobs;
     all->jobs = j;
     s->state = j;
-    s->hooks = (struct session_hooks){.tick = tick_session, .closed = close_session};
+    s->hooks = (struct session_hooks){.tick = tick_session, .input = hear_end, .closed = close_session};
     if (shape.takes_turns) join_queue(j);
     if (replaced && replaced->stands_in) adopt_places(j, replaced);
+    if (replaced) replaced->needs.claim.state = HISTORY_RESTARTED;
     if (replaced) end_job(replaced);
     advance(j);
 }

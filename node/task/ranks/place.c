@@ -63,6 +63,7 @@ void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *wh
     check(why[0]);
     if (p->refusal[0]) return;
     snprintf(p->refusal, sizeof p->refusal, "%s", why);
+    ranks_history_stop(all, p);
     if (worker) warm_channel_end(worker, WARM_WITHDRAWN, 0, why);
     if (p->listener >= 0) {
         (void)epoll_ctl(all->ready, EPOLL_CTL_DEL, p->listener, NULL);  // the command may still have it open
@@ -99,6 +100,7 @@ void ranks_places_expire(struct ranks *all, uint64_t now_ms)
             link = &p->next;
             continue;
         }
+        ranks_history_conclude(all, p, NULL);
         *link = p->next;
         free(p);
     }
@@ -254,6 +256,7 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
     *out = (struct ranks_answer){.answer = r->gang.want == GANG_LEAVE ? GANG_UNANSWERED : GANG_REFUSED};
     if (p && r->gang.want == GANG_LEAVE) {
         ranks_place_refuse(all, p, "was left by the job");
+        ranks_history_conclude(all, p, &r->claim);
         p->until_ms = 0;
     }
     if (r->gang.want == GANG_LEAVE) return;
@@ -289,6 +292,7 @@ bool ranks_place_listen(struct ranks *all, struct ranks_place *p, int listener)
     check(c && c->is_held && p->listener < 0 && p->request.scope.host_count);
     p->is_used = true;
     p->listener = listener;
+    ranks_history_begin(all, p, c->cards);
     for (uint32_t device = 1; device < devices->count; device++)
         if (c->cards >> (device - 1) & 1) device_release(devices, &devices->device[device]);
     if (all->ready <= 0) all->ready = epoll_create1(EPOLL_CLOEXEC);

@@ -63,6 +63,7 @@ void ranks_queue_read_needs(const struct session *s, struct ranks_request *out)
     const char *title = session_text(s, "title");
     snprintf(out->title, sizeof out->title, "%s", title ? title : "");
     out->gang.gpu_memory = read_amount(s, "gpu_memory");
+    out->claim = history_claim_of(s);
     out->size = (struct ranks_size){session_count(s, "cpus", 0), read_amount(s, "memory")};
 }
 

@@ -13,7 +13,7 @@
 
 // Completes the shape, and fills in the entry. False: the session has failed.
 bool ranks_queue_admit(struct session *s, struct gang_shape *shape, struct job_queue_entry *entry);
-// Reads the title, the size and the GPUs' memory, also of a job that takes no turns.
+// Reads the title, the size, the GPUs' memory and the number in a sweep, also of a job that takes no turns.
 void ranks_queue_read_needs(const struct session *s, struct ranks_request *out);
 // Lets the job ask its hosts, or parks it.
 void ranks_queue_follow(struct ranks *all, const struct session *s, const struct job_queue_entry *entry,

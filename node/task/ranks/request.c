@@ -52,6 +52,10 @@ void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t
     write_u32(w, r->gang.holdings);
     write_u32(w, r->size.cpus);
     write_u64(w, r->size.memory_bytes);
+    write_u32(w, r->claim.number);
+    write_u32(w, r->claim.total);
+    write_u8(w, r->claim.state);
+    write_u8(w, r->claim.status);
 }
 
 // False: it is cut short. Further bytes are left for later releases.
@@ -67,6 +71,10 @@ static bool read_title(struct ranks_request *out, struct slice field)
     out->gang.holdings = read_u32(&tail);
     out->size.cpus = read_u32(&tail);
     out->size.memory_bytes = read_u64(&tail);
+    out->claim.number = read_u32(&tail);
+    out->claim.total = read_u32(&tail);
+    out->claim.state = read_u8(&tail);
+    out->claim.status = read_u8(&tail);
     return !tail.failed;
 }
 
