@@ -26,7 +26,7 @@ const pages = [_]Page{
             "machine.js",                           "machines.js",
             "work_pictures.js",                     "work.js",
             "training.js",                          "home_jobs.js",
-            "start.js",
+            "gpu_week.js",                          "start.js",
         },
     },
 };

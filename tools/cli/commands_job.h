@@ -40,6 +40,12 @@ static const struct flag job_run_flags[] = {
 
 static const struct flag job_ls_flags[] = {
     {"all", 0, FLAG_SWITCH, NULL, "all your ended jobs (the last ten)", false},
+    {"everyone", 0, FLAG_SWITCH, NULL, "in a cluster, all members' jobs of 90 days", false},
+};
+
+static const struct flag job_usage_flags[] = {
+    {"since", 0, FLAG_DURATION, "TIME", "so long ago, up to 90d (7d)", false},
+    {"as", 0, FLAG_CHOICE, "text|csv", "output format (text)", false},
 };
 
 static const struct flag job_logs_flags[] = {
@@ -61,7 +67,10 @@ static const struct flag job_cancel_flags[] = {
      "and so on.", \
      command_job_run}, \
     {"job", "ls", "[ID]", 0, 1, false, FLAGS(job_ls_flags), "list jobs, or show one with its command and cause", \
-     "It includes those of 'mycel torchrun', and in a cluster those of all members.", command_job_ls}, \
+     "It includes those of 'mycel torchrun', and in a cluster all that run or wait.", command_job_ls}, \
+    {"job", "usage", "", 0, 0, false, FLAGS(job_usage_flags), "add up a cluster's GPU time, by person and host", \
+     "It asks all hosts for their history, and names those that don't answer. Running jobs count, too.", \
+     command_job_usage}, \
     {"job", "logs", "ID", 1, 1, false, FLAGS(job_logs_flags), "show the output of all ranks of a job", \
      "The starter's machine keeps up to 64 MB of it, for 30 days after the end.", command_job_logs}, \
     {"job", "cancel", "ID..", 0, ARGS_WORDS_MAX, false, FLAGS(job_cancel_flags), \

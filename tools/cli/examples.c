@@ -58,6 +58,7 @@ static const struct {
     {"job", "job run --gpus 1 --detach -- python train.py"},
     {"job run", "job run --gpus 1 --detach -- python train.py"},
     {"job ls", "job ls"},
+    {"job usage", "job usage --since 30d --as csv"},
     {"job logs", "job logs -f 3f2a91c0"},
     {"job cancel", "job cancel 3f2a91c0"},
     {"job wait", "job wait 3f2a91c0"},

@@ -42,6 +42,7 @@ int command_task_hold(struct call *call);
 int command_cc(struct call *call);
 int command_job_run(struct call *call);
 int command_job_ls(struct call *call);
+int command_job_usage(struct call *call);
 int command_job_logs(struct call *call);
 int command_job_cancel(struct call *call);
 int command_job_wait(struct call *call);

@@ -1,24 +1,29 @@
-// job ls: the jobs that the peer lists, below this home's ended ones; or all that is known of one job.
+// job ls: the jobs that the peer lists, below the ended ones of this home or of all hosts; or all that is known of one
+// job.
 #include <string.h>
 #include <sys/param.h>
+#include <time.h>
 
 #include "node/clock.h"
+#include "node/control/digits.h"
 #include "node/look/work_list.h"
 #include "tools/cli/verbs.h"
 #include "tools/job/events.h"
+#include "tools/job/history_fetch.h"
 #include "tools/job/lookup.h"
 #include "tools/job/snapshot.h"
 #include "tools/look/work_causes.h"
 #include "tools/look/work_text.h"
 
-enum { ENDED_SHOWN = 10, LABEL_WIDTH = 9, WIDE = 120 };
+enum { ENDED_SHOWN = 10, LABEL_WIDTH = 9, WIDE = 120, DAY_SECONDS = 86400 };
 
 // The time for which the job has run, or has waited for its first start.
 static const char *describe_time(char out[TEXT_SIZE], const json_t *row)
 {
-    const int64_t end = job_has_ended(row) ? work_row_time(row, "ended") : (int64_t)node_wall_s();
+    const bool has_ended = job_has_ended(row) || work_row_time(row, "ended");
+    const int64_t end = has_ended ? work_row_time(row, "ended") : (int64_t)node_wall_s();
     int64_t begin = work_row_time(row, "started");
-    if (!begin && !job_has_ended(row)) begin = work_row_time(row, "created");
+    if (!begin && !has_ended) begin = work_row_time(row, "created");
     if (!begin || end < begin) return "-";
     if (end - begin >= 60) return text_seconds(out, (double)(end - begin));
     snprintf(out, TEXT_SIZE, "%ds", (int)(end - begin));
@@ -48,7 +53,7 @@ static void add_counts(struct table *table, const json_t *row)
     else if (failed > 0)
         table_add(table, TINT_NONE, "%s, %.0f failed", work_text_progress(text, row, true), failed);
     else
-        table_add(table, TINT_NONE, "%s done", work_text_progress(text, row, true));
+        table_add(table, TINT_NONE, "%s", work_text_progress(text, row, true));
 }
 
 // A running sweep shows the GPUs of all its jobs.
@@ -59,10 +64,32 @@ static double count_gpus(const json_t *row)
     return each > 0 && runs && work_is_sweep(row) ? MAX(field_number(row, "busy", 0), each) : each;
 }
 
-static void add_row(struct table *table, const json_t *row)
+static const char *describe_utilisation(char out[TEXT_SIZE], const json_t *row, const char *otherwise)
+{
+    const double utilisation = field_number(row, "utilisation", -1);
+    snprintf(out, TEXT_SIZE, "%.0f%%", 100 * utilisation);
+    return utilisation < 0 ? otherwise : out;
+}
+
+// The time of day for the last 24 hours, and else the date.
+static const char *describe_end(char out[TEXT_SIZE], const json_t *row)
+{
+    const time_t ended = work_row_time(row, "ended");
+    struct tm parts;
+    if (!ended || !localtime_r(&ended, &parts)) return "-";
+    const bool is_recent = (time_t)node_wall_s() - ended < DAY_SECONDS;
+    return strftime(out, TEXT_SIZE, is_recent ? "%H:%M" : "%b %d", &parts) ? out : "-";
+}
+
+// The columns that only some tables have.
+struct extras {
+    bool end, utilisation, counts;
+};
+
+static void add_row(struct table *table, const json_t *row, struct extras has)
 {
     const json_t *hosts = json_object_get(row, "hosts");
-    char time[TEXT_SIZE], names[TABLE_CELL_MAX] = "", gpus[TEXT_SIZE] = "-";
+    char text[TEXT_SIZE], names[TABLE_CELL_MAX] = "", gpus[TEXT_SIZE] = "-";
     for (size_t i = 0; i < json_array_size(hosts); i++) {
         const size_t used = strlen(names);
         snprintf(names + used, sizeof names - used, "%s%s", i ? "," : "",
@@ -72,29 +99,45 @@ static void add_row(struct table *table, const json_t *row)
     add_id_and_state(table, row);
     table_add(table, TINT_NONE, "%s", field_text(row, "by", "?"));
     table_add(table, TINT_NONE, "%s", gpus);
-    table_add(table, TINT_NONE, "%s", describe_time(time, row));
+    if (has.utilisation) table_add(table, TINT_NONE, "%s", describe_utilisation(text, row, "-"));
+    table_add(table, TINT_NONE, "%s", describe_time(text, row));
+    if (has.end) table_add(table, TINT_NONE, "%s", describe_end(text, row));
     table_add(table, TINT_NONE, "%s", names[0] ? names : "-");
     table_add(table, TINT_NONE, "%s", field_text(row, "title", ""));
+    if (has.counts) add_counts(table, row);
+}
+
+// Only a line that is too long cuts names.
+static size_t choose_columns(struct table_column out[TABLE_COLUMNS_MAX], struct extras has, bool is_wide)
+{
+    size_t count = 0;
+    out[count++] = (struct table_column){"ID", false, 0};
+    out[count++] = (struct table_column){"STATE", false, 0};
+    out[count++] = (struct table_column){"BY", false, TABLE_CELL_MAX};
+    out[count++] = (struct table_column){"GPUS", true, 0};
+    if (has.utilisation) out[count++] = (struct table_column){"UTIL", true, 0};
+    out[count++] = (struct table_column){"TIME", true, 0};
+    if (has.end) out[count++] = (struct table_column){"ENDED", true, 0};
+    out[count++] = (struct table_column){"HOSTS", false, TABLE_CELL_MAX};
+    out[count++] = (struct table_column){"NAME", false, TABLE_CELL_MAX};
+    if (has.counts) out[count++] = (struct table_column){is_wide ? "JOBS" : "DONE", false, 0};
+    return count;
 }
 
 static void print_table(const struct call *call, json_t *rows)
 {
-    // Only a line that is too long cuts names.
-    static const struct table_column columns[] = {{"ID", false, 0},   {"STATE", false, 0}, {"BY", false, TABLE_CELL_MAX},
-                                                  {"GPUS", true, 0},  {"TIME", true, 0},   {"HOSTS", false, TABLE_CELL_MAX},
-                                                  {"NAME", false, TABLE_CELL_MAX}, {"JOBS", false, 0}};
+    const bool is_history = args_has(&call->args, "everyone"), is_wide = output_columns() >= WIDE;
+    struct table_column columns[TABLE_COLUMNS_MAX];
+    struct extras has = {0};
     struct table table;
-    bool has_sweep = false;
-    for (size_t i = 0; i < json_array_size(rows); i++) has_sweep |= work_is_sweep(json_array_get(rows, i));
-    table_open(&table, columns, sizeof columns / sizeof *columns - !has_sweep);
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        add_row(&table, json_array_get(rows, i));
-        if (has_sweep) add_counts(&table, json_array_get(rows, i));
-    }
+    for (size_t i = 0; i < json_array_size(rows); i++) has.counts |= work_is_sweep(json_array_get(rows, i));
+    has.end = is_history && (is_wide || !has.counts);
+    has.utilisation = is_history && is_wide;
+    table_open(&table, columns, choose_columns(columns, has, is_wide));
+    for (size_t i = 0; i < json_array_size(rows); i++) add_row(&table, json_array_get(rows, i), has);
     table_print(&table, &call->out);
     fflush(stdout);
     work_say_causes(&call->out, rows, "job ls");
-    if (!json_array_size(rows)) output_note(&call->out, "No jobs yet; 'mycel help job run' shows how to start one.");
 }
 
 static void print_fact(const char *label, const char *text)
@@ -111,12 +154,13 @@ static void print_details(const json_t *row)
     char text[WORK_TEXT_SIZE];
     print_fact("name", field_text(row, "title", ""));
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) print_fact(texts[i], field_text(row, texts[i], ""));
-    print_fact(job_has_ended(row) ? "ran" : "runs", work_text_hosts(text, row));
+    print_fact(job_has_ended(row) || work_row_time(row, "ended") ? "ran" : "runs", work_text_hosts(text, row));
     print_fact("done", work_text_progress(text, row, false));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         const double number = field_number(row, numbers[i], -1);
         if (number >= 0) printf("%-*s%.0f\n", LABEL_WIDTH, numbers[i], number);
     }
+    print_fact("util", describe_utilisation(text, row, ""));
     job_snapshot_print(row, print_fact);
     print_fact("waits", work_text_reason(text, row));
     print_fact("cause", field_text(row, "cause", ""));
@@ -124,7 +168,8 @@ static void print_details(const json_t *row)
 
 static void print_sweeps_jobs(const struct call *call, const json_t *rows)
 {
-    static const struct table_column columns[] = {{"ID", false, 0}, {"STATE", false, 0}, {"NAME", false, TABLE_CELL_MAX}};
+    static const struct table_column columns[] = {
+        {"ID", false, 0}, {"STATE", false, 0}, {"NAME", false, TABLE_CELL_MAX}};
     struct table table;
     table_open(&table, columns, sizeof columns / sizeof *columns);
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -157,10 +202,39 @@ static void add_own_facts(const char *home, json_t *row)
     json_object_set_new(row, "events", list);
 }
 
+// Returns the only row whose ID begins with these digits, or NULL.
+static json_t *find_row(const json_t *rows, const char *digits)
+{
+    json_t *found = NULL;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (strncasecmp(field_text(json_array_get(rows, i), "id", ""), digits, strlen(digits)) != 0) continue;
+        if (found) return NULL;
+        found = json_array_get(rows, i);
+    }
+    return found;
+}
+
+// Returns the row of a job that only its hosts' history has, or NULL.
+static json_t *find_in_history(struct call *call, const char *digits)
+{
+    char id[JOB_ID_SIZE];
+    struct job_history history;
+    if (strlen(digits) < DIGITS_LEAST || strchr(digits, '.') || job_record_find(call->home, digits, id)) return NULL;
+    json_t *answer = client_ask_quietly(call->home, "ranks_ls", NULL, CLIENT_PATIENCE_MS);
+    const bool is_listed = find_row(json_object_get(answer, "jobs"), digits);
+    json_decref(answer);
+    if (is_listed || !job_history_is_kept(call) || job_history_fetch(call, 0, &history)) return NULL;
+    json_t *rows = job_history_rows(&history), *row = json_incref(find_row(rows, digits));
+    job_history_warn(&history);
+    json_decref(rows);
+    job_history_close(&history);
+    return row;
+}
+
 static int list_one(struct call *call)
 {
-    json_t *row;
-    const int status = job_find(call, call->args.words[0], &row);
+    json_t *row = find_in_history(call, call->args.words[0]);
+    const int status = row ? 0 : job_find(call, call->args.words[0], &row);
     if (status) return status;
     if (field_true(row, "own")) add_own_facts(call->home, row);
     if (call->out.json) {
@@ -181,30 +255,102 @@ static bool has_job(const json_t *rows, const json_t *job)
     return false;
 }
 
-// The records are read last, so that a job that ends meanwhile isn't missed.
-int command_job_ls(struct call *call)
+static const char *name_job(char out[static TABLE_CELL_MAX], const json_t *row)
 {
-    json_t *answer;
-    if (call->args.word_count) return list_one(call);
-    const int status = client_ask(call, "ranks_ls", NULL, CLIENT_PATIENCE_MS, &answer);
-    if (!answer) return status;
-    const bool shows_all = args_has(&call->args, "all") || call->out.json;
-    json_t *ended = job_records_ended(call->home, shows_all ? SIZE_MAX : ENDED_SHOWN + 1);
-    json_t *rows = json_object_get(answer, "jobs");
+    snprintf(out, TABLE_CELL_MAX, "%s %s", field_text(row, "id", ""), field_text(row, "by_id", ""));
+    return out;
+}
+
+// Puts the history's rows among the ended ones, by their ends. This home's record and the peer's list know more of a
+// job, and only get its use of GPUs.
+static json_t *merge_history(const json_t *known, const json_t *history)
+{
+    json_t *by_name = json_object(), *rows = json_array();
+    char name[TABLE_CELL_MAX];
+    size_t next = 0;
+    for (size_t i = 0; i < json_array_size(known); i++)
+        json_object_set(by_name, name_job(name, json_array_get(known, i)), json_array_get(known, i));
+    for (size_t i = 0; i < json_array_size(history); i++) {
+        json_t *row = json_array_get(history, i), *better = json_object_get(by_name, name_job(name, row));
+        if (better) {
+            json_object_set(better, "gpu_seconds", json_object_get(row, "gpu_seconds"));
+            json_object_set(better, "utilisation", json_object_get(row, "utilisation"));
+            continue;
+        }
+        const int64_t ended = work_row_time(row, "ended");
+        for (json_t *own; job_has_ended(own = json_array_get(known, next)); next++) {
+            if (ended && work_row_time(own, "ended") > ended) break;
+            json_array_append(rows, own);
+        }
+        json_array_append(rows, row);
+    }
+    for (; next < json_array_size(known); next++) json_array_append(rows, json_array_get(known, next));
+    json_decref(by_name);
+    return rows;
+}
+
+static void add_history(json_t *answer, struct job_history *history)
+{
+    json_t *rows = job_history_rows(history);
+    json_object_set_new(answer, "jobs", merge_history(json_object_get(answer, "jobs"), rows));
+    json_object_set(answer, "unanswered", history->silent);
+    json_decref(rows);
+}
+
+// Returns whether there are older records. They are read last, so that a job that ends meanwhile isn't missed.
+static bool add_records(json_t *rows, const char *home, bool shows_all)
+{
+    json_t *ended = job_records_ended(home, shows_all ? SIZE_MAX : ENDED_SHOWN + 1);
     const bool has_older = !shows_all && json_array_remove(ended, ENDED_SHOWN) == 0;
     for (size_t i = json_array_size(rows); i-- > 0;)
         if (has_job(ended, json_array_get(rows, i))) json_array_remove(rows, i);
     for (size_t i = 0; i < json_array_size(ended); i++) json_array_insert(rows, 0, json_array_get(ended, i));
     json_decref(ended);
+    return has_older;
+}
+
+static void print_hints(const struct call *call, const json_t *answer, bool has_older)
+{
+    const json_t *rows = json_object_get(answer, "jobs");
+    const bool lacks_ended = !args_has(&call->args, "everyone") && !job_has_ended(json_array_get(rows, 0));
+    if (lacks_ended && job_history_is_kept(call))
+        output_note(&call->out, "%s'mycel job ls --everyone' lists all members' ended jobs.",
+                    json_array_size(rows) ? "" : "No job runs or waits; ");
+    else if (!json_array_size(rows))
+        output_note(&call->out, "No jobs yet; 'mycel help job run' shows how to start one.");
+    if (has_older) output_note(&call->out, "'mycel job ls --all' lists older jobs, too.");
+    if (field_number(answer, "left_out", 0) > 0)
+        output_note(&call->out, "%.0f more jobs are queued.", field_number(answer, "left_out", 0));
+}
+
+static int list_all(struct call *call, struct job_history *history)
+{
+    json_t *answer;
+    const int status = client_ask(call, "ranks_ls", NULL, CLIENT_PATIENCE_MS, &answer);
+    if (!answer) return status;
+    const bool shows_all = args_has(&call->args, "all") || call->out.json || history;
+    const bool has_older = add_records(json_object_get(answer, "jobs"), call->home, shows_all);
+    if (history) add_history(answer, history);
     if (call->out.json) {
         output_json(answer);
         return 0;
     }
     client_make_safe(answer);
-    print_table(call, rows);
-    if (has_older) output_note(&call->out, "'mycel job ls --all' lists older jobs, too.");
-    if (field_number(answer, "left_out", 0) > 0)
-        output_note(&call->out, "%.0f more jobs are queued.", field_number(answer, "left_out", 0));
+    print_table(call, json_object_get(answer, "jobs"));
+    print_hints(call, answer, has_older);
     json_decref(answer);
     return 0;
+}
+
+int command_job_ls(struct call *call)
+{
+    struct job_history history;
+    if (call->args.word_count) return list_one(call);
+    if (!args_has(&call->args, "everyone")) return list_all(call, NULL);
+    int status = job_history_fetch(call, 0, &history);
+    if (status) return status;
+    status = list_all(call, &history);
+    job_history_warn(&history);
+    job_history_close(&history);
+    return status;
 }

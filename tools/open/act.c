@@ -84,6 +84,7 @@ static const struct row rows[] = {
       {"share", FIELD_FLAG},
       {"rest", FIELD_FLAG}}},
     {"doctor", {"doctor"}, {{0}}},
+    {"job-usage", {"job", "usage"}, {{0}}},
     {"lend-reset", {"lend", "reset"}, {{0}}},
     {"lend-pause", {"lend", "pause"}, {{0}}},
     {"lend-resume", {"lend", "resume"}, {{0}}},

@@ -183,6 +183,7 @@ async function lookAtMachines() {
   say($("fleet-text"), `This mesh has ${many(fleet.hosts.length, "host", "hosts")}${troubled ? `, ${troubled} with problems` : ""}. ${load.answered} of ${load.members} peers answered.`);
   renew($("fleet-load"), load, () => gauges(load));
   drawMachines();
+  showWeek(load.gpu_rows || []);
 }
 
 $("host-filter").addEventListener("input", drawMachines);
