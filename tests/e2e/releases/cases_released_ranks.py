@@ -5,6 +5,7 @@ import shutil
 
 from harness import World, case, equal, expect, until
 from released import tree_of
+from support.job_clusters import JobCluster
 from support.job_queues import QueueMesh
 from support.mounts import allow_mounts
 from support.rank_jobs import Job, await_mesh, hand_over, lends, rows, script, stand_in, write
@@ -14,7 +15,8 @@ COVERS = ("node/task/ranks", "python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
 GATE_CASES = ("jobs_of_1_7_wait_through_the_upgrade", "jobs_cross_to_1_7_and_back")
 RELEASES_NEEDED = {"a_member_of_1_6_lends_to_todays_ranks": "1.6", "todays_member_lends_to_ranks_of_1_6": "1.6",
-                   "a_drain_spares_the_ranks_on_a_peer_of_1_6": "1.6", **dict.fromkeys(GATE_CASES, "1.7")}
+                   "a_drain_spares_the_ranks_on_a_peer_of_1_6": "1.6", **dict.fromkeys(GATE_CASES, "1.7"),
+                   "a_member_of_1_7_sees_sweeps_and_is_named_in_the_history": "1.7"}
 GATHERS = """
     Path("out").mkdir(exist_ok=True)
     Path(f"out/{rank}").write_text(f"from rank {rank}")
@@ -130,6 +132,22 @@ def jobs_cross_to_1_7_and_back(world: World) -> None:
     job.ends(0, "the submitted module", "no longer frozen")
     equal(module.read_text(), "# more\n", "the live file")
     for peer in (anna, ben):
+        equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")
+
+
+@case
+def a_member_of_1_7_sees_sweeps_and_is_named_in_the_history(world: World) -> None:
+    lab = JobCluster(world)
+    lab.add_lender("n1", 1)
+    anna = lab.add_peer("anna", world=install(world, "1.7"))
+    lab.submit(anna, "--gpus=1 --name=old", "exit 7").ends(7)
+    lab.submit(lab.desk, "--gpus=1 --trust=n1 --each=1-3 --name=rates", "echo began; sleep 300", "{}").says("began")
+    until(lambda: [(row["title"], row["state"]) for row in rows(anna)] == [("rates", "running")], lambda: str(rows(anna)))
+    told = lab.desk.run("job", "ls", "--everyone", "--json")
+    equal([(row["by"], row["state"], row.get("status")) for row in told.json["jobs"]],
+          [("anna", "ended", None), ("desk", "running", None)], "the jobs")
+    expect("anna must upgrade" in told.err, told.err)
+    for peer in lab.peers:
         equal(peer.json("status")["refused_by"]["messages"], {}, "messages that it refused")
 
 
