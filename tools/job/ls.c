@@ -41,19 +41,20 @@ static void add_id_and_state(struct table *table, const json_t *row)
         table_add(table, TINT_NONE, "%s", state);
 }
 
-// A narrow table has room only for the jobs that are done, and those that have failed.
-static void add_counts(struct table *table, const json_t *row)
+// Without a column for the counts, a sweep's name has the jobs that are done and those that have failed. They come
+// first, so that they aren't cut.
+static void add_name(struct table *table, const json_t *row, bool has_counts)
 {
     const double failed = field_number(json_object_get(row, "sweep"), "failed", 0);
+    const char *title = field_text(row, "title", "");
     char text[WORK_TEXT_SIZE];
-    if (!work_is_sweep(row))
-        table_add(table, TINT_NONE, "-");
-    else if (table->width >= WIDE)
-        table_add(table, TINT_NONE, "%s", work_text_sweep(text, row, true));
+    if (has_counts || !work_is_sweep(row))
+        table_add(table, TINT_NONE, "%s", title);
     else if (failed > 0)
-        table_add(table, TINT_NONE, "%s, %.0f failed", work_text_progress(text, row, true), failed);
+        table_add(table, TINT_NONE, "[%s, %.0f failed] %s", work_text_progress(text, row, true), failed, title);
     else
-        table_add(table, TINT_NONE, "%s", work_text_progress(text, row, true));
+        table_add(table, TINT_NONE, "[%s] %s", work_text_progress(text, row, true), title);
+    if (has_counts) table_add(table, TINT_NONE, "%s", work_text_sweep(text, row, true)[0] ? text : "-");
 }
 
 // A running sweep shows the GPUs of all its jobs.
@@ -103,12 +104,11 @@ static void add_row(struct table *table, const json_t *row, struct extras has)
     table_add(table, TINT_NONE, "%s", describe_time(text, row));
     if (has.end) table_add(table, TINT_NONE, "%s", describe_end(text, row));
     table_add(table, TINT_NONE, "%s", names[0] ? names : "-");
-    table_add(table, TINT_NONE, "%s", field_text(row, "title", ""));
-    if (has.counts) add_counts(table, row);
+    add_name(table, row, has.counts);
 }
 
 // Only a line that is too long cuts names.
-static size_t choose_columns(struct table_column out[TABLE_COLUMNS_MAX], struct extras has, bool is_wide)
+static size_t choose_columns(struct table_column out[TABLE_COLUMNS_MAX], struct extras has)
 {
     size_t count = 0;
     out[count++] = (struct table_column){"ID", false, 0};
@@ -120,7 +120,7 @@ static size_t choose_columns(struct table_column out[TABLE_COLUMNS_MAX], struct 
     if (has.end) out[count++] = (struct table_column){"ENDED", true, 0};
     out[count++] = (struct table_column){"HOSTS", false, TABLE_CELL_MAX};
     out[count++] = (struct table_column){"NAME", false, TABLE_CELL_MAX};
-    if (has.counts) out[count++] = (struct table_column){is_wide ? "JOBS" : "DONE", false, 0};
+    if (has.counts) out[count++] = (struct table_column){"JOBS", false, 0};
     return count;
 }
 
@@ -128,12 +128,10 @@ static void print_table(const struct call *call, json_t *rows)
 {
     const bool is_history = args_has(&call->args, "everyone"), is_wide = output_columns() >= WIDE;
     struct table_column columns[TABLE_COLUMNS_MAX];
-    struct extras has = {0};
+    struct extras has = {.end = is_history, .utilisation = is_history && is_wide};
     struct table table;
-    for (size_t i = 0; i < json_array_size(rows); i++) has.counts |= work_is_sweep(json_array_get(rows, i));
-    has.end = is_history && (is_wide || !has.counts);
-    has.utilisation = is_history && is_wide;
-    table_open(&table, columns, choose_columns(columns, has, is_wide));
+    for (size_t i = 0; is_wide && i < json_array_size(rows); i++) has.counts |= work_is_sweep(json_array_get(rows, i));
+    table_open(&table, columns, choose_columns(columns, has));
     for (size_t i = 0; i < json_array_size(rows); i++) add_row(&table, json_array_get(rows, i), has);
     table_print(&table, &call->out);
     fflush(stdout);

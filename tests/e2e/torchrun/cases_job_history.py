@@ -46,9 +46,9 @@ def all_members_read_who_used_what(world: World) -> None:
         text = " ".join(desk.run(view).out.split())
         expect("2 running, 1 waiting, 1 done, 1 failed; on n1 (2)" in text, text)
     expect("1 of 5 jobs (2 running, 1 waiting, 1 failed)" in desk.run("status", status=None).out, "the status")
-    for columns, text in ((80, "1/5, 1 failed"), (200, "2 running, 1 waiting, 1 done, 1 failed")):
+    for columns, text in ((80, r"\[1/5, 1 failed\] rates"), (200, "rates +2 running, 1 waiting, 1 done, 1 failed")):
         table = shown(desk, columns, "job", "ls")
-        expect(re.search(rf"running +alexandra +2 .* n1 +rates +{text}", table), table)
+        expect(re.search(rf"running +alexandra +2 .* n1 +{text}", table), table)
     until(lambda: history(desk)["rates"]["utilisation"] == 0.6, lambda: str(history(desk)))
     write(world, "gate", "")
     sweep.ends(1)
