@@ -247,6 +247,8 @@ def a_cluster_sees_all_jobs(world: World) -> None:
         expect("desk has cancelled" in anna.run("job", "wait", job, status=130).err, "who has cancelled it")
     equal(listed(anna)[second]["started"], None, "the start of the job that waited")
     until(lambda: not any(map(rows, peers)), "no member lists a job")
+    ended = cleo.json("job", "ls", "--everyone")["jobs"]
+    equal([(row["id"], row["state"], row["host_count"]) for row in ended], [(first, "cancelled", 2)], "the history")
 
 
 @case
