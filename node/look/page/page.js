@@ -371,7 +371,9 @@ function showWork(work) {
   $("tasks").hidden = rows.length === 0;
   if ($("task-list").dataset.key === key) return;
   $("task-list").dataset.key = key;
-  $("task-list").replaceChildren(...rows.map((w) => {
+  // A sweep counts its jobs, as a queue does.
+  const asQueue = (w, n) => ({ ...w, unit: "job", total: n.total, done: n.done, failed: n.failed, busy: n.running, jobs_waiting: n.waiting });
+  $("task-list").replaceChildren(...rows.map((w) => (w.sweep ? asQueue(w, w.sweep) : w)).map((w) => {
     const box = el("article", null, "run"), head = el("div", null, "head"), bar = el("progress"), list = el("dl"), who = el("p", "Runs on ", "dim");
     const by = el("span", "for "), title = el("h3"), link = title.appendChild(el("a", `${w.kind} ${w.id.slice(0, 8)}`));
     box.id = `work-${w.id.slice(0, 16)}`;

@@ -47,6 +47,9 @@ def the_page_shows_gpus_the_queue_and_the_week(world: World) -> None:
         spans = shown.value("[...document.querySelectorAll('#week rect')].map((node) => [node.textContent.split(':')[0],"
                             " ...['x', 'width'].map((key) => Math.round(parseFloat(node.getAttribute(key)) * 0.07))])")
         equal(spans, [["cleo", 2, 1], [MARKUP, 5, 1], ["anna", 7, 0], ["anna", 7, 0]], "the spans, in days")
+        room(shown, "home")
+        shown.click("#queue-rows a")
+        shown.wait("document.getElementById('work-facts').textContent.match(/^Sweep .* 20 jobs: 2 running, 18 waiting/)")
         quiet(shown, "the page")
         equal(shown.complaints(), [], "the browser's complaints")
     finally:
