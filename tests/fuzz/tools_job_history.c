@@ -64,8 +64,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(fabs(used - sum_seconds(json_object_get(sums, "people"))) < 0.01);
         check(fabs(used - sum_seconds(json_object_get(sums, "hosts"))) < 0.01);
     }
-    json_t *const values[] = {answer, rows, sums, gpus};
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++) json_decref(values[i]);
+    json_decref(answer);
+    json_decref(rows);
+    json_decref(sums);
+    json_decref(gpus);
     job_history_close(&h);
     return 0;
 }

@@ -142,7 +142,8 @@ def a_member_of_1_7_sees_sweeps_and_is_named_in_the_history(world: World) -> Non
     anna = lab.add_peer("anna", world=install(world, "1.7"))
     lab.submit(anna, "--gpus=1 --name=old", "exit 7").ends(7)
     lab.submit(lab.desk, "--gpus=1 --trust=n1 --each=1-3 --name=rates", "echo began; sleep 300", "{}").says("began")
-    until(lambda: [(row["title"], row["state"]) for row in rows(anna)] == [("rates", "running")], lambda: str(rows(anna)))
+    until(lambda: [(row["title"], row["state"]) for row in rows(anna)] == [("rates", "running")],
+          lambda: str(rows(anna)))
     told = lab.desk.run("job", "ls", "--everyone", "--json")
     equal([(row["by"], row["state"], row.get("status")) for row in told.json["jobs"]],
           [("anna", "ended", None), ("desk", "running", None)], "the jobs")

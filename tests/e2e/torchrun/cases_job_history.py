@@ -61,7 +61,8 @@ def all_members_read_who_used_what(world: World) -> None:
     expect("=own" in desk.run("job", "ls", row["id"][:8]).out, "the details of another member's ended job")
     told = desk.run("job", "ls").err
     expect("--everyone" in told and "No jobs yet" not in told, told)
-    expect(SECRET not in json.dumps(history(desk)) and not files_with(f"{n1.home}/job-history", SECRET.encode()), "a leak")
+    expect(SECRET not in json.dumps(history(desk)), "an argument in the list")
+    equal(list(files_with(f"{n1.home}/job-history", SECRET.encode())), [], "files with an argument")
     usage = anna.json("job", "usage")
     equal([(one["by"], one["peer"], one["jobs"]) for one in usage["usage"]], [("alexandra", "n1", 5), ("n1", "n1", 1)],
           "the sums")
@@ -97,8 +98,8 @@ def a_long_history_comes_whole(world: World) -> None:
     """Its lines follow the format's description, and need many pages."""
     lab, now = JobCluster(world), int(time.time())
     n1, start = lab.add_peer("n1"), now - 3 * DAY
-    write_history(n1, start, [make_slot("ben", "x" * 95, 0, start + 9 * i, start + 9 * i + 9, job=1, sweep=(i + 1, 10000))
-                              for i in range(10000)])
+    write_history(n1, start, [make_slot("ben", "x" * 95, 0, start + 9 * i, start + 9 * i + 9, job=1,
+                                        sweep=(i + 1, 10000)) for i in range(10000)])
     for days in (20, 95):
         start = now - days * DAY
         write_history(n1, start, [make_slot('=cmd|"a",\033[2J', "old", 1, start, start + 3600, job=days)])

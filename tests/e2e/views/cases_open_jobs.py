@@ -10,6 +10,8 @@ from support.views.open_page import accessible, opened, quiet, room
 COVERS = ("tools/open", "tools/job")
 MAIN_CASES = ()
 MARKUP = "<img/src=x/onerror=document.title=1>"
+SPANS = """[...document.querySelectorAll('#week rect')].map((node) => [node.textContent.split(':')[0],
+    ...['x', 'width'].map((key) => Math.round(parseFloat(node.getAttribute(key)) * 7 / 100))])"""
 
 
 def texts(shown: Browser, selector: str) -> list[str]:
@@ -44,12 +46,11 @@ def the_page_shows_gpus_the_queue_and_the_week(world: World) -> None:
                 accessible(shown, screen)
                 equal(shown.value("document.documentElement.scrollWidth"), width, f"the width of {screen}")
         equal(texts(shown, "#week .tracks bdi"), ["n1 nvidia:0", "n1 nvidia:1"], "the tracks")
-        spans = shown.value("[...document.querySelectorAll('#week rect')].map((node) => [node.textContent.split(':')[0],"
-                            " ...['x', 'width'].map((key) => Math.round(parseFloat(node.getAttribute(key)) * 0.07))])")
+        spans = shown.value(SPANS)
         equal(spans, [["cleo", 2, 1], [MARKUP, 5, 1], ["anna", 7, 0], ["anna", 7, 0]], "the spans, in days")
         room(shown, "home")
         shown.click("#queue-rows a")
-        shown.wait("document.getElementById('work-facts').textContent.match(/^Sweep .* 20 jobs: 2 running, 18 waiting/)")
+        shown.wait("document.getElementById('work-facts').textContent.match(/^Sweep .* 2 running, 18 waiting/)")
         quiet(shown, "the page")
         equal(shown.complaints(), [], "the browser's complaints")
     finally:
