@@ -1,9 +1,9 @@
 // The verb member: another member's hardware, checks, log, subtotal, part in a training, scripts' output or job
 // history; and this peer's own, for others.
 //
-// Every member may see hardware and the history. Checks and the log go to a cluster's administrators, and with `up --show logs` to the
-// owner's other machines. A founder of a mesh of friends has no right to them. The driver of a total decides who may
-// see its subtotal, and a training's logbook who may read that.
+// Every member may see hardware and the history. Checks and the log go to a cluster's administrators, and with
+// `up --show logs` to the owner's other machines. A founder of a mesh of friends has no right to them. The driver of
+// a total decides who may see its subtotal, and a training's logbook who may read that.
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-// Lines of the job history. Any bytes give plain texts and ordered times, or are refused, and a line survives its codec.
+// Lines of the job history. A valid one has plain texts and ordered times, and survives its codec.
 #include <string.h>
 
 #include "core/check.h"

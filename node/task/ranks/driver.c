@@ -12,6 +12,7 @@
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/runtime.h"
+#include "node/task/ranks/history.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/scripts.h"
 

@@ -18,13 +18,6 @@ struct ranks;
 struct ranks_place;
 struct session;
 
-// A place's part in the history.
-struct history_meter {
-    struct history_entry *entry;  // NULL: it has no line, or that is final
-    uint64_t cards, began_ms;
-    uint64_t percent_sum, samples;
-};
-
 // ---- on a host ----
 void ranks_history_begin(struct ranks *all, struct ranks_place *p, uint64_t cards);
 void ranks_history_stop(struct ranks *all, struct ranks_place *p);

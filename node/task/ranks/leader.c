@@ -17,6 +17,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/ranks/history.h"
 #include "node/task/ranks/queue.h"
 #include "node/task/ranks/ranks.h"
 #include "sched/gang_patience.h"

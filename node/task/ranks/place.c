@@ -19,6 +19,7 @@
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
 #include "node/task/part_gpus.h"
+#include "node/task/ranks/history.h"
 #include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "sandbox/holder.h"

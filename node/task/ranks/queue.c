@@ -10,6 +10,7 @@
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/task/ranks/history.h"
 
 enum {
     UNFIT_MS = 600000,  // Then the command looks again at a member that didn't suit the job, once that has room.

@@ -23,7 +23,7 @@
 
 #include "node/control/job_scope.h"
 #include "node/look/work_list.h"
-#include "node/task/ranks/history.h"
+#include "node/task/ranks/history_log.h"
 #include "node/task/ranks/mounts.h"
 #include "node/task/ranks/registry.h"
 #include "node/task/workers/warm_worker.h"
@@ -61,6 +61,13 @@ struct ranks_answer {
     enum gang_answer answer;
     uint64_t cards;           // as task_part.gpus; with FREE or BUSY, from ranks_room_pack
     char why[TASK_WHY_SIZE];  // continues a sentence that begins with the host's name. With HELD, it is a warning
+};
+
+// A place's part in the history (history.h).
+struct history_meter {
+    struct history_entry *entry;  // NULL: it has no line, or that is final
+    uint64_t cards, began_ms;
+    uint64_t percent_sum, samples;
 };
 
 // A job on one of its hosts.
@@ -108,8 +115,8 @@ struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
 struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number);  // from any attempt's number
 // The field `title` of a RANKS_ASK, for a host of that level. It has the text, and from LEVEL_1_7 on it may have a
 // tail:
-//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus | u64 bytes of memory |
-//   u32 number in its sweep | u32 the sweep's jobs | u8 enum history_state | u8 status
+//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus |
+//   u64 bytes of memory | u32 number in its sweep | u32 the sweep's jobs | u8 enum history_state | u8 status
 void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level);
 // For untrusted messages. MALFORMED.
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,

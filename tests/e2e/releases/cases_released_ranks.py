@@ -137,6 +137,7 @@ def jobs_cross_to_1_7_and_back(world: World) -> None:
 
 @case
 def a_member_of_1_7_sees_sweeps_and_is_named_in_the_history(world: World) -> None:
+    """It reads boards with counts, and its own job gets a line without a status."""
     lab = JobCluster(world)
     lab.add_lender("n1", 1)
     anna = lab.add_peer("anna", world=install(world, "1.7"))

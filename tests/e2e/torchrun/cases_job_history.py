@@ -33,6 +33,7 @@ def shown(peer: Peer, columns: int, *words: str) -> str:
 
 @case
 def all_members_read_who_used_what(world: World) -> None:
+    """A sweep is one row in each view. Its jobs, and one on its starter's own GPUs, then stand in the history."""
     lab = JobCluster(world)
     (n1, host), anna, desk = lab.add_lender("n1", 2), lab.add_peer("alexandra"), lab.desk
     for gpu in host.gpus:
@@ -74,6 +75,7 @@ def all_members_read_who_used_what(world: World) -> None:
 
 @case
 def lost_and_cancelled_jobs_have_their_lines(world: World) -> None:
+    """After a cancellation, a killed supervisor, a host's crash, and a starter's."""
     lab = JobCluster(world)
     (n1, host), anna, desk = lab.add_lender("n1", 1), lab.add_peer("anna"), lab.desk
     lab.submit(anna, "--gpus=1 --name=cancelled", WAITS).says("began")

@@ -20,6 +20,7 @@ def texts(shown: Browser, selector: str) -> list[str]:
 
 @case
 def the_page_shows_gpus_the_queue_and_the_week(world: World) -> None:
+    """Twenty-three jobs are two rows, others' names stay text, and all fits a phone."""
     if not find():
         raise Skipped("NO CHROMIUM HERE")
     lab, now = JobCluster(world), int(time.time())
