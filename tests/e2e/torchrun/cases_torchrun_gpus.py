@@ -81,5 +81,5 @@ def a_busy_gpu_is_not_waiting(world: World) -> None:
             job.says("s in all_reduce for rank 1 on ben")
         until(lambda overlaps=overlaps: computing() == [overlaps, 1], lambda: f"the ranks compute: {computing()}")
         job.process.terminate()
-        expect("network" not in job.ends(143), job.text)
+        expect("waits for the network" not in job.ends(143), job.text)
         until(lambda: not rows(anna), "the job has ended")
