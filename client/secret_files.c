@@ -144,7 +144,8 @@ static bool is_home(const char *folder)
 // the entries with credentials or with other people's data count (node/home/home.h).
 static bool is_private_in_home(const char *path)
 {
-    static const char *const names[] = {"invitations", "heirs", "persons", "serve", "variables", "read", "tasks"};
+    static const char *const names[] = {"invitations", "heirs", "persons",  "serve",   "variables",
+                                        "read",        "tasks", "job-logs", "job-ssh", "shell-history"};
     char folder[PATH_MAX];
     for (const char *name = path; *name; name += strspn(name, "/")) {
         const size_t size = strcspn(name, "/");

@@ -66,6 +66,9 @@ struct command {
 // As a command's `words`: another program reads all that follows its verb, which is then `rest`.
 #define ARGS_SCRIPT_WORDS "[FLAGS] SCRIPT [ARG ...]"
 
+// Within a command's `words`: it `takes_rest`, but also runs without.
+#define ARGS_OPTIONAL_REST "[-- COMMAND ..]"
+
 // As a command's `more`: mycel's own programs call it, so no list of commands and no completion shows it.
 extern const char args_internal[];
 

@@ -35,7 +35,14 @@ static const struct flag job_run_flags[] = {
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for the command (yours); repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},
+    {"tty", 0, FLAG_SWITCH, NULL, "give the command your terminal, as for pdb (no)", false},
+    {"port", 0, FLAG_TEXT, "[LOCAL:]PORT", "port of the job that you reach here; repeatable", true},
+    {"idle", 0, FLAG_DURATION, "TIME", "end a shell, --tty or --port unused so long (2h)", false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},
+};
+
+static const struct flag job_port_flags[] = {
+    {"host", 0, FLAG_TEXT, "NAME", "one of the job's hosts (its first)", false},
 };
 
 static const struct flag job_ls_flags[] = {
@@ -66,6 +73,19 @@ static const struct flag job_cancel_flags[] = {
      "A sweep makes a job for each text, with the placeholders of 'mycel task run'. Its jobs' IDs are ID.1, ID.2 " \
      "and so on.", \
      command_job_run}, \
+    {"job", "shell", "[ID] " ARGS_OPTIONAL_REST, 0, 1, true, FLAGS(job_run_flags), \
+     "open your shell on a free GPU, or in your running job", \
+     "Without an ID, it starts a job as 'mycel job run' does, which ends with the shell. With an ID, only --host and " \
+     "--tty apply. A command without a terminal is a clean pipe. Enter ~ . leaves a terminal (docs/shells.md).", \
+     command_job_shell}, \
+    {"job", "port", "ID [LOCAL:]PORT..", 2, ARGS_WORDS_MAX, false, FLAGS(job_port_flags), \
+     "reach ports of your running job on this machine", \
+     "It listens on the loopback, only for your own user, until Ctrl-C or the job's end.", command_job_port}, \
+    {"job", "ssh-config", "", 0, 0, false, NULL, 0, "print the entry for 'ssh ID.mycel' and VS Code", \
+     "It changes none of your files. The entry belongs into ~/.ssh/config, before any 'Host *'.", \
+     command_job_ssh_config}, \
+    {"job", "ssh-proxy", "NAME", 1, 1, false, NULL, 0, "connect ssh to a job's sshd", args_internal, \
+     command_job_ssh_proxy}, \
     {"job", "ls", "[ID]", 0, 1, false, FLAGS(job_ls_flags), "list jobs, or show one with its command and cause", \
      "It includes those of 'mycel torchrun', and in a cluster all that run or wait.", command_job_ls}, \
     {"job", "usage", "", 0, 0, false, FLAGS(job_usage_flags), "add up a cluster's GPU time, by person and host", \

@@ -13,6 +13,7 @@
 #include "core/file.h"
 #include "node/closed_lab.h"
 #include "node/compute/devices.h"
+#include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
 #include "node/folder_glob.h"
 #include "node/home/self.h"
@@ -175,6 +176,17 @@ static void bind_caller(const struct session *s, const struct sched_cpus *cpus)
         (void)sched_setaffinity(caller.pid, sizeof set, &set);
 }
 
+// The utilisation of the busiest of these GPUs, for a job's idle limit. Null: one of them has no reading.
+static json_t *find_gpu_percent(const struct devices *devices, uint64_t cards)
+{
+    uint64_t most = 0;
+    for (; cards; cards &= cards - 1) {
+        const struct gpu_reading reading = gpu_readings_latest(&devices->device[__builtin_ffsll((long long)cards)]);
+        if (!reading.is_asleep) most = MAX(most, reading.utilisation_percent);
+    }
+    return most == GPU_UNKNOWN ? json_null() : json_integer((json_int_t)most);
+}
+
 void verb_ranks_bind(void *own, struct session *s)
 {
     const struct ranks *all = own;
@@ -193,6 +205,10 @@ void verb_ranks_bind(void *own, struct session *s)
     }
     if (session_flag(s, "describe") && is_owners) {
         session_end(s, 0, json_pack("{s:o}", "gpus", job_gpus_describe(all->parts->tasks, claim->cards)));
+        return;
+    }
+    if (session_flag(s, "usage") && claim) {
+        session_end(s, 0, json_pack("{s:o}", "gpu_percent", find_gpu_percent(devices, claim->cards)));
         return;
     }
     const char *pci = session_text(s, "pci");

@@ -46,6 +46,9 @@ An agent
     _missed, _strays        the paths that the job misses there, and the files that it writes outside of the mounts
     _exports                the variables that a launcher passes to its ranks
 
+Shells, ports and ssh
+    _access                 a package, with parts in the command and in the agents
+
 Both ends of a line
     _line, _transfer        remote calls, and files
     _replica                one host's copy of a folder of --output

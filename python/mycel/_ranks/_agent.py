@@ -6,8 +6,10 @@
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   unmounted                            while the job runs (_unmounted.py)
                   last_fence, strays, fetch            at the end
+                  those of _access/_service.py         for shells, ports and the idle limit
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
+                  login                                from a login by ssh (_access/_ssh_login.py)
                   store, joined, gpu_use, report, stepped, missed, raised, collective_failed, warn, log
                                                        go on to the command
 """
@@ -27,6 +29,7 @@ from typing import Any
 from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
 from mycel._ranks import _transfer
+from mycel._ranks._access._service import Service
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -67,7 +70,9 @@ class Agent:
         self._own_round = 0  # the latest round of --output that this agent has asked for
         self._settled_round = 0  # the latest one before a barrier that its ranks have passed
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
-        self._line = Line(reader, writer, {
+        self._access = Service(home, scratch, self._list_groups, self._complete_variables)
+        self._line = self._access.streams.line = Line(reader, writer, {
+            **self._access.handlers,
             "verbose": self._on_verbose,
             "name": self._on_name,
             "probe": self._on_probe,
@@ -151,15 +156,19 @@ class Agent:
 
     # ---- the command of `job run` ----
 
-    def _on_start_command(self, words: list[str], variables: dict[str, str], relayed: int) -> None:
-        """Starts the user's command. It has `variables` only on several hosts, and then also gets our hooks."""
-        own = {"PYTHONUNBUFFERED": "1"} | variables | dict(os.environ)  # Its output goes through a pipe.
+    def _complete_variables(self, variables: dict[str, str]) -> dict[str, str]:
+        """Returns those of the user's command. It has `variables` only on several hosts, and then gets our hooks."""
+        own = variables | dict(os.environ)
         if variables:
             for name, value in self._common_variables({}).items():
                 if not name.startswith("MASTER_"):
                     own[name] = value
             own["MYCEL_RANKS_LOCAL"] = str(_processes.COMMAND)
         self._command_variables = own
+        return own
+
+    def _on_start_command(self, words: list[str], variables: dict[str, str], relayed: int) -> None:
+        own = self._command_variables = {"PYTHONUNBUFFERED": "1"} | self._complete_variables(variables)  # for a pipe
         try:
             self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
                                                    self._echo_prefix("job"))
@@ -286,6 +295,13 @@ class Agent:
             # In /proc, the mount itself sees which files a signal has cut off.
             if rank.status > 0 or not os.path.exists("/proc/self"):
                 self._distrust_drafts()
+        self._access.poll([child.pid for child in self._list_children() if not child.has_exited])
+
+    def _list_children(self) -> list[_processes.RankProcess]:
+        return [*self._ranks, self._command] if self._command else self._ranks
+
+    def _list_groups(self) -> list[int]:
+        return [child.pid for child in self._list_children() if not child.ended.is_set()]
 
     def _distrust_drafts(self) -> None:
         """Tells the mounts that a rank has failed, since an exception closes half a file as if it were whole."""
@@ -331,12 +347,15 @@ class Agent:
             for command in commands:
                 command.send_signal(number)
 
-        if self._has_mounts and not all(process.ended.is_set() for process in self._ranks + commands):
+        has_sessions = not spares_command and self._access.is_running()
+        if self._has_mounts and (has_sessions or not all(one.ended.is_set() for one in self._ranks + commands)):
             fence = asyncio.ensure_future(asyncio.to_thread(_fences.pass_fence, self._home, _fences.STOP))
             await asyncio.wait([fence], timeout=STOP_FENCE_SECONDS)
         interrupt(number)
         self._end_halt()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
+        if not spares_command:
+            await self._access.stop(number, seconds)
         for process in self._ranks + commands:
             await process.ended.wait()
         kill.cancel()
@@ -348,6 +367,8 @@ class Agent:
         if verb == "publish":
             await self._publish()
             return max(self._own_round, self._settled_round)
+        if verb == "login":
+            return self._access.describe_login(**fields)
         if verb == "raised":
             self._distrust_drafts()
         if verb == "passed":
@@ -410,13 +431,14 @@ class Agent:
 
     async def _on_last_fence(self) -> None:
         """Tells the mounts whether this host's processes have ended well, and waits for their last files."""
-        has_failed = self._has_failure or (self._command and self._command.status)
+        has_failed = self._has_failure or self._access.has_failed or (self._command and self._command.status)
         kind = _fences.END if has_failed else _fences.SUCCESS
         await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
     async def _on_unmounted(self, offset: int) -> dict[str, object]:
         """Reports the missed paths from that offset in their log on, and a stray of each folder."""
         assert self._mirror
+        await self._access.await_prompt()
         strays = await asyncio.to_thread(self._mirror.strays.find, has_ended=False)
         return _missed.read(offset) | {"rows": _strays.sample(strays)}
 
@@ -444,6 +466,7 @@ class Agent:
             self._signal_ranks(signal.SIGKILL)
             if self._command:
                 self._command.send_signal(signal.SIGKILL)
+            self._access.send_signal(signal.SIGKILL)
             server.close()
 
 

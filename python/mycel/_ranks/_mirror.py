@@ -12,6 +12,7 @@ import pathlib
 import stat
 
 from mycel._ranks import _missed, _transfer
+from mycel._ranks._access._sshd import ACCOUNTS
 from mycel._ranks._replica import Replica
 from mycel._ranks._strays import Strays
 from mycel._ranks._transfer import FILE, Entries, Entry
@@ -151,7 +152,8 @@ class Mirror:
         overlays = [around.real_home] if _missed.is_logged() else []
         _launch_paths.link_into_root(self.root, overlays)
         caches = [cache for cache in around.caches if not is_within(around.working_folder, cache)]
-        self.strays = Strays(self.root, ["/tmp", *overlays], [self._scratch, _missed.LOG, *around.outputs, *caches])
+        skipped = [self._scratch, _missed.LOG, ACCOUNTS, *around.outputs, *caches]
+        self.strays = Strays(self.root, ["/tmp", *overlays], skipped)
 
     def make_replicas(self) -> dict[str, Replica]:
         """Returns a replica for each folder of --output.

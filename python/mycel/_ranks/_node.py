@@ -59,6 +59,10 @@ class Node:
         self._missed_offset = 0  # in the lender's log of missed paths
         self._cleanup = contextlib.ExitStack()
 
+    @property
+    def has_cards(self) -> bool:
+        return bool(self._cards)
+
     async def open(self, job_id: str, home: str, stored: list[str], handlers: Handlers, is_alone: bool) -> None:
         """Starts the host's agent, and opens the line to it. A lender first fetches the `stored` folders."""
         log.debug("starting the agent on %s, for ranks %d to %d", self.host.name, self.ranks[0], self.ranks[-1])

@@ -129,6 +129,7 @@ class RankProcess:
                                          stdin=subprocess.DEVNULL if local_rank == COMMAND else None, cwd=folder,
                                          preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
+        self.pid = self._process.pid
         self._exited = asyncio.Event()
         self._pipes: dict[int, asyncio.BaseTransport] = {}  # by their streams
         self._is_killed = False  # with its whole group
@@ -138,6 +139,10 @@ class RankProcess:
     def status(self) -> int:
         """The exit status: negative after a signal, and 0 while the process runs."""
         return self._process.returncode or 0
+
+    @property
+    def has_exited(self) -> bool:
+        return self._exited.is_set()
 
     def poll(self) -> bool:
         """Tells whether the process has exited since the last call. Call it at each SIGCHLD."""

@@ -1,0 +1,83 @@
+"""The host's own sshd, which serves one connection on its standard streams, as the job's user, and opens no port."""
+import contextlib
+import grp
+import os
+import pathlib
+import pwd
+import shlex
+import shutil
+import sys
+
+PROGRAM_FOLDERS = "/usr/sbin:/usr/local/sbin:/sbin:/usr/bin"
+SFTP_FOLDERS = "/usr/lib/openssh:/usr/libexec/openssh:/usr/lib/ssh:/usr/libexec/ssh:/usr/libexec"
+ACCOUNTS = "/etc/passwd"
+MISSING = ("has no sshd. On Debian and Ubuntu, its owner installs it without opening port 22 by:\n"
+           "  sudo systemctl mask ssh.service ssh.socket && sudo apt install openssh-server")
+SETTINGS = """
+HostKey "{folder}/host-key"
+AuthorizedKeysFile "{folder}/authorized-keys"
+AuthenticationMethods publickey
+StrictModes no
+UsePAM no
+PidFile none
+LogLevel ERROR
+PrintMotd no
+PrintLastLog no
+PermitUserRC no
+AllowAgentForwarding no
+X11Forwarding no
+AllowTcpForwarding yes
+AllowStreamLocalForwarding yes
+MaxSessions 100
+LoginGraceTime 600
+AcceptEnv VSCODE_*
+Subsystem sftp {sftp}
+ForceCommand exec {login}
+"""
+
+
+def _add_account(user: str) -> None:
+    """Gives a sandbox's only account the starter's user name, too. Its /etc/passwd is a file of the job's own."""
+    with contextlib.suppress(KeyError):
+        pwd.getpwnam(user)
+        return
+    with open(ACCOUNTS, "a", encoding="utf-8") as accounts:
+        accounts.write(f"{user}:x:{os.getuid()}:{os.getgid()}::/task:/bin/sh\n")
+
+
+def _fit_terminal_group(folder: str) -> list[str]:
+    """Returns the words that let sshd open terminals within the namespace of _own_gpus.py.
+
+    sshd gives each terminal to the group tty, which has no number there. So it gets a list of groups in which tty has
+    the number that the terminals show.
+    """
+    ours, theirs = os.openpty()
+    shown = os.fstat(theirs).st_gid
+    os.close(ours)
+    os.close(theirs)
+    with contextlib.suppress(KeyError, OSError):
+        is_unmapped = shown == int(pathlib.Path("/proc/sys/kernel/overflowgid").read_text())
+        if is_unmapped and grp.getgrnam("tty").gr_gid != shown:
+            pathlib.Path(folder, "group").write_bytes(b"tty:x:%d:\n" % shown + pathlib.Path("/etc/group").read_bytes())
+            return ["bwrap", "--dev-bind", "/", "/", "--ro-bind", f"{folder}/group", "/etc/group"]
+    return []
+
+
+def find_program() -> str | None:
+    return shutil.which("sshd", path=PROGRAM_FOLDERS)
+
+
+def prepare(folder: str, agent: str, is_lent: bool, user: str, host_key: str, user_key: str) -> list[str]:
+    """Writes sshd's files into `folder`, and returns its command line. `agent` is the path of the agent's socket."""
+    for name, text in (("host-key", host_key), ("authorized-keys", user_key)):
+        pathlib.Path(folder, name).touch(0o600)
+        pathlib.Path(folder, name).write_text(text, encoding="ascii")
+    login = shlex.join([sys.executable, "-I", "-S", str(pathlib.Path(__file__).with_name("_ssh_login.py")), agent])
+    sftp = shutil.which("sftp-server", path=SFTP_FOLDERS) or "sftp-server"
+    settings = pathlib.Path(folder, "sshd.conf")
+    settings.write_bytes(os.fsencode(SETTINGS.format(folder=folder, sftp=sftp, login=login)))
+    words = [str(find_program()), "-i", "-e", "-f", str(settings)]
+    if not is_lent:
+        return _fit_terminal_group(folder) + words
+    _add_account(user)
+    return words

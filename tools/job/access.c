@@ -1,0 +1,123 @@
+#include "tools/job/access.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/file.h"
+#include "tools/job/raw_terminal.h"
+#include "tools/job/session.h"
+#include "tools/job/shell.h"
+
+static enum core_err check_flags(const struct job_access *a, struct args *args)
+{
+    static const char *const sweeps[] = {"each", "list", "lines", "table"};
+    const bool is_interactive = a->has_session || a->ports.count;
+    if (a->has_session && args_has(args, "detach"))
+        return args_refuse(args->error, "a detached job has no terminal; start it without one, and enter it by "
+                                        "'mycel job shell ID'");
+    if (args_has(args, "idle") && !is_interactive)
+        return args_refuse(args->error, "--idle needs --tty or --port, since other jobs have no idle limit");
+    if (!args_seconds(args, "idle", 1)) return args_refuse(args->error, "--idle needs a time above 0");
+    for (size_t i = 0; is_interactive && i < sizeof sweeps / sizeof *sweeps; i++)
+        if (args_has(args, sweeps[i]))
+            return args_refuse(args->error, "--%s makes many jobs, which can't share a terminal or a port", sweeps[i]);
+    return CORE_ERR_OK;
+}
+
+enum core_err job_access_read_flags(struct job_access *a, struct args *args)
+{
+    const char *text;
+    for (size_t i = 0; (text = args_nth(args, "port", i)); i++)
+        if (job_ports_add(&a->ports, text, args->error)) return CORE_ERR_USAGE;
+    a->has_session = args_has(args, "tty") || strcmp(args->command->sub, "shell") == 0;
+    a->has_terminal = a->has_session && shell_wants_terminal(args);
+    return check_flags(a, args);
+}
+
+// ---- the session's client ----
+
+// A job doesn't outlast its terminal, so the client then hangs it up. The attempt itself reports all other endings.
+static _Noreturn void be_client(const char *record, bool has_terminal, pid_t supervisor)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    if (prctl(PR_SET_PDEATHSIG, SIGTERM) || getppid() != supervisor) _exit(1);
+    signal(SIGINT, SIG_IGN);  // Without a raw terminal, Ctrl-C goes to the supervisor, which allows a last save.
+    file_close_range(STDERR_FILENO + 1, ~0u);
+    json_t *terminal = has_terminal ? raw_terminal_describe() : json_null();
+    const int socket = stream_request(record, json_pack("{s:s, s:o}", "open", "main", "terminal", terminal), -1);
+    if (socket >= 0 && !stream_read_answer(socket)) _exit(0);
+    const struct session_result result =
+        socket < 0 ? (struct session_result){.ending = SESSION_LEFT} : session_run(socket, has_terminal);
+    if (result.ending == SESSION_BLOCKED && result.error != EPIPE)
+        fprintf(stderr, "mycel: the command's output can't be written: %s\n", strerror(result.error));
+    if (result.ending == SESSION_LEFT || result.ending == SESSION_BLOCKED) (void)kill(supervisor, SIGHUP);
+    _exit(0);
+}
+
+void job_access_begin(struct job_access *a, const char *record, bool is_local)
+{
+    const pid_t supervisor = getpid();
+    (void)job_ports_place(&a->ports, is_local);
+    if (!a->has_session || a->client) return;
+    if (a->has_terminal) raw_terminal_save();
+    a->client = fork();
+    if (a->client == 0) be_client(record, a->has_terminal, supervisor);
+    if (a->client > 0) return;
+    a->client = 0;
+    a->ports.say(a->ports.context, "the job ends, since no process can be started for its terminal");
+    (void)raise(SIGHUP);
+}
+
+void job_access_end(struct job_access *a)
+{
+    int ending = 0;
+    if (!a->client) return;
+    while (waitpid(a->client, &ending, 0) < 0 && errno == EINTR) continue;
+    if (ending) raw_terminal_restore();
+    a->client = 0;
+}
+
+// ---- a missing terminal ----
+
+static bool is_bare_interpreter(const struct args *args)
+{
+    static const char *const names[] = {"sh",     "bash",      "dash",    "zsh",   "ksh",  "fish", "csh", "tcsh",
+                                        "python", "python[23]*", "ipython*", "julia", "node", "R",    "irb"};
+    for (size_t i = 1; i < args->rest_count; i++)
+        if (strcmp(args->rest[i], "-i") != 0 && strcmp(args->rest[i], "-l") != 0) return false;
+    for (size_t i = 0; args->rest_count && i < sizeof names / sizeof *names; i++)
+        if (fnmatch(names[i], basename(args->rest[0]), 0) == 0) return true;
+    return false;
+}
+
+const char *job_access_judge_command(const struct job_access *a, const struct args *args)
+{
+    if (a->has_session || !isatty(STDIN_FILENO) || !is_bare_interpreter(args)) return NULL;
+    return "warning: the command gets no terminal, so it will end at once. Add --tty, or use 'mycel job shell'";
+}
+
+void job_access_hear_output(struct job_access *a, struct slice output)
+{
+    const size_t size = MIN(output.size, sizeof a->tail);
+    memmove(a->tail, a->tail + size, sizeof a->tail - size);
+    memcpy(a->tail + sizeof a->tail - size, output.data + output.size - size, size);
+}
+
+// A cut-off pickle raises an EOFError, too, but with another text.
+const char *job_access_judge_failure(const struct job_access *a)
+{
+    static const char *const errors[] = {"EOF when reading a line", "EOFError\n", "EOFError\033[0m\n", "BdbQuit"};
+    for (size_t i = 0; !a->has_session && i < sizeof errors / sizeof *errors; i++)
+        if (memmem(a->tail, sizeof a->tail, errors[i], strlen(errors[i])))
+            return "note: the command has asked for input, but had no terminal. --tty gives it one";
+    return NULL;
+}

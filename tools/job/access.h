@@ -1,0 +1,33 @@
+// The supervisor's part of the access to its job (docs/shells.md): the listeners of --port, and the client of the
+// session in which the command of --tty or `job shell` runs. That client is a child, in the user's process group, and
+// lives for one attempt. One thread.
+#ifndef TOOLS_JOB_ACCESS_H
+#define TOOLS_JOB_ACCESS_H
+
+#include <sys/types.h>
+
+#include "core/bytes.h"
+#include "tools/job/ports.h"
+
+enum { ACCESS_TAIL_BYTES = 2048 };
+
+// It starts zeroed, but for the ports' `say` and `context`.
+struct job_access {
+    struct job_ports ports;
+    bool has_session, has_terminal;
+    pid_t client;                  // 0: none
+    char tail[ACCESS_TAIL_BYTES];  // the latest output of a command without a session
+};
+
+// Reads the flags of `job run` or `job shell`. USAGE with `args->error` filled.
+CORE_MUST_USE enum core_err job_access_read_flags(struct job_access *a, struct args *args);
+// An attempt listens for streams, and is about to start its command on a host, which may be this machine.
+void job_access_begin(struct job_access *a, const char *record, bool is_local);
+void job_access_end(struct job_access *a);  // The attempt's Python has ended. It waits for the client.
+
+// ---- for a command that has no terminal, and misses one. Both return a line for the user, or NULL ----
+const char *job_access_judge_command(const struct job_access *a, const struct args *args);
+void job_access_hear_output(struct job_access *a, struct slice output);
+const char *job_access_judge_failure(const struct job_access *a);
+
+#endif
