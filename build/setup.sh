@@ -198,7 +198,7 @@ setup_optional() {
 
 # Prints the optional packages of the deep cases. node comes from Debian where there is none; one from elsewhere has its npm.
 deep_packages() {
-    echo "$TEST_BROWSER r-base-core default-jre-headless"
+    echo "$TEST_BROWSER r-base-core default-jre-headless tmux vim less rsync zsh"
     command -v node >/dev/null || echo nodejs
     command -v npm >/dev/null || echo npm
 }
@@ -388,7 +388,7 @@ setup_promtool() { cached promtool prometheus unpack_debs promtool/root promethe
 # OpenSSH's server and cron for the hosts of the cases, out of Debian's packages, which are not installed: they would run
 # services here.
 setup_sshd() {
-    cached sshd "openssh-server cron" unpack_debs sshd/root openssh-server cron
+    cached sshd "openssh-server openssh-sftp-server cron" unpack_debs sshd/root openssh-server openssh-sftp-server cron
 }
 
 # axe-core, which looks for what keeps people from using the page; in tests only.

@@ -446,7 +446,7 @@ static enum core_err check_words(struct args *args)
         return args_refuse(args->error, "'%s' needs a subcommand; 'mycel help %s' lists them", text, text);
     if (args->word_count < command->min_words)
         return args_refuse(args->error, "'%s' needs %s; 'mycel help %s' shows how", text, command->words, text);
-    if (command->takes_rest && args->rest_count == 0 && !strstr(command->words, ARGS_OPTIONAL_REST))
+    if (args_needs_rest(command) && args->rest_count == 0)
         return args_refuse(args->error, "'%s' needs a command after --; 'mycel help %s' shows how", text, text);
     return CORE_ERR_OK;
 }

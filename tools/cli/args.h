@@ -63,11 +63,14 @@ struct command {
     int (*run)(struct call *call);  // exit status
 };
 
+// A command that `takes_rest` after optional words also runs without a rest.
+static inline bool args_needs_rest(const struct command *c)
+{
+    return c->takes_rest && c->words[0] != '[';
+}
+
 // As a command's `words`: another program reads all that follows its verb, which is then `rest`.
 #define ARGS_SCRIPT_WORDS "[FLAGS] SCRIPT [ARG ...]"
-
-// Within a command's `words`: it `takes_rest`, but also runs without.
-#define ARGS_OPTIONAL_REST "[-- COMMAND ..]"
 
 // As a command's `more`: mycel's own programs call it, so no list of commands and no completion shows it.
 extern const char args_internal[];

@@ -73,7 +73,7 @@ static const struct flag job_cancel_flags[] = {
      "A sweep makes a job for each text, with the placeholders of 'mycel task run'. Its jobs' IDs are ID.1, ID.2 " \
      "and so on.", \
      command_job_run}, \
-    {"job", "shell", "[ID] " ARGS_OPTIONAL_REST, 0, 1, true, FLAGS(job_run_flags), \
+    {"job", "shell", "[ID]", 0, 1, true, FLAGS(job_run_flags), \
      "open your shell on a free GPU, or in your running job", \
      "Without an ID, it starts a job as 'mycel job run' does, which ends with the shell. With an ID, only --host and " \
      "--tty apply. A command without a terminal is a clean pipe. Enter ~ . leaves a terminal (docs/shells.md).", \

@@ -32,7 +32,7 @@ static void write_form(FILE *file, const struct command *command)
     if (command->words[0] != '\0')
         fprintf(file, command->min_words || *command->words == '[' ? " %s" : " [%s]", command->words);
     if (command->flag_count && strcmp(command->words, ARGS_SCRIPT_WORDS) != 0) fputs(" [FLAGS]", file);
-    if (command->takes_rest) fputs(" -- COMMAND", file);
+    if (command->takes_rest) fputs(args_needs_rest(command) ? " -- COMMAND" : " [-- COMMAND]", file);
 }
 
 static const char *flag_text(const struct flag *flag, char *out, size_t size)
@@ -149,9 +149,9 @@ static void write_command(FILE *file, const struct command_table *table, const s
         char text[96];
         snprintf(text, sizeof text, "%s%s%s%s", sub->sub + (command->sub ? strlen(command->sub) + 1 : 0),
                  sub->words[0] ? " " : "", sub->words,
-                 sub->takes_rest ? " -- COMMAND"
-                 : sub->run      ? ""
-                                 : " COMMAND");
+                 args_needs_rest(sub) ? " -- COMMAND"
+                 : sub->run           ? ""
+                                      : " COMMAND");
         fprintf(file, "  %-*s %s\n", FLAG_COLUMN, text, sub->about);
     }
     if (command->flag_count) fputs("\nFlags:\n", file);

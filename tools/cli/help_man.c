@@ -63,7 +63,7 @@ static void form(FILE *file, const struct command *c)
         fputs(c->min_words ? "\n" : " ]\n", file);
     }
     if (c->flag_count) fputs(".RI [ FLAGS ]\n", file);
-    if (c->takes_rest) fputs("\\-\\-\n.I COMMAND\n", file);
+    if (c->takes_rest) fputs(args_needs_rest(c) ? "\\-\\-\n.I COMMAND\n" : ".RI \"[\\-\\- \" COMMAND ]\n", file);
 }
 
 static void describe(FILE *file, const struct command *c)

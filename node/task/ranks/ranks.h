@@ -190,6 +190,7 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
 void ranks_worker_adopt(struct warm_channel *c);
 bool ranks_worker_prepare(struct warm_channel *c);  // its folder and limits are set. False: it can't start
 struct warm_channel *ranks_worker_of(const struct ranks *all, const struct ranks_place *p);  // NULL: none
+void verb_ranks_pace(void *own, struct session *s);  // Somebody types in the job (node/task/workers/warm_pace.h).
 void verb_ranks_bind(void *own, struct session *s);
 
 // ---- kept_files.c ----

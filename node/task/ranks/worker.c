@@ -133,6 +133,22 @@ bool ranks_worker_prepare(struct warm_channel *c)
     return true;
 }
 
+// ---- its folder channel, at the starter ----
+
+void verb_ranks_pace(void *own, struct session *s)
+{
+    const struct ranks *all = own;
+    const char *digits = session_text(s, "job");
+    struct core_hash job;
+    if (!digits || !hex_decode(job.bytes, CORE_HASH_SIZE, digits)) {
+        session_fail(s, CORE_ERR_USAGE, "see docs/reference/json.md", "name the job's attempt");
+        return;
+    }
+    for (struct warm_channel *c = all->parts->tasks->warm.first; c; c = c->next)
+        if (c->role == WARM_FOLDER && c->asks && hash_equal(&c->content, &job)) c->pace.is_on = true;
+    session_end(s, 0, NULL);
+}
+
 // ---- the cores of one rank ----
 
 // The place of the set's first card; NULL: it is unknown.

@@ -41,6 +41,7 @@
 #include "jobs/task/task.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
+#include "node/task/workers/warm_pace.h"
 #include "node/task/workers/warm_stream.h"
 #include "sandbox/sandbox.h"
 
@@ -118,6 +119,12 @@ struct warm_channel {
     struct warm_letter *order;  // the OPEN, while it is DIALLING
     bool waits;                 // the program has been told so
     uint64_t answered_ms;       // for warm_calls.h, as are the asker's `open` and `answers`
+    struct {                    // only a folder channel's
+        bool is_on;
+        uint64_t round_trip_us;  // the shortest so far; 0: unknown
+        struct warm_pace sent, received;
+        uint32_t ungranted;  // of the bytes that its stream owes
+    } pace;
     // ---- the lender's ----
     struct task *task;
     struct task_part *part;  // its turn, or the one that it waits for; NULL: none

@@ -93,8 +93,9 @@ void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t va
 static void send_data(struct warm_channel *c, struct slice frames)
 {
     struct message m = {.type = MESSAGE_WORKER_DATA, .bulk = frames};
-    m.worker_data = (struct message_worker_data){c->number, c->asks, ++c->sent, c->stream.owed};
-    c->stream.owed = 0;
+    const uint32_t granted = c->stream.owed - MIN(c->stream.owed, c->pace.ungranted);
+    m.worker_data = (struct message_worker_data){c->number, c->asks, ++c->sent, granted};
+    c->stream.owed -= granted;
     if (!warm_send(c->all, &c->peer, &m)) lose(c, "the link's queue is full");
 }
 
@@ -279,9 +280,10 @@ static enum core_err pass_on(struct warm_channel *c)
 static void deliver(struct warm_channel *c, struct slice frames)
 {
     const enum core_err err = warm_stream_write(&c->stream, frames);
+    const uint32_t due = c->pace.is_on ? c->pace.ungranted + WARM_FRAME_MAX : WARM_READ_MAX;
     if (err)
         stream_failed(c, err);
-    else if (c->phase == CHANNEL_RUNNING && !c->is_local && c->stream.owed >= WARM_READ_MAX)
+    else if (c->phase == CHANNEL_RUNNING && !c->is_local && c->stream.owed >= due)
         send_data(c, (struct slice){0});
 }
 
@@ -314,6 +316,21 @@ static struct warm_channel *find(struct tasks *all, const struct core_id *peer, 
     return c;
 }
 
+// Each direction keeps room for the bytes after which its receiver acknowledges, and for a frame. Else it would stall.
+static void pace(struct warm_channel *c, const struct message *m)
+{
+    struct gossip_member member;
+    const bool is_measured = gossip_member_find(peer_gossip(c->all->protocol->peer), &c->peer, &member) && member.rtt_us;
+    if (is_measured && (!c->pace.round_trip_us || member.rtt_us < c->pace.round_trip_us))
+        c->pace.round_trip_us = member.rtt_us;
+    const uint64_t round_trip_ms = c->pace.round_trip_us / 1000, now_ms = c->all->rt->now_ms;
+    const uint64_t sent = warm_pace_count(&c->pace.sent, m->worker_data.written, round_trip_ms, now_ms);
+    const uint64_t received = warm_pace_count(&c->pace.received, m->bulk.size, round_trip_ms, now_ms);
+    const uint32_t window = c->stream.window;
+    c->stream.unused = window - (uint32_t)MIN(WARM_READ_MAX + WARM_FRAME_MAX + sent, window);
+    c->pace.ungranted = window - (uint32_t)MIN(2 * WARM_FRAME_MAX + received, window);
+}
+
 static enum core_err take_data(struct warm_channel *c, const struct message *m)
 {
     struct warm_stream *s = &c->stream;
@@ -330,6 +347,7 @@ static enum core_err take_data(struct warm_channel *c, const struct message *m)
         return CORE_ERR_MALFORMED;
     }
     s->credit += (uint32_t)m->worker_data.written;
+    if (c->pace.is_on) pace(c, m);
     send_unsent(c);
     if (c->phase == CHANNEL_ENDING || !m->bulk.size) return CORE_ERR_OK;
     const enum core_err err = c->asks ? CORE_ERR_OK : hear_program(c, m->bulk);

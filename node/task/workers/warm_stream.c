@@ -89,7 +89,7 @@ void warm_stream_close(struct warm_stream *s)
 
 static bool may_read(const struct warm_stream *s)
 {
-    return s->also == WARM_ROUTED ? s->unsent.size < WARM_READ_MAX : s->credit >= WARM_FRAME_MAX;
+    return s->also == WARM_ROUTED ? s->unsent.size < WARM_READ_MAX : s->credit >= s->unused + WARM_FRAME_MAX;
 }
 
 enum core_err warm_stream_read(struct warm_stream *s, struct warm_frames *out)
@@ -98,7 +98,7 @@ enum core_err warm_stream_read(struct warm_stream *s, struct warm_frames *out)
     *out = (struct warm_frames){0};
     if (!may_read(s)) return CORE_ERR_OK;
     const bool takes_credit = s->also != WARM_ROUTED;
-    const size_t room = (takes_credit && s->credit < sizeof bytes ? s->credit : sizeof bytes) - s->begun_size;
+    const size_t room = (takes_credit ? MIN(s->credit - s->unused, sizeof bytes) : sizeof bytes) - s->begun_size;
     const ssize_t n = read(s->in, bytes + s->begun_size, room);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return CORE_ERR_WOULD_BLOCK;
     if (n <= 0) return CORE_ERR_TRUNCATED;

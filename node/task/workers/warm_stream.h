@@ -40,6 +40,7 @@ struct warm_stream {
     } message;        // whose further frames follow the pending bytes
     uint32_t window;  // the most bytes that may be on their way in each direction
     uint32_t credit;  // bytes that may be sent
+    uint32_t unused;  // of the credit, which a paced channel leaves (warm_pace.h)
     uint32_t owed;    // bytes that were written since the other end was last told
     // ---- only if `also` is ROUTED. Such frames take no credit, and aren't owed ----
     struct warm_queue unsent;  // other frames, which were read beyond the credit

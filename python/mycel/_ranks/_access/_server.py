@@ -11,6 +11,8 @@ import struct
 from collections.abc import Coroutine
 from typing import Any, NamedTuple
 
+from mycel._base._errors import Error
+from mycel._mesh import Mesh
 from mycel._ranks import _environment, _rank, _recorder
 from mycel._ranks._access import _ssh_keys
 from mycel._ranks._access._history import History
@@ -84,8 +86,9 @@ async def _await_hang_up(client: socket.socket, seconds: float) -> None:
 class Server:
     """Give each node's line the `handlers`. Call `listen` before the job's processes start, and at last `close`."""
 
-    def __init__(self, options: Options) -> None:
-        self._options = options
+    def __init__(self, options: Options, mesh: Mesh) -> None:
+        self._options, self._mesh = options, mesh
+        self._unpaced = ""  # the attempt's id, until somebody types in it
         self._nodes: list[Node] = []
         self._streams: dict[Node, Streams] = {}
         self._numbers = itertools.count(1)
@@ -108,9 +111,9 @@ class Server:
 
     # ---- its life ----
 
-    def listen(self, nodes: list[Node]) -> None:
+    def listen(self, attempt: str, nodes: list[Node]) -> None:
         """Raises OSError if the job has no record, or if that can't hold a socket."""
-        self._nodes = nodes
+        self._nodes, self._unpaced = nodes, attempt
         for node in nodes:
             self._streams[node].line = node.line
             node.line.ended.add_done_callback(self._close_lost_streams)
@@ -182,6 +185,7 @@ class Server:
                 node = self._find_node(request.get("host", ""))
                 if request["open"] == "port":
                     client.close()
+                    await self._pace_mounts()
                     await splice(await self._open(node, "port", port=request["port"]), carrier)
                 elif request["open"] == "nothing":
                     _answer(client, host=node.host.name, is_local=node.host.is_local)
@@ -241,8 +245,17 @@ class Server:
         return self._open(node, "command", words=self._command.words, variables=self._command.variables,
                           terminal=terminal, **login)
 
+    async def _pace_mounts(self) -> None:
+        """Keeps the mounts from filling the link from now on, since a key's echo would wait behind a checkpoint."""
+        attempt, self._unpaced = self._unpaced, ""
+        if attempt:
+            with contextlib.suppress(Error):  # A peer of 1.7 lacks the verb.
+                await asyncio.to_thread(self._mesh.command, "ranks_pace", job=attempt)
+
     async def _serve_session(self, client: socket.socket, node: Node, request: dict[str, Any]) -> None:
         """Returns when the client has gone, and so has restored its terminal."""
+        if request.get("terminal") or request["open"] == "ssh":
+            await self._pace_mounts()
         stream = await self._open_session(node, request)
         _answer(client, host=node.host.name)
         copying = asyncio.create_task(splice(stream, client.dup()))
