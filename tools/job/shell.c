@@ -8,7 +8,6 @@
 
 #include "core/check.h"
 #include "tools/cli/client.h"
-#include "tools/cli/commands.h"
 #include "tools/cli/verbs.h"
 #include "tools/job/raw_terminal.h"
 #include "tools/job/session.h"
@@ -58,10 +57,12 @@ static json_t *encode_words(char *const *words, size_t count)
 // NULL: all given flags suit a running job.
 static const char *find_new_jobs_flag(const struct call *call)
 {
+    const struct command *command = call->args.command;
     for (size_t i = 0; i < call->given; i++) {
         const char *name = call->args.set[i].flag->name;
         const bool suits = strcmp(name, "host") == 0 || strcmp(name, "tty") == 0;
-        if (!suits && !args_flag(&command_table, NULL, name)) return name;
+        for (size_t k = 0; !suits && k < command->flag_count; k++)
+            if (call->args.set[i].flag == &command->flags[k]) return name;
     }
     return NULL;
 }

@@ -16,8 +16,10 @@ FIRST_EPHEMERAL_PORT = 32768
 def _read_listeners() -> dict[str, int]:
     """Returns the ports of all listening sockets, by the targets of their links in /proc/PID/fd."""
     ports = {}
-    for table in ("/proc/net/tcp", "/proc/net/tcp6"):
-        with contextlib.suppress(OSError), open(table, encoding="ascii") as rows:
+    for table, counts in (("tcp", "sockstat"), ("tcp6", "sockstat6")):
+        with contextlib.suppress(OSError), open(f"/proc/net/{table}", encoding="ascii") as rows:
+            if re.search(r"TCP6?: inuse 0\b", pathlib.Path(f"/proc/net/{counts}").read_text(encoding="ascii")):
+                continue  # To read even an empty table, the kernel walks through that of the whole machine.
             next(rows)
             for row in map(str.split, rows):
                 if row[3] != LISTENS:  # They come first.

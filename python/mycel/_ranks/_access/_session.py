@@ -16,7 +16,7 @@ import time
 from typing import NamedTuple
 
 from mycel._ranks._access._login import is_interactive_shell
-from mycel._ranks._access._streams import PIECE_BYTES, ByteStream, Descriptor
+from mycel._ranks._access._streams import ByteStream, Descriptor
 from mycel._ranks._line import LineEnded
 from mycel._ranks._processes import LAST_OUTPUT_SECONDS, PR_SET_PDEATHSIG
 
@@ -125,11 +125,20 @@ class Session:
         else:
             self._input.close()
 
+    def _try_keys(self, frame: bytes) -> bytes:
+        """The shortcut for a terminal's input, if it is one whole frame. Returns the frame that remains to be taken."""
+        keys = frame[HEAD.size:]
+        if not (keys and self.terminal_path and frame.startswith(HEAD.pack(INPUT, len(keys)))):
+            return frame
+        self.last_key = time.monotonic()
+        rest = self._input.try_write(keys)
+        return HEAD.pack(INPUT, len(rest)) + rest if rest else b""
+
     async def _take_input(self, stream: ByteStream) -> None:
         """Returns when the client has gone. Input that the process no longer reads is dropped."""
         unread = bytearray()
         with contextlib.suppress(ConnectionResetError):
-            while data := await stream.receive():
+            while data := await stream.receive(None if unread else self._try_keys):
                 unread += data
                 while len(unread) >= HEAD.size:
                     kind, size = HEAD.unpack_from(unread)
@@ -146,18 +155,23 @@ class Session:
         a terminal's after LAST_TERMINAL_BYTES.
         """
         source, late_bytes = self._outputs[kind], 0
+
+        def frame(data: bytes) -> bytes:
+            return HEAD.pack(kind, len(data)) + data
+
         exited = asyncio.create_task(self._exited.wait())
         exited.add_done_callback(lambda _: source.wake())
         try:
             while late_bytes < LAST_TERMINAL_BYTES:
-                try:
-                    data = os.read(source.number, PIECE_BYTES - HEAD.size)
-                except BlockingIOError:
-                    await asyncio.wait_for(source.await_readable(), None if self.is_running else patience)
+                if self.is_running:
+                    data = await source.read(lambda piece: stream.try_send(frame(piece)))
+                elif (data := source.try_read()) is None:
+                    await asyncio.wait_for(source.await_readable(), patience)
+                if data is None:
                     continue
                 if not data:
                     break
-                await stream.send(HEAD.pack(kind, len(data)) + data)
+                await stream.send(frame(data))
                 if self.terminal_path and not self.is_running:
                     late_bytes += len(data)
         except (OSError, asyncio.TimeoutError, LineEnded):  # A terminal without processes gives EIO.

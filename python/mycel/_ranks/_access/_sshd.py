@@ -46,18 +46,17 @@ def _add_account(user: str) -> None:
 
 
 def _fit_terminal_group(folder: str) -> list[str]:
-    """Returns the words that let sshd open terminals within the namespace of _own_gpus.py.
+    """Returns the words that let sshd open terminals in a container, or within the namespace of _own_gpus.py.
 
-    sshd gives each terminal to the group tty, which has no number there. So it gets a list of groups in which tty has
-    the number that the terminals show.
+    sshd ends unless a terminal has the group tty, and only root can change that. So it gets a list of groups in which
+    tty has the number that the terminals show.
     """
     ours, theirs = os.openpty()
     shown = os.fstat(theirs).st_gid
     os.close(ours)
     os.close(theirs)
     with contextlib.suppress(KeyError, OSError):
-        is_unmapped = shown == int(pathlib.Path("/proc/sys/kernel/overflowgid").read_text())
-        if is_unmapped and grp.getgrnam("tty").gr_gid != shown:
+        if os.geteuid() and grp.getgrnam("tty").gr_gid != shown and shutil.which("bwrap"):
             pathlib.Path(folder, "group").write_bytes(b"tty:x:%d:\n" % shown + pathlib.Path("/etc/group").read_bytes())
             return ["bwrap", "--dev-bind", "/", "/", "--ro-bind", f"{folder}/group", "/etc/group"]
     return []

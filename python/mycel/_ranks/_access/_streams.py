@@ -10,6 +10,9 @@ The attempt numbers the streams, and opens each by `stream_open` (_service.py).
 Invariants
   1. A receiver holds at most WINDOW bytes of a stream. A message beyond the credit ends the line.
   2. Streams take turns to write large pieces, so a keystroke or a rank's call waits for only a few of them.
+
+A small piece that needn't wait takes a *shortcut*: the callback that has got it passes it on, and wakes no task. That
+saves a quarter of Python's time in a key's echo.
 """
 import asyncio
 import contextlib
@@ -21,7 +24,9 @@ from collections.abc import Callable
 from mycel._ranks._line import Handlers, Line, LineEnded
 
 WINDOW = 512 << 10
+CREDIT_BYTES = WINDOW // 4  # are granted at once
 PIECE_BYTES = 60 << 10  # With its message's head, it fits one frame of the line.
+READ_BYTES = PIECE_BYTES - 8  # leaves room for the head of a session's frame
 SMALL_BYTES = 1024  # Such a piece needs no turn.
 LAST_REPLY_SECONDS = 5  # for the reply of a server that has stopped reading
 
@@ -38,6 +43,7 @@ class ByteStream:
         self._owed = 0  # bytes that `receive` has returned, and for which the other end has no new credit yet
         self._has_news, self._has_credit = asyncio.Event(), asyncio.Event()
         self._sending = asyncio.Lock()
+        self._shortcut: Callable[[bytes], bytes] | None = None  # while `receive` waits
 
     @property
     def is_closed(self) -> bool:
@@ -52,8 +58,13 @@ class ByteStream:
         if len(data) > self._others_credit or self.has_ended:
             raise LineEnded("it sent more than a stream's credit allows")
         self._others_credit -= len(data)
-        self._received += data
-        self._has_news.set()
+        rest = data
+        if self._shortcut and not self._received and len(data) <= SMALL_BYTES:
+            rest = self._shortcut(data)
+        self._owed += len(data) - len(rest)
+        if rest or self._owed >= CREDIT_BYTES:
+            self._received += rest
+            self._has_news.set()
 
     def take_credit(self, size: object) -> None:
         if not isinstance(size, int) or not 0 < size <= WINDOW - self._credit:
@@ -74,23 +85,38 @@ class ByteStream:
 
     # ---- this end's calls ----
 
-    async def receive(self) -> bytes:
-        """Returns the next bytes, or none at the end. Raises ConnectionResetError if the stream was cut off."""
-        if self._owed >= WINDOW // 4 and not self.is_closed:
-            self._tell("stream_credit", size=self._owed)
-            self._others_credit += self._owed
-            self._owed = 0
-        while not self._received:
-            if self.has_ended:
-                return b""
+    async def receive(self, shortcut: Callable[[bytes], bytes] | None = None) -> bytes:
+        """Returns the next bytes, or none at the end. Raises ConnectionResetError if the stream was cut off.
+
+        While it waits, `shortcut` gets small pieces, and returns the bytes that it couldn't pass on.
+        """
+        while True:
+            if self._owed >= CREDIT_BYTES and not self.is_closed:
+                self._tell("stream_credit", size=self._owed)
+                self._others_credit += self._owed
+                self._owed = 0
+            if self._received or self.has_ended:
+                break
             if self.is_closed:
                 raise ConnectionResetError
             self._has_news.clear()
-            await self._has_news.wait()
+            self._shortcut = shortcut
+            try:
+                await self._has_news.wait()
+            finally:
+                self._shortcut = None
         data = bytes(self._received)
         self._received.clear()
         self._owed += len(data)
         return data
+
+    def try_send(self, data: bytes) -> bool:
+        """Sends a small piece if that needs no wait."""
+        if len(data) > min(SMALL_BYTES, self._credit) or self._sending.locked() or self.is_closed:
+            return False
+        self._credit -= len(data)
+        self._tell("stream_data", data)
+        return True
 
     async def send(self, data: bytes) -> None:
         """Waits for credit, and sends all bytes, without another task's among them. Raises BrokenPipeError."""
@@ -154,9 +180,10 @@ class Descriptor:
         self._readable, self._writable = asyncio.Event(), asyncio.Event()
         os.set_blocking(number, False)
 
-    async def await_readable(self) -> None:
+    async def await_readable(self, callback: Callable[[], None] | None = None) -> None:
+        """A `callback` runs instead whenever the descriptor is readable, until it calls `wake`."""
         self._readable.clear()
-        self._loop.add_reader(self.number, self._readable.set)
+        self._loop.add_reader(self.number, callback or self.wake)
         try:
             await self._readable.wait()
         finally:
@@ -176,12 +203,43 @@ class Descriptor:
             if self.number >= 0:
                 self._loop.remove_writer(self.number)
 
-    async def read(self, size: int = PIECE_BYTES) -> bytes:
-        while True:
+    def try_read(self) -> bytes | None:
+        """None: there are no bytes now."""
+        try:
+            return os.read(self.number, READ_BYTES)
+        except BlockingIOError:
+            return None
+
+    async def read(self, shortcut: Callable[[bytes], bool]) -> bytes | None:
+        """Returns the next bytes that `shortcut` doesn't pass on, or none at the end. None: `wake` was called."""
+        kept = self.try_read()
+
+        def take() -> None:
+            nonlocal kept
+            if self._readable.is_set():
+                return
             try:
-                return os.read(self.number, size)
-            except BlockingIOError:
-                await self.await_readable()
+                data = self.try_read()
+            except OSError as error:
+                errors.append(error)
+                data = b""
+            if data is not None and not (data and shortcut(data)):
+                kept = data
+                self.wake()
+
+        errors: list[OSError] = []
+        if kept is None:
+            await self.await_readable(take)
+        if errors:
+            raise errors[0]
+        return kept
+
+    def try_write(self, data: bytes) -> bytes:
+        """Returns the bytes that it hasn't written, also after an error, which `write` then raises."""
+        try:
+            return data[os.write(self.number, data):]
+        except OSError:
+            return data
 
     async def write(self, data: bytes) -> None:
         rest = memoryview(data)
@@ -204,7 +262,7 @@ class Descriptor:
 
 async def _send_all(source: Descriptor, stream: ByteStream) -> None:
     try:
-        while data := await source.read():
+        while data := await source.read(stream.try_send):
             await stream.send(data)
         stream.end()
     except (OSError, LineEnded):
@@ -220,7 +278,7 @@ async def splice(stream: ByteStream, connection: socket.socket) -> None:
     sending = asyncio.create_task(_send_all(end, stream))
     is_complete = False
     try:
-        while data := await stream.receive():
+        while data := await stream.receive(end.try_write):
             await end.write(data)
         is_complete = True
         connection.shutdown(socket.SHUT_WR)
