@@ -137,11 +137,21 @@ static bool take_cpus(struct node_options *o, const json_t *value)
     return good;
 }
 
-static bool take_job_time(struct node_options *o, const json_t *value)
+static bool read_seconds(const json_t *value, uint32_t *out)
 {
     const json_int_t seconds = json_integer_value(value);
-    o->job_seconds = (uint32_t)seconds;
+    *out = (uint32_t)seconds;
     return json_is_integer(value) && seconds >= 0 && seconds <= UINT32_MAX;
+}
+
+static bool take_job_time(struct node_options *o, const json_t *value)
+{
+    return read_seconds(value, &o->job_seconds);
+}
+
+static bool take_idle_time(struct node_options *o, const json_t *value)
+{
+    return read_seconds(value, &o->idle_seconds);
 }
 
 static bool take_memory(struct node_options *o, const json_t *value)
@@ -184,6 +194,7 @@ static const struct {
     {"lend_amd_nodes", "lend-amd-nodes", "true or false", take_amd_nodes},
     {"lend_python", "lend-python", "a folder, or none", take_python},
     {"lend_job_time", "lend-job-time", "a number of seconds, or 0", take_job_time},
+    {"lend_idle_time", "lend-idle-time", "a number of seconds, or 0", take_idle_time},
     {"when", "when", "always or idle", take_when},
     {"cpus", "cpus", "a number above 0", take_cpus},
     {"memory", "memory", "a number of bytes above 0", take_memory},
@@ -232,7 +243,7 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
     json_t *folders = json_array();
     for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b,s:I}", "lend",
+    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b,s:I, s:I}", "lend",
                      nothing || o->no_models ? "none"
                      : tasks && render       ? "tasks,render"
                      : tasks                 ? "tasks"
@@ -244,7 +255,8 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
                      "gpus", o->gpus ? o->gpus : "all", "share",
                      (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "lend_display",
                      o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none", "lend_amd_nodes",
-                     o->lends_amd_nodes, "lend_job_time", (json_int_t)o->job_seconds);
+                     o->lends_amd_nodes, "lend_job_time", (json_int_t)o->job_seconds, "lend_idle_time",
+                     (json_int_t)o->idle_seconds);
 }
 
 // ---- the home ----

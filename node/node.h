@@ -66,6 +66,7 @@ struct node_options {
     bool lends_display;       // a GPU that drives a display is lent like any other
     bool lends_amd_nodes;     // members' work with an AMD GPU gets the render nodes of those that aren't lent, too
     uint32_t job_seconds;     // the longest time of a member's job here; 0: there is none
+    uint32_t idle_seconds;    // the longest --idle of a member's job here; 0: any
     bool trusts_lasting;      // this machine's programs may unpickle the results of members that aren't ephemeral
     bool lends_gpus;          // those programs may use GPUs, too
     bool when_idle;           // others' tasks begin only while no person is using the machine

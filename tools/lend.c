@@ -33,6 +33,7 @@ void lend_options(struct node_options *o, const struct args *args)
     o->lends_display = is_on(args, "lend-display");
     o->lends_amd_nodes = is_on(args, "lend-amd-nodes");
     o->job_seconds = (uint32_t)args_seconds(args, "lend-job-time", 0);
+    o->idle_seconds = (uint32_t)args_seconds(args, "lend-idle-time", 0);
     const char *python = args_text(args, "lend-python", "none");
     o->lend_python = strcmp(python, "none") != 0 ? python : NULL;
     o->trusts_lasting = strcmp(args_text(args, "trust", "none"), "lasting") == 0;
@@ -101,6 +102,8 @@ static void print_limits(const json_t *answer)
     if (strcmp(gpus, "all") != 0) printf("GPUs     %s\n", gpus);
     const double job_seconds = field_number(answer, "lend_job_time", 0);
     if (job_seconds) printf("jobs     end after %s\n", text_seconds(text, job_seconds));
+    const double idle_seconds = field_number(answer, "lend_idle_time", 0);
+    if (idle_seconds) printf("shells   end after at most %s without use\n", text_seconds(text, idle_seconds));
     const double cpus = field_number(answer, "cpus", 0), memory = field_number(answer, "memory", 0),
                  share = field_number(answer, "share", 100);
     if (!cpus && !memory && share == 100) return;
@@ -234,6 +237,8 @@ static void put_numbers(json_t *fields, const struct args *args)
         put(fields, "lend_share", json_integer((json_int_t)args_share(args, "lend-share", 0)));
     if (args_has(args, "lend-job-time"))
         put(fields, "lend_job_time", json_integer((json_int_t)args_seconds(args, "lend-job-time", 0)));
+    if (args_has(args, "lend-idle-time"))
+        put(fields, "lend_idle_time", json_integer((json_int_t)args_seconds(args, "lend-idle-time", 0)));
     if (args_has(args, "cpus")) put(fields, "cpus", json_integer((json_int_t)args_number(args, "cpus", 0)));
     if (args_has(args, "memory")) put(fields, "memory", json_integer((json_int_t)args_size(args, "memory", 0)));
     if (args_has(args, "share")) put(fields, "share", json_integer((json_int_t)args_share(args, "share", 0)));

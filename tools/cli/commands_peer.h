@@ -58,6 +58,7 @@
         {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},               \
         {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},          \
         {"lend-job-time", 0, FLAG_DURATION, "TIME", "longest time of another member's job (none)", false},          \
+        {"lend-idle-time", 0, FLAG_DURATION, "TIME", "longest --idle of another member's job (any)", false},        \
         {"gpu-env", 0, FLAG_TEXT, "NAME=VALUE", "a setting of NCCL or a GPU's driver; repeatable", true},           \
         {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts", false},                     \
         {"trust", 0, FLAG_CHOICE, "lasting|none", "members whose objects Python unpickles (none)", false},          \
@@ -77,6 +78,7 @@ static const struct flag lend_flags[] = {
     {"lend-amd-nodes", 0, FLAG_YES_NO, "[yes|no]", "show all AMD GPUs to work that holds one", false},
     {"lend-python", 0, FLAG_TEXT, "DIR", "Python environment for training scripts, or none", false},
     {"lend-job-time", 0, FLAG_DURATION, "TIME", "longest time of another member's job; 0: none", false},
+    {"lend-idle-time", 0, FLAG_DURATION, "TIME", "longest --idle of another member's job; 0: any", false},
     {"when", 0, FLAG_CHOICE, "always|idle", "when others' tasks may start", false},
     {"cpus", 0, FLAG_COUNT, "N", "CPUs to compute with", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory limit: 4GB", false},

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
@@ -14,10 +15,10 @@
 #include "tools/job/raw_terminal.h"
 #include "tools/job/session.h"
 #include "tools/job/shell.h"
+#include "tools/job/sweep.h"
 
 static enum core_err check_flags(const struct job_access *a, struct args *args)
 {
-    static const char *const sweeps[] = {"each", "list", "lines", "table"};
     const bool is_interactive = a->has_session || a->ports.count;
     if (a->has_session && args_has(args, "detach"))
         return args_refuse(args->error, "a detached job has no terminal; start it without one, and enter it by "
@@ -25,19 +26,33 @@ static enum core_err check_flags(const struct job_access *a, struct args *args)
     if (args_has(args, "idle") && !is_interactive)
         return args_refuse(args->error, "--idle needs --tty or --port, since other jobs have no idle limit");
     if (!args_seconds(args, "idle", 1)) return args_refuse(args->error, "--idle needs a time above 0");
-    for (size_t i = 0; is_interactive && i < sizeof sweeps / sizeof *sweeps; i++)
-        if (args_has(args, sweeps[i]))
-            return args_refuse(args->error, "--%s makes many jobs, which can't share a terminal or a port", sweeps[i]);
+    if (is_interactive && sweep_is_asked(args))
+        return args_refuse(args->error, "a sweep's jobs can't share a terminal or a port; 'mycel job shell ID.N' and "
+                                        "'mycel job port ID.N' reach one of them");
     return CORE_ERR_OK;
 }
 
-enum core_err job_access_read_flags(struct job_access *a, struct args *args)
+// The plan mounts that program if it lies in the user's home. A host that lacks it takes another shell.
+static void take_shell_as_command(struct args *args, json_t *flags)
+{
+    static char bash[] = "bash", *words[2];
+    char *own = getenv("SHELL");
+    words[0] = own && access(own, X_OK) == 0 ? own : bash;
+    args->rest = words;
+    args->rest_count = 1;
+    json_object_set_new(flags, "is_shell", json_true());
+    if (!args_has(args, "name")) json_object_set_new(flags, "name", json_string("shell"));
+}
+
+enum core_err job_access_read_flags(struct job_access *a, struct args *args, json_t *flags)
 {
     const char *text;
     for (size_t i = 0; (text = args_nth(args, "port", i)); i++)
         if (job_ports_add(&a->ports, text, args->error)) return CORE_ERR_USAGE;
     a->has_session = args_has(args, "tty") || strcmp(args->command->sub, "shell") == 0;
     a->has_terminal = a->has_session && shell_wants_terminal(args);
+    if (a->has_session) json_object_set_new(flags, "has_session", json_true());
+    if (a->has_session && !args->rest_count) take_shell_as_command(args, flags);
     return check_flags(a, args);
 }
 
@@ -60,7 +75,7 @@ static _Noreturn void be_client(const char *record, bool has_terminal, pid_t sup
     if (result.ending == SESSION_BLOCKED && result.error != EPIPE)
         fprintf(stderr, "mycel: the command's output can't be written: %s\n", strerror(result.error));
     if (result.ending == SESSION_LEFT || result.ending == SESSION_BLOCKED) (void)kill(supervisor, SIGHUP);
-    _exit(0);
+    _exit(result.ending == SESSION_BLOCKED && result.error != EPIPE ? result.error : 0);
 }
 
 void job_access_begin(struct job_access *a, const char *record, bool is_local)
@@ -77,13 +92,15 @@ void job_access_begin(struct job_access *a, const char *record, bool is_local)
     (void)raise(SIGHUP);
 }
 
-void job_access_end(struct job_access *a)
+int job_access_end(struct job_access *a)
 {
     int ending = 0;
-    if (!a->client) return;
+    if (!a->client) return 0;
     while (waitpid(a->client, &ending, 0) < 0 && errno == EINTR) continue;
-    if (ending) raw_terminal_restore();
     a->client = 0;
+    if (WIFEXITED(ending)) return WEXITSTATUS(ending);
+    raw_terminal_restore();
+    return EINTR;
 }
 
 // ---- a missing terminal ----

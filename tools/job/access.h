@@ -19,11 +19,13 @@ struct job_access {
     char tail[ACCESS_TAIL_BYTES];  // the latest output of a command without a session
 };
 
-// Reads the flags of `job run` or `job shell`. USAGE with `args->error` filled.
-CORE_MUST_USE enum core_err job_access_read_flags(struct job_access *a, struct args *args);
+// Reads the flags of `job run` or `job shell`, and adds Python's to `flags`. Without a command, `args` gets the user's
+// shell as one. USAGE with `args->error` filled.
+CORE_MUST_USE enum core_err job_access_read_flags(struct job_access *a, struct args *args, json_t *flags);
 // An attempt listens for streams, and is about to start its command on a host, which may be this machine.
 void job_access_begin(struct job_access *a, const char *record, bool is_local);
-void job_access_end(struct job_access *a);  // The attempt's Python has ended. It waits for the client.
+// The attempt's Python has ended. It waits for the client. Returns the errno with which output was lost, or 0.
+int job_access_end(struct job_access *a);
 
 // ---- for a command that has no terminal, and misses one. Both return a line for the user, or NULL ----
 const char *job_access_judge_command(const struct job_access *a, const struct args *args);

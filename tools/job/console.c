@@ -53,11 +53,21 @@ static void flush_outlet(struct console *c, struct console_outlet *o, bool waits
     drop_pending(o);
 }
 
+// A session's terminal is raw (access.h), and would draw stairs.
+static void add_with_returns(struct text_buffer *pending, struct slice data)
+{
+    for (size_t i = 0; i < data.size; i++)
+        text_buffer_add(pending, data.data[i] == '\n' ? text_slice("\r\n") : (struct slice){data.data + i, 1});
+}
+
 void console_write(struct console *c, enum console_side side, struct slice data)
 {
     struct console_outlet *o = &c->outlets[side];
     if (o->fd < 0 || o->is_broken) return;
-    text_buffer_add(&o->pending, data);
+    if (c->may_be_raw && o->is_terminal)
+        add_with_returns(&o->pending, data);
+    else
+        text_buffer_add(&o->pending, data);
     flush_outlet(c, o, false);
 }
 

@@ -21,6 +21,7 @@ struct console {
     } outlets[CONSOLE_SIDES];
     bool is_shared;  // Both are one file. One stream then carries both, which keeps their order.
     bool may_be_terminal;
+    bool may_be_raw;  // A terminal then gets a carriage return with each newline.
     int write_error;
 };
 

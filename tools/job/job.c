@@ -149,6 +149,17 @@ static void take_start(struct job *j, const json_t *start)
     step(j, JOB_STARTED);
 }
 
+static void open_access(struct job *j, const json_t *note)
+{
+    struct submission *s = j->submission;
+    char record[PATH_MAX];
+    job_drain(j);
+    s->console.may_be_raw = s->access.has_terminal;
+    job_access_begin(&s->access, job_record_path(record, s->home, submission_id(s), ""), field_true(note, "is_local"));
+    recorder_update(j->record, json_pack("{s:o}", "ports", job_ports_json(&s->access.ports)));
+    tell_python(j, json_pack("{s:s}", "state", "accessible"));
+}
+
 static void take_note(struct job *j, const json_t *note)
 {
     struct submission *s = j->submission;
@@ -163,6 +174,10 @@ static void take_note(struct job *j, const json_t *note)
         replace(&j->held_lines, json_object_get(note, "held_lines"));
         s->is_planned = true;
         step(j, JOB_PLANNED);
+    } else if (json_object_get(note, "access")) {
+        open_access(j, json_object_get(note, "access"));
+    } else if (json_object_get(note, "idle_s")) {
+        registration_update(&s->registration, json_deep_copy(note));
     } else if (why) {
         registration_update(&s->registration, json_pack("{s:O}", "why", why));
         s->is_planned = true;
@@ -193,6 +208,8 @@ void job_reap(struct job *j, int ending)
     take_notes(j);
     control_close(&j->line);
     places_remove_folder(&j->places);
+    const int lost_output = job_access_end(&j->submission->access);
+    if (lost_output) j->submission->console.write_error = lost_output;
     j->ending = ending;
     json_t *outcome = j->outcome, *words = json_object_get(outcome, "last_words");
     j->outcome = NULL;
@@ -284,16 +301,21 @@ void job_list_polls(const struct job *j, struct pollfd out[JOB_POLLS])
     }
     out[CONSOLE_SIDES] = (struct pollfd){.fd = j->line.fd, .events = POLLIN};
     out[CONSOLE_SIDES + 1] = (struct pollfd){.fd = j->places.session.fd, .events = POLLIN};
+    const int listeners = j->submission->access.ports.ready;
+    out[CONSOLE_SIDES + 2] = (struct pollfd){.fd = listeners > 0 ? listeners : -1, .events = POLLIN};
 }
 
 void job_serve(struct job *j)
 {
+    const char *home = j->submission->home;
+    char record[PATH_MAX];
     if (j->python < 0) job_reap(j, W_EXITCODE(1, 0));
     for (int side = 0; side < CONSOLE_SIDES; side++)
         if (console_has_room(&j->submission->console, side)) (void)job_output_copy(j, side);
     take_notes(j);
+    job_ports_accept(&j->submission->access.ports, job_record_path(record, home, submission_id(j->submission), ""), NULL);
     for (json_t *news; (news = places_hear(&j->places)); json_decref(news)) take_news(j, news);
-    if (j->machine.state == JOB_RESTARTING && is_peer_up(j->submission->home)) step(j, JOB_PEER_IS_BACK);
+    if (j->machine.state == JOB_RESTARTING && is_peer_up(home)) step(j, JOB_PEER_IS_BACK);
     step(j, JOB_TICK);
 }
 
@@ -385,7 +407,8 @@ int job_finish(struct job *j)
     check(m->state == JOB_ENDED);
     job_output_flush(j);
     judge_console(j);
-    const char *cause = explain_end(j);
+    const char *cause = explain_end(j), *advice = job_access_judge_failure(&j->submission->access);
+    if (m->status && advice) job_say(j, "%s", advice);
     if (cause[0] && (!j->number || !j->own_row)) job_say(j, "%s", cause);
     if (cause[0]) {
         json_t *note = json_pack("{s:s}", "cause", cause);

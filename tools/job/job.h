@@ -7,6 +7,7 @@
 //   place      -->                  --ranks_place-->
 //              <-- each answer      <-- placed, silent, failed ..   "waiting" ends the Python of `job run`
 //   start, figures, output, cause --> the record
+//   access     --> <-- ready        opens the ports and the terminal (access.h)
 //              <-- stop             after a cancellation, or at a time limit
 //   outcome    --> and its exit
 //
@@ -19,7 +20,7 @@
 #include "tools/job/places.h"
 #include "tools/job/submission.h"
 
-enum { JOB_POLLS = CONSOLE_SIDES + 2 };
+enum { JOB_POLLS = CONSOLE_SIDES + 3 };
 
 struct job {
     struct job *next;

@@ -145,6 +145,23 @@ static void print_fact(const char *label, const char *text)
     if (text[0]) output_wrapped(stdout, LABEL_WIDTH, lead, text);
 }
 
+static void print_access(const json_t *row)
+{
+    const json_t *ports = json_object_get(row, "ports");
+    char text[WORK_TEXT_SIZE], idle[TEXT_SIZE], limit[TEXT_SIZE];
+    if (job_has_ended(row)) return;
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *port = json_array_get(ports, i);
+        printf("%-*s%.0f is at http://localhost:%.0f\n", LABEL_WIDTH, "port", field_number(port, "port", 0),
+               field_number(port, "local", 0));
+    }
+    if (!json_is_integer(json_object_get(row, "idle_s"))) return;
+    const double limit_s = field_number(row, "idle_limit_s", 0);
+    snprintf(text, sizeof text, "%s%s%s", text_seconds(idle, field_number(row, "idle_s", 0)),
+             limit_s ? "; it ends at " : "", limit_s ? text_seconds(limit, limit_s) : "");
+    print_fact("idle", text);
+}
+
 static void print_details(const json_t *row)
 {
     static const char *const texts[] = {"id", "state", "by", "command", "folder", "created", "started", "ended"};
@@ -159,6 +176,7 @@ static void print_details(const json_t *row)
         if (number >= 0) printf("%-*s%.0f\n", LABEL_WIDTH, numbers[i], number);
     }
     print_fact("util", describe_utilisation(text, row, ""));
+    print_access(row);
     job_snapshot_print(row, print_fact);
     print_fact("waits", work_text_reason(text, row));
     print_fact("cause", field_text(row, "cause", ""));

@@ -80,9 +80,3 @@ void raw_terminal_follow(struct slice output)
 {
     terminal_screen_follow(&screen, output);
 }
-
-bool raw_terminal_needs_returns(int fd)
-{
-    struct termios modes;
-    return tcgetattr(fd, &modes) == 0 && !(modes.c_oflag & OPOST);
-}

@@ -18,6 +18,5 @@ void raw_terminal_enter(void);
 void raw_terminal_follow(struct slice output);  // that the terminal gets
 // Also ends what a full-screen program may have left on: its screen, a hidden cursor, reports of the mouse.
 void raw_terminal_restore(void);
-bool raw_terminal_needs_returns(int fd);  // Is it a terminal that doesn't return to the line's start at a newline?
 
 #endif

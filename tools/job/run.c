@@ -186,12 +186,30 @@ static int run_sweep(struct call *call)
     return supervise(call, sweep_next_words(&sweep), detaches);
 }
 
+static void say_line(void *submission, const char *line)
+{
+    if (supervisor.first) job_drain(supervisor.first);
+    submission_say(submission, "%s", line);
+}
+
+static int read_access(struct call *call, json_t *flags)
+{
+    struct job_access *access = &supervisor.submission.access;
+    access->ports.say = say_line;
+    access->ports.context = &supervisor.submission;
+    if (job_access_read_flags(access, &call->args, flags)) return task_refuse(call, "%s", call->args.error);
+    const char *warning = job_access_judge_command(access, &call->args);
+    if (warning) fprintf(stderr, "mycel: %s\n", warning);
+    return 0;
+}
+
 int command_job_run(struct call *call)
 {
     const struct args *args = &call->args;
     json_t *flags = read_flags(args);
     submission_init(&supervisor.submission, call->home, "job", flags);
-    int status = check_flags(call);
+    int status = read_access(call, flags);
+    if (!status) status = check_flags(call);
     if (!status) status = read_shape(call, flags);
     if (!status) status = find_predecessors(call);
     if (status) return status;

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/control/digits.h"
 #include "tools/cli/verbs.h"
 #include "tools/job/shell.h"
 
@@ -145,32 +146,46 @@ int command_job_ssh_config(struct call *call)
 
 // ---- the proxy ----
 
-static void remove_ended_links(const struct call *call, DIR *links)
+static void remove_ended_links(DIR *links)
 {
-    char target[PATH_MAX];
+    char socket[PATH_MAX];
     for (const struct dirent *link; (link = readdir(links));) {
-        const ssize_t size = readlinkat(dirfd(links), link->d_name, target, sizeof target - 1);
-        if (size <= 0) continue;
-        target[size] = 0;
-        if (!job_record_is_live(call->home, basename(target))) (void)unlinkat(dirfd(links), link->d_name, 0);
+        snprintf(socket, sizeof socket, "%s/" STREAM_SOCKET, link->d_name);
+        if (faccessat(dirfd(links), socket, F_OK, 0)) (void)unlinkat(dirfd(links), link->d_name, 0);
     }
 }
 
-// False with errno. A name that fits one live job can't have fitted another one that still lives.
+// False with errno. Other logins may be using the link, so it is replaced at once.
 static bool link_name(const struct call *call, const char *name, const struct stream_job *job)
 {
-    char folder[PATH_MAX], target[PATH_MAX];
+    char folder[PATH_MAX], target[PATH_MAX], draft[TEXT_SIZE];
     snprintf(folder, sizeof folder, "%s/" LINKS_FOLDER, call->home);
+    snprintf(draft, sizeof draft, "draft-%d", (int)getpid());
     job_records_act_as_owner(call->home);
     DIR *links = mkdir(folder, 0700) && errno != EEXIST ? NULL : opendir(folder);
     if (!links) return false;
-    remove_ended_links(call, links);
-    job_record_path(target, "..", job->id, "");
-    if (target[strlen(target) - 1] == '/') target[strlen(target) - 1] = 0;
-    const int error = symlinkat(target, dirfd(links), name) ? errno : 0;
+    remove_ended_links(links);
+    const bool is_linked = !symlinkat(job_record_path(target, "..", job->id, ""), dirfd(links), draft) &&
+                           !renameat(dirfd(links), draft, dirfd(links), name);
+    const int error = errno;
     closedir(links);
     errno = error;
-    return !error || error == EEXIST;
+    return is_linked;
+}
+
+// Returns the ID within [HOST.]ID[.N], and cuts it off the host. A sweep's number is shorter than a usual ID.
+static const char *split_name(char *words)
+{
+    enum { USUAL_DIGITS = 8 };
+    char *dot = strrchr(words, '.');
+    if (dot && strlen(dot + 1) < USUAL_DIGITS && !dot[1 + strspn(dot + 1, "0123456789")]) {
+        char *before = memrchr(words, '.', (size_t)(dot - words));
+        const char *id = before ? before + 1 : words;
+        if (dot - id >= DIGITS_LEAST && id + strspn(id, "0123456789abcdef") == dot) dot = before;
+    }
+    if (!dot) return words;
+    *dot = 0;
+    return dot + 1;
 }
 
 int command_job_ssh_proxy(struct call *call)
@@ -178,20 +193,24 @@ int command_job_ssh_proxy(struct call *call)
     const char *name = call->args.words[0];
     char words[NAME_MAX + 1];
     struct stream_job job;
+    json_t *answer;
+    int socket;
     const size_t size = strlen(name), stem = size - strlen(DOMAIN);
     if (size <= strlen(DOMAIN) || size > NAME_MAX || strchr(name, '/') || strcmp(name + stem, DOMAIN) != 0) {
         output_error(&call->out, "USAGE", "expected a name such as ID" DOMAIN " or HOST.ID" DOMAIN);
         return core_error_exit(CORE_ERR_USAGE);
     }
     snprintf(words, sizeof words, "%.*s", (int)stem, name);
-    char *dot = strrchr(words, '.');
-    if (dot) *dot = 0;
-    const int status = stream_find_job(call, dot ? dot + 1 : words, &job);
+    const char *digits = split_name(words), *host = digits == words ? NULL : words;
+    int status = stream_find_job(call, digits, &job);
+    if (!status) status = stream_open(call, &job, json_pack("{s:s}", "open", "nothing"), &socket, &answer);
     if (status) return status;
+    json_decref(answer);
+    close(socket);
     if (!link_name(call, name, &job)) {
         output_error(&call->out, "IO", "cannot write to %s/" LINKS_FOLDER ": %s", call->home, strerror(errno));
         return core_error_exit(CORE_ERR_IO);
     }
     warn_of_inherited(name, true);
-    return shell_run(call, &job, json_pack("{s:s, s:s*}", "open", "ssh", "host", dot ? words : NULL));
+    return shell_run(call, &job, json_pack("{s:s, s:s*}", "open", "ssh", "host", host));
 }

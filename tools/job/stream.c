@@ -11,8 +11,6 @@
 #include "core/check.h"
 #include "tools/job/lookup.h"
 
-#define SOCKET_NAME "streams"
-
 enum {
     ANSWER_BYTES = 1 << 16,
     SEND_S = 5,  // for an attempt that doesn't accept, since a supervisor mustn't hang
@@ -31,8 +29,8 @@ static int connect_to_attempt(const char *record)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     const int folder = open(record, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) return -1;
-    if (snprintf(address.sun_path, sizeof address.sun_path, "%s/" SOCKET_NAME, record) >= (int)sizeof address.sun_path)
-        snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" SOCKET_NAME, folder);
+    if (snprintf(address.sun_path, sizeof address.sun_path, "%s/" STREAM_SOCKET, record) >= (int)sizeof address.sun_path)
+        snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" STREAM_SOCKET, folder);
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = SEND_S}, sizeof(struct timeval));
     const bool is_connected = fd >= 0 && !connect(fd, (struct sockaddr *)&address, sizeof address) && is_own(fd);
@@ -73,27 +71,41 @@ json_t *stream_read_answer(int socket)
 
 // ---- for commands ----
 
+static bool has_record(const struct call *call, const char *id)
+{
+    char digits[JOB_ID_SIZE], found[JOB_ID_SIZE];
+    snprintf(digits, sizeof digits, "%.*s", JOB_ID_DIGITS, id);
+    return job_record_find(call->home, digits, found) == 1;
+}
+
 int stream_find_job(struct call *call, const char *digits, struct stream_job *job)
 {
     json_t *row;
-    if (job_record_find(call->home, digits, job->id) == 1) {
-        job_record_path(job->record, call->home, job->id, "");
-        return 0;
-    }
-    const int status = job_find(call, digits, &row);
+    int status = job_find(call, digits, &row);
     if (status) return status;
     client_make_safe(row);
-    if (field_true(row, "own"))
-        output_error(&call->out, "REFUSED", "this job can't be entered, since it has no record, or is another user's");
-    else
+    snprintf(job->id, sizeof job->id, "%s", field_text(row, "id", ""));
+    job_record_path(job->record, call->home, job->id, "");
+    status = core_error_exit(CORE_ERR_REFUSED);
+    if (!field_true(row, "own"))
         output_error(&call->out, "REFUSED", "only its starter, %s, can enter this job", field_text(row, "by", "?"));
+    else if (!has_record(call, job->id))
+        output_error(&call->out, "REFUSED", "this job can't be entered, since it has no record, or is another user's");
+    else if (json_is_object(json_object_get(row, "sweep")))
+        output_error(&call->out, "REFUSED", "this is a sweep; name one of its jobs, such as %.8s.1", job->id);
+    else
+        status = 0;
     json_decref(row);
-    return core_error_exit(CORE_ERR_REFUSED);
+    return status;
 }
 
 bool stream_job_has_ended(const struct call *call, const struct stream_job *job)
 {
-    return !job_record_is_live(call->home, job->id);
+    struct job_watch watch;
+    job_watch_open(&watch, call->home, job->id);
+    const bool has_ended = job_watch_status(&watch) != JOB_WATCH_GOES_ON;
+    job_watch_close(&watch);
+    return has_ended;
 }
 
 static bool is_running(const struct call *call, const struct stream_job *job)
@@ -109,7 +121,8 @@ static int await_attempt(struct call *call, const struct stream_job *job, json_t
     bool has_told = false;
     for (unsigned deaf_looks = 0; (*socket = stream_request(job->record, json_incref(request), -1)) < 0;) {
         if (stream_job_has_ended(call, job)) {
-            output_error(&call->out, "REFUSED", "the job has ended; 'mycel job ls %.8s' shows how", job->id);
+            output_error(&call->out, "REFUSED", "the job has ended; 'mycel job ls %s' shows how",
+                         job_shorten_id((char[JOB_ID_SIZE]){0}, job->id));
             return core_error_exit(CORE_ERR_REFUSED);
         }
         deaf_looks = is_running(call, job) ? deaf_looks + 1 : 0;

@@ -20,6 +20,8 @@
 #include "node/task/ranks/records.h"
 #include "tools/cli/call.h"
 
+#define STREAM_SOCKET "streams"  // in the record
+
 enum { STREAM_FAILED = 255 };  // the exit status after a failure of ours, as of ssh
 
 // Sends the request, which it releases, with the descriptor `passed` unless that is -1. Returns the socket, or -1 if no
@@ -31,7 +33,7 @@ json_t *stream_read_answer(int socket);  // NULL: the attempt has ended. Its tex
 
 // A job that this user has started with this home.
 struct stream_job {
-    char id[JOB_ID_DIGITS + 1];
+    char id[JOB_ID_SIZE];
     char record[PATH_MAX];
 };
 

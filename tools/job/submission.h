@@ -6,6 +6,7 @@
 #ifndef TOOLS_JOB_SUBMISSION_H
 #define TOOLS_JOB_SUBMISSION_H
 
+#include "tools/job/access.h"
 #include "tools/job/console.h"
 #include "tools/job/python.h"
 #include "tools/job/recorder.h"
@@ -22,6 +23,7 @@ struct submission {
     bool is_sweep;
 
     struct console console;
+    struct job_access access;
     struct registration registration;
     struct recorder record;
     struct control_client outer;  // to a supervisor of 1.7, which has the last two (from_1_7.h)

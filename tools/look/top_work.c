@@ -93,7 +93,7 @@ static void add_row(const json_t *row, struct widths w, const struct top_display
     if (!is_narrow) top_append(line, "  %4s  %5s  ", busy, left);
     // A command is cut at the edge, but a queue's counts and reason move below the row.
     const bool has_counts = work_is_queue(row) && work_text_queue(counts, row, !is_narrow)[0];
-    const char *what = has_counts ? counts : field_text(row, "title", "");
+    const char *what = has_counts ? counts : work_text_title(counts, row);
     const bool is_below = is_narrow || (has_counts && top_width(line) + top_width(what) > display->width);
     top_lines_add(out, "%s%s", line, is_below ? "" : what);
     if (out->count > at) out->ids[at] = field_text(row, "id", NULL);
@@ -271,7 +271,7 @@ static void row_details(const json_t *row, const struct top_display *display, st
     const char *state = field_text(row, "state", "?");
     top_lines_add(out, BOLD "%s %.8s" PLAIN " for %s, %s%s" PLAIN, work_text_kind(row), field_text(row, "id", ""),
                   top_safe(text, row, "by", "?"), top_marks[top_state_tint(state)], state);
-    add_fact("what", field_text(row, "title", ""), display, out);
+    add_fact("what", work_text_title(text, row), display, out);
     add_fact("since", field_text(row, "created", ""), display, out);
     const double share = field_number(json_object_get(row, "progress"), "share", top_share(row, "done", "total"));
     if (share >= 0) top_append_meter(line, share, 20, display->utf8);

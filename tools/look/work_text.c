@@ -130,6 +130,20 @@ char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row)
     return out;
 }
 
+char *work_text_title(char out[WORK_TEXT_SIZE], const json_t *row)
+{
+    const long minutes = (long)field_number(row, "idle_s", 0) / 60;
+    out[0] = 0;
+    if (json_is_integer(json_object_get(row, "idle_s"))) {
+        if (minutes < 60)
+            append(out, "[idle %ldm] ", minutes);
+        else
+            append(out, "[idle %ldh%02ldm] ", minutes / 60, minutes % 60);
+    }
+    append(out, "%s", field_text(row, "title", ""));
+    return out;
+}
+
 char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief)
 {
     char reason[WORK_TEXT_SIZE];

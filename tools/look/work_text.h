@@ -24,6 +24,8 @@ char *work_text_hosts(char out[WORK_TEXT_SIZE], const json_t *row);
 char *work_text_reason(char out[WORK_TEXT_SIZE], const json_t *row);
 // A queue's counts and reason: "2 run, 3 ready, 1 failed, 24 wait: workers are busy". `brief` leaves out the first two.
 char *work_text_queue(char out[WORK_TEXT_SIZE], const json_t *row, bool brief);
+// The title, and before it the mark of a job with an idle limit: "[idle 12m] shell".
+char *work_text_title(char out[WORK_TEXT_SIZE], const json_t *row);
 bool work_is_job(const json_t *row);            // of ranks
 const char *work_text_kind(const json_t *row);  // The kind "ranks" reads "job".
 bool work_is_training(const json_t *row);       // a run or a job of ranks

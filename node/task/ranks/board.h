@@ -6,6 +6,8 @@
 //   row    8 bytes of ID | u8 runs | u64 numbers[BOARD_NUMBERS] | bytes: title | bytes: cause | u8 count | hosts
 //   host   id | u32 busy
 //
+// The cause of a running job with an idle limit is BOARD_IDLE and its idle minutes. Members of 1.7 show no such cause.
+//
 // From LEVEL_1_8 on, the rows may be followed by a mark and the counts of those that are sweeps. To an older member,
 // the mark is an invalid row, at which it stops.
 //
@@ -15,6 +17,8 @@
 #define NODE_TASK_RANKS_BOARD_H
 
 #include "node/look/work_list.h"
+
+#define BOARD_IDLE "idle "
 
 enum { BOARD_ROWS_BYTES = 120000, BOARD_CANCELS_MAX = 64, BOARD_BYTES = BOARD_ROWS_BYTES + 1024 };
 enum { BOARD_MARK_BYTES = 85, BOARD_COUNTS = 6, BOARD_SWEEP_BYTES = WORK_ID_SIZE + 4 * BOARD_COUNTS };

@@ -148,6 +148,10 @@ static void list_row(struct work_list *l, const struct core_id *member, const st
     json_t *started = numbers[BOARD_STARTED_S] ? json_time((uint64_t)numbers[BOARD_STARTED_S]) : NULL;
     json_object_update_new(l->row, json_pack("{s:I, s:I, s:o?}", "gpus", (json_int_t)numbers[BOARD_GPUS], "restarts",
                                              (json_int_t)numbers[BOARD_RESTARTS], "started", started));
+    if (row->runs && strncmp(row->cause, BOARD_IDLE, strlen(BOARD_IDLE)) == 0) {
+        const unsigned long minutes = strtoul(row->cause + strlen(BOARD_IDLE), NULL, 10);
+        json_object_set_new(l->row, "idle_s", json_integer(60 * (json_int_t)MIN(minutes, UINT32_MAX)));
+    }
     if (numbers[BOARD_HOST_COUNT] <= row->named) return;
     json_object_set_new(l->row, "host_count", json_integer(MIN(numbers[BOARD_HOST_COUNT], GANG_HOSTS_MAX)));
     json_object_set_new(l->row, "busy", json_integer(MIN(numbers[BOARD_BUSY], INT32_MAX)));
@@ -213,6 +217,8 @@ static void describe_row(const json_t *listed, struct board_row *row)
     check(hex_decode(row->id, sizeof row->id, json_string_value(json_object_get(listed, "id"))));
     copy_text(row->title, sizeof row->title, listed, "title");
     copy_text(row->cause, sizeof row->cause, json_object_get(listed, "waiting"), "cause");
+    if (row->runs && json_object_get(listed, "idle_s"))
+        snprintf(row->cause, sizeof row->cause, BOARD_IDLE "%lld", (long long)number_of(listed, "idle_s") / 60);
     row->numbers[BOARD_CREATED_S] = work_row_time(listed, "created");
     row->numbers[BOARD_STARTED_S] = work_row_time(listed, "started");
     row->numbers[BOARD_GPUS] = number_of(listed, "gpus");

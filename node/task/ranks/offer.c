@@ -89,6 +89,7 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
                                      o->when_idle || !all->parts->rest_control->rules.never, "python"));
     json_object_update_new(offer, json_pack("{s:I, s:i}", "longest_s", (json_int_t)o->job_seconds, "gpu_count",
                                             (int)sched_gpus_count(ranks_cards_for(all, member))));
+    json_object_set_new(offer, "longest_idle_s", json_integer(o->idle_seconds));
     const struct job_gpus gpus = job_gpus_find(tasks, member);
     job_gpus_offer(tasks, &gpus, offer);
     return offer;

@@ -184,6 +184,8 @@ void registry_list_own(const struct ranks *all, struct work_list *l)
             json_object_set_new(l->row, "created", json_time((uint64_t)fact_of(j, "created_s")));
         work_list_sweep(l, json_object_get(j->facts, "sweep"));
         if (json_object_get(j->facts, "sweep")) json_object_set(l->row, "title", json_object_get(j->facts, "title"));
+        if (json_is_integer(json_object_get(j->facts, "idle_s")))
+            json_object_set_new(l->row, "idle_s", json_integer(fact_of(j, "idle_s")));
     }
 }
 

@@ -23,6 +23,8 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
 SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
+# Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
+ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 2 * 3600}
 Options = argparse.Namespace
 
 
@@ -303,7 +305,7 @@ def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[s
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
     options.nnodes = tuple(options.nnodes or (1, 1))
-    if is_first and _environment.has_input():
+    if is_first and not flags.get("has_session") and _environment.has_input():
         say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     project = _environment.find_project()
     if project:
@@ -319,5 +321,7 @@ def _complete(options: Options, usual_mounts: Sequence[str]) -> Options:
     options.reach = _reach.asked(options.folder, options.env, options.network)
     options.id = options.shown_id = options.record = options.snapshot = ""  # _command.py sets them.
     options.noted = None  # as _edits.py does this one
+    for name, usual in ACCESS_DEFAULTS.items():
+        vars(options).setdefault(name, usual)
     _apply_mounts(options, usual_mounts)
     return options

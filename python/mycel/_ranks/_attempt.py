@@ -22,6 +22,8 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
 from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
+from mycel._ranks._access import _watches
+from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
@@ -69,6 +71,7 @@ class Attempt:
         self._is_stopped = self._is_peer_stopping = self._has_lost_peer = False
         self._drops = _endings.Drops()
         self._restored = Restored(job.findings.restored)
+        self._access = Server(job.options, job.mesh)
         self._has_restarted_ranks = False  # by a launcher in the command
 
     @property
@@ -189,7 +192,7 @@ class Attempt:
             "store": self._on_store, "publish": self._on_publish, "collective_failed": self._on_collective_failed,
             "raised": self._on_raised, "error_file": self._on_error_file, "exited": self._on_exited,
         }
-        return {verb: functools.partial(method, node) for verb, method in methods.items()}
+        return {verb: functools.partial(method, node) for verb, method in methods.items()} | self._access.handlers(node)
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         self._streams[node.ranks[local_rank], stream].write(data)
@@ -402,10 +405,12 @@ class Attempt:
         for warning in filter(None, [self._job.growth.describe_loss(), _edits.note_start(self._options)]):
             say(warning)
         self._started = time.time()
+        self._access.listen(self.id, self._nodes)
         self._record_start()
         self._begin_ranks()
         self._start_processes()
         watches = [node.watch_unmounted(self._own_start) for node in lenders]
+        watches.append(_watches.name_server(self._nodes, self._options))
         await asyncio.gather(self._watch(), self._spread_output(), self._grow(), *watches)
 
     @property
@@ -507,6 +512,7 @@ class Attempt:
         number, seconds = outcome.stop_signal, self._options.shutdown_timeout
         stops = [node.line.ask("stop", number=number, seconds=seconds) for node in self._nodes]
         await asyncio.gather(*stops, return_exceptions=True)
+        await self._access.close()
         sys.stdout.flush()
         if outcome.text:
             say(outcome.text)

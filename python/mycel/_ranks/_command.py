@@ -66,8 +66,9 @@ class Command:
         answer = _recorder.submit(options, gpus)
         order.id, order.has_record = answer.get("id", ""), "error" not in answer
         if not order.has_record:
-            if options.detach or order.is_sweep:
-                subject = "a sweep" if order.is_sweep else "--detach"
+            needs = {"a sweep": order.is_sweep, "--detach": options.detach, "a terminal": options.has_session,
+                     "--port": options.port}
+            for subject in filter(needs.get, needs):
                 raise _errors.Refused(f"{subject} needs a record of the job, but {answer['error']}")
             say(f"warning: the job gets no record, since {answer['error']}")
         _locate_record(options, order)

@@ -75,6 +75,10 @@ class MountServer:
         self._process.stdin.write(json.dumps(settings).encode() + b"\n")
         self._reader = asyncio.create_task(self._read_output())
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     async def stop(self) -> None:
         """Ends the server, and returns when it has put the unpublished files aside."""
         assert self._process.stdin

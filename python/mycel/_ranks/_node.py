@@ -217,7 +217,7 @@ class Node:
             return [_figures.Rank(self.host.id, counted(self.host.cpus, "processor")) for _ in self.ranks]
         return [_figures.Rank(self.host.id, plain(card.name)) for card in self._cards[:len(self.ranks)]]
 
-    def _command(self) -> list[str]:
+    def list_words(self) -> list[str]:
         """Returns the command line. The agent puts its Python in the place of an empty first word."""
         options, payload = self._options, self._job.payload
         words = []
@@ -261,7 +261,7 @@ class Node:
         """Has the agent start the ranks of `mycel torchrun`. `nodes` are all hosts of the attempt."""
         options = self._options
         rows = [(rank, self._choose_relayed(local_rank)) for local_rank, rank in enumerate(self.ranks)]
-        self.line.tell("start", words=self._command(), variables=self._variables(job_id, nodes), ranks=rows,
+        self.line.tell("start", words=self.list_words(), variables=self._variables(job_id, nodes), ranks=rows,
                        cards=[(card.index, card.pci) for card in self._cards], is_virtual=options.virtual_local_rank,
                        folders=self._common_folders(nodes))
 
@@ -277,7 +277,7 @@ class Node:
     def start_command(self, variables: dict[str, str]) -> None:
         """Has the agent start the command of `job run`. Its launchers get our hooks if there are any `variables`."""
         relayed = _console.logged_streams(self._options, 0) if self.host.is_local else STDOUT | STDERR
-        self.line.tell("start_command", words=self._command(), variables=variables, relayed=relayed)
+        self.line.tell("start_command", words=self.list_words(), variables=variables, relayed=relayed)
 
     def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int,
                        launch: dict[str, Any]) -> None:

@@ -124,6 +124,16 @@ def note_facts(facts: dict[str, object]) -> None:
     _send(facts=facts)
 
 
+def ask_for_access(is_local: bool) -> None:
+    """Has the supervisor open the ports and the terminal, for a command on this machine or not. It says "accessible"."""
+    _send(access={"is_local": is_local})
+
+
+def note_idle(seconds: int | None) -> None:
+    """Shows the job's idle time to the mesh. None: it has no idle limit now."""
+    _send(idle_s=seconds)
+
+
 def note_wait(why: str) -> None:
     """Records why the planner waits for members, and gives up the places of the attempt before."""
     _send(why=why)

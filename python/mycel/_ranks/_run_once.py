@@ -6,7 +6,7 @@ starts ranks on all of them, and the places outlast the launch.
 Invariants
   1. One launch runs at a time, and its launcher decides the number of its ranks.
   2. A rank's failure ends its launch. Only the command's end, a refusal or a loss ends the attempt.
-  3. An attempt on several hosts ends well only if it has had a launch.
+  3. An attempt on several hosts ends well only if it has had a launch, or if its command is the user's shell.
 """
 import asyncio
 import codecs
@@ -18,6 +18,7 @@ import signal
 from typing import Any
 
 from mycel._ranks import _plan, _recorder
+from mycel._ranks._access._watches import IdleWatch
 from mycel._ranks._arguments import MAX_HOST_RANKS
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._console import MAX_TAIL, STDERR, STDOUT, plain
@@ -34,6 +35,7 @@ from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
 UNLAUNCHED_SECONDS = 60
+TIMED_OUT = 124  # as after --timeout
 NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, "
              "torch.distributed.launch, accelerate launch and deepspeed span hosts, unless a script overwrites "
              "PYTHONPATH before them")
@@ -60,7 +62,9 @@ class CommandAttempt(Attempt):
         self._launch_status: asyncio.Future[int] | None = None  # of the launch that runs
         self._failed_node: Node | None = None  # where a rank has ended that launch
         self._error_tails: dict[int, str] = {}  # the latest stderr of each rank of that launch
-        self._has_launched = False
+        self._has_launched: bool = job.options.is_shell  # A shell needs no launch.
+        self._is_accessible = asyncio.Event()  # The supervisor has opened the ports and the terminal.
+        self._session_status: asyncio.Future[int] | None = None  # of a command that runs in a session
         self._has_rank_worked = self._has_rank_idled = False  # in any launch: see `_on_gpu_use`
         self._idle_places = ""  # the warning of a launch that has left places unused, which the end repeats
         # By rank and stream, since a piece of output may end within a character.
@@ -90,7 +94,43 @@ class CommandAttempt(Attempt):
             variables = {"MYCEL_RANKS_LAUNCH_SIZE": size, "NPROC_PER_NODE": size, "FORCE_TORCHRUN": "1"}
             asyncio.get_running_loop().call_later(UNLAUNCHED_SECONDS, self._warn_of_no_launch)
         self._running.clear()
-        self._nodes[0].start_command(variables)
+        if self._options.has_session or self._options.port:
+            self._nodes[0].line.spawn(self._run_interactively(variables))
+        else:
+            self._nodes[0].start_command(variables)
+
+    def _hear_supervisor(self, answer: dict[str, Any]) -> None:
+        if answer["state"] == "accessible":
+            self._is_accessible.set()
+        else:
+            super()._hear_supervisor(answer)
+
+    async def _end_when_idle(self, watch: IdleWatch) -> None:
+        limit = asyncio.create_task(watch.await_limit())
+        self._outcome.add_done_callback(lambda _: limit.cancel())
+        self._end(Outcome(TIMED_OUT, await limit, is_final=True))
+
+    async def _run_interactively(self, variables: dict[str, str]) -> None:
+        """Starts a command with ports or a terminal. A session ends only when its client has all of its output."""
+        node, options = self._nodes[0], self._options
+        mount_server = self._mount_server.pid if self._mount_server else 0
+        node.line.spawn(self._end_when_idle(IdleWatch(self._nodes, options.idle, mount_server)))
+        if not options.has_session:
+            _recorder.ask_for_access(node.host.is_local)
+            await self._is_accessible.wait()
+            if not self._outcome.done():
+                node.start_command(variables)
+            return
+        self._session_status = asyncio.get_running_loop().create_future()
+        end = self._access.expect_command([] if options.is_shell else node.list_words(), variables)
+        _recorder.ask_for_access(node.host.is_local)
+        refusal = await end
+        if refusal:
+            self._end(Outcome(refusal.status, str(refusal), is_final=True))
+        elif options.is_shell:  # Its status is that of its last command, and no failure of the job.
+            self._end(Outcome(await self._session_status, is_final=True))
+        else:
+            self._end_command(node, await self._session_status)
 
     def _warn_of_no_launch(self) -> None:
         if not self._has_launched and not self._outcome.done():
@@ -174,6 +214,9 @@ class CommandAttempt(Attempt):
             self._end_launch(1, f"rank {rank} on {node.host.name} has failed:\n{text}", node)
 
     def _on_exited(self, node: Node, local_rank: int, status: int) -> None:
+        if local_rank == COMMAND and self._session_status:
+            self._session_status.set_result(int(status))
+            return
         if local_rank == COMMAND:
             self._end_command(node, int(status))
             return

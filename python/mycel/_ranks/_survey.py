@@ -64,6 +64,7 @@ class Host:
     memory_bytes: int = 0
     gpu_count: int = 0  # among which it divides these
     longest_seconds: int = 0  # of a job there; 0: its owner has set no limit
+    idle_seconds: int = 0  # the longest --idle there, likewise
     versions: dict[str, str] = dataclasses.field(default_factory=dict)
     needs_packages: bool = False  # it gets the user's Python and packages through the store
     lends_python: bool = False
@@ -170,6 +171,7 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.gpu_count = int(offer.get("gpu_count", len(offer["cards"])))
     host.longest_seconds = max(int(offer.get("longest_s", 0)), 0)
+    host.idle_seconds = max(int(offer.get("longest_idle_s", 0)), 0)
     host.no_card, host.may_rest = plain(offer["no_card"]), bool(offer["may_rest"])
     host.withdrawal = plain(offer.get("withdrawal", ""))
     if options.runs_once:

@@ -108,7 +108,7 @@ def a_second_command_is_a_clean_pipe(world: World) -> None:
     expect("the job runs on" in terminal.type("\r~.").ends(255), "the escape sequence leaves it")
     terminal = desk.open_terminal(enter)
     terminal.shows(PROMPT)
-    expect("idle_limit_s" not in describe(desk, job), "an entered job gets no idle limit")
+    expect("idle_s" not in describe(desk, job), "an entered job gets no idle limit")
     desk.run(f"mycel job cancel {job}")
     terminal.ends(128 + signal.SIGHUP)
     desk.run(f"mycel job wait {job}", 130)
@@ -188,11 +188,11 @@ def an_idle_job_ends_and_a_used_one_stays(world: World) -> None:
     for use in (lambda: terminal.type(" "), lambda: work("date > written"), lambda: work("timeout 3 yes > /dev/null"),
                 lambda: gpus.gpus[0].set_sensors(percent=50, celsius=50, watts=100)):
         terminal.shows("has been idle for 12 s, and ends in 12 s")
-        before = describe(desk, job)["used"]
+        until(lambda: describe(desk, job)["idle_s"] >= 12, "the list has its idle time")
         use()
-        until(lambda before=before: describe(desk, job)["used"] != before, "the use counts", every=0.5)
+        until(lambda: describe(desk, job)["idle_s"] < 12, "the use counts", every=0.5)
     gpus.gpus[0].set_sensors(percent=0, celsius=30, watts=20)
-    expect(re.search(rf"{job}.* idle", desk.run("mycel job ls")), "the list marks it")
+    expect(re.search(rf"{job}.*\[idle 0m\] shell", desk.run("mycel job ls")), "the list marks it")
     second.shows("has been idle")
     terminal.type("python3 saver.py saved\r").shows("it trains")
     poll = f"import time, urllib.request as r\nwhile True: r.urlopen('http://localhost:{port}').read(); time.sleep(0.5)"

@@ -8,18 +8,18 @@ import pwd
 import select
 import socket
 import struct
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any, NamedTuple
 
 from mycel._base._errors import Error
 from mycel._mesh import Mesh
-from mycel._ranks import _environment, _rank, _recorder
+from mycel._ranks import _environment, _rank
 from mycel._ranks._access import _ssh_keys
 from mycel._ranks._access._history import History
 from mycel._ranks._access._streams import ByteStream, Descriptor, Streams, splice
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
-from mycel._ranks._line import Handlers, LineEnded
+from mycel._ranks._line import LineEnded
 from mycel._ranks._node import Node
 from mycel._scripts._launch import say
 
@@ -46,7 +46,7 @@ class Command(NamedTuple):
 
     words: list[str]  # none: the user's shell
     variables: dict[str, str]
-    refusal: asyncio.Future[Refusal]
+    end: asyncio.Future[Refusal | None]
 
 
 def _is_own(client: socket.socket) -> bool:
@@ -101,7 +101,7 @@ class Server:
         self._told: set[str] = set()
         self._cleanup = contextlib.ExitStack()
 
-    def handlers(self, node: Node) -> Handlers:
+    def handlers(self, node: Node) -> dict[str, Callable[..., object]]:
         self._streams[node] = Streams()
         return {**self._streams[node].handlers, "history": self._on_history}
 
@@ -112,13 +112,18 @@ class Server:
     # ---- its life ----
 
     def listen(self, attempt: str, nodes: list[Node]) -> None:
-        """Raises OSError if the job has no record, or if that can't hold a socket."""
+        """A job whose record can't hold a socket runs all the same, unless it needs one. That raises Error."""
         self._nodes, self._unpaced = nodes, attempt
         for node in nodes:
             self._streams[node].line = node.line
             node.line.ended.add_done_callback(self._close_lost_streams)
-        if not self._options.record:
-            raise OSError("the job has no record")
+        try:
+            self._open_socket()
+        except OSError as error:
+            if self._options.has_session or self._options.port:
+                raise Error(f"the job's record can't hold the socket for its terminal and ports: {error}") from None
+
+    def _open_socket(self) -> None:
         self._record = os.open(self._options.record, os.O_RDONLY | os.O_DIRECTORY)
         self._cleanup.callback(os.close, self._record)
         self._cleanup.callback(self._remove_files)
@@ -142,10 +147,10 @@ class Server:
             for stream in list(self._streams[node].open.values()) if node.line.ended.done() else ():
                 stream.close()
 
-    def expect_command(self, words: list[str], variables: dict[str, str]) -> asyncio.Future[Refusal]:
-        """Starts the job's command once its terminal connects. The result comes only if it can't be started."""
+    def expect_command(self, words: list[str], variables: dict[str, str]) -> asyncio.Future[Refusal | None]:
+        """Starts the job's command once its client connects. The result comes when that has gone, with all output."""
         self._command = Command(words, variables, asyncio.get_running_loop().create_future())
-        return self._command.refusal
+        return self._command.end
 
     async def close(self) -> None:
         """Closes all streams. Their clients still get the bytes that have arrived."""
@@ -195,8 +200,8 @@ class Server:
                 self._refuse(client, request["open"], refusal)
 
     def _refuse(self, client: socket.socket, kind: str, refusal: Refusal) -> None:
-        if kind == "main" and self._command and not self._command.refusal.done():
-            self._command.refusal.set_result(refusal)
+        if kind == "main" and self._command and not self._command.end.done():
+            self._command.end.set_result(refusal)
         elif kind != "port":
             _answer(client, error=str(refusal), status=refusal.status)
         elif str(refusal) not in self._told and self._accepting and not self._accepting.done():
@@ -228,7 +233,7 @@ class Server:
     def _open_session(self, node: Node, request: dict[str, Any]) -> Coroutine[None, None, ByteStream]:
         if not self._history:
             self._history = History(self._options.home, os.path.realpath(_environment.find_project()))
-        login = {"label": f"{_recorder.shown_id('')}@{node.host.name}",
+        login = {"label": f"{self._options.shown_id}@{node.host.name}",
                  "history": self._history.read().decode("latin-1")}
         if request["open"] == "ssh":
             try:
@@ -265,5 +270,8 @@ class Server:
         finally:
             copying.cancel()
             watching.cancel()
-        client.shutdown(socket.SHUT_WR)
+        with contextlib.suppress(OSError):
+            client.shutdown(socket.SHUT_WR)
         await _await_hang_up(client, RETRY_SECONDS / 10)
+        if request["open"] == "main" and self._command and not self._command.end.done():
+            self._command.end.set_result(None)

@@ -6,6 +6,7 @@ import time
 from mycel._ranks import _recorder
 from mycel._ranks._access._activity import count_written_bytes
 from mycel._ranks._access._idle import IdleClock, Step, describe_seconds
+from mycel._ranks._arguments import Options
 from mycel._ranks._line import LineEnded
 from mycel._ranks._node import Node
 from mycel._ranks._wording import MAX_NAMED
@@ -21,10 +22,11 @@ async def _find_servers(node: Node, known: list[int]) -> tuple[Node, list[int]]:
     return node, []
 
 
-async def name_server(nodes: list[Node], forwarded: list[int]) -> None:
-    """Prints one line for the first server on a lender that listens on a port beside the `forwarded` ones."""
+async def name_server(nodes: list[Node], options: Options) -> None:
+    """Prints one line for the first server on a lender that listens on a port beside those of --port."""
+    forwarded = [int(text.rpartition(":")[2]) for text in options.port]
     searches = [asyncio.create_task(_find_servers(node, forwarded if node is nodes[0] else []))
-                for node in nodes if not node.host.is_local]
+                for node in nodes if options.record and not node.host.is_local]
     try:
         for search in asyncio.as_completed(searches):
             node, ports = await search
@@ -32,7 +34,7 @@ async def name_server(nodes: list[Node], forwarded: list[int]) -> None:
                 host = "" if node is nodes[0] else f" --host {node.host.name}"
                 numbers = " ".join(map(str, ports))
                 say(f"note: the job listens on port {numbers} in its sandbox on {node.host.name}. To reach it: "
-                    f"mycel job port {_recorder.shown_id('')} {numbers}{host}")
+                    f"mycel job port {options.shown_id} {numbers}{host}")
                 return
     finally:
         for search in searches:
@@ -72,7 +74,7 @@ class IdleWatch:
         if not report["sees_processes"]:
             self._say_once(f"note: the job has no idle limit, since its sandbox on {node.host.name} has no /proc")
             return True
-        if not report["sees_gpus"] and not report["is_active"]:
+        if not report["sees_gpus"]:
             self._blind.add(node.host.name)
         return bool(report["is_active"])
 
@@ -91,24 +93,19 @@ class IdleWatch:
         for node in self._nodes:
             node.line.tell("announce", text=text)
 
-    def _show(self) -> None:
-        idle = time.monotonic() - self._clock.last_use
-        _recorder.note_facts({"idle_limit_s": round(self._clock.limit), "used_s": round(time.time() - idle)})
-
     async def await_limit(self) -> str:
         """Returns the cause of the job's end."""
-        shown = self._clock.last_use
-        self._show()
-        while True:
-            await asyncio.sleep(self._clock.look_seconds)
-            self._blind.clear()
-            signs = [*await asyncio.gather(*map(self._is_active, self._nodes)), self._has_written()]
-            step = self._clock.step(any(signs), time.monotonic())
-            if self._clock.last_use > shown:
-                shown = self._clock.last_use
-                self._show()
-            if step == Step.WARN:
-                self._warn()
-            if step == Step.END:
-                return (f"the job has ended, since it was idle for {describe_seconds(self._clock.limit)}; --idle TIME "
-                        "changes that")
+        clock, step = self._clock, Step.NONE
+        _recorder.note_facts({"idle_limit_s": round(clock.limit)})
+        try:
+            while step != Step.END:
+                _recorder.note_idle(int(time.monotonic() - clock.last_use))
+                if step == Step.WARN:
+                    self._warn()
+                await asyncio.sleep(clock.look_seconds)
+                self._blind.clear()
+                signs = [*await asyncio.gather(*map(self._is_active, self._nodes)), self._has_written()]
+                step = clock.step(any(signs), time.monotonic())
+        finally:
+            _recorder.note_idle(None)
+        return f"the job has ended, since it was idle for {describe_seconds(clock.limit)}; --idle TIME changes that"
