@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from mycel._ranks._access import _history
+from mycel._ranks._access import _activity, _history
 from mycel._ranks._access._idle import IdleClock, Step
 from mycel._ranks._access._streams import WINDOW, Streams, splice
 from mycel._ranks._line import Line
@@ -107,6 +107,30 @@ def test_an_idle_job_is_warned_ten_minutes_before_its_end():
 def test_a_late_warning_still_gives_its_whole_notice():
     clock = IdleClock(7200, 0)
     assert [clock.step(False, now) for now in (9000, 9599, 9600)] == [Step.WARN, Step.NONE, Step.END]
+
+
+def test_a_write_counts_only_with_a_changed_file_of_the_project(project, monkeypatch):
+    monkeypatch.setattr(_activity, "CLOCK_SECONDS", 0)
+    monkeypatch.setattr(_activity, "MAX_PAUSE_SECONDS", 0)
+    clock = [0.0]
+    monkeypatch.setattr(_activity.time, "time", lambda: clock[0])
+    for name in ("venv", "runs"):
+        (project / name).mkdir()
+    files = _activity.WrittenFiles({str(project): True, str(project / "venv"): False})
+
+    def look_after(path, written_bytes):
+        path.touch()
+        has_written = files.look(written_bytes)
+        path.unlink()
+        return has_written
+
+    assert not look_after(project.parent / ".state", 1)
+    assert not look_after(project / "venv/cache", 2)
+    assert not look_after(project / "runs/by-another-program", 2)
+    assert look_after(project / "runs/checkpoint", 3)
+    clock[0] = 1e12
+    files.look(3)
+    assert not look_after(project / "runs/older", 4)
 
 
 def test_each_project_has_a_bounded_history(tmp_path):

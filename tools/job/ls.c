@@ -156,8 +156,10 @@ static void print_access(const json_t *row)
                field_number(port, "local", 0));
     }
     if (!json_is_integer(json_object_get(row, "idle_s"))) return;
-    const double limit_s = field_number(row, "idle_limit_s", 0);
-    snprintf(text, sizeof text, "%s%s%s", text_seconds(idle, field_number(row, "idle_s", 0)),
+    const double idle_s = field_number(row, "idle_s", 0), limit_s = field_number(row, "idle_limit_s", 0);
+    snprintf(idle, sizeof idle, "%.0fs", idle_s);
+    if (idle_s >= 60) text_seconds(idle, idle_s);
+    snprintf(text, sizeof text, "%s%s%s", idle,
              limit_s ? "; it ends at " : "", limit_s ? text_seconds(limit, limit_s) : "");
     print_fact("idle", text);
 }

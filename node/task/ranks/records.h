@@ -8,6 +8,7 @@
 //                    output.N      is a segment of its output (tools/job/output_log.h)
 //                    cancel        asks the supervisor to cancel the job, while no peer runs
 //                    manifest      has the project's files at the submission (folder/snapshot.h)
+//                    streams       is the socket of a running attempt (tools/job/stream.h), beside its keys for ssh
 //                    jobs/N/       is the record of a sweep's job with the ID `ID.N` (tools/job/sweep.h)
 #ifndef NODE_TASK_RANKS_RECORDS_H
 #define NODE_TASK_RANKS_RECORDS_H

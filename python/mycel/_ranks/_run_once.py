@@ -114,7 +114,7 @@ class CommandAttempt(Attempt):
         """Starts a command with ports or a terminal. A session ends only when its client has all of its output."""
         node, options = self._nodes[0], self._options
         mount_server = self._mount_server.pid if self._mount_server else 0
-        node.line.spawn(self._end_when_idle(IdleWatch(self._nodes, options.idle, mount_server)))
+        node.line.spawn(self._end_when_idle(IdleWatch(self._nodes, options, mount_server)))
         if not options.has_session:
             _recorder.ask_for_access(node.host.is_local)
             await self._is_accessible.wait()

@@ -12,7 +12,7 @@ import termios
 import textwrap
 from collections.abc import Iterator
 
-from harness import GUARD, ROOT, Peer, Skipped, World, equal, expect, until
+from harness import GUARD, ROOT, Failed, Peer, Skipped, World, equal, expect, until
 from support.mounts import allow_mounts
 from support.network.homes import Internet
 from support.rank_jobs import await_mesh, hand_over, lends, stand_in
@@ -60,10 +60,14 @@ class Terminal:
         os.write(self.master, keys.encode())
         return self
 
-    def shows(self, pattern: str, guard: float = GUARD) -> re.Match[str]:
+    def shows(self, pattern: str) -> re.Match[str]:
         """Waits for a match after the one before."""
-        found: re.Match[str] = until(lambda: re.compile(pattern).search(self.text, self._seen),
-                                     lambda: f"the terminal shows {pattern}:\n{self.text[-3000:]}", guard)
+        wanted = re.compile(pattern)
+        until(lambda: self.process.poll() is not None or wanted.search(self.text, self._seen),
+              lambda: f"the terminal shows {pattern}:\n{self.text[-3000:]}")
+        found = wanted.search(self.text, self._seen)
+        if not found:
+            raise Failed(f"the terminal hasn't shown {pattern}:\n{self.text[-3000:]}")
         self._seen = found.end()
         return found
 
@@ -74,7 +78,7 @@ class Terminal:
         return self.shows(r"(?s)begin\d+\r\n(.*?)end\d+\r\n")[1].replace("\r", "").strip()
 
     def ends(self, status: int) -> str:
-        until(lambda: (self.text, self.process.poll())[1] is not None, lambda: f"it ends:\n{self.text[-3000:]}")
+        until(lambda: self.text is not None and self.process.poll() is not None, lambda: f"it ends:\n{self.text[-3000:]}")
         equal(self.process.returncode, status, f"the exit status after:\n{self.text[-3000:]}\n")
         until(lambda: self.is_restored, "the terminal has its first modes")
         return self.text

@@ -55,7 +55,8 @@ def a_shell_runs_on_a_lender(world: World) -> None:
         terminal.shows(PROMPT)
         terminal.type("sh -c 'echo asleep$$; exec sleep 1000'\r").shows(r"asleep\d")
         terminal.type(key).shows(word)
-    equal(terminal.run("jobs -s | wc -l; kill -9 %1; echo é$((6 * 7))-private | tee result"), "1\né42-private", "output")
+    equal(terminal.run("jobs -s | wc -l; echo é$((6 * 7))-kumquat | tee result"), "1\né42-kumquat", "its output")
+    terminal.run("kill -9 %1; wait")
     terminal.shows(PROMPT)
     text = "".join(f"line {number}\r" for number in range(300))
     terminal.type("echo reads$$; cat > pasted\r").shows(r"reads\d")
@@ -63,11 +64,11 @@ def a_shell_runs_on_a_lender(world: World) -> None:
     terminal.shows(PROMPT)
     expect("\033[1;33m" in terminal.output.decode(), "the prompt has its colour")
     terminal.type("exit 3\r").ends(3)
-    equal((desk.project / "result").read_text(), "é42-private\n", "the shell's file")
+    equal((desk.project / "result").read_text(), "é42-kumquat\n", "the shell's file")
     equal((desk.project / "pasted").read_text(), text.replace("\r", "\n"), "the pasted text")
     equal(sorted(os.listdir(desk.project)), ["pasted", "result"], "the project's files")
     equal(describe(desk, job)["status"], 3, "the recorded status")
-    kept = [path for peer in (desk.anna, desk.ben) for path in files_with(peer.home, b"-private")]
+    kept = [path for peer in (desk.anna, desk.ben) for path in files_with(peer.home, b"-kumquat")]
     equal([pathlib.Path(path).parent.name for path in kept], ["shell-history"], "the files with a typed line")
     expect(not (desk.home / ".bash_history").exists(), "the home has no history")
 
@@ -172,8 +173,8 @@ def an_idle_job_ends_and_a_used_one_stays(world: World) -> None:
     """Keys, files, a processor and a GPU each keep it; traffic doesn't. The owner's limit wins, and nothing restarts."""
     desk = Desk(world)
     gpus = GpuHost(world, "ben", "nvidia", 1)
-    desk.start_on_loopback("--lend-gpu", "--lend-idle-time", "24s", env=gpus.variables)
-    until(lambda: "device." in desk.ben.log(), "ben has its GPU")
+    desk.start_on_loopback("--gpus", "nvidia:0", "--lend-gpu", "--lend-idle-time", "24s", env=gpus.variables)
+    until(lambda: not desk.try_line(f"mycel job shell {ON_BEN} --gpus 1 --dry-run").returncode, "ben lends its GPU")
     desk.write("saver.py", SAVER)
     terminal, job = open_shell(desk, f"{ON_BEN} --gpus 1 --max-restarts 1 --port 8000")
     expect("ends such a job after 24 s" in terminal.text, f"the owner's limit is named:\n{terminal.text}")

@@ -72,10 +72,11 @@ class Service:
         self._label = ""  # for prompts
         self._history: HistoryCopy | None = None
         self._sshd_words: list[str] = []
-        self._activity, self._last_key = Activity(home), 0.0
+        self._activity: Activity | None = None
+        self._home, self._last_key = home, 0.0
         self._adopts_orphans = self._is_stopping = False
         self.handlers: Handlers = {**self.streams.handlers, "stream_open": self._on_open,
-                                   "watch_activity": self._adopt_orphans, "activity": self._on_activity,
+                                   "watch_activity": self._on_watch_activity, "activity": self._on_activity,
                                    "announce": self._on_announce, "find_servers": self._on_find_servers}
 
     def _adopt_orphans(self) -> None:
@@ -179,7 +180,12 @@ class Service:
 
     # ---- watches ----
 
-    async def _on_activity(self, has_gpus: bool) -> dict[str, bool]:
+    def _on_watch_activity(self, folders: dict[str, bool]) -> None:
+        self._adopt_orphans()
+        self._activity = Activity(self._home, folders)
+
+    async def _on_activity(self, has_gpus: bool) -> dict[str, object]:
+        assert self._activity
         last_key = max([self._last_key, *(session.last_key for session in self._sessions)])
         return await asyncio.to_thread(self._activity.look, last_key, has_gpus)
 
@@ -234,6 +240,8 @@ class Service:
     async def stop(self, number: int, seconds: float) -> None:
         """Signals all that runs in sessions, and kills it after `seconds`. A shell stays until its programs end."""
         self._is_stopping = True
+        if self._activity:
+            self._activity.files.is_cancelled = True
         self.send_signal(number)
         end = time.monotonic() + seconds
         while self.is_running() and time.monotonic() < end:

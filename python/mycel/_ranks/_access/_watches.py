@@ -7,7 +7,9 @@ from mycel._ranks import _recorder
 from mycel._ranks._access._activity import count_written_bytes
 from mycel._ranks._access._idle import IdleClock, Step, describe_seconds
 from mycel._ranks._arguments import Options
+from mycel._ranks._console import plain
 from mycel._ranks._line import LineEnded
+from mycel._ranks._log import log
 from mycel._ranks._node import Node
 from mycel._ranks._wording import MAX_NAMED
 from mycel._scripts._launch import say
@@ -47,19 +49,19 @@ class IdleWatch:
     `mount_server` is the process that writes the lenders' files on this machine, or 0.
     """
 
-    def __init__(self, nodes: list[Node], wanted_seconds: float, mount_server: int) -> None:
+    def __init__(self, nodes: list[Node], options: Options, mount_server: int) -> None:
         self._nodes, self._mount_server = nodes, mount_server
         self._written = 0
         self._told: set[str] = set()
         self._blind: set[str] = set()  # the hosts that had no reading of their GPUs at the last look
-        limit = wanted_seconds
+        limit = options.idle
         strictest = min(nodes, key=lambda node: node.host.idle_seconds or float("inf")).host
         if 0 < strictest.idle_seconds < limit:
             limit = strictest.idle_seconds
             say(f"note: {strictest.name}'s owner ends such a job after {describe_seconds(limit)} without use")
         self._clock = IdleClock(limit, time.monotonic())
         for node in nodes:
-            node.line.tell("watch_activity")
+            node.line.tell("watch_activity", folders={} if node.has_mounts else options.mounts.folders)
 
     def _say_once(self, text: str) -> None:
         if text not in self._told:
@@ -71,6 +73,7 @@ class IdleWatch:
             report = await node.line.ask("activity", has_gpus=node.has_cards)
         except LineEnded:
             return True  # The loss ends the attempt.
+        log.debug("the job's use on %s: %s", node.host.name, plain(report["signs"]))
         if not report["sees_processes"]:
             self._say_once(f"note: the job has no idle limit, since its sandbox on {node.host.name} has no /proc")
             return True
@@ -80,6 +83,7 @@ class IdleWatch:
 
     def _has_written(self) -> bool:
         before, self._written = self._written, count_written_bytes(self._mount_server)
+        log.debug("the job's use of its mounts: %d bytes", self._written - before)
         return self._written > before
 
     def _warn(self) -> None:
