@@ -243,20 +243,19 @@ static json_t *settings_json(const struct node_options *o, bool nothing)
     for (uint32_t i = 0; i < o->lend_to_count; i++) json_array_append_new(to, json_string(o->lend_to[i]));
     json_t *folders = json_array();
     for (uint32_t i = 0; i < o->lend_folder_count; i++) json_array_append_new(folders, json_string(o->lend_folders[i]));
-    return json_pack("{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b,s:I, s:I}", "lend",
-                     nothing || o->no_models ? "none"
-                     : tasks && render       ? "tasks,render"
-                     : tasks                 ? "tasks"
-                     : render                ? "render"
-                                             : "models",
-                     "lend_to", to, "lend_share", (int)(o->lend_percent ? o->lend_percent : DEFAULT_LEND_SHARE_PERCENT),
-                     "lend_gpu", o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
-                     o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes,
-                     "gpus", o->gpus ? o->gpus : "all", "share",
-                     (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT), "lend_display",
-                     o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none", "lend_amd_nodes",
-                     o->lends_amd_nodes, "lend_job_time", (json_int_t)o->job_seconds, "lend_idle_time",
-                     (json_int_t)o->idle_seconds);
+    return json_pack(
+        "{s:s,s:o,s:i,s:b,s:o,s:b,s:s,s:i,s:I,s:s,s:i,s:b,s:s,s:b,s:I, s:I}", "lend",
+        nothing || o->no_models ? "none"
+        : tasks && render       ? "tasks,render"
+        : tasks                 ? "tasks"
+        : render                ? "render"
+                                : "models",
+        "lend_to", to, "lend_share", (int)(o->lend_percent ? o->lend_percent : DEFAULT_LEND_SHARE_PERCENT), "lend_gpu",
+        o->lends_gpus, "lend_folders", folders, "lend_network", o->lends_network, "when",
+        o->when_idle ? "idle" : "always", "cpus", (int)o->cpus, "memory", (json_int_t)o->memory_bytes, "gpus",
+        o->gpus ? o->gpus : "all", "share", (int)(o->share_percent ? o->share_percent : DEFAULT_SHARE_PERCENT),
+        "lend_display", o->lends_display, "lend_python", o->lend_python ? o->lend_python : "none", "lend_amd_nodes",
+        o->lends_amd_nodes, "lend_job_time", (json_int_t)o->job_seconds, "lend_idle_time", (json_int_t)o->idle_seconds);
 }
 
 // ---- the home ----

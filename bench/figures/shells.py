@@ -85,8 +85,8 @@ def measure_ports(desk: Desk, job: str, size: int) -> None:
     peaks = [count_peak_bytes(desk)]
     rates = [size / fetch(port, 1, size)[0] / 1e6 for port in (9000, 9001)]
     peaks.append(count_peak_bytes(desk))
-    print_row(f"{size / 1e9:g} GB through a port, at 1 Gbit/s",
-              f"{rates[0]:.0f} MB/s; memory from {peaks[0] / 1e6:.0f} to {peaks[1] / 1e6:.0f} MB", f"{rates[1]:.0f} MB/s")
+    memory = f"memory from {peaks[0] / 1e6:.0f} to {peaks[1] / 1e6:.0f} MB"
+    print_row(f"{size / 1e9:g} GB through a port, 1 Gbit/s", f"{rates[0]:.0f} MB/s; {memory}", f"{rates[1]:.0f} MB/s")
     results = [fetch(port, CONNECTIONS, 10**6) for port in (9000, 9001)]
     print_row(f"{CONNECTIONS} connections at once, of 1 MB each",
               *(f"{whole} served in {seconds:.1f} s" for seconds, whole in results))

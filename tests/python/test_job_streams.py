@@ -57,7 +57,8 @@ def test_a_stalled_stream_holds_up_no_other():
 
 def draw_message(draws: random.Random) -> bytes:
     odd = [None, -1, 0, 1, 2, 1.5, "1", [], {}, True, WINDOW, 1 << 80]
-    verb = draws.choices(["stream_data", "stream_credit", "stream_end", "stream_close", "stream_open"], [30, 2, 1, 1, 1])
+    verbs = ["stream_data", "stream_credit", "stream_end", "stream_close", "stream_open"]
+    verb = draws.choices(verbs, [30, 2, 1, 1, 1])
     fields = {"number": 1 if draws.random() < 0.95 else draws.choice(odd)}
     if verb == ["stream_credit"]:
         fields["size"] = draws.choice(odd)

@@ -107,7 +107,7 @@ int job_access_end(struct job_access *a)
 
 static bool is_bare_interpreter(const struct args *args)
 {
-    static const char *const names[] = {"sh",     "bash",      "dash",    "zsh",   "ksh",  "fish", "csh", "tcsh",
+    static const char *const names[] = {"sh",     "bash",        "dash",     "zsh",   "ksh",  "fish", "csh", "tcsh",
                                         "python", "python[23]*", "ipython*", "julia", "node", "R",    "irb"};
     for (size_t i = 1; i < args->rest_count; i++)
         if (strcmp(args->rest[i], "-i") != 0 && strcmp(args->rest[i], "-l") != 0) return false;

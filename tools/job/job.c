@@ -313,7 +313,8 @@ void job_serve(struct job *j)
     for (int side = 0; side < CONSOLE_SIDES; side++)
         if (console_has_room(&j->submission->console, side)) (void)job_output_copy(j, side);
     take_notes(j);
-    job_ports_accept(&j->submission->access.ports, job_record_path(record, home, submission_id(j->submission), ""), NULL);
+    job_ports_accept(&j->submission->access.ports, job_record_path(record, home, submission_id(j->submission), ""),
+                     NULL);
     for (json_t *news; (news = places_hear(&j->places)); json_decref(news)) take_news(j, news);
     if (j->machine.state == JOB_RESTARTING && is_peer_up(home)) step(j, JOB_PEER_IS_BACK);
     step(j, JOB_TICK);

@@ -13,9 +13,9 @@
 #include "tools/job/stream.h"
 
 enum {
-    NEXT_PORTS = 20,   // that are tried after a taken one, before the system chooses
+    NEXT_PORTS = 20,    // that are tried after a taken one, before the system chooses
     SYSTEMS_TRIES = 8,  // since its choice for one family may be taken in the other
-    ACCEPTS_MAX = 64,  // in one turn
+    ACCEPTS_MAX = 64,   // in one turn
     FIRST_USERS_PORT = 1024,
 };
 

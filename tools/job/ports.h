@@ -16,9 +16,9 @@
 enum { PORTS_MAX = ARGS_SET_MAX, PORT_FAMILIES = 2, PORT_LINE_SIZE = 300 };
 
 struct job_port {
-    uint16_t port;    // in the job
-    uint16_t wanted;  // on this machine
-    uint16_t local;   // where it can be reached; 0: nowhere yet
+    uint16_t port;                 // in the job
+    uint16_t wanted;               // on this machine
+    uint16_t local;                // where it can be reached; 0: nowhere yet
     int listeners[PORT_FAMILIES];  // -1: none
 };
 

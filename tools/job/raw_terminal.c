@@ -12,7 +12,7 @@
 enum { USUAL_ROWS = 24, USUAL_ERASE = 0x7f };
 
 static struct termios saved;
-static volatile sig_atomic_t is_saved;
+static volatile sig_atomic_t is_saved, has_screen;
 static struct terminal_screen screen;
 
 struct winsize raw_terminal_size(void)
@@ -35,6 +35,7 @@ json_t *raw_terminal_describe(void)
 
 void raw_terminal_save(void)
 {
+    has_screen = isatty(STDOUT_FILENO);
     is_saved = tcgetattr(STDIN_FILENO, &saved) == 0;
 }
 
@@ -45,14 +46,14 @@ static void print(const char *text)
 
 void raw_terminal_restore(void)
 {
-    static const char usual[] = "\033[0m\033[?25h"                             // plain letters, and a cursor
-                                "\033[?1l\033>"                                // the usual codes of arrows and keypad
+    static const char usual[] = "\033[0m\033[?25h"                              // plain letters, and a cursor
+                                "\033[?1l\033>"                                 // the usual codes of arrows and keypad
                                 "\033[?1000l\033[?1002l\033[?1003l\033[?1006l"  // no reports of the mouse, ..
-                                "\033[?1004l\033[?2004l";                      // .. the focus, or pasted text
+                                "\033[?1004l\033[?2004l";                       // .. the focus, or pasted text
     if (!is_saved) return;
     is_saved = false;
     (void)tcsetattr(STDIN_FILENO, TCSANOW, &saved);
-    if (!isatty(STDOUT_FILENO)) return;
+    if (!has_screen) return;
     if (screen.is_alternate) print("\033[?1049l");
     print(usual);
 }

@@ -61,12 +61,16 @@ static void warn_of_inherited(const char *name, bool has_entry)
         line[strcspn(line, "\n")] = 0;
         output_line(line);
         if (starts_with(line, "remoteforward "))
-            fprintf(stderr, "mycel: warning: a job's host can use the RemoteForward %s of your ssh's settings. Write "
-                            "'Host * !*" DOMAIN "' above it\n", line + strlen("remoteforward "));
+            fprintf(stderr,
+                    "mycel: warning: a job's host can use the RemoteForward %s of your ssh's settings. Write "
+                    "'Host * !*" DOMAIN "' above it\n",
+                    line + strlen("remoteforward "));
         for (size_t i = 0; has_entry && i < sizeof overridden / sizeof *overridden; i++)
             if (starts_with(line, overridden[i]))
-                fprintf(stderr, "mycel: warning: a job's host can use '%s' of your ssh's settings. Move the entry for "
-                                "*" DOMAIN " to the top\n", line);
+                fprintf(stderr,
+                        "mycel: warning: a job's host can use '%s' of your ssh's settings. Move the entry for "
+                        "*" DOMAIN " to the top\n",
+                        line);
     }
     free(line);
     fclose(settings);
@@ -139,7 +143,8 @@ int command_job_ssh_config(struct call *call)
         fputs(text, stdout);
     free(text);
     fflush(stdout);
-    output_note(&call->out, "Put this into ~/.ssh/config, before any 'Host *'. Then 'ssh ID" DOMAIN "' enters your job.");
+    output_note(&call->out,
+                "Put this into ~/.ssh/config, before any 'Host *'. Then 'ssh ID" DOMAIN "' enters your job.");
     warn_of_inherited("0123abcd" DOMAIN, false);
     return 0;
 }

@@ -29,7 +29,8 @@ static int connect_to_attempt(const char *record)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     const int folder = open(record, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) return -1;
-    if (snprintf(address.sun_path, sizeof address.sun_path, "%s/" STREAM_SOCKET, record) >= (int)sizeof address.sun_path)
+    if (snprintf(address.sun_path, sizeof address.sun_path, "%s/" STREAM_SOCKET, record) >=
+        (int)sizeof address.sun_path)
         snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" STREAM_SOCKET, folder);
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = SEND_S}, sizeof(struct timeval));

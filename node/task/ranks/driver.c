@@ -154,11 +154,16 @@ static void stop(void *own)
     all->ready = 0;
 }
 
-static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey}, {"ranks_place", verb_ranks_place},
-                                           {"ranks_bind", verb_ranks_bind},     {"ranks_figures", verb_ranks_figures},
-                                           {"ranks_cancel", verb_cancel},       {"ranks_register", verb_ranks_register},
-                                           {"ranks_ls", verb_ranks_ls},         {"ranks_ended", verb_ranks_ended},
-                                           {"ranks_grow", verb_ranks_grow},     {"ranks_pace", verb_ranks_pace},
+static const struct driver_verb verbs[] = {{"ranks_survey", verb_ranks_survey},
+                                           {"ranks_place", verb_ranks_place},
+                                           {"ranks_bind", verb_ranks_bind},
+                                           {"ranks_figures", verb_ranks_figures},
+                                           {"ranks_cancel", verb_cancel},
+                                           {"ranks_register", verb_ranks_register},
+                                           {"ranks_ls", verb_ranks_ls},
+                                           {"ranks_ended", verb_ranks_ended},
+                                           {"ranks_grow", verb_ranks_grow},
+                                           {"ranks_pace", verb_ranks_pace},
                                            {0}};
 static const enum message_type messages[] = {MESSAGE_RANKS_SURVEY, MESSAGE_RANKS_OFFER, MESSAGE_RANKS_ASK,
                                              MESSAGE_RANKS_TELL, 0};

@@ -320,7 +320,8 @@ static struct warm_channel *find(struct tasks *all, const struct core_id *peer, 
 static void pace(struct warm_channel *c, const struct message *m)
 {
     struct gossip_member member;
-    const bool is_measured = gossip_member_find(peer_gossip(c->all->protocol->peer), &c->peer, &member) && member.rtt_us;
+    const bool is_measured =
+        gossip_member_find(peer_gossip(c->all->protocol->peer), &c->peer, &member) && member.rtt_us;
     if (is_measured && (!c->pace.round_trip_us || member.rtt_us < c->pace.round_trip_us))
         c->pace.round_trip_us = member.rtt_us;
     const uint64_t round_trip_ms = c->pace.round_trip_us / 1000, now_ms = c->all->rt->now_ms;

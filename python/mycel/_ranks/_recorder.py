@@ -125,7 +125,7 @@ def note_facts(facts: dict[str, object]) -> None:
 
 
 def ask_for_access(is_local: bool) -> None:
-    """Has the supervisor open the ports and the terminal, for a command on this machine or not. It says "accessible"."""
+    """Has the supervisor open the ports and the terminal. It answers "accessible"."""
     _send(access={"is_local": is_local})
 
 

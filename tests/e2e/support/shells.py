@@ -78,7 +78,8 @@ class Terminal:
         return self.shows(r"(?s)begin\d+\r\n(.*?)end\d+\r\n")[1].replace("\r", "").strip()
 
     def ends(self, status: int) -> str:
-        until(lambda: self.text is not None and self.process.poll() is not None, lambda: f"it ends:\n{self.text[-3000:]}")
+        until(lambda: self.text is not None and self.process.poll() is not None,  # It may wait for a reader.
+              lambda: f"it ends:\n{self.text[-3000:]}")
         equal(self.process.returncode, status, f"the exit status after:\n{self.text[-3000:]}\n")
         until(lambda: self.is_restored, "the terminal has its first modes")
         return self.text

@@ -65,7 +65,8 @@ def ports_admit_only_their_user(world: World) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = taken.getsockname()[1]
         job = desk.detach("python3 server.py 8000", f"--port {wanted}:8000 --max-restarts 1")
-        port = int(desk.await_log(job, rf"(?s)port 8000 is at http://localhost:(\d+), since {wanted} is taken.*serves")[1])
+        said = desk.await_log(job, rf"(?s)port 8000 is at http://localhost:(\d+), since {wanted} is taken.*serves")
+    port = int(said[1])
     row = json.loads(desk.run(f"mycel job ls {job} --json"))["jobs"][0]
     equal((row["ports"], row["idle_limit_s"]), ([{"port": 8000, "local": port}], 7200), "the job's row")
     expect(f"localhost:{port}" in desk.run(f"mycel job ls {job}"), "its details name the port")

@@ -125,12 +125,16 @@ def only_tty_gives_a_command_a_terminal(world: World) -> None:
     terminal.shows(r"\(Pdb\) ")
     terminal.type("answer += 1\r").shows(r"\(Pdb\) ")
     expect("after 43" in terminal.type("continue\r").ends(0), "the debugger has changed the variable")
-    for host, command, status in (("ben", "bash", 0), ("ben", "python3 bug.py", 1), ("anna", "python3 -c 'input()'", 1)):
+    commands = ("ben", "bash", 0), ("ben", "python3 bug.py", 1), ("anna", "python3 -c 'input()'", 1)
+    for host, command, status in commands:
         text = desk.open_terminal(f"mycel job run --trust ben --host {host} -- {command}").ends(status)
         expect(re.search("no terminal.*--tty", text), f"{command} gets its line:\n{text}")
     text = desk.run("mycel job run --host anna -- python3 -c 'import pickle; pickle.loads(b\"\")'", 1)
     expect("EOFError" in text and "--tty" not in text, f"another EOFError gets none:\n{text}")
     equal(desk.run(f"echo 'tty; exit 0' | mycel job shell {ON_BEN} 2>/dev/null"), "not a tty", "a new shell in a pipe")
+    expect("42" in desk.run("echo '6 * 7' | mycel job run --tty --host anna -- python3 -q"), "--tty behind a pipe")
+    writer, reader = "head -c 500000 /dev/zero; touch ended", "until [ -e ended ]; do sleep 0.1; done; wc -c"
+    equal(desk.run(f"mycel job shell {ON_BEN} -- sh -c '{writer}' | ({reader})"), "500000", "a late reader's bytes")
     expect("nothing: No such file" in desk.run(f"mycel job shell {ON_BEN} -- nothing", 127), "a missing program")
     expect("job shell ID" in desk.run("mycel job shell --detach", 2), "a detached shell is refused")
 
@@ -170,7 +174,7 @@ def every_ending_restores_the_terminal(world: World) -> None:
 
 @case
 def an_idle_job_ends_and_a_used_one_stays(world: World) -> None:
-    """Keys, files, a processor and a GPU each keep it; traffic doesn't. The owner's limit wins, and nothing restarts."""
+    """Keys, files, a processor and a GPU each keep it; traffic doesn't. The owner's limit wins; nothing restarts."""
     desk = Desk(world)
     gpus = GpuHost(world, "ben", "nvidia", 1)
     desk.start_on_loopback("--gpus", "nvidia:0", "--lend-gpu", "--lend-idle-time", "24s", env=gpus.variables)
@@ -210,7 +214,7 @@ def a_shell_behind_nat_sits_out_a_drop(world: World) -> None:
         terminal, job = open_shell(desk)
         second = desk.open_terminal(f"mycel job shell {job}")
         second.shows(PROMPT)
-        desk.net.rules("net", "table bridge cut { chain forward { type filter hook forward priority 0; policy drop; }; }")
+        desk.net.rules("net", "table bridge cut { chain all { type filter hook forward priority 0; policy drop; }; }")
         began = time.monotonic()
         terminal.type("echo typed$((6 * 7))\r")
         second.type("\r~.").ends(255)
@@ -279,6 +283,7 @@ def programs_draw_the_screens_of_ssh(world: World) -> None:
                 until(lambda text=text: text in capture("ssh") and capture("ssh") == capture("mycel"),
                       lambda step=step: f"equal screens after {step!r}:\n{capture('ssh')}\n{capture('mycel')}", 30)
             ask("send-keys", "-t", "mycel", "-l", "top\r")  # Its processes differ from those of ssh.
-            until(lambda: re.search(r"(?s)^top - .*\x1b\[7m +PID USER.* top", capture("mycel")), lambda: capture("mycel"))
+            table = r"(?s)^top - .*\x1b\[7m +PID USER.* top"
+            until(lambda: re.search(table, capture("mycel")), lambda: capture("mycel"))
         finally:
             ask("kill-server")

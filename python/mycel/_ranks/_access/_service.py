@@ -93,12 +93,11 @@ class Service:
     def _on_open(self, number: int, kind: str, fields: dict[str, object]) -> object:
         """It is a plain handler, so that the stream exists before the next message."""
         stream = self.streams.add(number)
-        opening: Callable[..., object] = {"port": self._open_port, "ssh": self._open_sshd,
-                                          "command": self._open_command}[kind]
+        openings: Handlers = {"port": self._open_port, "ssh": self._open_sshd, "command": self._open_command}
         if self._is_stopping:
             return {"error": "is ending the job"}
         try:
-            return opening(stream, **fields)
+            return openings[kind](stream, **fields)
         except OSError as error:
             return {"error": f"can't open a session: {error}"}
 

@@ -24,6 +24,7 @@ HEAD, SIZE = struct.Struct("<BH"), struct.Struct("<4H")  # a frame's kind and si
 INPUT, RESIZE, OUTPUT, ERRORS, STATUS = range(5)
 IUTF8 = 0o40000  # Python's termios has it from 3.13 on.
 INPUT_FLAGS, CHARACTERS = 0, 6  # in the list of tcgetattr
+END_KEY_SECONDS = 1  # between two Ctrl-D after the end of a terminal's input
 LAST_TERMINAL_BYTES = 1 << 18  # after the process's end; more than a terminal holds
 
 
@@ -121,7 +122,9 @@ class Session:
                 self.last_key = time.monotonic()
             await self._input.write(data)
         elif self.terminal_path:
-            await self._input.write(termios.tcgetattr(self._input.number)[CHARACTERS][termios.VEOF])
+            while self.is_running:  # A terminal has no lasting end, and forgets this key when its modes change.
+                await self._input.write(termios.tcgetattr(self._input.number)[CHARACTERS][termios.VEOF])
+                await asyncio.sleep(END_KEY_SECONDS)
         else:
             self._input.close()
 

@@ -30,8 +30,8 @@ static void paces(uint64_t bytes_a_ms, uint64_t round_trip_ms)
 
 static void lines_are_full_with_short_queues(void **state)
 {
-    paces(1250, 30);   // 10 Mbit/s
-    paces(12500, 1);   // 100 Mbit/s
+    paces(1250, 30);  // 10 Mbit/s
+    paces(12500, 1);  // 100 Mbit/s
     paces(12500, 150);
     paces(125000, 1);  // 1 Gbit/s
     paces(125000, 40);
