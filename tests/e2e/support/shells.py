@@ -166,9 +166,9 @@ class Desk:
     def open_terminal(self, line: str) -> Terminal:
         return Terminal(self.world, self.as_user(f"exec {line}"), self.variables, self.project)
 
-    def detach(self, command: str, flags: str = "", host: str = "ben") -> str:
+    def detach(self, command: str, flags: str = "", host: str = "ben", trusted: str = "ben") -> str:
         """Returns the ID. The job ends with its peer, at the latest."""
-        return self.run(f"mycel job run --trust ben --host {host} --detach {flags} -- {command}")
+        return self.run(f"mycel job run --trust {trusted} --host {host} --detach {flags} -- {command}")
 
     def await_log(self, job: str, pattern: str) -> re.Match[str]:
         found: re.Match[str] = until(lambda: re.search(pattern, self.run(f"mycel job logs {job}")),

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-from harness import GUARD, Skipped, World, case, equal, expect, files_with, until
+from harness import GUARD, Skipped, World, case, equal, expect, files_with, free_port, until
 from support.gpu_hosts import GpuHost
 from support.rank_jobs import await_mesh
 from support.shells import PLAIN_SSH, PROMPT, Desk, Terminal
@@ -287,3 +287,21 @@ def programs_draw_the_screens_of_ssh(world: World) -> None:
             until(lambda: re.search(table, capture("mycel")), lambda: capture("mycel"))
         finally:
             ask("kill-server")
+
+
+@case
+def a_cluster_sees_a_jobs_idle_time(world: World) -> None:
+    """In `job ls` and `top` of a member that takes no part in the job, and that can't enter it."""
+    desk = Desk(world)
+    seed = f"127.0.0.1:{free_port()}"
+    desk.run(f"mycel --home {world.path('admin')} cluster new lab --name admin --seeds {seed}")
+    for name, address in (("anna", seed), ("admin", f"127.0.0.1:{free_port()}")):
+        world.peer(name).up("--cluster", str(desk.project / "lab.cluster"), "--name", name, "--listen", address)
+    job = desk.detach("sleep 1000", f"--port {free_port()} --name notebook", host="anna", trusted="anna")
+    other = f"mycel --home {world.path('admin')}"
+    until(lambda: "[idle 0m] notebook" in desk.run(f"{other} job ls"), "the administrator's list marks it", every=0.5)
+    top = desk.open_terminal(f"{other} top")
+    top.shows("work")
+    top.type("4").shows(r"\[idle \dm\] notebook")
+    expect("only its starter, anna" in desk.run(f"{other} job shell {job} -- true", 4), "the administrator is refused")
+    desk.run(f"mycel job cancel {job}")
