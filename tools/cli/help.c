@@ -147,11 +147,9 @@ static void write_command(FILE *file, const struct command_table *table, const s
         if (!heading) fputs("\nCommands:\n", file);
         heading = true;
         char text[96];
+        const char *group = sub->run ? "" : " COMMAND";
         snprintf(text, sizeof text, "%s%s%s%s", sub->sub + (command->sub ? strlen(command->sub) + 1 : 0),
-                 sub->words[0] ? " " : "", sub->words,
-                 args_needs_rest(sub) ? " -- COMMAND"
-                 : sub->run           ? ""
-                                      : " COMMAND");
+                 sub->words[0] ? " " : "", sub->words, args_needs_rest(sub) ? " -- COMMAND" : group);
         fprintf(file, "  %-*s %s\n", FLAG_COLUMN, text, sub->about);
     }
     if (command->flag_count) fputs("\nFlags:\n", file);

@@ -1,4 +1,4 @@
-// A window that follows a channel's rate, for one direction of a job's mounted folders while somebody types in that job.
+// A window that follows a channel's rate, for one direction of a job's mounts while somebody types in that job.
 // Keystrokes share the link, and would wait behind the channel's whole window: 8 MiB take 0.7 s at 100 Mbit/s.
 //
 // The window is the bytes of one round trip and of WARM_PACE_QUEUE_MS, at the rate of the latest samples. While the

@@ -1,4 +1,5 @@
 """Terminals in a job: `job shell`, `job run --tty`, and the idle limit."""
+import contextlib
 import json
 import os
 import pathlib
@@ -6,6 +7,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -98,6 +100,10 @@ def a_second_command_is_a_clean_pipe(world: World) -> None:
     expect("--gpus" in desk.run(f"{enter} --gpus 1", 2), "a new job's flag is refused")
     expect("only its starter, anna" in desk.run(f"mycel --home {desk.ben.home} job shell {job} -- true", 4), "a lender")
     expect(desk.try_line(f"{enter} -- true", user=0).returncode, "root isn't the job's user")
+    with socket.socket(socket.AF_UNIX) as roots, contextlib.suppress(ConnectionError):
+        roots.connect(f"{desk.anna.home}/job-logs/{job}/streams")
+        roots.sendall(b'{"open": "nothing"}\n')
+        equal(roots.recv(100), b"", "the attempt's answer to another user")
 
     unread = desk.spawn(f"{enter} -- sh -c 'echo began; exec sleep 1001' < /dev/zero")
     equal(unread.stdout.readline(), b"began\n", "a command that reads no input")
