@@ -49,7 +49,7 @@ static void add_name(struct table *table, const json_t *row, bool has_counts)
     const char *title = field_text(row, "title", "");
     char text[WORK_TEXT_SIZE];
     if (has_counts || !work_is_sweep(row))
-        table_add(table, TINT_NONE, "%s", title);
+        table_add(table, TINT_NONE, "%s", work_text_title(text, row));
     else if (failed > 0)
         table_add(table, TINT_NONE, "[%s, %.0f failed] %s", work_text_progress(text, row, true), failed, title);
     else
