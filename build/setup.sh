@@ -26,6 +26,7 @@ GO_VERSION=1.26 # the oldest that builds tests/fake/gfx942
 KUBERNETES_VERSION=1.34.3
 AXE_VERSION=0.1.8  # axe-core 4.12.1
 ZXING_VERSION=3.2.1
+NOTEBOOK_PACKAGES="jupyterlab==4.7.0 tensorboard==2.22.0"
 OPENAI_VERSION=3.72.0
 ANTHROPIC_VERSION=2.23.0
 OLLAMA_VERSION=0.6.5
@@ -396,6 +397,12 @@ setup_axe() { setup_pypi axe --no-deps "axe-playwright-python==$AXE_VERSION"; }
 
 # Reads the codes that the page of `mycel open` draws; in tests only.
 setup_zxing() { setup_pypi zxing --no-deps "zxing-cpp==$ZXING_VERSION"; }
+
+# JupyterLab and TensorBoard, with which a case fills a user's environment; in tests only.
+setup_notebooks() {
+    # shellcheck disable=SC2086
+    setup_pypi notebooks $NOTEBOOK_PACKAGES
+}
 
 # The official clients of paid services, which a served model is asked by, and numpy; in tests only.
 setup_client() {

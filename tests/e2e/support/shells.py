@@ -120,16 +120,18 @@ class Desk:
         return self
 
     @contextlib.contextmanager
-    def start_behind_nat(self) -> Iterator["Desk"]:
-        """anna has the public address 10, and ben lives in the home b, whose router has 20."""
+    def start_behind_nat(self, *flags: str, env: dict[str, str] | None = None) -> Iterator["Desk"]:
+        """anna has the public address 10. ben, with `flags` and `env`, lives in the home b, whose router has 20."""
         self.net = Internet(self.world)
         with contextlib.closing(self.net):
             self.net.public("anna", 10)
             self.net.home("b", 20)
             self.anna = self.net.found("anna")
             self.ben = self.world.peer("ben")
-            self.net.mycel("b1", self.ben, "join", "-", "--name", "ben", "--detach", "--cpus", "1", *self.lending,
-                           stdin=self.anna.json("invite")["token"])
+            settings = [f"{name}={value}" for name, value in (env or {}).items()]
+            self.net.run("b1", "env", *settings, self.world.binary, "--home", self.ben.home, "join", "-", "--name",
+                         "ben", "--detach", "--cpus", "1", *self.lending, *flags,
+                         stdin=self.anna.json("invite")["token"])
             self._network = ["ip", "netns", "exec", self.net.name("anna")]
             await_mesh([self.anna, self.ben])
             yield self

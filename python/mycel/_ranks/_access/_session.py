@@ -1,6 +1,6 @@
 """A session: a process whose input and output are a stream, on a pseudo-terminal or on three pipes.
 
-The stream has the frames of tools/job/stream_frames.h. The last one to the client has the exit status.
+The stream has the frames of tools/job/session_frames.h. The last one to the client has the exit status.
 """
 import asyncio
 import contextlib
