@@ -1,7 +1,7 @@
 """The start of `mycel job run` on a lender at 1 Gbit/s, with the starter's environment mounted. Needs root.
 
-The command is `true`, or only imports libraries. "At home" is the same command without mycel. Times are medians of three runs, but
-for the first start, which fills the lender's cache."""
+The command is `true`, or only imports libraries. "At home" is the same command without mycel. Times are medians of
+three runs, but for the first start, which fills the lender's cache."""
 import argparse
 import os
 import statistics
