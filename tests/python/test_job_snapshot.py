@@ -116,6 +116,28 @@ def test_a_start_names_the_live_files_that_have_changed(submit, project):
     assert _edits.note_start(kept).startswith(f"warning: named.yaml, {outside} have changed")
 
 
+def test_a_shells_operators_end_a_files_name(submit, project):
+    for name in "abc":
+        write(f"{name}.yaml", "rate: 1")
+    options = submit("--", "sh", "-c", "cat a.yaml; cat <b.yaml&&cat c.yaml|wc")
+    assert [file.path for file in _snapshot.load(options.snapshot).files] == ["a.yaml", "b.yaml", "c.yaml"]
+
+
+def test_a_frozen_successor_names_the_copies_that_are_outdated(submit, project):
+    for name in ("stats.json", "touched.json", "thawed.json"):
+        write(name, "old")
+    commit()
+    alone, successor = submit("--freeze"), submit("--freeze")
+    successor.after = ["12345678"]
+    assert not _edits.name_outdated_copies(successor)
+    write("stats.json", "newer")
+    write("thawed.json", "newer")
+    os.utime("touched.json", (1, 1))
+    write(f"{successor.snapshot}/thawed", "Fthawed.json\0")
+    assert "reads stats.json as at its submission" in _edits.name_outdated_copies(successor)
+    assert not _edits.name_outdated_copies(alone)
+
+
 def test_a_frozen_job_doesnt_follow_its_project_to_live_code(submit, project):
     options = submit("--freeze")
     project.rename(project.with_name("moved"))

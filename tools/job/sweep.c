@@ -54,6 +54,20 @@ const char *const *sweep_next_words(struct sweep *w)
     return make_words(w, MIN(w->next, w->parts.count - 1));
 }
 
+// A job is its command line. Its files don't count, since it may change them itself, or read their frozen copies.
+static json_t *make_keys(struct sweep *w)
+{
+    json_t *keys = json_array(), *seen = json_object();
+    for (uint64_t part = 0; part < w->parts.count; part++) {
+        struct hash_state state;
+        hash_begin(&state);
+        for (const char *const *word = make_words(w, part); *word; word++) hash_add(&state, *word, strlen(*word) + 1);
+        task_resume_add_key(keys, seen, &state);
+    }
+    json_decref(seen);
+    return keys;
+}
+
 static void skip_ended(struct sweep *w)
 {
     while (w->next < w->parts.count && w->ledger.entries[w->numbers[w->next] - 1].state != SWEEP_WAITING) w->next++;
@@ -123,7 +137,7 @@ static int resume(struct sweep *w, const struct call *call, const char *key, con
     struct submission *s = w->submission;
     json_t *row = find_earlier(w, key, keys);
     if (!row) {
-        output_note(&call->out, "No earlier sweep has this command and folder, so all jobs run.");
+        output_note(&call->out, "No earlier sweep in this folder has one of these jobs, so all run.");
         return 0;
     }
     const bool is_live = !json_is_integer(json_object_get(row, "status"));
@@ -175,7 +189,7 @@ int sweep_open(struct sweep *w, struct call *call, struct submission *s)
     if (!status) status = task_command_read(call, &w->parts, &w->command);
     if (status) return status;
     task_resume_command_key(call, &w->command, key);
-    json_t *keys = task_resume_keys(call, &w->command, &w->parts);
+    json_t *keys = make_keys(w);
     if (args_has(&call->args, "resume")) status = resume(w, call, key, keys);
     if (!w->ledger.list) w->ledger.list = json_array();
     number_parts(w, keys);

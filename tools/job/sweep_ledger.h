@@ -1,7 +1,7 @@
 // A sweep's ledger: the state of each of its jobs, as the sum of the events in its record (events.h). One thread.
 //
-//   jobs.json   [[KEY, NAME], ..], in the order of the jobs' numbers. A key is the same for the same job of a later
-//               command (tools/task/task_resume.h), which only appends to the list
+//   jobs.json   [[KEY, NAME], ..], in the order of the jobs' numbers. A key stands for a job's command line. A later
+//               command only appends to the list
 //   "job"       an event with a `job`'s number, its `state`, and after its end its `status`
 //   "queued"    these `jobs` wait again
 //   "ended", "resumed"   all that wait or run are cancelled

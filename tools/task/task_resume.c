@@ -40,11 +40,20 @@ void task_resume_command_key(const struct call *call, const struct task_command 
     free(to);
 }
 
+void task_resume_add_key(json_t *keys, json_t *seen, struct hash_state *state)
+{
+    char key[TASK_KEY_SIZE];
+    end_key(state, key);
+    const json_int_t times = json_integer_value(json_object_get(seen, key));
+    json_object_set_new(seen, key, json_integer(times + 1));
+    json_array_append_new(keys, json_sprintf("%s-%lld", key, (long long)times));
+}
+
 json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts)
 {
     const bool inputs_count = parts->paths && !task_reach_is_writable(&call->args);
     json_t *keys = json_array(), *seen = json_object();
-    char number[TEXT_SIZE], key[TASK_KEY_SIZE];
+    char number[TEXT_SIZE];
     struct part_row row;
     for (uint64_t p = 0; p < parts->count; p++) {
         struct hash_state state;
@@ -57,11 +66,7 @@ json_t *task_resume_keys(const struct call *call, const struct task_command *com
             const int64_t version[] = {st.st_size, st.st_mtim.tv_sec, st.st_mtim.tv_nsec};
             hash_add(&state, version, sizeof version);
         }
-        end_key(&state, key);
-        // A list may have the same text several times.
-        const json_int_t times = json_integer_value(json_object_get(seen, key));
-        json_object_set_new(seen, key, json_integer(times + 1));
-        json_array_append_new(keys, json_sprintf("%s-%lld", key, (long long)times));
+        task_resume_add_key(keys, seen, &state);
     }
     json_decref(seen);
     return keys;

@@ -12,6 +12,8 @@
 #include "tools/task/task_take.h"
 
 void task_resume_command_key(const struct call *call, const struct task_command *command, char key[TASK_KEY_SIZE]);
+// Ends the hash, and appends its key. A list may have the same text several times, so the object `seen` counts them.
+void task_resume_add_key(json_t *keys, json_t *seen, struct hash_state *state);
 // A key for each part, which is the same for the same part of a later command.
 json_t *task_resume_keys(const struct call *call, const struct task_command *command, const struct task_parts *parts);
 // Fetches what the command's earlier tasks still have, after waiting for those that run. Then drops the parts that are

@@ -145,7 +145,8 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     for name in ("--network", "--detach", "--grow", "--json"):
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
-    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0)
+    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0,
+                        after=[])
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 

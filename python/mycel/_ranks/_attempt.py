@@ -402,7 +402,8 @@ class Attempt:
         if self._outcome.done():
             return
         self._job.growth.note_start([node.host for node in self._nodes])
-        for warning in filter(None, [self._job.growth.describe_loss(), _edits.note_start(self._options)]):
+        edits = _edits.note_start(self._options), _edits.name_outdated_copies(self._options)
+        for warning in filter(None, [self._job.growth.describe_loss(), *edits]):
             say(warning)
         self._started = time.time()
         self._access.listen(self.id, self._nodes)

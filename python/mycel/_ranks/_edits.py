@@ -38,8 +38,10 @@ def _find_named(words: list[str]) -> Iterator[str]:
 
 def _find_in_shell(line: str) -> Iterator[str]:
     """The scripts and settings that a shell's text names. Its other files may be the job's results."""
+    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
     with contextlib.suppress(ValueError):
-        for path in _find_named(shlex.split(line, comments=True)):
+        for path in _find_named(list(lexer)):
             if path.endswith(SUFFIXES):
                 yield path
 
@@ -186,3 +188,19 @@ def note_start(options: Options) -> str:
     if len(changed) > MAX_NAMED:
         warning += f". 'mycel job ls {options.shown_id}' names them all"
     return warning
+
+
+def name_outdated_copies(options: Options) -> str:
+    """Returns a warning if a frozen job has waited for another, whose results may be among its frozen files."""
+    snapshot = _snapshot.load(options.snapshot) if options.freeze and options.after else None
+    if not snapshot:
+        return ""
+    thawed = set()
+    with contextlib.suppress(OSError):
+        thawed = {text[1:] for text in os.fsdecode(pathlib.Path(options.snapshot, THAWED).read_bytes()).split("\0")}
+    outdated = [plain(shorten(snapshot.locate(file))) for file in snapshot.files
+                if file.kind == _snapshot.FROZEN and file.path not in thawed and _snapshot.has_changed(snapshot, file)]
+    if not outdated:
+        return ""
+    return (f"warning: the job reads {list_some(outdated)} as at its submission, and not as changed since. For results "
+            "of the job that it has waited for, submit it with --no-freeze, or keep them out of Git")

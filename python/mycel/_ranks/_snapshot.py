@@ -95,14 +95,18 @@ def note_live(project: str, paths: list[str]) -> list[File]:
 
 def has_changed(snapshot: Snapshot, file: File) -> bool:
     """Compares a live file with its line."""
-    if file.kind == HASHED:
-        content = read_small(snapshot.locate(file))
-        return content is None or _hash(content) != file.hash
-    try:
-        found = os.stat(snapshot.locate(file))
-    except OSError:
-        return True
-    return (found.st_size, found.st_mtime_ns) != (file.size, file.mtime_ns)
+    path = snapshot.locate(file)
+    if file.kind != HASHED:
+        try:
+            found = os.lstat(path) if file.kind == FROZEN else os.stat(path)
+        except OSError:
+            return True
+        if (found.st_size, found.st_mtime_ns) == (file.size, file.mtime_ns):
+            return False
+        if file.kind == TIMED or stat.S_ISLNK(file.mode):
+            return True
+    content = read_small(path)
+    return content is None or _hash(content) != file.hash
 
 
 # ---- frozen files ----
