@@ -72,16 +72,17 @@ static _Noreturn void be_client(const char *record, bool has_terminal, pid_t sup
     if (socket >= 0 && !stream_read_answer(socket)) _exit(0);
     const struct session_result result =
         socket < 0 ? (struct session_result){.ending = SESSION_LEFT} : session_run(socket, has_terminal);
-    if (result.ending == SESSION_BLOCKED && result.error != EPIPE)
-        fprintf(stderr, "mycel: the command's output can't be written: %s\n", strerror(result.error));
-    if (result.ending == SESSION_LEFT || result.ending == SESSION_BLOCKED) (void)kill(supervisor, SIGHUP);
-    _exit(result.ending == SESSION_BLOCKED && result.error != EPIPE ? result.error : 0);
+    const char *fault = session_name_fault(result);
+    if (fault) fprintf(stderr, "mycel: %s: %s\n", fault, strerror(result.error));
+    if (result.ending != SESSION_EXITED && result.ending != SESSION_LOST) (void)kill(supervisor, SIGHUP);
+    _exit(fault ? result.error : 0);
 }
 
 void job_access_begin(struct job_access *a, const char *record, bool is_local)
 {
     const pid_t supervisor = getpid();
     (void)job_ports_place(&a->ports, is_local);
+    if (is_local) job_ports_warn_of_taken(&a->ports);
     if (!a->has_session || a->client) return;
     if (a->has_terminal) raw_terminal_save();
     a->client = fork();

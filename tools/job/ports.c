@@ -151,6 +151,24 @@ bool job_ports_place(struct job_ports *p, bool is_local)
     return has_all;
 }
 
+// It connects, since a trial to bind could take the port from the job's server.
+void job_ports_warn_of_taken(const struct job_ports *p)
+{
+    for (const struct job_port *port = p->of; port < p->of + p->count; port++) {
+        char line[PORT_LINE_SIZE];
+        const struct sockaddr_in address = {
+            .sin_family = AF_INET, .sin_port = htons(port->port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+        const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0) return;
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = 1}, sizeof(struct timeval));
+        const bool is_taken = connect(fd, (const struct sockaddr *)&address, sizeof address) == 0;
+        close(fd);
+        snprintf(line, sizeof line,
+                 "warning: another program has port %u on this machine, so that address isn't the job's", port->port);
+        if (is_taken) p->say(p->context, line);
+    }
+}
+
 bool job_ports_listen(const struct job_ports *p)
 {
     for (size_t i = 0; i < p->count; i++)

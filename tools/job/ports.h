@@ -36,6 +36,8 @@ struct job_ports {
 CORE_MUST_USE enum core_err job_ports_add(struct job_ports *p, const char *text, char error[ARGS_ERROR_SIZE]);
 // Opens and closes listeners for an attempt, and says each new address. False: a port has none, which it has said.
 bool job_ports_place(struct job_ports *p, bool is_local);
+// Warns of each port at which a server already answers. Call it before a command starts on this machine.
+void job_ports_warn_of_taken(const struct job_ports *p);
 bool job_ports_listen(const struct job_ports *p);  // Has it any listener?
 // Takes the waiting connections. `host` may be NULL, for the job's first one.
 void job_ports_accept(struct job_ports *p, const char *record, const char *host);

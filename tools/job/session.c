@@ -21,7 +21,7 @@ enum {
 
 struct session_client {
     int socket;
-    bool is_raw, reads_input;
+    bool is_raw, reads_input, reads_terminal;
     bool takes_input;  // The attempt still reads the socket.
     enum terminal_keys keys;
     struct session_decoder decoder;
@@ -59,6 +59,11 @@ static void read_input(struct session_client *c)
     static uint8_t bytes[READ_BYTES], filtered[READ_BYTES + 1];
     const ssize_t size = read(STDIN_FILENO, bytes, sizeof bytes);
     if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    const int error = size < 0 ? errno : 0;
+    if (error && error != EBADF && !c->reads_terminal) {  // nohup leaves an input that gives EBADF.
+        c->result = (struct session_result){.ending = SESSION_UNREADABLE, .error = error};
+        return;
+    }
     struct slice input = {bytes, size > 0 ? (size_t)size : 0};
     c->reads_input = size > 0;
     if (c->is_raw) {
@@ -152,6 +157,7 @@ struct session_result session_run(int socket, bool has_terminal)
     struct session_client c = {.socket = socket,
                                .is_raw = has_terminal && isatty(STDIN_FILENO),
                                .reads_input = true,
+                               .reads_terminal = isatty(STDIN_FILENO),
                                .takes_input = true,
                                .unsent = writer_over(unsent, sizeof unsent)};
     sigset_t blocked, waiting;
@@ -166,4 +172,10 @@ struct session_result session_run(int socket, bool has_terminal)
     copy_until_end(&c, &waiting);
     if (c.is_raw) raw_terminal_restore();
     return c.result;
+}
+
+const char *session_name_fault(struct session_result result)
+{
+    if (result.ending == SESSION_UNREADABLE) return "the command's input can't be read";
+    return result.ending == SESSION_BLOCKED && result.error != EPIPE ? "the command's output can't be written" : NULL;
 }

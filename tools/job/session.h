@@ -8,9 +8,10 @@
 enum session_ending {
     SESSION_GOES_ON,
     SESSION_EXITED,
-    SESSION_LEFT,     // The user has typed the escape sequence, or has lost the terminal.
-    SESSION_LOST,     // The job or its host has gone, or has sent invalid bytes.
-    SESSION_BLOCKED,  // Its output can't be written; `error` says why.
+    SESSION_LEFT,        // The user has typed the escape sequence, or has lost the terminal.
+    SESSION_LOST,        // The job or its host has gone, or has sent invalid bytes.
+    SESSION_BLOCKED,     // Its output can't be written; `error` says why.
+    SESSION_UNREADABLE,  // The same for its input.
 };
 
 struct session_result {
@@ -21,5 +22,7 @@ struct session_result {
 
 // With `has_terminal`, a terminal on standard input is raw meanwhile.
 struct session_result session_run(int socket, bool has_terminal);
+// Returns the text that goes before `error`. NULL: the user needs none, as after a broken pipe.
+const char *session_name_fault(struct session_result result);
 
 #endif

@@ -18,8 +18,8 @@ static int explain_ending(const struct call *call, struct session_result result,
 {
     if (result.ending == SESSION_EXITED) return result.status;
     if (result.ending == SESSION_BLOCKED && result.error == EPIPE) return SIGNALLED + SIGPIPE;
-    if (result.ending == SESSION_BLOCKED)
-        output_error(&call->out, "IO", "the command's output can't be written: %s", strerror(result.error));
+    if (session_name_fault(result))
+        output_error(&call->out, "IO", "%s: %s", session_name_fault(result), strerror(result.error));
     else if (result.ending == SESSION_LEFT)
         output_note(&call->out, "\nmycel: you have left %s, and the job runs on", host);
     else

@@ -70,7 +70,7 @@ class Agent:
         self._own_round = 0  # the latest round of --output that this agent has asked for
         self._settled_round = 0  # the latest one before a barrier that its ranks have passed
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
-        self._access = Service(home, scratch, self._list_groups, self._complete_variables)
+        self._access = Service(home, scratch, self._list_leaders, self._complete_variables)
         self._line = self._access.streams.line = Line(reader, writer, {
             **self._access.handlers,
             "verbose": self._on_verbose,
@@ -300,7 +300,7 @@ class Agent:
     def _list_children(self) -> list[_processes.RankProcess]:
         return [*self._ranks, self._command] if self._command else self._ranks
 
-    def _list_groups(self) -> list[int]:
+    def _list_leaders(self) -> list[int]:
         return [child.pid for child in self._list_children() if not child.ended.is_set()]
 
     def _distrust_drafts(self) -> None:
@@ -351,6 +351,8 @@ class Agent:
         if self._has_mounts and (has_sessions or not all(one.ended.is_set() for one in self._ranks + commands)):
             fence = asyncio.ensure_future(asyncio.to_thread(_fences.pass_fence, self._home, _fences.STOP))
             await asyncio.wait([fence], timeout=STOP_FENCE_SECONDS)
+        if commands and not commands[0].ended.is_set():
+            self._access.adopt_orphans()
         interrupt(number)
         self._end_halt()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
@@ -463,10 +465,12 @@ class Agent:
         try:
             return await self._line.ended
         finally:
+            if self._command:
+                self._access.adopt_orphans()
+            self._access.kill()
             self._signal_ranks(signal.SIGKILL)
             if self._command:
                 self._command.send_signal(signal.SIGKILL)
-            self._access.send_signal(signal.SIGKILL)
             server.close()
 
 

@@ -5,7 +5,6 @@ import ctypes
 import errno
 import functools
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -14,6 +13,7 @@ from collections.abc import Iterator
 from typing import IO
 
 from mycel._mesh import Mesh
+from mycel._ranks import _process_tree
 from mycel._ranks._console import STDERR, STDOUT
 from mycel._ranks._line import Line
 from mycel._ranks._log import log
@@ -75,22 +75,15 @@ def explain_failed_start(program: str, variables: dict[str, str], error: OSError
     return str(error.strerror)
 
 
-def _name_living(group: int) -> list[str]:
-    """The programs in a process group. Without /proc, their names are unknown."""
+def _name_living(leader: int) -> list[str]:
+    """The programs in a system's session. Without /proc, only its first group is seen, and without names."""
+    if _process_tree.is_visible():
+        return sorted({process.name for process in _process_tree.find_session(leader)})
     try:
-        os.killpg(group, 0)
+        os.killpg(leader, 0)
     except OSError:
         return []
-    if not os.path.exists("/proc/self"):
-        return ["a process"]
-    names = set()
-    for process in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError, ValueError):
-            head, _, tail = pathlib.Path(f"/proc/{process}/stat").read_text(errors="replace").rpartition(")")
-            state, _, its_group = tail.split()[:3]
-            if int(its_group) == group and state != "Z":
-                names.add(head.partition("(")[2])
-    return sorted(names)
+    return ["a process"]
 
 
 def _echo(prefix: str, lines: list[bytes]) -> None:
@@ -154,11 +147,17 @@ class RankProcess:
         return True
 
     def send_signal(self, number: int) -> None:
-        """Signals the whole process group. After SIGKILL it does nothing, since the group's ID may be reused."""
-        if not self._is_killed:
-            self._is_killed = number == signal.SIGKILL
+        """Signals a rank's process group, or all groups of the command's session, such as that of `timeout 1h ..`.
+
+        After SIGKILL it does nothing, since their IDs may be reused.
+        """
+        if self._is_killed:
+            return
+        self._is_killed = number == signal.SIGKILL
+        others = _process_tree.find_session(self.pid) if self._local_rank == COMMAND else []
+        for group in {self.pid, *(process.group for process in others)}:
             with contextlib.suppress(ProcessLookupError, PermissionError):
-                os.killpg(self._process.pid, number)
+                os.killpg(group, number)
 
     def close_pipe(self, stream: int) -> None:
         """Stops reading a relayed stream, so the process's next write to it gets SIGPIPE."""

@@ -117,6 +117,12 @@ def a_port_on_the_starter_is_the_jobs_own(world: World) -> None:
     ports = [row["local"] for row in json.loads(desk.run(f"mycel job ls {job} --json"))["jobs"][0]["ports"]]
     equal([ask(desk, one) for one in ports], ["cba+", "cba+"], "the answers")
     expect("other users" in desk.run(f"mycel job port {job} {port} 2>&1"), "`job port` has nothing to do")
+    expect("another program" not in desk.run(f"mycel job logs {job}"), "the port was free")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        second = f"mycel job run --host anna --port {taken.getsockname()[1]} -- true 2>&1"
+        desk.run(f"mycel job cancel {job}")
+        expect("another program has port" in desk.run(second), "a taken port is named")
+    job = desk.detach("sleep 1000", host="anna")
     desk.install_entry()
     equal(desk.run(f"ssh -tt {job}.mycel 'test -t 0 && pwd'"), str(desk.project), "a login's folder, on a terminal")
     desk.run(f"mycel job cancel {job}")

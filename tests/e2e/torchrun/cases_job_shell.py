@@ -94,6 +94,7 @@ def a_second_command_is_a_clean_pipe(world: World) -> None:
     equal(desk.run(f"{enter} -- yes | head -1", 141), "y", "the output behind `head`")
     equal(desk.run(f"yes | {enter} -- head -1; exit ${{PIPESTATUS[1]}}"), "y", "an endless input")
     expect("No space left" in desk.run(f"{enter} -- echo lost > /dev/full", 255), "a full disk is named")
+    expect("Is a directory" in desk.run(f"{enter} -- cat < /", 255), "an unreadable input is named")
     expect("nothing: No such file" in desk.run(f"{enter} -- nothing", 127), "a missing program is named")
     desk.run(f"{enter} -- sh -c 'kill -9 $$'", 137)
     expect("but on ben" in desk.run(f"{enter} --host anna -- true", 255), "another host is refused")
@@ -117,7 +118,7 @@ def a_second_command_is_a_clean_pipe(world: World) -> None:
     terminal.shows(PROMPT)
     expect("idle_s" not in describe(desk, job), "an entered job gets no idle limit")
     desk.run(f"mycel job cancel {job}")
-    terminal.ends(128 + signal.SIGHUP)
+    expect("the job is ending" in terminal.ends(128 + signal.SIGHUP), "the second shell learns the cause")
     desk.run(f"mycel job wait {job}", 130)
     expect("has ended" in desk.run(f"{enter} -- true", 4), "an ended job is refused")
 
@@ -179,6 +180,33 @@ def every_ending_restores_the_terminal(world: World) -> None:
 
 
 @case
+def a_shells_end_names_the_programs_that_it_leaves(world: World) -> None:
+    """They get SIGTERM for a last save, also under `nohup` after the escape sequence."""
+    desk = Desk(world).start_on_loopback()
+    desk.write("saver.py", SAVER)
+    for keys, status in (("exit 0\r", 0), ("\r~.", 128 + signal.SIGHUP)):
+        terminal, _ = open_shell(desk)
+        terminal.type(f"nohup python3 saver.py saved{status} 2>/dev/null > >(head -1) &\r")
+        terminal.shows("it trains")
+        expect("python3 must end with the job" in terminal.type(keys).ends(status), f"it is named:\n{terminal.text}")
+        equal((desk.project / f"saved{status}").read_text(), "state\n", "its last save")
+
+
+@case
+def bash_and_zsh_share_a_history(world: World) -> None:
+    """Their files differ in the bytes beyond ASCII."""
+    if not shutil.which("zsh"):
+        raise Skipped("NO TERMINAL PROGRAMS HERE: zsh is missing")
+    desk = Desk(world).start_on_loopback()
+    for shell, line, earlier in (("bash", "größe", ""), ("zsh", "日本語", "größe"), ("bash", "last", "日本語")):
+        desk.variables["SHELL"] = shutil.which(shell)
+        terminal = desk.open_terminal(f"mycel job shell {ON_BEN}")
+        terminal.shows("@ben:")
+        terminal.type(f": {line}\rfc -l 1 > listed\rexit\r").ends(0)
+        expect(earlier in (desk.project / "listed").read_text(), f"{shell} lists {earlier}")
+
+
+@case
 def an_idle_job_ends_and_a_used_one_stays(world: World) -> None:
     """Keys, files, a processor and a GPU each keep it; traffic doesn't. The owner's limit wins; nothing restarts."""
     desk = Desk(world)
@@ -220,7 +248,7 @@ def a_shell_behind_nat_sits_out_a_drop(world: World) -> None:
         terminal, job = open_shell(desk)
         second = desk.open_terminal(f"mycel job shell {job}")
         second.shows(PROMPT)
-        desk.net.rules("net", "table bridge cut { chain all { type filter hook forward priority 0; policy drop; }; }")
+        desk.net.rules("net", "table bridge cut { chain forward { type filter hook forward priority 0; policy drop; }; }")
         began = time.monotonic()
         terminal.type("echo typed$((6 * 7))\r")
         second.type("\r~.").ends(255)

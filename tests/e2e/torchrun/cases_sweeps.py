@@ -12,7 +12,7 @@ from support.rank_jobs import Job, hand_over, lends, stand_in, write
 
 COVERS = ("tools/job", "tools/task/task_parts.c", "node/task/ranks", "python/mycel/_ranks")
 MAIN_CASES = ()
-GATE_CASES = ("a_sweep_halts_and_resumes", "chains_and_time_limits")
+GATE_CASES = ("a_sweep_halts_and_resumes", "chains_and_time_limits", "a_limit_reaches_children_in_other_groups")
 WAIT = "until [ -e {} ]; do sleep 0.1; done"
 TRAIN = """
     import os, pathlib, sys, time
@@ -91,6 +91,48 @@ def a_sweep_halts_and_resumes(world: World) -> None:
     equal(len(lab.anna.json("job", "ls")["jobs"]), 1, "the records")
     lab.start("--list", "c", "--", "python", "train.py", "{}", "9").ends()
     equal(lab.path("results").read_text().splitlines()[-1], "c 9 1", "a new sweep's result")
+
+
+@case
+def resume_knows_a_job_by_its_command_line(world: World) -> None:
+    """A job may rewrite its own file. A table's header counts, and an unused column doesn't."""
+    lab = Lab(world)
+    write(world, "a.steps", "")
+    trains = "--each", "*.steps", "--", "sh", "-c", "echo step >>$0", "{}"
+    lab.start(*trains).ends()
+    lab.start("--resume", *trains).ends(0, "are done")
+    equal(lab.path("a.steps").read_text(), "step\n", "the file after --resume")
+    for table in ("lr,wd\n1,5\n", "wd,lr\n1,5\n", "note,wd,lr\nagain,5,1\n"):
+        write(world, "rows.csv", table)
+        lab.start("--resume", "--table=rows.csv", "--", "sh", "-c", "echo $* >>runs", "sh", "{lr}", "{wd}").ends()
+    equal(lab.path("runs").read_text(), "1 5\n5 1\n", "the jobs that ran")
+
+
+@case
+def a_limit_reaches_children_in_other_groups(world: World) -> None:
+    """One is behind `timeout`, and one has a session of its own. Each saves once; a deaf one is killed."""
+    lab = Lab(world)
+    lab.add_lender()
+    write(world, "save.py", """
+        import os, pathlib, signal, sys
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+        print(sys.argv[1], "is up")
+        signal.sigwait([signal.SIGTERM])
+        pathlib.Path(os.environ["MYCEL_WORKER"] + sys.argv[1]).write_text("saved")
+        """)
+    deaf = f"sleep 1000.{os.getpid()}"
+    write(world, "train.sh", f"""
+        setsid python save.py .apart &
+        setsid sh -c 'trap "" TERM; echo deaf is up; exec {deaf}' &
+        timeout 1h python save.py .limited
+        echo finished
+        """)
+    for host in ("anna", "ben"):
+        job = lab.start("--trust=ben", f"--host={host}", "--", "sh", "train.sh", TORCH_ELASTIC_SHUTDOWN_TIMEOUT="10")
+        job.says(".apart is up").says("deaf is up").says(".limited is up").process.terminate()
+        job.ends(128 + signal.SIGTERM)
+        equal([lab.path(host + kind).read_text() for kind in (".apart", ".limited")], ["saved"] * 2, "the last saves")
+        until(lambda: subprocess.run(["pgrep", "-xf", deaf], capture_output=True, check=False).returncode, "all end")
 
 
 @case

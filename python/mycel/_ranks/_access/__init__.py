@@ -19,7 +19,6 @@ On each host
     _service            the agent's handlers
     _session, _login    a session's process, and the start of the user's shell
     _sshd, _ssh_login   the host's sshd, and the program that begins each of its logins
-    _process_tree       the job's processes, as /proc shows them
     _activity           the signs of a job's use
     _listeners          the ports on which a job listens
 At both ends

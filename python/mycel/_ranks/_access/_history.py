@@ -7,10 +7,14 @@ import contextlib
 import hashlib
 import os
 import pathlib
+import re
 
 FOLDER = "shell-history"  # as in client/secret_files.c
 MAX_BYTES = 256 << 10  # of a project's latest lines
 MAX_PROJECTS = 200
+# zsh's file has an escape in place of each of its special bytes, which also occur in UTF-8.
+ZSH_META, ZSH_FLIP = 0x83, 0x20
+ZSH_SPECIAL, ZSH_ESCAPED = re.compile(rb"[\0\x83-\xa2]"), re.compile(rb"\x83(.)", re.DOTALL)
 
 
 def _keep_latest(lines: bytes) -> bytes:
@@ -48,15 +52,22 @@ class History:
 
 
 class HistoryCopy:
-    """A host's file."""
+    """A host's file for one kind of shell."""
 
-    def __init__(self, path: str, lines: bytes) -> None:
-        self.path, self._known = path, lines
+    def __init__(self, path: str, lines: bytes, is_for_zsh: bool = False) -> None:
+        self.path, self._known, self._is_for_zsh = path, lines, is_for_zsh
+        if is_for_zsh:
+            lines = ZSH_SPECIAL.sub(lambda found: bytes([ZSH_META, found[0][0] ^ ZSH_FLIP]), lines)
         pathlib.Path(path).write_bytes(lines)
 
     def take_new(self) -> bytes:
-        """Returns the lines that shells have appended since the last call."""
+        """Returns the lines that shells have added since the last call, even if one has rewritten the file."""
         known = self._known
         with contextlib.suppress(OSError):
             self._known = pathlib.Path(self.path).read_bytes()
-        return _keep_latest(self._known[len(known):]) if self._known.startswith(known) else b""
+            if self._is_for_zsh:
+                self._known = ZSH_ESCAPED.sub(lambda found: bytes([found[1][0] ^ ZSH_FLIP]), self._known)
+        if self._known.startswith(known):
+            return _keep_latest(self._known[len(known):])
+        old = set(known.splitlines(keepends=True))
+        return _keep_latest(b"".join(line for line in self._known.splitlines(keepends=True) if line not in old))

@@ -18,15 +18,16 @@ import socket
 import time
 from collections.abc import Callable, Collection
 
-from mycel._ranks import _processes
-from mycel._ranks._access import _login, _process_tree, _sshd
+from mycel._ranks import _process_tree, _processes
+from mycel._ranks._access import _login, _sshd
 from mycel._ranks._access._activity import Activity
 from mycel._ranks._access._history import HistoryCopy
 from mycel._ranks._access._listeners import Listeners
-from mycel._ranks._access._process_tree import Process
 from mycel._ranks._access._session import Session, Terminal
 from mycel._ranks._access._streams import ByteStream, Streams, splice
 from mycel._ranks._line import Handlers
+from mycel._ranks._process_tree import Process
+from mycel._ranks._wording import list_some
 
 LOOK_SECONDS = 0.1  # at the processes, while they end
 LAST_OUTPUT_SECONDS = 5  # for the clients to take their sessions' last bytes
@@ -48,9 +49,13 @@ async def _connect(port: int) -> socket.socket | None:
     return None
 
 
+def _is_shell(process: Process) -> bool:
+    return process.has_terminal and _login.is_interactive_shell(process.read_words())
+
+
 def _find_waiting_shells(processes: list[Process]) -> list[Process]:
     """Returns the interactive shells in whose terminals nothing else runs. They ignore SIGTERM."""
-    shells = [one for one in processes if one.has_terminal and _login.is_interactive_shell(one.read_words())]
+    shells = list(filter(_is_shell, processes))
     busy = {process.session for process in set(processes).difference(shells)}
     return [shell for shell in shells if shell.session not in busy]
 
@@ -58,19 +63,19 @@ def _find_waiting_shells(processes: list[Process]) -> list[Process]:
 class Service:
     """`home` has the peer's socket for this job, and `scratch` the agent's. Set `streams.line` before any message.
 
-    `list_groups` returns the process groups that the agent ends itself: its ranks', and its command's.
+    `list_leaders` returns the running ranks and the command. The agent ends them and their sessions itself.
     `complete_variables` makes those of the job's command from the attempt's.
     """
 
-    def __init__(self, home: str, scratch: str, list_groups: Callable[[], Collection[int]],
+    def __init__(self, home: str, scratch: str, list_leaders: Callable[[], Collection[int]],
                  complete_variables: Callable[[dict[str, str]], dict[str, str]]) -> None:
         self.streams = Streams()
         self.has_failed = False  # The job's command is a session, and has failed. A shell's status says nothing.
-        self._scratch, self._list_groups, self._complete_variables = scratch, list_groups, complete_variables
+        self._scratch, self._list_leaders, self._complete_variables = scratch, list_leaders, complete_variables
         self._sessions: set[Session] = set()  # until their clients have all their output
         self._main: Session | None = None
         self._label = ""  # for prompts
-        self._history: HistoryCopy | None = None
+        self._histories: list[HistoryCopy] = []  # for other shells, and for zsh
         self._sshd_words: list[str] = []
         self._activity: Activity | None = None
         self._home, self._last_key = home, 0.0
@@ -79,7 +84,8 @@ class Service:
                                    "watch_activity": self._on_watch_activity, "activity": self._on_activity,
                                    "announce": self._on_announce, "find_servers": self._on_find_servers}
 
-    def _adopt_orphans(self) -> None:
+    def adopt_orphans(self) -> None:
+        """From now on, the job's end includes each process whose parent ends before it."""
         self._adopts_orphans = True
         _process_tree.adopt_orphans()
 
@@ -110,23 +116,25 @@ class Service:
 
     def _take_login(self, label: str, history: str) -> None:
         self._label = label
-        if not self._history:
-            self._history = HistoryCopy(f"{self._make_folder()}/history", history.encode("latin-1"))
+        if not self._histories:
+            path, lines = f"{self._make_folder()}/history", history.encode("latin-1")
+            self._histories = [HistoryCopy(path, lines), HistoryCopy(f"{path}.zsh", lines, is_for_zsh=True)]
 
     def _prepare_login(self, words: list[str], variables: dict[str, str], terminal: str | None) -> _login.Login:
         """Without `words`, it is that of the user's shell. `terminal` is the name of one."""
-        assert self._history
+        is_zsh = os.path.basename(words[0] if words else _login.find_shell(variables)) == "zsh"
+        history = self._histories[is_zsh].path
         if terminal is not None:
             variables = _login.fit_terminal(variables, terminal)
         if words:
-            return _login.Login(words, variables | {"HISTFILE": self._history.path})
+            return _login.Login(words, variables | {"HISTFILE": history})
         if terminal is None:
             return _login.Login([_login.find_shell(variables)], variables)
-        return _login.prepare_shell(variables, self._make_folder(), self._label, self._history.path)
+        return _login.prepare_shell(variables, self._make_folder(), self._label, history)
 
     def _start(self, stream: ByteStream, login: _login.Login, terminal: Terminal | None,
                is_main: bool = False) -> dict[str, object]:
-        self._adopt_orphans()
+        self.adopt_orphans()
         try:
             session = Session(login.words, login.variables, terminal)
         except OSError as error:
@@ -149,7 +157,7 @@ class Service:
             self.streams.line.tell("exited", local_rank=_processes.COMMAND, status=status)
 
     def _return_history(self) -> None:
-        lines = self._history.take_new() if self._history else b""
+        lines = b"".join(history.take_new() for history in self._histories)
         if lines:
             self.streams.line.tell("history", lines)
 
@@ -180,7 +188,7 @@ class Service:
     # ---- watches ----
 
     def _on_watch_activity(self, folders: dict[str, bool]) -> None:
-        self._adopt_orphans()
+        self.adopt_orphans()
         self._activity = Activity(self._home, folders)
 
     async def _on_activity(self, has_gpus: bool) -> dict[str, object]:
@@ -220,36 +228,60 @@ class Service:
         if self._adopts_orphans:
             _process_tree.reap_orphans({*children, *(one.pid for one in self._sessions if one.is_running)})
 
-    def _find_processes(self) -> list[Process]:
-        """Returns those of the sessions, and the daemons that have left them."""
+    def _find_processes(self, skips_leaders: bool = True) -> list[Process]:
+        """Returns those of the sessions, and the adopted orphans."""
         if not self._adopts_orphans:
             return []
-        return _process_tree.find_descendants(self._list_groups(), skips_daemons=True)
+        return _process_tree.find_descendants(self._list_leaders() if skips_leaders else (), skips_daemons=True)
 
     def is_running(self) -> bool:
         return any(session.is_running for session in self._sessions) or bool(self._find_processes())
 
-    def send_signal(self, number: int) -> None:
-        processes = self._find_processes()
+    def _send_signal(self, processes: list[Process], number: int) -> None:
         _process_tree.send_signal(processes, number)
         for session in self._sessions:
             if not any(process.pid == session.pid for process in processes):
                 session.send_signal(number)
 
+    def kill(self) -> None:
+        self._send_signal(self._find_processes(skips_leaders=False), signal.SIGKILL)
+
+    def _tell_of_end(self, processes: list[Process], seconds: float) -> None:
+        """Names the programs that an interactive job takes along, and explains the wait for them."""
+        self._on_announce("the job is ending")
+        names = sorted({process.name for process in processes if not _is_shell(process)})
+        if self._main and names:
+            self.streams.line.tell("warn", local_rank=_processes.COMMAND,
+                                   text=f"{list_some(names)} must end with the job, within {seconds:.0f} s")
+
     async def stop(self, number: int, seconds: float) -> None:
-        """Signals all that runs in sessions, and kills it after `seconds`. A shell stays until its programs end."""
+        """Signals all that runs in sessions, and kills it after `seconds`. A shell stays until its programs end.
+
+        A launcher passes the signal on to the workers that have left its session, as torchrun does. So those get it
+        from here only once they are orphans.
+        """
         self._is_stopping = True
         if self._activity:
             self._activity.files.is_cancelled = True
-        self.send_signal(number)
+        if number == signal.SIGHUP:  # The terminal's loss has sent that, and `nohup` would ignore it.
+            number = signal.SIGTERM
+        processes = self._find_processes()
+        if self._main or self._sessions:
+            self._tell_of_end(processes, seconds)
+        self._send_signal(processes, number)
+        signalled = {process.session for process in processes}
         end = time.monotonic() + seconds
-        while self.is_running() and time.monotonic() < end:
-            _process_tree.send_signal(_find_waiting_shells(self._find_processes()), signal.SIGHUP)
+        while (self.is_running() or (self._adopts_orphans and self._list_leaders())) and time.monotonic() < end:
+            processes = self._find_processes()
+            orphaned = {one.session for one in processes if one.parent == os.getpid()} - signalled
+            signalled |= orphaned
+            _process_tree.send_signal([one for one in processes if one.session in orphaned], number)
+            _process_tree.send_signal(_find_waiting_shells(processes), signal.SIGHUP)
             for session in self._sessions if not _process_tree.is_visible() else ():
                 if session.is_shell and session.find_foreground() == session.pid:
                     session.send_signal(signal.SIGHUP)
             await asyncio.sleep(LOOK_SECONDS)
-        self.send_signal(signal.SIGKILL)
+        self.kill()
         end = time.monotonic() + LAST_OUTPUT_SECONDS
         while self._sessions and time.monotonic() < end:
             await asyncio.sleep(LOOK_SECONDS)

@@ -37,30 +37,44 @@ def is_visible() -> bool:
     return os.path.exists("/proc/self/stat")
 
 
-def _read_all() -> list[Process]:
+def _read(pids: Iterable[int]) -> list[Process]:
     processes = []
-    for pid in filter(str.isdigit, os.listdir("/proc") if is_visible() else ()):
+    for pid in pids:
         with contextlib.suppress(OSError, ValueError, IndexError):
             head, _, tail = pathlib.Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")
             state, parent, group, session, terminal, *rest = tail.split()
-            processes.append(Process(int(pid), head.partition("(")[2], int(parent), int(group), int(session),
+            processes.append(Process(pid, head.partition("(")[2], int(parent), int(group), int(session),
                                      terminal != "0", sum(map(int, rest[6:10])), state == "Z"))
     return processes
 
 
-def find_descendants(skipped_groups: Collection[int] = (), skips_daemons: bool = False) -> list[Process]:
-    """Returns the living processes below this one, without these process groups and all below them.
+def _list_pids() -> list[int]:
+    return [int(name) for name in os.listdir("/proc") if name.isdigit()] if is_visible() else []
+
+
+def find_session(leader: int) -> list[Process]:
+    """Returns the living processes of a system's session, also after its leader's end."""
+    members = []
+    for pid in _list_pids():
+        with contextlib.suppress(OSError):
+            if os.getsid(pid) == leader:
+                members.append(pid)
+    return [process for process in _read(members) if not process.has_exited]
+
+
+def find_descendants(skipped_sessions: Collection[int] = (), skips_daemons: bool = False) -> list[Process]:
+    """Returns the living processes below this one, without the sessions of these leaders and all below them.
 
     With `skips_daemons`, it also leaves out a peer or another job that was detached from within this job.
     """
     children = collections.defaultdict(list)
-    for process in _read_all():
+    for process in _read(_list_pids()):
         children[process.parent].append(process)
     found, parents = [], [os.getpid()]
     while parents:
         for process in children.pop(parents.pop(), ()):
             is_daemon = process.name == OWN_PROGRAM and process.parent == os.getpid() and not process.has_terminal
-            if not (process.has_exited or process.group in skipped_groups or (is_daemon and skips_daemons)):
+            if not (process.has_exited or process.session in skipped_sessions or (is_daemon and skips_daemons)):
                 found.append(process)
                 parents.append(process.pid)
     return found
