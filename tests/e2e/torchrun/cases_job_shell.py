@@ -198,12 +198,13 @@ def bash_and_zsh_share_a_history(world: World) -> None:
     if not shutil.which("zsh"):
         raise Skipped("NO TERMINAL PROGRAMS HERE: zsh is missing")
     desk = Desk(world).start_on_loopback()
-    for shell, line, earlier in (("bash", "größe", ""), ("zsh", "日本語", "größe"), ("bash", "last", "日本語")):
+    for shell, line, earlier in (("bash", "Größe—1", ""), ("zsh", "日本語", "Größe—1"), ("bash", "", "日本語")):
         desk.variables["SHELL"] = shutil.which(shell)
         terminal = desk.open_terminal(f"mycel job shell {ON_BEN}")
         terminal.shows("@ben:")
-        terminal.type(f": {line}\rfc -l 1 > listed\rexit\r").ends(0)
-        expect(earlier in (desk.project / "listed").read_text(), f"{shell} lists {earlier}")
+        terminal.type(f"true {line}\rfc -l 1 > listed\rexit\r").ends(0)
+        listed = (desk.project / "listed").read_text(errors="replace")
+        expect(earlier in listed, f"{shell} lists {earlier}:\n{listed}")
 
 
 @case
@@ -248,7 +249,7 @@ def a_shell_behind_nat_sits_out_a_drop(world: World) -> None:
         terminal, job = open_shell(desk)
         second = desk.open_terminal(f"mycel job shell {job}")
         second.shows(PROMPT)
-        desk.net.rules("net", "table bridge cut { chain forward { type filter hook forward priority 0; policy drop; }; }")
+        desk.net.rules("net", "table bridge cut { chain drops { type filter hook forward priority 0; policy drop; }; }")
         began = time.monotonic()
         terminal.type("echo typed$((6 * 7))\r")
         second.type("\r~.").ends(255)
