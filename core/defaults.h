@@ -51,6 +51,10 @@
 #define DEFAULT_RETRIES    2
 #define DEFAULT_REPLICAS   1
 
+// Jobs
+#define DEFAULT_IDLE_HOURS 2
+#define DEFAULT_USAGE_DAYS 7
+
 // Users' kernels
 #define DEFAULT_KERNEL_BLOCK         256
 #define DEFAULT_KERNEL_CHECK_BLOCKS  8

@@ -8,8 +8,8 @@
 static const struct flag job_run_flags[] = {
     {"gpus", 0, FLAG_NUMBER, "N", "wait for so many free GPUs, in all (none)", false},
     {"gpu-memory", 0, FLAG_SIZE, "SIZE", "wait for GPUs with so much free memory each (any)", false},
-    {"cpus", 0, FLAG_COUNT, "N", "processors that it needs on each host (its GPUs' share)", false},
-    {"memory", 0, FLAG_SIZE, "SIZE", "memory that it needs on each host (its GPUs' share)", false},
+    {"cpus", 0, FLAG_COUNT, "N", "processors needed on each host (its GPUs' share)", false},
+    {"memory", 0, FLAG_SIZE, "SIZE", "memory needed on each host (its GPUs' share)", false},
     {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (one)", false},
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
@@ -28,7 +28,7 @@ static const struct flag job_run_flags[] = {
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit, before 30 s for a last save (none)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
-    {"freeze", 0, FLAG_SWITCH, NULL, "run the code as it is now, despite later edits (in a sweep)", false},
+    {"freeze", 0, FLAG_SWITCH, NULL, "hide later edits of the code from it (in a sweep)", false},
     {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
@@ -37,7 +37,7 @@ static const struct flag job_run_flags[] = {
     {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},
     {"tty", 0, FLAG_SWITCH, NULL, "give the command your terminal, as for pdb (no)", false},
     {"port", 0, FLAG_TEXT, "[LOCAL:]PORT", "port of the job that you reach here; repeatable", true},
-    {"idle", 0, FLAG_DURATION, "TIME", "end a shell, --tty or --port unused so long (2h)", false},
+    {"idle", 0, FLAG_DURATION, "TIME", "end a shell, --tty or --port unused so long (" DEFAULT_OF(IDLE_HOURS) "h)", false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},
 };
 
@@ -51,7 +51,7 @@ static const struct flag job_ls_flags[] = {
 };
 
 static const struct flag job_usage_flags[] = {
-    {"since", 0, FLAG_DURATION, "TIME", "so long ago, up to 90d (7d)", false},
+    {"since", 0, FLAG_DURATION, "TIME", "so long ago, up to 90d (" DEFAULT_OF(USAGE_DAYS) "d)", false},
     {"as", 0, FLAG_CHOICE, "text|csv", "output format (text)", false},
 };
 

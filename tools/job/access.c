@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "core/defaults.h"
 #include "core/file.h"
 #include "tools/job/raw_terminal.h"
 #include "tools/job/session.h"
@@ -53,6 +54,8 @@ enum core_err job_access_read_flags(struct job_access *a, struct args *args, jso
     a->has_terminal = a->has_session && shell_wants_terminal(args);
     if (a->has_session) json_object_set_new(flags, "has_session", json_true());
     if (a->has_session && !args->rest_count) take_shell_as_command(args, flags);
+    if (!args_has(args, "idle"))
+        json_object_set_new(flags, "idle", json_integer((json_int_t)DEFAULT_IDLE_HOURS * 3600));
     return check_flags(a, args);
 }
 

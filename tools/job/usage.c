@@ -2,6 +2,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/defaults.h"
 #include "core/json_values.h"
 #include "node/clock.h"
 #include "tools/cli/client.h"
@@ -9,7 +10,7 @@
 #include "tools/cli/verbs.h"
 #include "tools/job/history_fetch.h"
 
-enum { DAY_SECONDS = 86400, HOUR_SECONDS = 3600, DEFAULT_DAYS = 7 };
+enum { DAY_SECONDS = 86400, HOUR_SECONDS = 3600 };
 
 static void print_csv(const json_t *rows)
 {
@@ -72,7 +73,7 @@ static void print_table(const struct call *call, const json_t *sums)
 int command_job_usage(struct call *call)
 {
     const bool is_csv = strcmp(args_text(&call->args, "as", "text"), "csv") == 0;
-    const uint64_t asked_s = args_seconds(&call->args, "since", (uint64_t)DEFAULT_DAYS * DAY_SECONDS);
+    const uint64_t asked_s = args_seconds(&call->args, "since", (uint64_t)DEFAULT_USAGE_DAYS * DAY_SECONDS);
     const uint64_t period_s = MIN(asked_s, (uint64_t)HISTORY_DAYS * DAY_SECONDS), now_s = node_wall_s();
     const uint64_t since_s = now_s - MIN(period_s, now_s);
     struct job_history history;
