@@ -4,6 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "sched/spread_parts.h"
+
 enum { WINDOW_RUNS = 6, FAILURES_MOST = 30, CHILDREN_MOST = 16 };
 #define WINDOW_NS   1e8
 #define PAUSE_NS    3e8  // for which another program may hold up a holder, without ending a plan
@@ -46,7 +48,7 @@ static int by_keys(const void *a, const void *b)
 }
 
 // Those of the present plan come first, and then the nearest. Each brings along the others of its host and site.
-static struct spread_plan all_ready(const struct spread *s)
+struct spread_plan spread_all_ready(const struct spread *s)
 {
     struct candidate ready[SPREAD_CANDIDATES_MAX];
     struct spread_plan all = {0};
@@ -79,8 +81,7 @@ static void weigh(const struct spread *s, struct spread_plan *plan, bool by_memo
     for (uint32_t i = 0; i < plan->count; i++) plan->ends[i] /= sum;
 }
 
-// By speed, or else by memory. False: neither fits.
-static bool share_out(const struct spread *s, struct spread_plan *plan, uint64_t bytes)
+bool spread_share_out(const struct spread *s, struct spread_plan *plan, uint64_t bytes)
 {
     weigh(s, plan, false);
     if (!spread_fits(s, plan, bytes)) weigh(s, plan, true);
@@ -89,16 +90,16 @@ static bool share_out(const struct spread *s, struct spread_plan *plan, uint64_t
 
 bool spread_least(const struct spread *s, uint64_t bytes, struct spread_plan *plan)
 {
-    const struct spread_plan all = all_ready(s);
+    const struct spread_plan all = spread_all_ready(s);
     *plan = all;
     for (uint32_t i = 0; i < all.count && s->forced <= 1; i++) {
         plan->count = 1;
         plan->holders[0] = all.holders[i];
-        if (share_out(s, plan, bytes)) return true;
+        if (spread_share_out(s, plan, bytes)) return true;
     }
     *plan = all;
     for (plan->count = MIN(MAX(s->forced, 2), all.count); plan->count <= all.count; plan->count++)
-        if (share_out(s, plan, bytes)) return true;
+        if (spread_share_out(s, plan, bytes)) return true;
     return false;
 }
 
@@ -111,7 +112,7 @@ void spread_adopt(struct spread *s, const struct spread_plan *plan)
 
 // ---- reviews ----
 
-static double farthest_ns(const struct spread *s, const struct spread_plan *plan)
+double spread_farthest_ns(const struct spread *s, const struct spread_plan *plan)
 {
     double ns = 0;
     for (uint32_t i = 0; i < plan->count; i++) ns = MAX(ns, s->holders[plan->holders[i]].round_trip_ns);
@@ -132,7 +133,7 @@ static double waiting_ns(const struct spread *s, const struct spread_plan *plan)
     for (uint32_t i = 1; i < plan->count; i++)
         exchange_ns = MAX(exchange_ns, MEETING_NS + spread_distance_ns(&s->holders[plan->holders[i - 1]],
                                                                        &s->holders[plan->holders[i]]));
-    return s->window.runs * exchange_ns + s->window.waits * farthest_ns(s, plan);
+    return s->window.runs * exchange_ns + s->window.waits * spread_farthest_ns(s, plan);
 }
 
 static double computing_ns(const struct spread *s, const struct spread_plan *plan, double work)
@@ -170,10 +171,9 @@ static void measure_speeds(struct spread *s)
     }
 }
 
-// A checkpoint, and loading it.
-static double change_ns(const struct spread *s, const struct spread_plan *to, struct spread_load load)
+double spread_change_ns(const struct spread *s, const struct spread_plan *to, struct spread_load load)
 {
-    double ns = 4 * farthest_ns(s, to);
+    double ns = 4 * spread_farthest_ns(s, to);
     for (uint32_t i = 0; i < s->plan.count; i++)
         ns += spread_share(&s->plan, i) * (double)load.dirty_bytes / s->holders[s->plan.holders[i]].bytes_per_ns;
     for (uint32_t i = 0; i < to->count; i++)
@@ -181,9 +181,7 @@ static double change_ns(const struct spread *s, const struct spread_plan *to, st
     return ns;
 }
 
-// The time that a plan of several may lose against one holder. It grows with each failure, so that a long loop on busy
-// machines settles.
-static double stake_ns(const struct spread *s)
+double spread_stake_ns(const struct spread *s)
 {
     return PAUSE_NS * (double)(UINT32_C(1) << s->failures);
 }
@@ -196,7 +194,7 @@ static double allowance_ns(const struct spread *s, uint64_t waiting)
 // Among each holder alone, and the first two, three ..
 static bool find_better(const struct spread *s, struct spread_load load, struct spread_plan *best)
 {
-    const struct spread_plan all = all_ready(s);
+    const struct spread_plan all = spread_all_ready(s);
     const double work = work_ns(s);
     // What the window took beyond this model: exchanges of data, and the like.
     const double rest_ns = MAX(s->window.wall_ns - computing_ns(s, &s->plan, work) - waiting_ns(s, &s->plan), 0);
@@ -206,10 +204,10 @@ static bool find_better(const struct spread *s, struct spread_load load, struct 
         struct spread_plan plan = all;
         plan.count = k < all.count ? 1 : k - all.count + 2;
         if (plan.count == 1) plan.holders[0] = all.holders[k];
-        if (!share_out(s, &plan, load.bytes)) continue;
+        if (!spread_share_out(s, &plan, load.bytes)) continue;
         const double ns = computing_ns(s, &plan, work) + waiting_ns(s, &plan) + rest_ns;
         // If it fails: the way there and back, the stake, and the run that exceeds that.
-        const double risk_ns = 2 * change_ns(s, &plan, load) + stake_ns(s) + 2 * s->run_ns;
+        const double risk_ns = 2 * spread_change_ns(s, &plan, load) + spread_stake_ns(s) + 2 * s->run_ns;
         if (ns >= best_ns || risk_ns > allowance_ns(s, load.waiting)) continue;
         *best = plan;
         best_ns = ns;
@@ -248,7 +246,7 @@ static double lost_ns(const struct spread *s, struct spread_load load, struct sp
 static bool is_window_long(const struct spread *s, struct spread_load load)
 {
     const struct spread_window *w = &s->window;
-    const double least_ns = s->plan.count > 1 ? 4 * (PAUSE_NS + change_ns(s, &s->plan, load)) : WINDOW_NS;
+    const double least_ns = s->plan.count > 1 ? 4 * (PAUSE_NS + spread_change_ns(s, &s->plan, load)) : WINDOW_NS;
     return w->wall_ns >= least_ns && (w->runs >= WINDOW_RUNS || w->wall_ns >= PATIENCE_NS);
 }
 
@@ -260,8 +258,8 @@ bool spread_review(struct spread *s, struct spread_load load, struct spread_plan
     if (s->forced) return ready > s->plan.count && spread_least(s, load.bytes, plan) && plan->count > s->plan.count;
     if (!w->runs) return false;
     const double lost = lost_ns(s, load, plan);
-    const bool is_beaten = lost > 0 && s->behind_ns + lost > stake_ns(s);
-    if (!is_beaten && !is_window_long(s, load)) return false;
+    const bool is_beaten = lost > 0 && s->behind_ns + lost > spread_stake_ns(s);
+    if (!is_beaten && (load.is_within_launch || !is_window_long(s, load))) return false;
     measure_speeds(s);
     s->spent_ns += lost;
     s->behind_ns = MAX(s->behind_ns + lost, 0);

@@ -1,7 +1,7 @@
 // Plans for a loop of launches: which holders take part, and each one's share of every grid and array. One holder is
 // the default. A plan changes when measured times say that another would be faster, and its trial is affordable: all
 // changes and all trials that fail cost at most SPREAD_PERCENT of the loop's time, as far as that is known. A trial
-// fails once the loop has fallen 0.3 s behind one holder.
+// fails once the loop has fallen 0.3 s behind one holder. spread_ranges.h decides within a long launch.
 //
 // Neighbours in a plan exchange borders, so the holders of one site follow each other, and so do those of one host.
 // Pure.
@@ -20,6 +20,10 @@ struct spread_holder {
     double round_trip_ns, bytes_per_ns;
     double speed;         // its cores, until launches have shown more
     uint64_t host, site;  // 0: unknown
+    // ---- for spread_ranges.h ----
+    uint32_t gpu_units;   // multiprocessors
+    double measured_ns;   // of the ranges from which its speed comes; 0: it has had none
+    double last_wave_ns;  // in the last of them
 };
 
 struct spread_plan {
@@ -46,12 +50,14 @@ struct spread {
     uint32_t failures;  // of trials; each doubles the wait for the next
     double behind_ns;   // by which the plan of several has fallen behind one holder
     double busy_ns, spent_ns;
-    double run_ns;  // the recent mean
+    double run_ns;     // the recent mean
+    double ranged_ns;  // that launches have spent in ranges
 };
 
 struct spread_load {
     uint64_t bytes, dirty_bytes;  // of all arrays; of those that a checkpoint would fetch
     uint64_t waiting;             // operations
+    bool is_within_launch;        // of one that runs in ranges
 };
 
 double spread_share(const struct spread_plan *plan, uint32_t place);

@@ -161,6 +161,9 @@ void array_operation_free(struct array_operation *op)
     free(op->copy);
     free(op->totals);
     free(op->division);
+    free(op->cut);
+    free(op->parts);
+    free(op->subtotals);
     free(op);
 }
 
@@ -274,6 +277,13 @@ void array_launch_describe(const struct array_operation *op, struct kernel_launc
 uint64_t array_launch_threads(const struct array_operation *op)
 {
     return op->over[0] * op->over[1] * op->over[2];
+}
+
+void array_launch_grid(const struct array_operation *op, uint32_t grid[3])
+{
+    struct kernel_launch l;
+    array_launch_describe(op, &l);
+    for (uint32_t axis = 0; axis < 3; axis++) grid[axis] = kernel_launch_blocks_along(&l, axis);
 }
 
 struct kernel_range array_target_range(const struct array_operation *op, uint32_t operand)

@@ -20,11 +20,20 @@ enum {
 };
 
 // Flags beside enum mycel_call_flag.
-enum { ARRAY_TRACE_ALL = 1 << 16 };
+enum {
+    ARRAY_TRACE_ALL = 1 << 16,
+    // Only in a RUN. Holders of 1.7 ignore these two, and so take each range for a launch.
+    ARRAY_IS_RANGE = 1 << 19,      // it has only some blocks of its launch (arrays/leader/ranges.h)
+    ARRAY_SEARCHES_ALL = 1 << 20,  // .. but the search for races covers all of them
+};
 
 // Words of the warnings that can't wait for the program's next call.
 #define ARRAY_WARNING_SLOW     " mostly waits for other members' bytes"
 #define ARRAY_WARNING_ONE_COPY "the arrays' checkpoint has only one copy"
+#define ARRAY_STAYS_BECAUSE    " stays on one device while others idle: "  // between "kernel NAME" and the reason
+
+// Words of a holder's fault, which holders of all versions have.
+#define ARRAY_RACE_OF_HOLDERS "blocks on two holders"
 
 struct mycel_array {
     struct array_memory memory;  // on a mesh, the caller's is only an address
@@ -102,7 +111,11 @@ struct mycel_code {
     uint32_t width;              // the cores of its last launch
     struct array_pace pace;
     struct array_waits waits;
-    bool prefers_chunks;  // on a holder: single elements cost its last launch more
+    bool prefers_chunks;        // on a holder: single elements cost its last launch more
+    struct {                    // on a holder: its last launch that ran in ranges
+        uint64_t launch, runs;  // the latter: in front of it
+        bool is_searched;       // for races, in all its blocks
+    } cut;
 };
 
 enum array_operation_kind {
@@ -154,6 +167,7 @@ struct array_operation {
     bool is_issue_awaited;         // beside GPUs, that call waits only until it no longer needs `data`
     bool revives;                  // it writes all of an array that was invalid
     // ---- the leader's ----
+    uint64_t position;            // in the log; it ascends as `serial` does, and also among a launch's ranges
     uint64_t digest, new_digest;  // of what the caller has got, and of this time
     void *copy;                   // of the caller's `data`; freed with it, as are the next two
     uint8_t *totals;
@@ -168,6 +182,12 @@ struct array_operation {
     bool concludes;       // a RESERVE that waits for the audit of all before it, if one is due (audits.h)
     bool is_probed;       // a probe follows it, in the original run and in the repetition
     uint16_t slot;        // in a traced run
+    // ---- the leader's, of a range (ranges.h), whose `blocks` are only its own ----
+    uint32_t first_block;
+    struct array_operation *last_range;  // of its launch, and so the operation that the caller has submitted
+    struct leader_cut *cut;              // only in that one; freed with it, as are the next two
+    struct spread_part *parts;           // by place, while it is in flight
+    uint8_t *subtotals;                  // of the launch's earlier ranges; NULL: there are none, or they aren't kept
     // ----
     uint32_t count;
     struct array_operand operands[];
@@ -199,6 +219,7 @@ uint64_t array_copied_size(const struct kernel_parameter *p);
 void array_launch_describe(const struct array_operation *op, struct kernel_launch *l);
 struct kernel_range array_target_range(const struct array_operation *op, uint32_t operand);  // of a total's target
 uint64_t array_launch_threads(const struct array_operation *op);
+void array_launch_grid(const struct array_operation *op, uint32_t grid[3]);  // its blocks along each axis
 // As kernel_call_of, with the totals' fronts. `table`: the place for KERNEL_VALUE_TABLE.
 struct kernel_call array_launch_call(const struct array_operation *op, const struct kernel_launch *l, uint32_t first,
                                      const uint64_t *addresses, const void *table);

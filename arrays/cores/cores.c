@@ -27,8 +27,9 @@ struct core {
     _Alignas(128) _Atomic uint64_t share;  // its first block that nobody has taken | their end << 32
     // ---- its own thread's, apart from the line that the caller writes for each job ----
     _Alignas(128) struct array_cores *all;
-    uint64_t begun;      // number of the last job for which `begin` was called
-    uint64_t blocks;     // that it has run
+    uint64_t begun;   // number of the last job for which `begin` was called
+    uint64_t blocks;  // that it has run
+    _Atomic uint64_t ended_blocks;
     uintptr_t forgiven;  // the last address in this piece
     volatile sig_atomic_t is_inside;
     sigjmp_buf escape;
@@ -48,6 +49,7 @@ struct array_cores {
     uint32_t width, piece;
     _Alignas(128) _Atomic int end;  // enum array_job_end
     _Atomic bool is_interrupted;
+    _Atomic uint64_t gpus_blocks;
     // ---- the caller's ----
     _Alignas(128) _Atomic bool is_running;
     _Atomic pthread_t caller;
@@ -185,6 +187,21 @@ static void run_piece(struct core *c, uint32_t first, uint32_t count)
     c->is_inside = true;
     if (!has_ended(all)) job->run(job->context, index, first, count);
     c->is_inside = false;
+    const uint64_t ended = atomic_load_explicit(&c->ended_blocks, memory_order_relaxed);
+    atomic_store_explicit(&c->ended_blocks, ended + count, memory_order_relaxed);
+}
+
+void array_cores_count_gpu_blocks(struct array_cores *all, uint32_t blocks)
+{
+    all->gpus_blocks += blocks;
+}
+
+uint64_t array_cores_ended_blocks(const struct array_cores *all)
+{
+    uint64_t blocks = all->gpus_blocks;
+    for (uint32_t k = 0; k < all->count; k++)
+        blocks += atomic_load_explicit(&all->of[k].ended_blocks, memory_order_relaxed);
+    return blocks;
 }
 
 static uint32_t blocks_in(uint64_t share)

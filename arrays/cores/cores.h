@@ -66,5 +66,8 @@ void array_cores_go_on(void);
 void array_cores_interrupt(struct array_cores *all);
 void array_cores_resume(struct array_cores *all);
 bool array_cores_are_interrupted(const struct array_cores *all);
+// The blocks of all jobs so far, with those that GPUs have run beside them. Any thread.
+uint64_t array_cores_ended_blocks(const struct array_cores *all);
+void array_cores_count_gpu_blocks(struct array_cores *all, uint32_t blocks);
 
 #endif

@@ -170,9 +170,26 @@ void array_devices_describe(struct array_devices *d, char *json, size_t size)
     fclose(to);
 }
 
+void array_devices_name_plan(struct array_devices *d, char *text, size_t size)
+{
+    size_t used = 0;
+    pthread_mutex_lock(&d->lock);
+    for (uint32_t i = 0; i < d->spread.plan.count && used < size; i++) {
+        const uint32_t place = d->spread.plan.holders[i];
+        const char *name = place == PLACE_HOME ? "cpu" : d->places.gpus[place].name;
+        used += (size_t)snprintf(text + used, size - used, "%s%s", i ? ", " : "", name);
+    }
+    pthread_mutex_unlock(&d->lock);
+}
+
 uint64_t array_devices_memory(struct array_devices *d)
 {
     return room_of(d->places.gpus);
+}
+
+uint32_t array_devices_units(const struct array_devices *d)
+{
+    return d->places.gpus->session.units;
 }
 
 uint64_t array_devices_total_memory(const struct array_devices *d)

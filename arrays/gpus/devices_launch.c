@@ -224,12 +224,27 @@ static bool is_trial_due(const struct array_devices *d, const struct array_opera
     return !op->code->runs || op->flags & ARRAY_TRACE_ALL || untried_nulls(d, op);
 }
 
+static int bring_operands_home(struct array_devices *d, const struct array_operation *op)
+{
+    int err = MYCEL_OK;
+    for (const struct array_operand *o = op->operands; o < op->operands + op->count && !err; o++)
+        if (o->array)
+            err = array_places_bring(&d->places, PLACE_HOME, o->array, (struct kernel_range){0, o->array->memory.size});
+    return err;
+}
+
 static int try_on_cores(struct array_devices *d, const struct array_operation *op, uint32_t first, uint32_t count,
                         struct array_outcome *out)
 {
     const uint32_t nulls = untried_nulls(d, op);
     if (nulls) op->code->runs = 0;  // so it gets a first launch's trial
-    int err = op->code->traced.size && !(op->flags & MYCEL_CALL_UNTRACED) ? bring_accesses(d, PLACE_HOME) : MYCEL_OK;
+    const bool is_traced = op->code->traced.size && !(op->flags & MYCEL_CALL_UNTRACED);
+    int err = is_traced ? bring_accesses(d, PLACE_HOME) : MYCEL_OK;
+    if (!err && is_traced && op->flags & ARRAY_SEARCHES_ALL) {
+        err = bring_operands_home(d, op);
+        first = 0;
+        count = op->blocks;
+    }
     pthread_mutex_unlock(&d->lock);
     if (!err) err = array_engine_try(d->order.engine, op, first, count, out);
     pthread_mutex_lock(&d->lock);

@@ -292,8 +292,10 @@ void array_gpu_run(struct array_gpu_share *s)
     struct kernel_call call = begin_launch(s);
     while (call.first_block < end && !session->error && !array_cores_are_interrupted(s->cores)) {
         if (g->is_lent) alarm(LENT_LAUNCH_S);
+        const uint32_t first = call.first_block;
         queue_slice(s, &call);
         if (call.first_block < end && gpu_session_wait(session)) read_notes(g);
+        array_cores_count_gpu_blocks(s->cores, call.first_block - first);
     }
     if (s->op->has_totals) GPU_CALL(session, download, g->staged, g->scratch.at, s->room.scratch, session->streams[0]);
     array_gpu_settle(g, &s->failure);

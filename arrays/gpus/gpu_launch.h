@@ -45,7 +45,7 @@ struct array_gpu_share {
     uint32_t reached_count, reached_room;
     uint32_t nulls;  // a bit for each operand that it may use, but that is null or empty
     uint32_t first, count;
-    const struct array_cores *cores;  // their interruption ends it after a time slice
+    struct array_cores *cores;  // their interruption ends it after a time slice
     // ---- by array_gpu_measure ----
     struct array_gpu_room room;
     uint64_t begins[KERNEL_PARAMETERS_MAX];  // of operands in the scratch, or 0

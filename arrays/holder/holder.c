@@ -295,6 +295,7 @@ uint64_t array_holder_memory(uint64_t memory, struct array_engine *engine, struc
 static void open_holder(struct holder *h, uint64_t memory, const char *device, const char *pci)
 {
     static char why[ARRAY_WHY_SIZE];
+    static uint8_t units[ARRAY_NUMBER_MAX];
     struct array_holding *holding = &h->holding;
     const struct array_devices_order order = {
         .engine = h->engine, .device = device, .pci = pci, .hooks = {obtain, publish, admit_all, h}};
@@ -303,6 +304,9 @@ static void open_holder(struct holder *h, uint64_t memory, const char *device, c
     holding->greeting = (struct array_message){
         MESSAGE_GREETING, .greeting = {array_cores_count(array_engine_cores(h->engine)),
                                        array_holder_memory(memory, h->engine, holding->devices), !!holding->devices}};
+    struct writer w = writer_over(units, sizeof units);
+    if (holding->devices) array_number_write(&w, array_devices_units(holding->devices));
+    holding->greeting.bytes = (struct slice){units, w.size};
     if (!array_thread_start(&thread, work, h) || pthread_detach(thread)) end(h, "it can't start a thread");
 }
 

@@ -31,6 +31,21 @@ static bool may_divide(const struct array_holding *h)
     return !h->devices && runs & (runs + 1) && !(h->run->flags & (ARRAY_TRACE_ALL | MYCEL_CALL_SERIAL));
 }
 
+// The ranges of a launch count as one of the kernel's runs. Each is searched for races as that run would be, until a
+// search has covered all blocks.
+static void count_range(struct array_holding *h)
+{
+    struct mycel_code *code = h->run->code;
+    if (code->cut.launch != h->run->launch) {
+        code->cut.launch = h->run->launch;
+        code->cut.runs = code->runs;
+        code->cut.is_searched = false;
+    }
+    code->runs = code->cut.runs;
+    if (code->cut.is_searched) h->run->flags |= MYCEL_CALL_UNTRACED;
+    code->cut.is_searched |= (h->run->flags & ARRAY_SEARCHES_ALL) != 0;
+}
+
 static bool take_blocks(struct array_holding *h, const struct array_message *message)
 {
     const uint64_t first = message->run.first, count = message->run.count, length = message->run.length,
@@ -41,6 +56,8 @@ static bool take_blocks(struct array_holding *h, const struct array_message *mes
     const bool has_rows = !length || (allows_rows && length < period && count % length == 0);
     h->pieces[0] = (struct array_blocks){(uint32_t)first, (uint32_t)count, (uint32_t)length, (uint32_t)period};
     h->piece_count = count > 0;
+    if (h->run->flags & ARRAY_SEARCHES_ALL && h->shares.count > 1) return false;  // it would lack others' bytes
+    if (h->run->flags & ARRAY_IS_RANGE && count) count_range(h);
     h->has_inner = message->run.inner_count && may_divide(h);
     return has_rows && end <= h->run->blocks && message->run.inner + message->run.inner_count <= count;
 }
@@ -132,7 +149,7 @@ bool array_holding_begin_work(struct array_holding *h, struct holding_work *work
     h->has_work = false;
     h->is_working = true;
     if (!code) return true;
-    work->searched = work->blocks;
+    work->searched = h->run->flags & ARRAY_SEARCHES_ALL ? (struct array_blocks){.count = h->run->blocks} : work->blocks;
     holding_take_slice(h, work);
     // The pieces of a launch count as one of the kernel's runs.
     if (h->has_begun) {

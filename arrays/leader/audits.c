@@ -12,6 +12,7 @@
 #include "arrays/leader/launches.h"
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/steps.h"
 #include "core/blake2b.h"
 #include "core/check.h"
@@ -99,7 +100,7 @@ static bool has_unfixed_bits(const struct array_operation *op)
 static bool has_further_launch(const struct leader *l)
 {
     for (const struct array_operation *op = leader_log_next(l); op; op = op->next)
-        if (op->kind == ARRAY_LAUNCH) return !has_unfixed_bits(op);
+        if (op->kind == ARRAY_LAUNCH && !leader_is_later_range(op)) return !has_unfixed_bits(op);
     return false;
 }
 
@@ -188,13 +189,14 @@ uint64_t leader_value_key(const struct leader *l, const struct array_operation *
 {
     uint64_t key;
     memcpy(&key, l->secret, sizeof key);
-    return key + op->serial;
+    return key + op->position;
 }
 
 // ---- the end of an interval ----
 
 static bool gives_new_value(const struct leader *l, const struct array_operation *op)
 {
+    if (leader_is_early_range(op)) return false;
     return !leader_is_delivered(l, op) && (op->has_totals || (op->kind == ARRAY_READ && !op->is_saved));
 }
 
@@ -267,7 +269,7 @@ static bool keep_division(struct leader *l, struct array_operation *op, const st
 {
     free(op->division);
     op->division = NULL;
-    if (!partition || !(partition->is_whole || op->has_totals)) return true;
+    if (!partition || !(partition->is_whole || op->has_totals || op->last_range)) return true;
     op->division = malloc(partition_division_size(leader_shares(l)));
     if (op->division) memcpy(op->division, partition->division, partition_division_size(leader_shares(l)));
     l->audit->run.excludes_gpus |= !partition->has_ranges;
@@ -305,6 +307,7 @@ bool leader_admit_work(struct leader *l, struct array_operation *op, const struc
     if (a->state == AUDIT_OPEN) op->is_probed = is_first;
     run->has_work = true;
     run->has_launch |= work == AUDIT_LAUNCHES;
+    run->ends_launch |= work == AUDIT_LAUNCHES && !leader_is_early_range(op);
     run->has_unfixed_launch |= !is_fixed;
     run->has_new_work |= is_fixed && is_new_work(l, op, partition);
     return true;
@@ -362,7 +365,7 @@ static bool close_interval(struct leader *l)
         return true;
     }
     a->original = a->run;
-    a->last_serial = leader_log_sent(l)->serial;
+    a->last_position = leader_log_sent(l)->position;
     a->resumed = leader_coming_plan(l) ? *leader_coming_plan(l) : leader_spread(l)->plan;
     a->resumes_old_plan = !leader_coming_plan(l);
     a->called_ns = l->now_ns;
@@ -399,7 +402,7 @@ static void pass_audit(struct leader *l)
         struct audit_device *d = device_at(l, &a->original, place);
         d->has_passed |= a->original.work[place] != AUDIT_NO_WORK;
         if (a->original.work[place] != AUDIT_LAUNCHES) continue;
-        d->passes++;
+        d->passes += a->original.ends_launch;  // so all ranges of its first launch are audited
         d->member.standing.confirmed += d->member.standing.confirmed < UINT32_MAX;
         d->has_unaudited_work = d->is_buried = false;
         leader_tell_outcome(l, a->original.devices[place], WARM_AUDIT_PASSED);
@@ -441,7 +444,7 @@ static bool repeat_interval(struct leader *l)
     struct leader_audit *a = l->audit;
     if (!a->has_epoch || leader_coming_plan(l)) return begin_run(l);
     leader_keep_holders(l);
-    if (leader_log_next(l) && leader_log_next(l)->serial <= a->last_serial)
+    if (leader_log_next(l) && leader_log_next(l)->position <= a->last_position)
         return (!leader_has_fault(l) && leader_send_next(l)) || leader_coming_plan(l) || l->has_failed;
     if (!seal_run(l)) return !a->has_epoch;
     check(a->run.operations == a->original.operations && !a->run.has_unfixed_launch);  // invariant 4

@@ -39,6 +39,7 @@ struct audit_run {
     uint64_t subtotals;                   // a digest of each holder's own totals, with their places
     bool excludes_gpus;                   // they can't run the blocks of a division that it has kept (partition.h)
     bool has_work, has_launch;            // the latter counts only launches with fixed bits
+    bool ends_launch;                     // such a one, and not only some of its ranges
     bool has_unfixed_launch;
     bool has_new_work;                   // of a device that hasn't passed an audit of such work
     char changed[2 * KERNEL_NAME_SIZE];  // the first operation whose value isn't the one that the caller has got
@@ -60,7 +61,7 @@ struct leader_audit {
     bool is_sealed, has_epoch;     // the seal was asked for; in REPEATING, the run has begun
     // ---- the present audit ----
     struct audit_run original;
-    uint64_t last_serial;           // of the interval
+    uint64_t last_position;         // of the interval
     uint64_t called_ns;             // when the holders that wait meanwhile last had a call
     struct audit_dispute *dispute;  // NULL: the runs haven't differed
     struct spread_plan resumed;     // the plan with which the loop goes on afterwards; `count` 0: there is none

@@ -11,6 +11,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/steps.h"
 #include "core/check.h"
 
@@ -29,9 +30,9 @@ enum {
 #define BASE_NS             UINT64_C(600000000000)  // between the caller's checkpoints, if keepers have later ones
 
 struct leader_checkpoints {
-    uint64_t kept_serial;  // of the last operation in the caller's checkpoint
-    uint64_t written;      // bytes that writes have left with keepers since the base
-    bool lacks_base;       // the caller does: the base, or a write in the log, needs keepers
+    uint64_t kept_position;  // of the last operation in the caller's checkpoint
+    uint64_t written;        // bytes that writes have left with keepers since the base
+    bool lacks_base;         // the caller does: the base, or a write in the log, needs keepers
     bool is_requested;
     bool seeks_keepers;  // until the recruiter has asked the plan's members for some
     struct {
@@ -57,6 +58,12 @@ bool leader_is_saving(const struct leader *l)
     return l->checkpoints->saving.state != SAVING_NOTHING;
 }
 
+bool leader_follows_checkpoint(const struct leader *l, const struct array_operation *op)
+{
+    const bool follows_coming = leader_is_saving(l) && l->checkpoints->saving.behind->next == op;
+    return follows_coming || op == leader_log_unsaved(l) || op == leader_log_oldest(l);
+}
+
 bool leader_lacks_base(const struct leader *l)
 {
     return l->checkpoints->lacks_base;
@@ -67,9 +74,9 @@ bool leader_has_losses(const struct leader *l)
     return l->checkpoints->losses > 0;
 }
 
-uint64_t leader_kept_serial(const struct leader *l)
+uint64_t leader_kept_position(const struct leader *l)
 {
-    return l->checkpoints->kept_serial;
+    return l->checkpoints->kept_position;
 }
 
 uint64_t leader_unsaved_ns(const struct leader *l)
@@ -170,7 +177,8 @@ bool leader_has_room(const struct leader *l)
 
 bool leader_needs_keepers(const struct leader *l)
 {
-    return leader_places(l) > 1 || (leader_places(l) && (!leader_has_room(l) || l->audit_rate));
+    const bool saves_within_launch = leader_guards_base(l) && !leader_defers_checkpoint(l);
+    return leader_places(l) > 1 || (leader_places(l) && (!leader_has_room(l) || l->audit_rate || saves_within_launch));
 }
 
 bool leader_seeks_keepers(const struct leader *l)
@@ -247,6 +255,7 @@ double leader_checkpoint_ns(const struct leader *l)
 bool leader_is_checkpoint_due(const struct leader *l)
 {
     const struct leader_checkpoints *c = l->checkpoints;
+    if (leader_defers_checkpoint(l)) return false;
     const struct leader_interval interval = leader_interval(l);
     const uint64_t age_ns = c->unsaved_ns * (interval.has_first_launch ? FIRST_AUDIT_PART : 1);
     const double unsaved_ns = (double)age_ns * (double)(UINT32_C(1) << MIN(c->losses, 10));
@@ -334,11 +343,14 @@ enum leader_start leader_begin_checkpoint(struct leader *l)
     struct leader_checkpoints *c = l->checkpoints;
     check(!c->saving.state && leader_log_sent(l));
     const bool has_no_keeper = !leader_awaits_keepers(l) && !leader_has_keeper(l);
+    const bool guards_base = leader_guards_base(l);
+    if (guards_base && has_no_keeper && leader_interval(l).is_open) return START_IS_IMPOSSIBLE;
     if (leader_interval(l).is_open) return close_first(l, has_no_keeper);
     check(!leader_interval(l).has_new_work && !leader_interval(l).has_changed_value);  // invariants 2 and 5 of audits.h
-    c->saving.keeps_base = keeps_base(l);
+    c->saving.keeps_base = keeps_base(l) || guards_base;
     bool at_caller = prefers_caller(l) || (has_no_keeper && leader_unsaved_bytes(l) && leader_has_room(l));
     if (l->audit_rate) at_caller = !c->saving.keeps_base && leader_has_room(l);
+    at_caller &= !guards_base;
     for (struct leader_entry *e; at_caller && (e = find_unloaded(l));) {
         at_caller = leader_places(l) && !leader_coming_plan(l);
         if (at_caller && (l->unsynced || !leader_load(l, e, false))) return START_WAITS;
@@ -424,7 +436,7 @@ static bool commit_at_caller(struct leader *l)
         e->saving = (struct kernel_range){0};
         e->is_covered = false;
     }
-    c->kept_serial = c->saving.behind->serial;
+    c->kept_position = c->saving.behind->position;
     c->unkept_ns = c->unsaved_ns;
     c->lacks_base = false;
     return true;
@@ -493,7 +505,7 @@ bool leader_end_checkpoint(struct leader *l)
 {
     struct leader_checkpoints *c = l->checkpoints;
     const bool at_caller = c->saving.state == SAVING_AT_CALLER;
-    const bool has_run = !leader_log_running(l) || leader_log_running(l)->serial > c->saving.behind->serial;
+    const bool has_run = !leader_log_running(l) || leader_log_running(l)->position > c->saving.behind->position;
     if (!has_run) c->saving.began_ns = l->now_ns;
     if (!has_run || leader_confirmed_step(l) < c->saving.step || c->saving.reads) return false;
     if (!at_caller && !leader_are_copies_made(l)) return false;

@@ -17,11 +17,13 @@
 struct leader_checkpoints *leader_checkpoints_new(void);  // NULL: no memory
 
 bool leader_is_saving(const struct leader *l);
-bool leader_lacks_base(const struct leader *l);       // the log can't run from the base without keepers
-bool leader_has_losses(const struct leader *l);       // since the last checkpoint
-uint64_t leader_kept_serial(const struct leader *l);  // of the last operation in the caller's checkpoint
-uint64_t leader_unsaved_ns(const struct leader *l);   // of work since the last checkpoint
-uint64_t leader_unkept_ns(const struct leader *l);    // .. and since the caller's
+// An epoch may begin with the operation: at the base, the last checkpoint, or the one that is being made.
+bool leader_follows_checkpoint(const struct leader *l, const struct array_operation *op);
+bool leader_lacks_base(const struct leader *l);         // the log can't run from the base without keepers
+bool leader_has_losses(const struct leader *l);         // since the last checkpoint
+uint64_t leader_kept_position(const struct leader *l);  // of the last operation in the caller's checkpoint
+uint64_t leader_unsaved_ns(const struct leader *l);     // of work since the last checkpoint
+uint64_t leader_unkept_ns(const struct leader *l);      // .. and since the caller's
 
 // ---- events ----
 void leader_age_checkpoints(struct leader *l, uint64_t ns);  // operations were in flight for so long

@@ -222,12 +222,12 @@ static void set_unsaved(struct leader *l, struct leader_entry *e, struct kernel_
     e->unsaved = range;
 }
 
-void leader_note_write(struct leader *l, struct leader_entry *e, struct kernel_range range, uint64_t serial)
+void leader_note_write(struct leader *l, struct leader_entry *e, struct kernel_range range, uint64_t position)
 {
-    check(!serial || e->trapped_step <= leader_passed_step(l));  // invariant 1
+    check(!position || e->trapped_step <= leader_passed_step(l));  // invariant 1
     set_unsaved(l, e, array_range_join(e->unsaved, range));
     e->unkept = array_range_join(e->unkept, range);
-    e->written_serial = MAX(e->written_serial, serial);
+    e->written_position = MAX(e->written_position, position);
     e->version++;
     e->rent = 0;
     for (uint32_t k = 0; k < e->copy_count; k++) e->copies[k].is_current = false;

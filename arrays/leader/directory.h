@@ -14,8 +14,8 @@ enum { ENTRY_COPIES = KERNEL_PARAMETERS_MAX, ENTRY_SMALL = 64 << 10 };
 
 struct leader_entry {
     struct mycel_array *array;
-    bool is_open;                          // between its ADMIT and its FORGET
-    uint64_t used_serial, written_serial;  // of the last such operations that were sent
+    bool is_open;                              // between its ADMIT and its FORGET
+    uint64_t used_position, written_position;  // of the last such operations that were sent
     // ---- checkpoints ----
     uint8_t *kept, *incoming;  // the caller's; NULL: zeros. The latter has the bytes of `saving`
     struct leader_piece *pieces, *coming;
@@ -63,7 +63,7 @@ void leader_unload_entries(struct leader *l);
 bool leader_stream(struct leader *l, const struct leader_entry *e, struct kernel_range range, const uint8_t *bytes,
                    uint64_t *done);
 void leader_await_readers(struct leader *l, const struct leader_entry *e);  // before it changes
-void leader_note_write(struct leader *l, struct leader_entry *e, struct kernel_range range, uint64_t serial);
+void leader_note_write(struct leader *l, struct leader_entry *e, struct kernel_range range, uint64_t position);
 void leader_note_saved(struct leader *l, struct leader_entry *e);  // a checkpoint has begun
 bool leader_has_current_copy(const struct leader_entry *e, uint64_t digest);
 void leader_note_copy(struct leader *l, struct leader_entry *e, const struct partition_operand *o);

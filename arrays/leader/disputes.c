@@ -355,7 +355,7 @@ static uint64_t digest_conditions(const struct leader *l)
 {
     uint64_t sum = l->audit->dispute->terms.needs_ranges;
     for (const struct leader_entry *e = NULL; (e = leader_next_entry(l, e));) {
-        if (e->used_serial)
+        if (e->used_position)
             sum +=
                 array_digest((const uint8_t *)&e->layout, (struct kernel_range){0, sizeof e->layout}, e->array->number);
     }

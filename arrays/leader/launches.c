@@ -11,12 +11,13 @@
 #include "arrays/leader/directory.h"
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/reductions.h"
 #include "arrays/leader/steps.h"
 #include "hip/user/queued.h"
 
 enum {
-    KEY_WORDS = 8 + ARRAY_HOLDERS_MAX + 7 * KERNEL_PARAMETERS_MAX,
+    KEY_WORDS = 9 + ARRAY_HOLDERS_MAX + 7 * KERNEL_PARAMETERS_MAX,
     SEARCHES_FIRST = 16,     // partitions of a kernel; of the later ones only a few search for the best axis
     TRAPPED_RUN_LEAST = 16,  // chunks in each run of a trapped array's layout
     TRAPPED_CHUNKS = 8192,
@@ -42,7 +43,7 @@ struct leader_partition {
 struct leader_launches {
     struct leader_code *codes;  // by number
     uint32_t code_room;
-    uint64_t unfixed_serial;  // of the last launch that may give other bits when it runs again
+    uint64_t unfixed_position;  // of the last launch that may give other bits when it runs again
     struct leader_partition *partitions[LEADER_PARTITIONS];  // the latest first
 };
 
@@ -86,12 +87,13 @@ struct leader_code *leader_code_of(const struct leader *l, const struct array_op
 
 double leader_alone_ns(const struct leader *l, const struct array_operation *op)
 {
-    return op->code && op->code->number ? l->launches->codes[op->code->number].alone_block_ns * op->blocks : 0;
+    const struct leader_code *code = leader_code_of(l, op);
+    return code && !op->last_range ? code->alone_block_ns * op->blocks : 0;  // a range's blocks may cost anything
 }
 
-// NULL: no memory.
-static struct leader_code *entry_of_code(struct leader *l, struct mycel_code *code)
+struct leader_code *leader_enter_code(struct leader *l, const struct array_operation *op)
 {
+    struct mycel_code *code = op->code;
     uint32_t number = 1;
     if (code->number) return &l->launches->codes[code->number];
     while (number < l->launches->code_room && l->launches->codes[number].code) number++;
@@ -136,6 +138,7 @@ static void make_key(const struct partition_order *order, const struct leader_co
     *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->kind;
     *word++ =
         (uint64_t)order->passes << 32 | magnitude((double)order->spare) << 8 | (magnitude(order->block_bytes) + 2) / 3;
+    *word++ = (uint64_t)op->first_block << 32 | op->blocks;
     for (int axis = 0; axis < 3; axis++) *word++ = code ? op->over[axis] : op->size;
     for (uint32_t i = 0; i < op->count; i++) {
         const struct array_operand *o = &op->operands[i];
@@ -195,7 +198,7 @@ static bool may_fetch_elements(const struct leader *l, const struct array_operat
 }
 
 // NULL: no memory.
-static const struct array_partition *find_partition(struct leader *l, const struct array_operation *op,
+static const struct array_partition *find_partition(struct leader *l, struct array_operation *op,
                                                     struct leader_code *code)
 {
     const bool is_traced = leader_has_dispute(l);
@@ -207,6 +210,7 @@ static const struct array_partition *find_partition(struct leader *l, const stru
     if (code) order.passes = code->passes;
     order.has_elements = may_fetch_elements(l, op);
     if (leader_repeats_shares(l)) order.division = op->division;
+    if (op->last_range && !order.division && !(order.division = leader_divide_range(l, op))) return NULL;
     if (code) order.block_bytes = op->code->block_ns * terms.bytes_per_ns;
     for (uint32_t i = 0; i < op->count; i++)
         if (op->operands[i].array) order.layouts[i] = leader_entry(l, op->operands[i].array)->layout;
@@ -214,7 +218,7 @@ static const struct array_partition *find_partition(struct leader *l, const stru
     while (k + 1 < LEADER_PARTITIONS && l->launches->partitions[k] && !has_key(l->launches->partitions[k], &key)) k++;
     struct leader_partition *c = l->launches->partitions[k];
     if (!c || !has_key(c, &key) || c->partition->need > leader_spare_bytes(l)) {
-        if (!(c = make_partition(&order, is_traced ? NULL : code, &key))) {
+        if (!(c = make_partition(&order, is_traced || op->last_range ? NULL : code, &key))) {
             l->has_failed = true;
             return NULL;
         }
@@ -307,7 +311,7 @@ static bool load_arrays(struct leader *l, const struct array_operation *op)
 }
 
 // NULL: it must wait.
-static const struct array_partition *prepare_arrays(struct leader *l, const struct array_operation *op,
+static const struct array_partition *prepare_arrays(struct leader *l, struct array_operation *op,
                                                     struct leader_code *code)
 {
     const struct array_partition *partition;
@@ -446,7 +450,7 @@ static void send_pass(struct leader *l, const struct array_operation *op, const 
     }
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
         const struct kernel_range written = use_of(op, partition, e).written;
-        if (written.end) leader_note_write(l, e, written, op->serial);
+        if (written.end) leader_note_write(l, e, written, op->position);
     }
 }
 
@@ -477,13 +481,14 @@ static bool may_write(const struct array_operation *op, const struct leader_entr
 static void send_whole(struct leader *l, const struct array_operation *op)
 {
     uint32_t number = 0;
-    leader_tell_holders(
-        l, (struct array_message){MESSAGE_RUN,
-                                  .run = {.step = leader_last_step(l) + 1, .count = op->code ? op->blocks : op->size},
-                                  .bytes = {l->scratch.data, l->scratch.size}});
+    leader_tell_holders(l, (struct array_message){MESSAGE_RUN,
+                                                  .run = {.step = leader_last_step(l) + 1,
+                                                          .first = op->first_block,
+                                                          .count = op->code ? op->blocks : op->size},
+                                                  .bytes = {l->scratch.data, l->scratch.size}});
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
         const uint64_t begin = op->code ? 0 : op->operands->number, size = op->code ? e->array->memory.size : op->size;
-        if (may_write(op, e)) leader_note_write(l, e, (struct kernel_range){begin, begin + size}, op->serial);
+        if (may_write(op, e)) leader_note_write(l, e, (struct kernel_range){begin, begin + size}, op->position);
     }
 }
 
@@ -493,12 +498,12 @@ static void warn_of_stripes(struct leader *l, const struct array_operation *op, 
     struct leader_code *code = leader_code_of(l, op);
     char text[ARRAY_WHY_SIZE];
     uint64_t bytes = 0;
-    if (op->serial <= code->last_serial) return;
+    if (op->position <= code->last_position) return;
     for (uint32_t i = 0; i < op->count; i++) {
         const struct leader_entry *e = leader_entry(l, op->operands[i].array);
-        if (e && e->written_serial >= code->last_serial) bytes += partition->operands[i].striped_bytes;
+        if (e && e->written_position >= code->last_position) bytes += partition->operands[i].striped_bytes;
     }
-    code->last_serial = op->serial;
+    code->last_position = op->position;
     if (!bytes || ++code->striped_launches != STRIPED_LAUNCHES || !l->calls.warned) return;
     snprintf(text, sizeof text,
              "kernel %s moves far more than its halos between members: up to %llu KiB a launch, since its grid-stride "
@@ -512,7 +517,7 @@ static void warn_of_stripes(struct leader *l, const struct array_operation *op, 
 
 bool leader_repeats_unfixed_bits(const struct leader *l)
 {
-    return leader_log_unsaved(l) && leader_log_unsaved(l)->serial <= l->launches->unfixed_serial;
+    return leader_log_unsaved(l) && leader_log_unsaved(l)->position <= l->launches->unfixed_position;
 }
 
 // Cores give the threads of a launch on a mesh the same order each time.
@@ -520,7 +525,7 @@ static void note_unfixed_bits(struct leader *l, const struct array_operation *op
 {
     const uint32_t by_order = leader_has_gpus(l) ? KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS : 0;
     if (op->code->traits & (KERNEL_TRAIT_READS_CLOCK | by_order))
-        l->launches->unfixed_serial = MAX(l->launches->unfixed_serial, op->serial);
+        l->launches->unfixed_position = MAX(l->launches->unfixed_position, op->position);
 }
 
 static bool may_fill_caches(const struct leader *l, const struct array_operation *op,
@@ -552,7 +557,7 @@ static bool await_checkpoint(struct leader *l, const struct array_operation *op,
 
 bool leader_send_run(struct leader *l, struct array_operation *op)
 {
-    struct leader_code *code = op->code ? entry_of_code(l, op->code) : NULL;
+    struct leader_code *code = op->code ? leader_enter_code(l, op) : NULL;
     const struct array_partition *partition = NULL;
     uint32_t number = 0;
     l->has_failed |= op->code && !code;
@@ -562,9 +567,11 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
     if (!is_prepared) return false;
     if (code && partition && await_checkpoint(l, op, partition)) return false;
     if (!leader_admit_work(l, op, partition)) return false;
-    if (code && partition) warn_of_stripes(l, op, partition);
+    if (code && partition && !op->last_range) warn_of_stripes(l, op, partition);
     if (code && partition) code->risked_threads = MAX(code->risked_threads, array_launch_threads(op));
     if (code) note_unfixed_bits(l, op);
+    if (op->last_range && !partition && !leader_divide_range(l, op)) return false;
+    if (op->last_range) leader_note_range_sent(l, op, partition);
     if (!array_run_write(&l->scratch, op)) {
         l->has_failed = true;
         return false;
@@ -578,7 +585,7 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
     else
         send_whole(l, op);
     for (struct leader_entry *e; (e = next_entry(l, op, &number));) {
-        e->used_serial = MAX(e->used_serial, op->serial);
+        e->used_position = MAX(e->used_position, op->position);
         if (l->audit_rate && may_write(op, e)) leader_note_result(l, e);
     }
     if (op->has_totals) leader_send_reduction(l, op);

@@ -14,10 +14,16 @@ struct leader_code {
     bool is_named_as_skipped;              // by audits
     uint32_t passes, partitions, numbers;  // the last: kernel_reach_numbers
     uint32_t striped_launches;             // that have moved far more than their halos
-    uint64_t last_serial;                  // of its last launch
+    uint64_t last_position;                // of its last launch
     uint64_t risked_threads;               // of its largest launch on several holders
     struct partition_choice choice;
     double alone_block_ns;  // on a single holder; 0: unknown
+    // ---- for ranges.h ----
+    double mean_block_ns, first_block_ns;  // of its last launch, at a speed of 1; 0: unknown
+    uint64_t numbers_digest;               // of that launch's grid and numbers
+    uint32_t probes;
+    uint64_t probed_ns;
+    bool races_on_holders;  // so one of them gets each range whole
 };
 
 // The properties of a plan's holders on which its partitions depend (partition.h).
@@ -31,6 +37,7 @@ void leader_launches_clear(struct leader *l);
 void leader_forget_launches(struct leader *l);  // at the end of an epoch
 
 struct leader_code *leader_code_of(const struct leader *l, const struct array_operation *op);  // NULL: none
+struct leader_code *leader_enter_code(struct leader *l, const struct array_operation *op);     // NULL: no memory
 double leader_alone_ns(const struct leader *l, const struct array_operation *op);              // 0: unknown
 bool leader_send_run(struct leader *l, struct array_operation *op);                            // false: it must wait
 bool leader_repeats_unfixed_bits(const struct leader *l);  // a rollback would run a launch whose bits may differ

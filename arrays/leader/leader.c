@@ -12,6 +12,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/reductions.h"
 #include "arrays/leader/steps.h"
 #include "core/check.h"
@@ -66,19 +67,22 @@ static void fail_from(struct leader *l, bool fails_log, enum queue_loss loss, in
     char text[ARRAY_WHY_SIZE];
     leader_abandon_audit(l);
     if (fails_log || leader_log_flight(l).count || leader_is_midway(l) || l->has_failed) leader_roll_back(l);
-    struct array_operation *failed = leader_log_take(l, fails_log);
+    const bool is_half_done = loss != QUEUE_INVALIDATES && !leader_undo_ranges(l);
+    struct array_operation *failed = leader_join_ranges(l, leader_log_take(l, fails_log));
     const char *last_launch = leader_log_last_launch(l);
     l->lack = LACKS_NOTHING;
     l->setbacks = 0;
     l->has_failed = false;
-    if (loss != QUEUE_DROPS)
+    if (is_half_done)
+        snprintf(text, sizeof text, "%s; a launch has run in part, so the arrays that it writes are invalid", why);
+    else if (loss != QUEUE_DROPS)
         snprintf(text, sizeof text, "%s", why);
     else if (*last_launch)
         snprintf(text, sizeof text, "%s; the arrays are as %s left them", why, last_launch);
     else
         snprintf(text, sizeof text, "%s; no launch has changed the arrays", why);
     check(loss != QUEUE_INVALIDATES || fails_log || err == MYCEL_FAULT || err == MYCEL_CANCELLED);  // the invariant
-    l->calls.failed(l->calls.context, failed, loss, err, text);
+    l->calls.failed(l->calls.context, failed, is_half_done ? QUEUE_INVALIDATES : loss, err, text);
 }
 
 void leader_fault(struct leader *l, enum queue_loss loss, int err, const char *why)
@@ -323,6 +327,7 @@ static void free_parts(struct leader *l)
     free(l->plan);
     free(l->steps);
     free(l->launches);
+    free(l->ranges);
     free(l->directory);
     free(l->checkpoints);
     free(l->pieces);
@@ -337,12 +342,13 @@ bool leader_open(struct leader *l)
     l->plan = leader_plan_new();
     l->steps = leader_steps_new();
     l->launches = leader_launches_new();
+    l->ranges = leader_ranges_new();
     l->directory = leader_directory_new();
     l->checkpoints = leader_checkpoints_new();
     l->pieces = leader_pieces_new();
     l->audit = leader_audit_new();
     const void *const parts[] = {l->schedule,  l->log,         l->plan,   l->steps, l->launches,
-                                 l->directory, l->checkpoints, l->pieces, l->audit};
+                                 l->directory, l->checkpoints, l->pieces, l->audit, l->ranges};
     bool has_all = true;
     for (size_t k = 0; k < sizeof parts / sizeof *parts; k++) has_all &= parts[k] != NULL;
     if (!has_all) free_parts(l);

@@ -7,7 +7,8 @@
 // from there. leader.c decides what happens next, and ends epochs. Each part has its own header and invariants, and a
 // state that no other part can name.
 //
-// Invariant: only a fault, a failure within the log, or the queue's end makes an array invalid.
+// Invariant: only a fault, a failure within the log or within a program's launch, or the queue's end makes an array
+// invalid.
 #ifndef ARRAYS_LEADER_LEADER_H
 #define ARRAYS_LEADER_LEADER_H
 
@@ -58,6 +59,7 @@ struct leader {
     struct leader_plan *plan;
     struct leader_steps *steps;
     struct leader_launches *launches;
+    struct leader_ranges *ranges;
     struct leader_directory *directory;
     struct leader_checkpoints *checkpoints;
     struct leader_pieces *pieces;

@@ -4,11 +4,12 @@
 
 #include "arrays/leader/directory.h"
 #include "arrays/leader/pieces.h"
+#include "arrays/leader/ranges.h"
 #include "core/check.h"
 
 struct leader_log {
     struct array_operation *oldest, *saved, *running, *sent, *next, *last, *pending;
-    uint64_t delivered;  // the last serial that the caller has got
+    uint64_t delivered;  // the last position that the caller has got
     uint64_t waiting, weight, admitted;
     struct leader_flight flight;
     char last_launch[2 * KERNEL_NAME_SIZE];
@@ -28,6 +29,11 @@ void leader_log_clear(struct leader *l)
 }
 
 // ---- positions ----
+
+struct array_operation *leader_log_oldest(const struct leader *l)
+{
+    return l->log->oldest;
+}
 
 struct array_operation *leader_log_saved(const struct leader *l)
 {
@@ -71,7 +77,7 @@ bool leader_log_has_news(const struct leader *l)
 
 bool leader_is_delivered(const struct leader *l, const struct array_operation *op)
 {
-    return op->serial <= l->log->delivered;
+    return op->position <= l->log->delivered;
 }
 
 // ---- sums ----
@@ -137,8 +143,22 @@ void leader_log_append(struct leader *l, struct array_operation *ops)
         log->last = ops;
         log->waiting++;
         ops->step = 0;
+        ops->position = ops->serial * (LOG_RANGES_MAX + 1) + LOG_RANGES_MAX;
         ops->is_saved |= ops->kind == ARRAY_MARK;
     }
+}
+
+void leader_log_insert(struct leader *l, struct array_operation *op)
+{
+    struct leader_log *log = l->log;
+    struct array_operation **at = log->sent ? &log->sent->next : &log->oldest;
+    check(*at == log->next && op->position < log->next->position);  // invariant 3
+    check(op->position > log->delivered && (!log->sent || log->sent->position < op->position));
+    op->next = log->next;
+    if (log->running == log->next) log->running = op;
+    if (log->pending == log->next) log->pending = op;
+    *at = log->next = op;
+    log->waiting++;
 }
 
 void leader_log_send(struct leader *l)
@@ -173,17 +193,23 @@ void leader_log_deliver(struct leader *l)
 {
     struct leader_log *log = l->log;
     const struct array_operation *op = log->pending;
-    check(op->serial > log->delivered);  // invariant 2
+    check(op->position > log->delivered);  // invariant 2
+    log->delivered = op->position;
+    log->pending = op->next;
+    if (leader_is_early_range(op)) return;
     if (op->kind == ARRAY_LAUNCH) array_operation_name(op, log->last_launch);
     log->admitted += admitted_by(op);
-    log->delivered = op->serial;
-    log->pending = op->next;
     l->calls.finished(l->calls.context, op->serial);
 }
 
 void leader_log_save(struct leader *l, struct array_operation *op)
 {
     check(!op || leader_is_delivered(l, op));  // invariant 1
+    struct array_operation *earlier = l->log->saved ? l->log->saved->next : NULL;
+    if (op && earlier && earlier->position <= op->position) {  // no epoch will begin with it
+        free(earlier->subtotals);
+        earlier->subtotals = NULL;
+    }
     l->log->saved = op;
 }
 

@@ -8,10 +8,13 @@
 // Invariants
 //   1. The last checkpoint is the state behind `saved`, which has run. The *base* is the state in front of `oldest`.
 //   2. The caller gets each operation once, and in order.
+//   3. Positions ascend. In front of each submitted operation, LOG_RANGES_MAX of them are free for its ranges (ranges.h).
 #ifndef ARRAYS_LEADER_LOG_H
 #define ARRAYS_LEADER_LOG_H
 
 #include "arrays/leader/leader.h"
+
+enum { LOG_RANGES_MAX = (1 << 22) - 1 };
 
 // The sums over the operations in flight.
 struct leader_flight {
@@ -23,6 +26,7 @@ struct leader_log *leader_log_new(void);  // NULL: no memory
 void leader_log_clear(struct leader *l);
 
 // ---- positions; each may be NULL ----
+struct array_operation *leader_log_oldest(const struct leader *l);
 struct array_operation *leader_log_saved(const struct leader *l);    // NULL: the last checkpoint is the base
 struct array_operation *leader_log_unsaved(const struct leader *l);  // the first one behind that checkpoint
 struct array_operation *leader_log_running(const struct leader *l);
@@ -42,12 +46,13 @@ const char *leader_log_last_launch(const struct leader *l);  // the name of the 
 
 // ---- an operation's way ----
 void leader_log_append(struct leader *l, struct array_operation *ops);
-void leader_log_send(struct leader *l);                              // `next`
-void leader_log_finish(struct leader *l);                            // `running`
-void leader_log_deliver(struct leader *l);                           // `pending`
-void leader_log_save(struct leader *l, struct array_operation *op);  // NULL: back to the base
-void leader_log_prune(struct leader *l);                             // frees all up to `saved`
-void leader_log_rewind(struct leader *l);                            // to the last checkpoint
+void leader_log_insert(struct leader *l, struct array_operation *op);  // a range, in front of `next`
+void leader_log_send(struct leader *l);                                // `next`
+void leader_log_finish(struct leader *l);                              // `running`
+void leader_log_deliver(struct leader *l);                             // `pending`
+void leader_log_save(struct leader *l, struct array_operation *op);    // NULL: back to the base
+void leader_log_prune(struct leader *l);                               // frees all up to `saved`
+void leader_log_rewind(struct leader *l);                              // to the last checkpoint
 // Removes and returns the operations from `pending` on, or all since the last checkpoint.
 struct array_operation *leader_log_take(struct leader *l, bool takes_all);
 

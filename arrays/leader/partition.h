@@ -38,7 +38,7 @@ struct partition_order {
     double block_bytes;                                  // that a link moves in the time of one block; 0: unknown
     struct partition_choice choice;                      // of an earlier partition, to save the search
     const struct partition_division
-        *division;  // of an earlier partition with these shares, which it must have, too; NULL: any
+        *division;  // of a range, or of an earlier partition with these shares, which it must have, too; NULL: any
 };
 
 // A holder's part in a pass, as the fields of a RUN.
@@ -85,6 +85,7 @@ static inline size_t partition_division_size(const struct array_shares *shares)
     return sizeof(struct partition_division) + shares->count * sizeof(uint32_t);
 }
 
+struct kernel_box partition_box_of(const struct array_operation *op);  // of a launch, or of a range (ranges.h)
 struct array_partition *array_partition_make(const struct partition_order *order);  // NULL: no memory
 void array_partition_free(struct array_partition *partition);
 

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "arrays/leader/partition_parts.h"
+#include "core/check.h"
 
 enum { SENT_WHOLE_MOST = 2 * ARRAY_PAGE };              // bytes of others, which cost less than a trap
 enum { LOOSE_RATIO = 8 };                               // of a proven footprint to the bytes that its threads touch
@@ -20,6 +21,21 @@ struct weight {
 uint64_t partition_box_blocks(const struct kernel_box *b)
 {
     return (uint64_t)(b->end[0] - b->begin[0]) * (b->end[1] - b->begin[1]) * (b->end[2] - b->begin[2]);
+}
+
+struct kernel_box partition_box_of(const struct array_operation *op)
+{
+    struct kernel_box box;
+    uint32_t grid[3], first = op->first_block, last = first + op->blocks - 1;
+    array_launch_grid(op, grid);
+    for (uint32_t axis = 0; axis < 3; axis++) {
+        box.begin[axis] = first % grid[axis];
+        box.end[axis] = last % grid[axis] + 1;
+        first /= grid[axis];
+        last /= grid[axis];
+    }
+    check(partition_box_blocks(&box) == op->blocks);
+    return box;
 }
 
 struct kernel_box partition_whole_box(const struct partitioner *c)
@@ -291,16 +307,18 @@ static uint32_t choose_holder(struct partitioner *c)
 
 static bool gives_ranges(const struct partitioner *c, uint32_t axis)
 {
+    const struct kernel_box box = partition_box_of(c->op);
     bool is_outermost = true;
-    while (++axis < 3) is_outermost &= c->call.grid[axis] < 2;
+    while (++axis < 3) is_outermost &= box.end[axis] - box.begin[axis] < 2;
     return is_outermost || c->partition->is_whole;
 }
 
 static uint32_t follow_division(struct partitioner *c, const struct partition_division *d)
 {
+    const struct kernel_box box = partition_box_of(c->op);
     for (uint32_t place = 0; place < c->order->shares->count; place++) {
-        c->boxes[place] = partition_whole_box(c);
-        c->boxes[place].begin[d->axis] = place ? d->ends[place - 1] : 0;
+        c->boxes[place] = box;
+        if (place) c->boxes[place].begin[d->axis] = d->ends[place - 1];
         c->boxes[place].end[d->axis] = d->ends[place];
     }
     c->partition->choice = (struct partition_choice){!c->partition->is_whole, (uint8_t)d->axis};
@@ -402,7 +420,8 @@ void partition_choose(struct partitioner *c)
         trapped = c->partition->is_whole ? choose_holder(c) : choose_axis(c);
     if (c->loose) trapped |= trap_loose_operands(c);
     note_division(c);
-    if (!(op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | MYCEL_CALL_STORED_POINTERS))) find_striped_operands(c);
+    const uint32_t unstriped = MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | MYCEL_CALL_STORED_POINTERS;
+    if (!(op->flags & unstriped) && !op->last_range) find_striped_operands(c);
     for (uint32_t i = 0; i < op->count; i++)
         for (uint32_t k = 0; op->operands[i].array && k < op->count; k++)
             c->partition->operands[i].is_trapped |= op->operands[k].array == op->operands[i].array &&

@@ -5,6 +5,7 @@
 
 #include "arrays/leader/directory.h"
 #include "arrays/leader/log.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/steps.h"
 #include "core/check.h"
 
@@ -27,7 +28,8 @@ struct leader_plan *leader_plan_new(void)
 
 static struct spread_load load_of(const struct leader *l)
 {
-    return (struct spread_load){leader_open_bytes(l), leader_unsaved_bytes(l), leader_log_waiting(l)};
+    return (struct spread_load){leader_open_bytes(l), leader_unsaved_bytes(l), leader_log_waiting(l),
+                                leader_is_within_launch(l)};
 }
 
 // ---- candidates ----
@@ -82,7 +84,10 @@ uint64_t leader_largest_memory(const struct leader *l)
 
 double leader_reach_ns(const struct leader *l)
 {
-    return leader_log_pending(l) ? spread_reach_ns(&l->plan->spread, load_of(l)) : 0;
+    struct spread_pace pace;
+    if (!leader_log_pending(l)) return 0;
+    const double by_launch_ns = leader_find_pace(l, &pace) ? spread_launch_reach_ns(&l->plan->spread, &pace) : 0;
+    return MAX(spread_reach_ns(&l->plan->spread, load_of(l)), by_launch_ns);
 }
 
 bool leader_plan_without(struct leader *l, const bool *is_excluded, uint64_t bytes, struct spread_plan *plan)
@@ -163,8 +168,13 @@ void leader_replan(struct leader *l)
 void leader_review_plan(struct leader *l)
 {
     struct leader_plan *p = l->plan;
-    if (!p->is_changing && p->shares.count && p->has_progressed && !leader_is_midway(l))
-        p->is_changing = spread_review(&p->spread, load_of(l), &p->coming);
+    struct spread_pace pace;
+    const bool may_change = !p->is_changing && p->shares.count && !leader_is_midway(l);
+    if (may_change && p->has_progressed) p->is_changing = spread_review(&p->spread, load_of(l), &p->coming);
+    // After a loss the plan is the least one, which shouldn't repeat the ranges of many holders.
+    const bool has_news = p->has_progressed || !leader_log_flight(l).count;
+    if (may_change && !p->is_changing && has_news && leader_find_pace(l, &pace))
+        p->is_changing = spread_review_launch(&p->spread, &pace, load_of(l), &p->coming);
     p->has_progressed = false;
 }
 
@@ -238,6 +248,19 @@ void leader_measure_run(struct leader *l, double alone_ns)
 {
     l->plan->spread.window.runs++;
     l->plan->spread.window.alone_ns += alone_ns;
+}
+
+// The window gets the times that the plan's own shares would have taken. One holder's loop is judged by whole launches.
+void leader_measure_range(struct leader *l, struct spread_pace *pace, const struct spread_part *parts, bool is_last)
+{
+    struct spread *s = &l->plan->spread;
+    const double work_ns = spread_measure_range(s, pace, parts);
+    if (!leader_is_steady(l)) return;
+    for (uint32_t place = 0; place < s->plan.count; place++)
+        leader_measure_holder(l, leader_rank_at(l, place),
+                              work_ns * spread_share(&s->plan, place) / leader_facts_at(l, place)->speed);
+    s->window.alone_ns += work_ns / leader_facts_at(l, 0)->speed;
+    s->window.runs += is_last || s->plan.count > 1;
 }
 
 void leader_measure_wait(struct leader *l)

@@ -8,6 +8,7 @@
 #define ARRAYS_LEADER_PLAN_H
 
 #include "arrays/leader/leader.h"
+#include "sched/spread_ranges.h"
 
 struct leader_plan *leader_plan_new(void);  // NULL: no memory
 
@@ -51,6 +52,7 @@ void leader_give_up_plan(struct leader *l, uint64_t lost_ns);
 void leader_measure_wall(struct leader *l, uint64_t ns);
 void leader_measure_holder(struct leader *l, uint32_t rank, double ns);
 void leader_measure_run(struct leader *l, double alone_ns);
+void leader_measure_range(struct leader *l, struct spread_pace *pace, const struct spread_part *parts, bool is_last);
 void leader_measure_wait(struct leader *l);                  // of the caller, for a result
 void leader_measure_links(struct leader *l, double factor);  // by which they are faster than expected
 void leader_measure_progress(struct leader *l);              // runs have finished

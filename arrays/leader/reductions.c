@@ -65,7 +65,7 @@ static void read_targets(struct leader *l, struct array_operation *op)
 
 static void send_gather(struct leader *l, struct array_operation *op)
 {
-    const uint64_t key = l->audit_rate && leader_places(l) > 1 ? op->serial + 1 : 0;
+    const uint64_t key = l->audit_rate && leader_places(l) > 1 ? op->position + 1 : 0;
     struct kernel_launch launch;
     array_launch_describe(op, &launch);
     op->totals = malloc(array_totals_offset(&launch, launch.count));
@@ -81,7 +81,7 @@ void leader_send_reduction(struct leader *l, struct array_operation *op)
     check(!op->has_targets || !l->audit_rate);
     free(op->totals);
     op->totals = NULL;
-    if (op->has_targets && can_holders_merge(l, op))
+    if (op->has_targets && !op->last_range && can_holders_merge(l, op))
         send_merge(l, op);
     else
         send_gather(l, op);
@@ -90,8 +90,8 @@ void leader_send_reduction(struct leader *l, struct array_operation *op)
         struct leader_entry *e = leader_entry(l, op->operands[i].target);
         if (!e) continue;
         leader_note_write(l, e, array_target_range(op, i), 0);
-        e->written_serial = MAX(e->written_serial, op->serial);
-        e->used_serial = MAX(e->used_serial, op->serial);
+        e->written_position = MAX(e->written_position, op->position);
+        e->used_position = MAX(e->used_position, op->position);
     }
 }
 

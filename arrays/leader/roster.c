@@ -14,7 +14,9 @@
 #include "core/check.h"
 
 enum {
-    GPU_CORES = 64,  // that a GPU counts as, until launches have shown more
+    GPU_CORES = 64,   // that a GPU counts as, until launches have shown more
+    GPU_UNITS = 128,  // the multiprocessors of a GPU whose holder doesn't tell them
+    GPU_UNITS_MOST = 4096,
     PROBE_BYTES = 512 << 10,
     PROBES_MOST = 4,
     QUICK_PROBE_NS = 20000000,
@@ -236,6 +238,9 @@ static bool greet(struct leader *l, struct leader_rank *p, const struct array_me
                                        .host = p->member.host,
                                        .site = p->member.site};
         facts.speed = facts.cores + (facts.has_gpu ? GPU_CORES : 0);
+        struct reader units = reader_over(message->bytes.data, message->bytes.size);
+        const uint64_t told = array_number_read(&units);
+        facts.gpu_units = told > 1 ? (uint32_t)MIN(told, GPU_UNITS_MOST) : GPU_UNITS;
     } else if (p->state == RANK_PINGED) {
         facts.round_trip_ns = took_ns;
     } else {

@@ -14,6 +14,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/leader/reductions.h"
 #include "core/check.h"
 
@@ -32,10 +33,10 @@ struct leader_steps {
     uint64_t last, confirmed;               // that was sent; that all holders have reported
     uint64_t met;                           // the last one in front of a MEET
     uint32_t window;
-    uint64_t overflow_serial;  // of the last operation that has filled a holder
-    bool is_midway;            // the log's next operation was sent in part
-    uint64_t streamed;         // its bytes that were
-    bool owes_step;            // a LOAD or LAYOUT was sent since the last STEP
+    uint64_t overflow_position;  // of the last operation that has filled a holder
+    bool is_midway;              // the log's next operation was sent in part
+    uint64_t streamed;           // its bytes that were
+    bool owes_step;              // a LOAD or LAYOUT was sent since the last STEP
     struct {
         uint64_t step;  // 0: there is none
         bool is_full;
@@ -157,6 +158,10 @@ static void deliver_next(struct leader *l)
     const struct array_operation *op = leader_log_pending(l);
     check(!leader_holds_back(l, op));
     if (op->kind <= ARRAY_READ && !op->is_saved) l->setbacks = 0;
+    if (leader_is_early_range(op)) {
+        leader_log_deliver(l);
+        return;
+    }
     l->counts.launches += op->kind == ARRAY_LAUNCH;
     if (op->pieces) leader_note_kept_write(l, op);
     if (op->kind == ARRAY_MARK && op->data) time_event(l, op->data);
@@ -171,12 +176,12 @@ bool leader_serve_at_once(struct leader *l, struct array_operation *op)
 {
     struct leader_entry *e = op->count ? leader_entry(l, op->operands->array) : NULL;
     if (op->kind == ARRAY_ADMIT) leader_add_entry(l, op->operands->array);
-    if (op->kind == ARRAY_READ && (e->written_serial <= leader_kept_serial(l) || !op->size)) {
+    if (op->kind == ARRAY_READ && (e->written_position <= leader_kept_position(l) || !op->size)) {
         if (op->size && e->kept) memcpy(op->data, e->kept + op->operands->number, op->size);
         if (op->size && !e->kept) memset(op->data, 0, op->size);
         op->is_saved = true;
     } else if (op->kind == ARRAY_WRITE) {
-        const bool is_unused = e->used_serial <= leader_kept_serial(l) && e->state == ENTRY_UNLOADED;
+        const bool is_unused = e->used_position <= leader_kept_position(l) && e->state == ENTRY_UNLOADED;
         op->is_saved = !op->size || (is_unused && leader_has_room(l) &&
                                      leader_keep_bytes(e, op->operands->number, (struct slice){op->data, op->size}));
     }
@@ -212,8 +217,8 @@ static bool send_write(struct leader *l, struct array_operation *op)
     else if (!leader_stream(l, e, range, op->data, &l->steps->streamed))
         return false;
     if (needs_keepers) leader_save(l, e, range, &op->pieces);
-    leader_note_write(l, e, range, op->serial);
-    e->used_serial = MAX(e->used_serial, op->serial);
+    leader_note_write(l, e, range, op->position);
+    e->used_position = MAX(e->used_position, op->position);
     return true;
 }
 
@@ -254,7 +259,7 @@ static bool send_read(struct leader *l, struct array_operation *op)
     struct leader_entry *e = leader_entry(l, op->operands->array);
     const struct kernel_range range = {op->operands->number, op->operands->number + op->size};
     if (!leader_load(l, e, false) || may_overtake_read(l, op, range)) return false;
-    e->used_serial = MAX(e->used_serial, op->serial);
+    e->used_position = MAX(e->used_position, op->position);
     leader_ask_for_bytes(l, e, (struct leader_read){.op = op, .to = !leader_is_delivered(l, op) ? op->data : NULL},
                          range, &op->answers);
     return true;
@@ -275,6 +280,7 @@ static bool has_room_in_flight(struct leader *l, struct array_operation *op)
     op->expected_ns = (uint64_t)MAX(op->code && work_ns <= 0 ? ahead_ns / 4 : work_ns / leader_places(l), step_ns);
     const struct leader_flight flight = leader_log_flight(l);
     if (flight.count < 2) return true;
+    if (op->last_range) return false;  // it is cut and divided as late as possible
     const bool is_little = (double)flight.expected_ns < ahead_ns && flight.weight < FLIGHT_WEIGHT_MOST;
     return is_little && s->last - s->confirmed < s->window && !leader_is_backed_up(l);
 }
@@ -285,10 +291,20 @@ static bool send_instructions(struct leader *l, struct array_operation *op)
     return op->kind == ARRAY_READ ? send_read(l, op) : leader_send_run(l, op);
 }
 
-static bool send_to_holders(struct leader *l, struct array_operation *op)
+// The log's next operation may become a range of it. False: it must wait.
+static bool choose_next(struct leader *l)
+{
+    if (!has_room_in_flight(l, leader_log_next(l)) || !leader_cut_range(l)) return false;
+    struct array_operation *op = leader_log_next(l);
+    if (op->last_range) op->expected_ns = (uint64_t)leader_range_ns(l, op);
+    return true;
+}
+
+static bool send_to_holders(struct leader *l)
 {
     struct leader_steps *s = l->steps;
-    if (!leader_has_plan(l) || (!s->is_midway && !has_room_in_flight(l, op))) return false;
+    if (!leader_has_plan(l) || (!s->is_midway && !choose_next(l))) return false;
+    struct array_operation *op = leader_log_next(l);
     op->answers = 0;
     op->new_digest = 0;
     op->took_ns = 0;
@@ -319,7 +335,7 @@ static bool begin_operation(struct leader *l, struct array_operation *op)
     op->expected_ns = 0;
     if (op->kind == ARRAY_MARK) return send_event(l, op);
     if (op->is_saved) return true;
-    if (op->kind < ARRAY_RESERVE) return send_to_holders(l, op);
+    if (op->kind < ARRAY_RESERVE) return send_to_holders(l);
     if (op->kind == ARRAY_RESERVE) {
         const bool fits = leader_is_delivered(l, op) || op->concludes || leader_lent_memory(l) >= MAX(op->size, 1);
         if (!fits && op == leader_log_pending(l)) {
@@ -337,8 +353,8 @@ static bool begin_operation(struct leader *l, struct array_operation *op)
 bool leader_send_next(struct leader *l)
 {
     struct leader_steps *s = l->steps;
+    if (!begin_operation(l, leader_log_next(l))) return false;
     struct array_operation *op = leader_log_next(l);
-    if (!begin_operation(l, op)) return false;
     s->is_midway = false;
     if (!leader_log_flight(l).count) s->progress_ns = l->now_ns;
     op->step = s->last + 1;  // 0 means that it wasn't sent
@@ -412,7 +428,10 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         if (op) op->took_ns += took_ns;
         if (op) op->slowest_ns = MAX(op->slowest_ns, (uint64_t)took_ns);
         if (op && claimed_ns && l->calls.worked) l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks));
-        if (leader_is_steady(l)) leader_measure_holder(l, (uint32_t)(p - l->ranks), took_ns);
+        if (op && op->last_range)
+            leader_note_part(l, op, p->place, took_ns);
+        else if (leader_is_steady(l))
+            leader_measure_holder(l, (uint32_t)(p - l->ranks), took_ns);
     }
     p->held = message->done.held;
     l->counts.exchanged += message->done.received - p->received;
@@ -475,7 +494,7 @@ static void handle_fault(struct leader *l)
     const struct array_operation *op = leader_log_running(l);
     struct leader_code *code = leader_code_of(l, op);
     char name[2 * KERNEL_NAME_SIZE], why[ARRAY_WHY_SIZE];
-    if (s->fault.is_full) s->overflow_serial = op->serial;
+    if (s->fault.is_full) s->overflow_position = op->position;
     if (s->fault.is_full && (!code || code->passes < MIN(op->blocks, PARTITION_PASSES_MAX))) {
         if (code) code->passes = MIN(MAX(code->passes, 1) * PASSES_GROWTH, PARTITION_PASSES_MAX);
         leader_roll_back(l);
@@ -488,6 +507,8 @@ static void handle_fault(struct leader *l)
         snprintf(why, sizeof why, "%s accesses more of other holders' bytes in one block than a holder has room for",
                  name);
         leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
+    } else if (leader_forgive_race(l, op, s->fault.why)) {
+        leader_roll_back(l);
     } else {
         leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, s->fault.why, sizeof why));
     }
@@ -515,19 +536,21 @@ static bool check_result(struct leader *l, struct array_operation *op)
         leader_explain_change(l, name, why);
     else
         snprintf(why, sizeof why, "%s gave another result when it ran again after %s: %s", name,
-                 op->serial < l->steps->overflow_serial ? "a launch filled a member's memory" : "a loss",
+                 op->position < l->steps->overflow_position ? "a launch filled a member's memory" : "a loss",
                  leader_repeats_unfixed_bits(l) ? "a kernel reads the clock, or shows the order of its threads"
                                                 : "a kernel has a race, which MYCEL_RACES=all finds");
     leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, why);
     return false;
 }
 
-static void note_times(struct leader *l, const struct array_operation *op)
+static void note_times(struct leader *l, struct array_operation *op)
 {
-    const double block_ns = (op->took_ns + 1) / op->blocks, alone_ns = leader_alone_ns(l, op);
+    const double alone_ns = leader_alone_ns(l, op);
     struct mycel_code *code = op->code;
-    if (leader_is_steady(l)) leader_measure_run(l, alone_ns > 0 ? alone_ns : op->took_ns);
-    if (!code) return;
+    if (leader_is_steady(l) && !op->last_range) leader_measure_run(l, alone_ns > 0 ? alone_ns : op->took_ns);
+    if (code) leader_time_launch(l, op);
+    if (!code || leader_is_early_range(op)) return;
+    const double block_ns = (op->took_ns + 1) / op->blocks;
     code->block_ns = code->block_ns > 0 ? (3 * code->block_ns + block_ns) / 4 : block_ns;
     if (leader_places(l) == 1 && code->number) leader_code_of(l, op)->alone_block_ns = code->block_ns;
 }
@@ -548,9 +571,10 @@ static bool finish_running(struct leader *l)
         leader_roll_back(l);
         return false;
     }
+    if (op->last_range && op->has_totals) leader_add_subtotals(l, op);
     if (op->has_targets)
         leader_merge_totals(l, op);
-    else if (!check_result(l, op))
+    else if (!leader_is_early_range(op) && !check_result(l, op))
         return false;
     if (has_step) l->steps->event_ns += (uint64_t)op->took_ns / leader_places(l);
     if (op->kind <= ARRAY_COPY && !leader_is_repeating(l)) note_times(l, op);

@@ -12,7 +12,9 @@
 #include "arrays/leader/audits.h"
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
+#include "arrays/leader/ranges.h"
 #include "arrays/queue/crew_parts.h"
+#include "arrays/queue/progress.h"
 #include "client/explain.h"
 #include "client/profiler.h"
 
@@ -158,12 +160,30 @@ static uint64_t note_launches(struct crew *c)
     return UINT64_MAX;
 }
 
+// A long launch may wait for members, or repeat earlier operations. The line then names no device.
+static void note_progress(struct crew *c)
+{
+    const struct leader *l = &c->leader;
+    const struct array_operation *op = leader_log_pending(l);
+    char devices[PROGRESS_DEVICES_SIZE] = "no device yet";
+    double part = -1, rest_ns = -1;
+    size_t used = 0;
+    if (!op || op->kind != ARRAY_LAUNCH) return;
+    for (uint32_t place = 0; place < leader_places(l) && used < sizeof devices; place++)
+        used += (size_t)snprintf(devices + used, sizeof devices - used, "%s%s %s", place ? ", " : "",
+                                 l->ranks[leader_rank_at(l, place)].member.name,
+                                 leader_facts_at(l, place)->has_gpu ? "gpu" : "cpu");
+    if (!leader_find_progress(l, &part, &rest_ns)) rest_ns = -1;
+    progress_note(c->q->line, op, devices, part, rest_ns);
+}
+
 static void on_finished(void *context, uint64_t serial)
 {
     struct crew *c = context;
     c->q->capacity = leader_lent_memory(&c->leader);
     c->q->holder_capacity = leader_largest_memory(&c->leader);
     recruiter_note_progress(&c->recruiter);
+    progress_end(c->q->line);
     queue_finish(c->q, serial);
 }
 
@@ -188,6 +208,7 @@ static void on_ran(void *context, const struct array_operation *op)
 static void on_failed(void *context, struct array_operation *ops, enum queue_loss loss, int err, const char *why)
 {
     struct mycel_queue *q = ((struct crew *)context)->q;
+    progress_end(q->line);
     // After Ctrl-C the error seldom reaches the user.
     if (err == MYCEL_CANCELLED && loss == QUEUE_DROPS && !q->is_closed) fprintf(stderr, "mycel: %s\n", why);
     queue_fail(q, ops, loss, err, why);
@@ -201,13 +222,13 @@ static void on_warned(void *context, const char *text)
 // It isn't a warning of the queue, which a member could crowd out with its own.
 static void on_reported(void *context, const char *text)
 {
-    (void)context;
+    progress_erase(((struct crew *)context)->q->line);
     fprintf(stderr, "mycel: warning: %s\n", text);
 }
 
 static void on_waiting(void *context, const char *why)
 {
-    (void)context;
+    progress_erase(((struct crew *)context)->q->line);
     fprintf(stderr, "mycel: the arrays wait: %s\n", why);
 }
 
@@ -260,6 +281,7 @@ void crew_lead(void *crew)
     struct crew *c = crew;
     while (!c->q->is_closed) {
         const uint64_t due_ns = advance(c);
+        if (c->q->line) note_progress(c);
         if (c->q->wants_places) describe_places(c);
         await_events(c, due_ns);
     }

@@ -12,6 +12,7 @@
 
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/crew.h"
+#include "arrays/queue/progress.h"
 #include "client/connection.h"
 #include "arrays/queue/widening.h"
 #include "client/explain.h"
@@ -430,6 +431,7 @@ void queue_release(struct mycel_queue *q)
 {
     if (--q->users) return;
     crew_close(q->crew);
+    progress_close(q->line);
     array_devices_close(q->devices);
     array_engine_close(q->engine);
     mycel_close(q->m);
@@ -541,6 +543,7 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     if (lack) return explain((enum mycel_error)lack, "%s", why);
     if (!m) warn_of_missing_audits();
     if (!m && !q->devices) array_cores_place(array_engine_cores(q->engine));
+    q->line = progress_open(m ? NULL : array_engine_cores(q->engine));
     q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;
     q->capacity = m ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize();
     if (array_thread_start(&q->thread, m ? crew_lead : queue_run_here, m ? (void *)q->crew : q)) return MYCEL_OK;

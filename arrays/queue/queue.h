@@ -36,6 +36,7 @@ struct mycel_queue {
     struct array_devices *devices;  // NULL: only the cores
     struct array_choice choice;     // without a peer
     struct evacuation evacuation;
+    struct progress *line;  // progress.h
     pthread_t thread;
     int wake;             // an eventfd, for its thread
     uint32_t generation;  // of the process: a forked child has none of its threads

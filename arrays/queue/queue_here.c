@@ -8,6 +8,7 @@
 #include "arrays/common/totals.h"
 #include "arrays/cores/placement.h"
 #include "arrays/gpus/devices.h"
+#include "arrays/queue/progress.h"
 #include "arrays/queue/queue.h"
 #include "core/pool.h"
 
@@ -95,6 +96,13 @@ static bool join_flight(struct mycel_queue *q, struct flight *f, struct array_op
     return true;
 }
 
+static void announce_launch(struct mycel_queue *q, const struct array_operation *op)
+{
+    char devices[PROGRESS_DEVICES_SIZE] = "cpu";
+    if (q->devices) array_devices_name_plan(q->devices, devices, sizeof devices);
+    progress_note(q->line, op, devices, -1, -1);
+}
+
 static int run_operation(struct mycel_queue *q, const struct array_operation *op, struct array_outcome *out)
 {
     struct kernel_launch l;
@@ -104,9 +112,11 @@ static int run_operation(struct mycel_queue *q, const struct array_operation *op
     if (op->kind == ARRAY_MARK && op->data) *(double *)op->data = 1e-6 * (double)array_clock_ns();
     if (op->kind >= ARRAY_MARK) return MYCEL_OK;
     if (op->serial <= q->cancelled) array_cores_interrupt(array_engine_cores(q->engine));
+    if (q->line && op->code) announce_launch(q, op);
     const int err = q->devices ? array_devices_run(q->devices, op, 0, op->blocks, out)
                                : array_engine_run(q->engine, op, 0, op->blocks, out);
     if (op->code) {
+        progress_end(q->line);
         const bool had_all_cores = op->code->width == array_cores_count(array_engine_cores(q->engine));
         atomic_store_explicit(&q->is_crowded, had_all_cores, memory_order_relaxed);
     }

@@ -5,6 +5,7 @@
 
 #include "arrays/cores/poll_watch.h"
 #include "arrays/gpus/devices.h"
+#include "arrays/queue/progress.h"
 #include "arrays/queue/queue.h"
 
 enum { WARNINGS_MAX = 1024 };  // a member could send any number
@@ -28,8 +29,9 @@ void queue_warn(void *queue, const char *text)
     if (!*at && count < WARNINGS_MAX && (*at = calloc(1, sizeof **at))) {
         snprintf((*at)->text, ARRAY_WHY_SIZE, "%s", text);
         (*at)->is_taken = strstr(text, POLL_WATCH_WARNING) || strstr(text, ARRAY_WARNING_SLOW) ||
-                          strstr(text, ARRAY_WARNING_ONE_COPY);
+                          strstr(text, ARRAY_WARNING_ONE_COPY) || strstr(text, ARRAY_STAYS_BECAUSE);
         q->untaken_warnings += !(*at)->is_taken;
+        progress_erase(q->line);
         if (!q->forgives || (*at)->is_taken) fprintf(stderr, "mycel: warning: %s\n", text);
     }
     pthread_mutex_unlock(&q->lock);

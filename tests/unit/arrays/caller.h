@@ -6,6 +6,8 @@
 #include "arrays/leader/plan.h"
 #include "world.h"
 
+enum { NO_ARRAY = -1 };
+
 // ---- operations ----
 
 static void on_finished(void *context, uint64_t serial)
@@ -115,11 +117,11 @@ static struct array_operation *make_launch(enum proof proof, int from, int to, s
     struct array_operation *op;
     char why[KERNEL_WHY_SIZE];
     s.numbers[N] = w.elements;
-    const uint64_t sum = w.block_ns ? 0 : run_serially(&s, w.twins[from], w.twins[to]);
+    const uint64_t sum = w.block_ns ? 0 : run_serially(&s, w.twins[from], to == NO_ARRAY ? NULL : w.twins[to]);
     if (total) *total = sum;
     for (int i = 0; i < PARAMETERS; i++) call.values[i].number = s.numbers[i];
     call.values[FROM] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, w.arrays[from]};
-    call.values[TO] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, w.arrays[to]};
+    call.values[TO] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, to == NO_ARRAY ? NULL : w.arrays[to]};
     call.values[TOTAL] =
         total ? (struct mycel_value){MYCEL_VALUE_SUM, 1, NULL} : (struct mycel_value){.kind = MYCEL_VALUE_ARRAY};
     if (array_launch_new(&call, &op, why)) fail_msg("%s", why);

@@ -34,7 +34,7 @@ static uint64_t index_of(const uint64_t *numbers, int first, uint64_t x, uint64_
     return x * numbers[first] + y * numbers[first + 1] + r * numbers[first + 2] + numbers[first + 3];
 }
 
-// Returns the total.
+// Returns the total. `to` NULL: the kernel has only that.
 static inline uint64_t run_serially(const struct shape *s, const uint32_t *from, uint32_t *to)
 {
     const uint64_t *v = s->numbers;
@@ -42,7 +42,7 @@ static inline uint64_t run_serially(const struct shape *s, const uint32_t *from,
     for (uint64_t r = 0; r < v[REPEATS]; r++)
         for (uint64_t y = 0; y < s->over[1]; y++)
             for (uint64_t x = 0, k; x < s->over[0] && (k = index_of(v, RX, x, y, r), true); x++)
-                total += to[index_of(v, WX, x, y, r) % v[N]] =
+                total += *(to ? &to[index_of(v, WX, x, y, r) % v[N]] : &(uint32_t){0}) =
                     mix(from[k % v[N]], from[(k + v[APART]) % v[N]], x + y + r);
     return total;
 }
@@ -188,6 +188,10 @@ static inline enum thread_end step_thread(struct array_holding *h, const struct 
         const bool writes = t->stage >= 2;
         const struct mycel_array *a = op->operands[writes ? TO : FROM].array;
         const uint64_t index = (index_of(v, writes ? WX : RX, x, y, r) + (t->stage == 1 ? v[APART] : 0)) % v[N];
+        if (writes && !a) {
+            *total += mix(t->values[0], t->values[1], x + y + r + salt);
+            break;
+        }
         const enum thread_end end = (work->by_elements ? touch_element : access_element)(h, a, index, writes);
         uint32_t *element = (uint32_t *)(void *)a->memory.bytes + index;
         if (end) return end;

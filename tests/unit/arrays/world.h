@@ -162,7 +162,7 @@ static void send_frames(struct event e, uint64_t bytes)
     const uint64_t chance_ns = w.block_ns ? 0 : below(below(40) ? 200000 : 20 * MS);
     uint64_t *last = &w.arrivals[e.from][e.to];
     if (!w.block_ns) {
-        e.at_ns = *last = MAX(*last, w.now_ns + chance_ns);
+        e.at_ns = *last = MAX(*last, w.now_ns + chance_ns + MAX(sender->far_ns, w.nodes[e.to].member->far_ns));
     } else if (sender == w.nodes[e.to].member) {
         e.at_ns = *last = MAX(*last, w.now_ns) + bytes;
     } else {
@@ -264,8 +264,7 @@ static bool transmit(uint32_t from, uint32_t channel, struct array_stream *out)
 
 static void end_work(struct node *n, int err)
 {
-    struct array_outcome out = {
-        {(const uint8_t *)&n->total, 8}, w.block_ns * n->work.blocks.count + 1000, .why = "it has strayed"};
+    struct array_outcome out = {{(const uint8_t *)&n->total, 8}, n->took_ns + 1000, .why = "it has strayed"};
     n->is_busy = false;
     const bool adds_excess =
         n->member->excess && n->holding.run && n->holding.run->has_totals && !n->holding.totals.size;
@@ -287,7 +286,11 @@ static void begin_work(struct node *n)
     n->error = may_err && !below(m->wrong_odds) ? 1 + (uint64_t)(m - w.members) : 0;
     m->mistakes += n->error > 0;
     if (op->code) w.worked_blocks += n->work.blocks.count;
-    n->done_ns = w.now_ns + w.block_ns * n->work.blocks.count;
+    if (op->code) m->worked_blocks += n->work.blocks.count;
+    n->took_ns = w.block_ns * n->work.blocks.count;
+    for (uint32_t k = 0; op->code && m->block_ns && k < n->work.blocks.count; k++)
+        n->took_ns += (uint64_t)((double)m->block_ns * (w.weight ? w.weight(array_block_at(&n->work.blocks, k)) : 1));
+    n->done_ns = w.now_ns + n->took_ns;
     n->thread_count = n->work.by_elements ? FIBERS : THREADS;
     for (uint64_t k = 0; k < n->thread_count; k++)
         n->threads[k] = (struct thread){.next = count * k / n->thread_count, .end = count * (k + 1) / n->thread_count};
@@ -318,7 +321,8 @@ static void go_on_working(uint32_t rank)
         can_go_on = !n->holding.requests;
     }
     if (is_done && w.now_ns >= n->done_ns) end_work(n, MYCEL_OK);
-    if (can_go_on || (is_done && n->is_busy)) wake(rank, w.block_ns ? n->done_ns : w.now_ns + below(300000));
+    if (can_go_on || (is_done && n->is_busy))
+        wake(rank, w.block_ns || (is_done && n->took_ns) ? n->done_ns : w.now_ns + below(300000));
 }
 
 static void drive(uint32_t rank)

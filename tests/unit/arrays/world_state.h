@@ -37,6 +37,9 @@ struct member {
     bool is_mute;  // its holder gets no message, although its peer answers
     // It computes wrongly in each launch with a number from `wrong_from` to `wrong_until`, by the odds; 0: never.
     uint64_t wrong_odds, wrong_from, wrong_until, mistakes;
+    uint64_t block_ns;  // not 0: its blocks compute, and also take so long, times their weight
+    uint64_t far_ns;    // further latency of its messages
+    uint64_t worked_blocks;
     uint64_t excess;                          // that it adds to its subtotal of each launch, whichever blocks it has
     uint32_t notes[WARM_AUDIT_OUTVOTED + 1];  // that its peer has read
 };
@@ -52,7 +55,7 @@ struct node {
     struct holding_work work;
     struct thread threads[FIBERS];
     uint32_t thread_count;
-    uint64_t total, done_ns, error;
+    uint64_t total, took_ns, done_ns, error;
 };
 
 struct event {
@@ -73,8 +76,9 @@ static struct world {
     // ---- set by a test ----
     uint32_t count, loss_odds, cut_odds;  // of members; the odds are for each delivery
     uint64_t memory;
-    uint64_t block_ns;   // not 0: links are the model, and blocks take so long without computing anything
-    uint64_t caller_ns;  // further latency of the caller
+    uint64_t block_ns;                 // not 0: links are the model, and blocks take so long without computing anything
+    uint64_t caller_ns;                // further latency of the caller
+    double (*weight)(uint64_t block);  // NULL: all blocks have 1
     bool garbles, has_race, wipes;
     bool recruits;             // with the real recruiter
     bool counts_wrong_values;  // in `wrong_values`; otherwise they fail the test
