@@ -323,6 +323,8 @@ static bool is_planned(const struct spread *s, uint32_t holder)
 static bool can_help(const struct spread *s, const struct spread_pace *pace, const struct spread_holder *h)
 {
     const double whole_ns = launch_ns(s, pace);
+    const bool takes_tallies = h->knows_tallies && (1 + SPREAD_TALLY_COPIES) * pace->tally_bytes <= (double)h->memory;
+    if (pace->tally_bytes > 0 && !takes_tallies) return false;
     return TRAFFIC_RATIO * traffic_ns(h, pace) <= whole_ns && RANGES_LEAST * ROUND_TRIPS * h->round_trip_ns <= whole_ns;
 }
 
@@ -338,6 +340,7 @@ bool spread_review_launch(const struct spread *s, const struct spread_pace *pace
         const struct spread_holder *h = &s->holders[all.holders[k]];
         const bool is_new = !is_planned(s, all.holders[k]);
         if (is_new && !can_help(s, pace, h)) continue;
+        if (!is_new && pace->needs_cores && h->has_gpu) return false;
         if (!is_new && TRAFFIC_RATIO * traffic_ns(h, pace) > launch_ns(s, pace)) return false;
         plan->holders[plan->count++] = all.holders[k];
         if (is_new) added += h->speed;

@@ -11,6 +11,8 @@
 
 #include "sched/spread.h"
 
+enum { SPREAD_TALLY_COPIES = 2 };  // the memory that a holder needs for a copy of a tally, and for its list
+
 // The progress of a launch that runs in ranges.
 struct spread_pace {
     uint32_t block_threads;
@@ -19,6 +21,8 @@ struct spread_pace {
     double block_ns;        // of the last of these, at a speed of 1; 0: unknown
     double work_ns;         // of all of these, likewise
     double age_ns;          // that they have taken
+    double tally_bytes;     // of which each holder needs a copy
+    bool needs_cores;       // on several holders, a GPU would leave its blocks to its cores
     double fixed_ns;        // that each range costs a holder beside its blocks
     double bytes;           // that may travel if the holders share the blocks without regard to the arrays' owners
 };

@@ -97,6 +97,12 @@ int host_wait(struct host *h);  // synchronises with the queue
 // Releases the lock while it waits. `until` may be NULL. False: that time has come.
 bool host_sleep(pthread_cond_t *condition, const struct timespec *until);
 
+// ---- host_exposure.c ----
+
+void host_expose_addresses(struct host *h, const void *bytes, size_t size);  // in bytes that go to the device
+// Notes the arrays whose addresses a launch may store. Returns MYCEL_CALL_HIDES_TALLIES if that holds for it, or 0.
+uint32_t host_note_exposure(struct host *h, const struct mycel_call *call);
+
 // ---- host_launch.c ----
 
 // A launch with copies of its arguments, in one block of malloc.
@@ -133,7 +139,7 @@ struct mycel_array *host_reach(struct host *h, uint64_t address, size_t *offset)
 // The array for a pointer that has none. There are two, so that a range between two pointers isn't empty.
 struct mycel_array *host_reach_nothing(struct host *h, bool is_higher);
 // Queues a launch: the program's, or a library's. `targets` are those of queue_call.
-int host_call(struct host *h, const struct mycel_call *call, const struct mycel_value *targets);
+int host_call(struct host *h, struct mycel_call *call, const struct mycel_value *targets);
 
 // ---- host_warnings.c ----
 

@@ -1,6 +1,7 @@
 // Copies and fills. Shared memory that no kernel may reach yet counts as the host's, so it costs the device nothing.
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "arrays/queue/queue.h"
 #include "toolkit/host_memory.h"
@@ -89,7 +90,8 @@ static int copy_rows(struct host *h, const struct rows *to, const struct rows *f
     int failure = MYCEL_OK;
     for (size_t row = 0; row < height && !failure; row++) {
         const size_t at = row * to->pitch, from_at = row * from->pitch;
-        if (to->array && !from->array) host_note_pointers(h, from->address + from_at, width);
+        const size_t unaligned = MIN(-(to->offset + at) % sizeof(uint64_t), width);  // bytes in front of a whole word
+        if (to->array && !from->array) host_note_pointers(h, from->address + from_at + unaligned, width - unaligned);
         if (to->array && from->array)
             failure = mycel_array_copy(to->array, to->offset + at, from->array, from->offset + from_at, width);
         else if (to->array)

@@ -82,6 +82,7 @@ static bool has_mirrors(const struct host *h)
 
 void host_note_pointers(struct host *h, const void *bytes, size_t size)
 {
+    host_expose_addresses(h, bytes, size);
     if (!pinned_count || !has_mirrors(h)) return;
     for (size_t at = 0; at + sizeof(uint64_t) <= size; at += sizeof(uint64_t)) {
         uint64_t word;
@@ -326,7 +327,7 @@ static int call_in_views(struct host *h, struct mycel_call call)
     return error ? error : reach_all(h, false);
 }
 
-int host_call(struct host *h, const struct mycel_call *call, const struct mycel_value *targets)
+int host_call(struct host *h, struct mycel_call *call, const struct mycel_value *targets)
 {
     const bool follows = shared_count && call->flags & MYCEL_CALL_STORED_POINTERS;
     const bool stores = listed_count && call->code->traits & KERNEL_TRAIT_STORES_POINTERS;
@@ -343,6 +344,7 @@ int host_call(struct host *h, const struct mycel_call *call, const struct mycel_
         follows && has_mirrors(h) && (h->mesh || call->code->traits & KERNEL_TRAIT_WRITES_ANYWHERE);
     for (uint32_t i = 0; may_write_all && !error && i < listed_count; i++)
         listed[i]->array->changed_begin = 0, listed[i]->array->changed_end = mycel_array_bytes(listed[i]->array);
+    call->flags |= host_note_exposure(h, call);
     if (!error) error = host_check(queue_call(h->queue, call, targets, knows_views ? &needs_cores : NULL));
     return !error && needs_cores ? call_in_views(h, *call) : error;
 }

@@ -54,6 +54,8 @@ enum mycel_call_flag {
     MYCEL_CALL_PROGRAM = 16,
     // With the former: a race between blocks is sought only in the first launch, and only gets a warning.
     MYCEL_CALL_BLOCKS_MAY_RACE = 32,
+    // With STORED_POINTERS: none of these leads to an array that the kernel's atomics change.
+    MYCEL_CALL_HIDES_TALLIES = 64,
 };
 
 struct mycel_call {

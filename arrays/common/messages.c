@@ -255,7 +255,9 @@ bool array_run_write(struct writer *w, const struct array_operation *op)
     w->size = 0;
     if (!array_writer_grow(w, 64 + 16 * (size_t)op->count + op->weight)) return false;
     write_u8(w, (uint8_t)op->kind);
-    write_u32(w, op->flags);
+    // A holder finds the order that atomics need by itself, and takes that flag for the caller's wish.
+    const uint32_t ordered = op->flags & MYCEL_CALL_PROGRAM ? 0 : MYCEL_CALL_SERIAL;
+    write_u32(w, op->is_tallied ? (op->flags & ~ordered) | ARRAY_IS_TALLIED : op->flags & ~ARRAY_IS_TALLIED);
     if (op->kind == ARRAY_LAUNCH) {
         write_u32(w, op->code->number);
         write_u64(w, op->launch);
@@ -301,6 +303,7 @@ static struct array_operation *read_launch(struct reader *r, struct array_names 
     for (uint32_t i = 0; !r->failed && i < call.count; i++) call.values[i] = read_value(r, names);
     if (!reader_finished(r) || array_launch_new(&call, &op, why)) return NULL;
     op->launch = launch;
+    op->is_tallied = flags & ARRAY_IS_TALLIED && op->tallies;
     return op;
 }
 

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/common/tally.h"
 #include "client/profiler.h"
+#include "hip/user/printed.h"
 #include "hip/user/queued.h"
 
 _Static_assert(sizeof((struct mycel_call){0}).values / sizeof(struct mycel_value) == KERNEL_PARAMETERS_MAX,
@@ -81,6 +83,34 @@ static bool read_merges(struct mycel_code *code)
     return true;
 }
 
+static bool is_set_valid(const struct mycel_code *code, const struct kernel_bin_set *f)
+{
+    const uint32_t operation = f->reduction & ~KERNEL_REDUCE_WIDE, size = tally_element_size(f->reduction);
+    const bool has_kind = operation && operation <= KERNEL_REDUCE_REALS;
+    const bool is_near = -2 * KERNEL_BINS_FAR <= f->low && f->low <= f->high && f->high <= 2 * KERNEL_BINS_FAR;
+    const bool is_aligned = f->period && f->period % size == 0 && f->low % size == 0;
+    return has_kind && is_near && is_aligned && f->parameter < code->bundle.signature.count;
+}
+
+// An array whose bin sets are of one kind is merged as a whole.
+static bool read_bins(struct mycel_code *code)
+{
+    const struct slice bytes = image_named(&code->bundle, KERNEL_BINS_IMAGE);
+    struct reader r = reader_over(bytes.data, bytes.size);
+    while (r.at < r.size && code->bins.count < KERNEL_BIN_SETS_MAX) {
+        struct kernel_bin_set *f = &code->bins.of[code->bins.count++];
+        f->parameter = read_u8(&r);
+        f->reduction = read_u8(&r);
+        f->period = read_u32(&r);
+        f->low = (int64_t)read_u64(&r);
+        f->high = (int64_t)read_u64(&r);
+        if (r.failed || !is_set_valid(code, f)) return false;
+        uint8_t *merge = &code->uses[f->parameter].merge;
+        *merge = !*merge || *merge == f->reduction ? f->reduction : KERNEL_REDUCE_MIXED;
+    }
+    return reader_finished(&r);
+}
+
 enum core_err array_code_new(struct slice bundle, struct mycel_code **out)
 {
     struct mycel_code *code = *out = calloc(1, sizeof *code + bundle.size);
@@ -89,7 +119,7 @@ enum core_err array_code_new(struct slice bundle, struct mycel_code **out)
     code->bytes = (struct slice){(uint8_t *)(code + 1), bundle.size};
     if (bundle.size) memcpy(code + 1, bundle.data, bundle.size);
     enum core_err err = kernel_bundle_read(&code->bundle, code->bytes);
-    if (!err && !(read_uses(code) && read_merges(code))) err = CORE_ERR_MALFORMED;
+    if (!err && !(read_uses(code) && read_merges(code) && read_bins(code))) err = CORE_ERR_MALFORMED;
     if (err) {
         free(code);
         *out = NULL;
@@ -164,6 +194,8 @@ void array_operation_free(struct array_operation *op)
     free(op->cut);
     free(op->parts);
     free(op->subtotals);
+    free(op->tally.data);
+    free(op->subtally.data);
     free(op);
 }
 
@@ -274,6 +306,11 @@ void array_launch_describe(const struct array_operation *op, struct kernel_launc
     }
 }
 
+uint32_t array_private_operands(const struct array_operation *op)
+{
+    return op->is_tallied ? op->tallies : 0;
+}
+
 uint64_t array_launch_threads(const struct array_operation *op)
 {
     return op->over[0] * op->over[1] * op->over[2];
@@ -359,6 +396,36 @@ static void take_values(struct array_operation *op, const struct mycel_call *cal
     }
 }
 
+static bool has_alias(const struct array_operation *op, uint32_t operand)
+{
+    for (uint32_t i = 0; i < op->count; i++)
+        if (i != operand && op->operands[i].array == op->operands[operand].array) return true;
+    return false;
+}
+
+// The compiler has proven that blocks don't meet in what they store, but only for each parameter by itself.
+static uint32_t find_tallies(const struct array_operation *op, uint32_t asked_flags)
+{
+    const struct mycel_code *code = op->code;
+    const bool asks_order = asked_flags & MYCEL_CALL_SERIAL && !(asked_flags & MYCEL_CALL_PROGRAM);
+    const bool may_read_any = op->flags & MYCEL_CALL_STORED_POINTERS && !(op->flags & MYCEL_CALL_HIDES_TALLIES);
+    uint32_t with_bins = 0, tallies = 0;
+    if (!code->bins.count || asks_order || may_read_any || op->flags & MYCEL_CALL_ONE_HOST) return 0;
+    if (kernel_printed_parameter(&code->bundle.signature) >= 0) return 0;
+    for (const struct kernel_bin_set *f = code->bins.of; f < code->bins.of + code->bins.count; f++) {
+        const struct array_operand *o = &op->operands[f->parameter];
+        const uint32_t size = tally_element_size(f->reduction);
+        if (o->array && (o->number % size || o->array->address % size)) return 0;
+        with_bins |= 1u << f->parameter;
+    }
+    for (uint32_t i = 0; i < op->count; i++) {
+        if (!(op->written >> i & 1)) continue;
+        if (has_alias(op, i)) return 0;
+        if (code->uses[i].flags & KERNEL_USE_ATOMICS) tallies |= 1u << i;
+    }
+    return tallies & ~with_bins ? 0 : tallies;
+}
+
 int array_launch_new(const struct mycel_call *call, struct array_operation **out, char why[KERNEL_WHY_SIZE])
 {
     const struct kernel_signature *s = &call->code->bundle.signature;
@@ -379,6 +446,7 @@ int array_launch_new(const struct mycel_call *call, struct array_operation **out
     op->flags = call->flags | (op->code->traits & KERNEL_TRAIT_MAY_WAIT ? MYCEL_CALL_SERIAL | MYCEL_CALL_UNTRACED : 0);
     memcpy(op->over, call->over, sizeof op->over);
     take_values(op, call);
+    op->tallies = find_tallies(op, call->flags);
     if (check_launch(op, why)) {
         array_operation_free(op);
         return MYCEL_USAGE;

@@ -11,6 +11,7 @@
 #include "core/hash.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/reach.h"
+#include "hip/user/usage.h"
 
 enum {
     ARRAY_WHY_SIZE = 640,
@@ -25,6 +26,7 @@ enum {
     // Only in a RUN. Holders of 1.7 ignore these two, and so take each range for a launch.
     ARRAY_IS_RANGE = 1 << 19,      // it has only some blocks of its launch (arrays/leader/ranges.h)
     ARRAY_SEARCHES_ALL = 1 << 20,  // .. but the search for races covers all of them
+    ARRAY_IS_TALLIED = 1 << 21,    // since level 32: the operation's `is_tallied`
 };
 
 // Words of the warnings that can't wait for the program's next call.
@@ -52,7 +54,8 @@ struct mycel_array {
     struct mycel_array *next, *previous;
     uint64_t changed_begin, changed_end;  // around all that operations may write; the caller may clear the latter
     bool is_invalid;
-    char *cause;  // of that; may be NULL
+    bool is_exposed;  // under a program's lock instead (toolkit/host_exposure.c)
+    char *cause;      // of that; may be NULL
 };
 
 struct array_use {
@@ -94,6 +97,7 @@ struct mycel_code {
     struct kernel_bundle bundle;
     struct slice image, traced;  // for this machine; each may be empty
     struct array_use uses[KERNEL_PARAMETERS_MAX];
+    struct kernel_bins bins;
     uint16_t traits;                                   // enum kernel_trait
     bool traces_all;                                   // `traced` has KERNEL_TRACES_ALL_SECTION
     bool caches_trials;                                // arrays/cores/trial_cache.h
@@ -154,6 +158,8 @@ struct array_operation {
     uint32_t flags;    // enum mycel_call_flag
     uint32_t blocks;   // at least 1
     uint32_t written;  // a bit for each operand
+    uint32_t tallies;  // the same, for those that are tallies (tally.h); 0: also if others have atomics, too
+    bool is_tallied;   // on a mesh: its holders change private copies of these, and send their lists to the leader
     uint64_t serial;   // in its queue
     size_t weight;     // its bytes in memory
     struct mycel_code *code;
@@ -188,6 +194,8 @@ struct array_operation {
     struct leader_cut *cut;              // only in that one; freed with it, as are the next two
     struct spread_part *parts;           // by place, while it is in flight
     uint8_t *subtotals;                  // of the launch's earlier ranges; NULL: there are none, or they aren't kept
+    bool awaits_tally;                   // only in the last range: one of its launch was tallied
+    struct writer tally, subtally;       // its own list, and that of the earlier ranges, as the former
     // ----
     uint32_t count;
     struct array_operand operands[];
@@ -218,6 +226,7 @@ uint64_t array_copied_size(const struct kernel_parameter *p);
 // A launch as hip/user has it, in which arrays are inputs. Only the first `count` arguments are set.
 void array_launch_describe(const struct array_operation *op, struct kernel_launch *l);
 struct kernel_range array_target_range(const struct array_operation *op, uint32_t operand);  // of a total's target
+uint32_t array_private_operands(const struct array_operation *op);  // a bit for each whose array it leaves alone
 uint64_t array_launch_threads(const struct array_operation *op);
 void array_launch_grid(const struct array_operation *op, uint32_t grid[3]);  // its blocks along each axis
 // As kernel_call_of, with the totals' fronts. `table`: the place for KERNEL_VALUE_TABLE.

@@ -496,6 +496,7 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
         array_cores_run(e->cores, job);
     }
     out->took_ns = array_clock_ns() - began_ns;
+    if (e->op->flags & MYCEL_CALL_SERIAL) engine_end_atomics(e, job, out);
     code->untraced_ns += out->took_ns;
     code->block_ns = MAX(job->block_ns, (double)out->took_ns / count);
     code->width = job->width;

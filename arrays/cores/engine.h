@@ -67,8 +67,10 @@ struct array_slice {
 
 struct array_outcome {
     struct slice totals;  // of these blocks (totals.h); valid until the next run
+    struct writer tally;  // of a tallied launch: the caller zeroes and frees it (arrays/common/tally.h)
     uint64_t took_ns;     // without the search for races
     uint64_t kernel_ns;   // beside GPUs: of a launch's slowest device, without the copies
+    bool has_used_gpu;    // the caller clears it
     uint64_t accesses;    // of fibers
     char why[ARRAY_WHY_SIZE];
 };

@@ -11,6 +11,7 @@
 // on one core for more and more of them.
 #include <sys/param.h>
 
+#include "arrays/common/tally.h"
 #include "arrays/cores/engine_parts.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
@@ -134,6 +135,7 @@ static void merge_copies(struct run *r, uint32_t width)
     }
     for (uint32_t k = 0; k < e->copies.count && m.merge.count > 1 && r->job->end == JOB_RAN; k++) {
         m.merge.array = &e->copies.arrays[k];
+        if (e->op->is_tallied && private_copies_have_reals(m.merge.array)) continue;  // a merge would round them
         struct array_job job = {.run = merge_pieces,
                                 .context = &m,
                                 .count = (uint32_t)(m.merge.array->set->size / COPIES_PIECE),
@@ -201,7 +203,7 @@ static bool may_copy(struct array_engine *e)
 {
     const bool needs_order = e->op->code->traits & (KERNEL_TRAIT_SERIAL | KERNEL_TRAIT_ROUNDS_SUMS) ||
                              e->op->flags & MYCEL_CALL_STORED_POINTERS;
-    return !needs_order && private_copies_find(&e->copies, e->op);
+    return (!needs_order || e->op->tallies) && private_copies_find(&e->copies, e->op);
 }
 
 static bool may_share(struct array_engine *e, const struct array_job *job)
@@ -248,6 +250,32 @@ void engine_run_atomics(struct array_engine *e, struct array_job *job)
     }
     if (goes_on(&r)) (void)run_part(&r, UINT32_MAX, 1);
     e->is_shared = false;
+}
+
+// ---- its end ----
+
+static bool has_copies(const struct array_engine *e, uint32_t core)
+{
+    return core && e->copies.count && e->of[core].run == e->runs;
+}
+
+static bool collect_tallies(struct array_engine *e, struct writer *list)
+{
+    for (uint32_t i = 0; i < e->op->count; i++) {
+        if (!(e->op->tallies >> i & 1)) continue;
+        uint8_t *bytes = e->op->operands[i].array->memory.bytes;
+        if (!tally_collect(list, e->op, i, bytes, running_sums_find_terms, &e->of->sums)) return false;
+    }
+    for (uint32_t core = 1; core < array_cores_count(e->cores); core++)
+        if (has_copies(e, core) && !private_copies_collect(&e->copies, core, &e->of[core].sums, list)) return false;
+    return true;
+}
+
+void engine_end_atomics(struct array_engine *e, struct array_job *job, struct array_outcome *out)
+{
+    for (uint32_t core = 1; core < array_cores_count(e->cores) && job->end == JOB_RAN && !e->stray; core++)
+        if (has_copies(e, core)) e->stray = private_copies_find_stray(&e->copies, core);
+    if (job->end == JOB_RAN && e->op->is_tallied && !collect_tallies(e, &out->tally)) job->end = JOB_NO_MEMORY;
     for (uint32_t core = 0; core < array_cores_count(e->cores); core++)
         if (e->of[core].run == e->runs) running_sums_clear(&e->of[core].sums);  // they may be large
     private_copies_end(&e->copies);

@@ -44,5 +44,6 @@ struct array_engine {
 
 // As array_cores_run, for a launch that has MYCEL_CALL_SERIAL.
 void engine_run_atomics(struct array_engine *e, struct array_job *job);
+void engine_end_atomics(struct array_engine *e, struct array_job *job, struct array_outcome *out);  // after it
 
 #endif

@@ -1,10 +1,12 @@
 #include "arrays/cores/private_copies.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "arrays/common/tally.h"
 #include "core/check.h"
 #include "hip/user/queued.h"
 
@@ -25,28 +27,21 @@ static uint32_t operation_of(uint8_t merge)
     return merge & ~KERNEL_REDUCE_WIDE;
 }
 
-static uint32_t element_size(uint8_t merge)
-{
-    return merge & KERNEL_REDUCE_WIDE ? sizeof(uint64_t) : sizeof(uint32_t);
-}
-
 static uint64_t size_of(const struct copied_array *a)
 {
     return (uint64_t)(a->memory->end - a->memory->pages);
 }
 
-// A word of neutral elements. That of floats is -0, which keeps the sign of a zero.
+// A word of neutral elements. Bin sets of several kinds have none, and get a word that no other copy has.
 static uint64_t neutral_of(uint8_t merge)
 {
-    const uint64_t signs = merge & KERNEL_REDUCE_WIDE ? UINT64_C(0x8000000000000000) : UINT64_C(0x8000000080000000);
-    switch (operation_of(merge)) {
-    case KERNEL_REDUCE_SIGNED_MIN: return ~signs;
-    case KERNEL_REDUCE_SIGNED_MAX:
-    case KERNEL_REDUCE_REALS: return signs;
-    case KERNEL_REDUCE_UNSIGNED_MIN:
-    case KERNEL_REDUCE_AND: return UINT64_MAX;
-    default: return 0;
-    }
+    if (merge == KERNEL_REDUCE_MIXED) return 1;
+    return merge & KERNEL_REDUCE_WIDE ? tally_neutral(merge) : tally_neutral(merge) << 32 | tally_neutral(merge);
+}
+
+bool private_copies_have_reals(const struct copied_array *a)
+{
+    return a->merge == KERNEL_REDUCE_MIXED ? tally_has_reals(a->op, a->operands) : tally_is_real(a->merge);
 }
 
 // ---- a launch's arrays ----
@@ -55,7 +50,7 @@ static uint64_t neutral_of(uint8_t merge)
 static bool can_be_copied(const struct array_operand *o, uint8_t merge)
 {
     const struct array_memory *m = &o->array->memory;
-    return merge && m->is_mapped && m->size && (uintptr_t)(m->bytes + o->number) % element_size(merge) == 0;
+    return merge && m->is_mapped && m->size && (uintptr_t)(m->bytes + o->number) % tally_element_size(merge) == 0;
 }
 
 // The compiler has proven that blocks don't meet in what they store, but only for each parameter by itself.
@@ -85,7 +80,8 @@ bool private_copies_find(struct private_copies *p, const struct array_operation 
             if (uses[k].merge != uses[i].merge || !can_be_copied(&op->operands[k], uses[k].merge)) return false;
             aliases |= 1u << k;
         }
-        p->arrays[count++] = (struct copied_array){&a->memory, aliases, uses[i].merge, NULL};
+        if (uses[i].merge == KERNEL_REDUCE_MIXED && !op->tallies) return false;
+        p->arrays[count++] = (struct copied_array){op, &a->memory, aliases, uses[i].merge, NULL};
         found |= aliases;
     }
     p->count = count;
@@ -96,7 +92,7 @@ uint64_t private_copies_cost_ns(const struct private_copies *p, bool is_in_loop)
 {
     uint64_t ns = 0, bytes = 0;
     for (const struct copied_array *a = p->arrays; a < p->arrays + p->count; a++) {
-        ns += size_of(a) / 1024 * (operation_of(a->merge) == KERNEL_REDUCE_REALS ? MERGE_REALS_NS : MERGE_NS);
+        ns += size_of(a) / 1024 * (operation_of(a->merge) >= KERNEL_REDUCE_REALS ? MERGE_REALS_NS : MERGE_NS);
         bytes += size_of(a);
     }
     return is_in_loop && bytes <= COPIES_KEPT_BYTES ? ns : ns + bytes / 1024 * NEW_PAGES_NS;
@@ -174,7 +170,7 @@ uint32_t private_copies_map(struct private_copies *p, uint32_t cores)
     uint64_t needed = 0;
     if (!p->budget) p->budget = array_memory_available() / 8 + 1;
     for (const struct copied_array *a = p->arrays; a < p->arrays + p->count; a++)
-        needed += size_of(a) * (operation_of(a->merge) == KERNEL_REDUCE_REALS ? SUMS_FACTOR : 1);
+        needed += size_of(a) * (private_copies_have_reals(a) ? SUMS_FACTOR : 1);
     check(p->count && needed);
     cores = (uint32_t)MIN(cores, 1 + MIN(p->budget / needed, COPIES_MAX / p->count));
     p->launches++;
@@ -213,12 +209,27 @@ static void fill_words(uint64_t *words, uint64_t count, uint64_t value)
     for (uint64_t k = 0; k < count; k++) words[k] = value;
 }
 
+static uint8_t *first_byte_of(const struct copied_array *a, uint32_t core)
+{
+    return core ? copy_of(a, core)->pages + (a->memory->bytes - a->memory->pages) : a->memory->bytes;
+}
+
+// Bytes outside of the bin sets are zeros. They stay so, unless an atomic strays into a margin.
+static void clear_copy(const struct copied_array *a, uint32_t core)
+{
+    struct private_copy *copy = copy_of(a, core);
+    const bool has_bins = a->merge == KERNEL_REDUCE_MIXED;
+    if (!copy->is_neutral || has_bins)
+        fill_words((void *)copy->pages, a->set->size / sizeof(uint64_t), has_bins ? 0 : a->set->neutral);
+    if (has_bins) tally_clear_copy(a->op, (uint32_t)__builtin_ctz(a->operands), first_byte_of(a, core), true);
+    copy->is_neutral = false;
+}
+
 void private_copies_begin(struct private_copies *p, uint32_t core, uint64_t *addresses)
 {
     for (const struct copied_array *a = p->arrays; core && a < p->arrays + p->count; a++) {
         struct private_copy *copy = copy_of(a, core);
-        if (!copy->is_neutral) fill_words((void *)copy->pages, a->set->size / sizeof(uint64_t), a->set->neutral);
-        copy->is_neutral = false;
+        clear_copy(a, core);
         for (uint32_t rest = a->operands; rest; rest &= rest - 1)
             addresses[__builtin_ctz(rest)] += (uintptr_t)copy->pages - (uintptr_t)a->memory->pages;
     }
@@ -274,7 +285,7 @@ static void merge_line(void *restrict to, const void *restrict from, uint8_t mer
 // An element's total is rounded once, so it takes the parts of all cores at a time.
 static bool merge_reals(const struct copy_merge *m, uint8_t *const *lines, struct running_sums *own)
 {
-    const uint32_t size = element_size(m->array->merge);
+    const uint32_t size = tally_element_size(m->array->merge);
     const uint64_t neutral = m->array->set->neutral;
     struct running_part parts[COPIES_MAX + 1];
     for (size_t at = 0; at < LINE_WORDS * sizeof(uint64_t); at += size) {
@@ -291,12 +302,57 @@ static bool merge_reals(const struct copy_merge *m, uint8_t *const *lines, struc
     return true;
 }
 
+static bool merge_element(const struct copy_merge *m, uint8_t reduction, uint64_t offset, struct running_sums *own)
+{
+    const uint32_t size = tally_element_size(reduction);
+    const uint64_t neutral = tally_neutral(reduction);
+    struct running_part parts[COPIES_MAX + 1];
+    uint64_t merged = 0;
+    uint32_t count = 0;
+    for (uint32_t k = 0; k < m->count; k++) {
+        uint8_t *element = first_byte_of(m->array, m->from[k].core) + offset;
+        uint64_t value = 0;
+        if (k) memcpy(&value, element, size);
+        if (k && value == neutral) continue;
+        if (k) merged = count > 1 ? tally_combine(reduction, merged, value) : value;
+        parts[count++] = (struct running_part){m->from[k].sums, element};
+    }
+    if (count == 1) return true;
+    if (tally_is_real(reduction) && !running_sums_merge(own, parts, count, size)) return false;
+    if (!tally_is_real(reduction)) {
+        uint64_t old = 0;
+        memcpy(&old, parts->element, size);
+        memcpy(parts->element, &(uint64_t){tally_combine(reduction, old, merged)}, size);
+    }
+    for (uint32_t k = 1; k < count; k++) memcpy(parts[k].element, &neutral, size);  // another bin set may have it, too
+    return true;
+}
+
+// Merges the elements that begin in these bytes of the pages.
+static bool merge_bins(const struct copy_merge *m, struct kernel_range pages, struct running_sums *own)
+{
+    const struct copied_array *a = m->array;
+    const struct kernel_bins *all = &a->op->code->bins;
+    const uint64_t margin = (uint64_t)(a->memory->bytes - a->memory->pages);
+    const uint64_t begin = MAX(pages.begin, margin) - margin, end = MAX(pages.end, margin) - margin;
+    for (const struct kernel_bin_set *f = all->of; f < all->of + all->count; f++) {
+        if (!(a->operands >> f->parameter & 1)) continue;
+        const struct tally_elements e = tally_elements_of(a->op, f);
+        const uint64_t first = e.begin >= begin ? e.begin : e.begin + roundup(begin - e.begin, e.step);
+        for (uint64_t at = first; at < MIN(e.end, end); at += e.step)
+            if (!merge_element(m, f->reduction, at, own)) return false;
+    }
+    return true;
+}
+
 // The array is touched only where a copy has changed: a holder may have to fetch its pages.
 bool private_copies_merge(const struct copy_merge *m, uint32_t first, uint32_t count, struct running_sums *own)
 {
     const struct copied_array *a = m->array;
     const bool has_reals = operation_of(a->merge) == KERNEL_REDUCE_REALS;
     const uint64_t end = ((uint64_t)first + count) * COPIES_PIECE, neutral = a->set->neutral;
+    if (a->merge == KERNEL_REDUCE_MIXED)
+        return merge_bins(m, (struct kernel_range){(uint64_t)first * COPIES_PIECE, end}, own);
     uint8_t *lines[COPIES_MAX + 1];  // the array's, and those of the copies that have changed
     for (uint64_t at = (uint64_t)first * COPIES_PIECE; at < end; at += LINE_WORDS * sizeof(uint64_t)) {
         bool has_changed = false;
@@ -319,4 +375,34 @@ bool private_copies_merge(const struct copy_merge *m, uint32_t first, uint32_t c
 void private_copies_mark_merged(const struct copy_merge *m)
 {
     for (uint32_t k = 1; k < m->count; k++) copy_of(m->array, m->from[k].core)->is_neutral = true;
+}
+
+bool private_copies_collect(struct private_copies *p, uint32_t core, struct running_sums *sums, struct writer *list)
+{
+    for (const struct copied_array *a = p->arrays; a < p->arrays + p->count; a++) {
+        const uint32_t operand = (uint32_t)__builtin_ctz(a->operands);
+        if (!private_copies_have_reals(a)) continue;
+        if (!tally_collect(list, a->op, operand, first_byte_of(a, core), running_sums_find_terms, sums)) return false;
+    }
+    return true;
+}
+
+static bool is_margin_changed(const uint8_t *begin, const uint8_t *end, const uint8_t *pages, uint64_t neutral)
+{
+    for (const uint8_t *at = begin; at < end; at++)
+        if (*at != (uint8_t)(neutral >> 8 * ((at - pages) % sizeof neutral))) return true;
+    return false;
+}
+
+const uint8_t *private_copies_find_stray(const struct private_copies *p, uint32_t core)
+{
+    for (const struct copied_array *a = p->arrays; a < p->arrays + p->count; a++) {
+        const uint8_t *pages = copy_of(a, core)->pages, *bytes = first_byte_of(a, core);
+        const uint64_t neutral = a->merge == KERNEL_REDUCE_MIXED ? 0 : a->set->neutral;
+        if (copy_of(a, core)->is_neutral && a->merge != KERNEL_REDUCE_MIXED) continue;
+        if (is_margin_changed(pages, bytes, pages, neutral)) return a->memory->bytes - 1;
+        if (is_margin_changed(bytes + a->memory->size, pages + a->set->size, pages, neutral))
+            return a->memory->bytes + a->memory->size;
+    }
+    return NULL;
 }

@@ -37,6 +37,7 @@ struct private_copies {
     // ---- of the present launch ----
     uint32_t count;
     struct copied_array {
+        const struct array_operation *op;
         const struct array_memory *memory;
         uint32_t operands;  // a bit for each that points into it
         uint8_t merge;      // enum kernel_reduction
@@ -68,6 +69,11 @@ struct copy_merge {
 // Merges a range of pieces, as a job's `run` on any core, whose running sums are `own`. False: no memory.
 bool private_copies_merge(const struct copy_merge *m, uint32_t first, uint32_t count, struct running_sums *own);
 void private_copies_mark_merged(const struct copy_merge *m);  // after all pieces
+// In place of merging: adds the changes in a core's copies of floats to a tally list. False: no memory.
+bool private_copies_collect(struct private_copies *p, uint32_t core, struct running_sums *sums, struct writer *list);
+// The place in an array's margin at which a core's copy has changed, unless a merge has taken that along; or NULL.
+const uint8_t *private_copies_find_stray(const struct private_copies *p, uint32_t core);
+bool private_copies_have_reals(const struct copied_array *a);
 
 void private_copies_end(struct private_copies *p);  // of the launch
 void private_copies_close(struct private_copies *p);

@@ -290,6 +290,23 @@ static bool add_part(struct sums_table *scratch, struct sums_entry *sum, const s
     return true;
 }
 
+uint32_t running_sums_find_terms(void *sums, const uint8_t *element, uint32_t size, double *terms)
+{
+    const struct sums_table *t = &((const struct running_sums *)sums)->of_arrays;
+    const struct sums_entry *e = t->slots && t->slots->used ? find_slot(t->slots, key_of(element, size)) : NULL;
+    terms[0] = value_of(element, size);
+    if (!e || !is_taken_slot(t->slots, e) || !is_total_of(e, terms[0], size)) return 1;
+    terms[0] = e->high;
+    if (!isfinite(e->high)) return 1;
+    if (!(e->key & KEY_IS_EXPANSION)) {
+        terms[1] = e->low;
+        return e->low == 0 ? 1 : 2;
+    }
+    const union sums_term *all = &t->terms->of[e->expansion];
+    for (uint32_t k = 0; k < all->head.count; k++) terms[k] = all[1 + k].value;
+    return all->head.count;
+}
+
 bool running_sums_merge(struct running_sums *own, const struct running_part *parts, uint32_t count, uint32_t size)
 {
     struct sums_table *scratch = &own->of_block;  // no block runs any more, and other cores don't read it

@@ -39,6 +39,9 @@ struct running_part {
 // for different elements, each with its `own` sums. False: no memory.
 bool running_sums_merge(struct running_sums *own, const struct running_part *parts, uint32_t count, uint32_t size);
 
+// As tally_find_terms (arrays/common/tally.h), for an element to which only the core with these sums has added.
+uint32_t running_sums_find_terms(void *sums, const uint8_t *element, uint32_t size, double *terms);
+
 void running_sums_clear(struct running_sums *s);  // between launches; it keeps up to 1 MiB for each table
 void running_sums_close(struct running_sums *s);
 

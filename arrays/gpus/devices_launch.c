@@ -36,6 +36,7 @@ enum { TOLD_OF_ORDER = KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS };  /
 // One core gives its blocks an order, and its result may depend on that.
 static bool may_show_order(const struct array_operation *op)
 {
+    if (op->tallies && !(op->code->traits & TOLD_OF_ORDER)) return false;
     const bool by_traits = op->code->traits & (TOLD_OF_ORDER | KERNEL_TRAIT_SERIAL);
     return op->flags & MYCEL_CALL_SERIAL && (by_traits || !atomics_commute(op));
 }
@@ -363,6 +364,21 @@ static int merge_totals(struct array_devices *d, struct array_outcome *out)
     return MYCEL_OK;
 }
 
+// The engine has collected those of a launch on the cores.
+static int collect_tallies(struct array_devices *d, const struct array_gpu_share *s, struct array_outcome *out)
+{
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        struct mycel_array *a = s->op->operands[i].array;
+        if (!(s->op->tallies >> i & 1)) continue;
+        const int err = array_places_bring(&d->places, PLACE_HOME, a, (struct kernel_range){0, a->memory.size});
+        if (err) return err;
+        const bool is_selected = array_places_select(&d->places, devices_place_of(d, s));
+        if (is_selected && !array_gpu_collect_tally(s, i, &out->tally)) return lack_memory(d);
+        if (!array_places_select(&d->places, devices_place_of(d, s))) return MYCEL_FAULT;
+    }
+    return MYCEL_OK;
+}
+
 static void review_plan(struct array_devices *d, uint64_t wall_ns)
 {
     struct spread_window *w = &d->spread.window;
@@ -405,6 +421,7 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
         return MYCEL_OK;
     }
     if (!is_on_cores) warn_of_order(d, op);
+    out->has_used_gpu = !is_on_cores;
     d->launches++;
     d->launches_on_cores += is_on_cores;
     const uint64_t began_ns = array_clock_ns();
@@ -413,6 +430,7 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
     for (const struct array_access *a = d->accesses; a < d->accesses + d->access_count && !err; a++)
         if (a->writes && a->place != PLACE_HOME) err = devices_publish(d, a->array, a->range);
     if (!err && op->has_totals) err = merge_totals(d, out);
+    if (!err && op->is_tallied && !is_on_cores) err = collect_tallies(d, d->shares, out);
     if (!err && !is_first) review_plan(d, array_clock_ns() - began_ns);
     return err;
 }

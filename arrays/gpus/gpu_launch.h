@@ -63,6 +63,17 @@ void array_gpu_measure(struct array_gpu_share *s);
 // Queues the upload of its scratch, unless the GPU has these bytes.
 struct kernel_call array_gpu_upload_operands(const struct array_gpu_share *s);
 uint64_t array_gpu_size_in_scratch(const struct array_gpu_share *s, uint32_t operand);
+// The entries of an array's running sums, after the share has run.
+struct array_gpu_sums {
+    struct kernel_range bytes;  // of the array that have entries
+    const uint8_t *entries;     // on the GPU
+    uint64_t scale, stamp;
+};
+struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a);
+
+// ---- gpu_tallies.c ----
+// As tally_collect, with a selected GPU. The operand's bytes must be at home. The session has the GPU's failure.
+bool array_gpu_collect_tally(const struct array_gpu_share *s, uint32_t operand, struct writer *list);
 
 // ---- gpu_launch.c; all but the last two take a selected GPU ----
 bool array_gpu_is_busy(const struct array_gpu *g);  // it should be settled before it gets more

@@ -16,6 +16,7 @@ enum {
     LOCKS_SIZE = KERNEL_SUM_LOCKS * sizeof(uint32_t),
     ELEMENT_MOST = sizeof(double),
 };
+#define STAMP_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, const struct mycel_code *code,
                            char why[LAUNCHER_WHY_SIZE])
@@ -135,10 +136,22 @@ static void write_table(const struct array_gpu_share *s, struct kernel_table *ta
     table->locks = (uintptr_t)g->sums.at;
     table->scale = scale_of(s);
     // Nothing clears the entries, so a stamp must be unlike all their old words, also with a block's number added.
-    table->stamp = ++g->stamps * UINT64_C(0x9e3779b97f4a7c15);
+    table->stamp = ++g->stamps * STAMP_FACTOR;
     table->shared_sums = entries;
     table->shared_bytes = s->module->shared_bytes;
     table->shared_blocks = s->slice_most;
+}
+
+struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a)
+{
+    struct array_gpu_sums sums = {.scale = scale_of(s), .stamp = s->gpu->stamps * STAMP_FACTOR};
+    uint64_t offset = LOCKS_SIZE;
+    for (uint32_t k = 0; s->room.sums && k < s->reached_count; offset += entries_size(s, &s->reached[k++])) {
+        if (s->reached[k].array != a) continue;
+        sums.bytes = s->reached[k].summed;
+        sums.entries = s->gpu->sums.at + offset;
+    }
+    return sums;
 }
 
 // ---- uploading ----

@@ -105,6 +105,7 @@ static void end_epoch(struct array_holding *h)
     free((void *)h->arrays);
     free((void *)h->codes);
     free(h->totals.data);
+    free(h->tally.data);
     free(h->times.data);
     *h = (struct array_holding){
         .devices = h->devices, .greeting = h->greeting, .out = h->out, .failure = h->failure, .now_ns = h->now_ns};
@@ -301,8 +302,9 @@ static void answer_probe(struct array_holding *h, uint64_t slot)
 static bool end_step(struct array_holding *h, uint64_t step)
 {
     if (!array_writer_grow(&h->times, ARRAY_NUMBER_MAX)) return holding_fail(h, HOLDING_NO_MEMORY);
-    array_number_write(&h->times, h->took_ns);
+    array_number_write(&h->times, h->took_ns / 2 * 2 + h->has_used_gpu);
     h->took_ns = 0;
+    h->has_used_gpu = false;
     h->step = step;
     if (++h->unreported >= UNREPORTED_MOST) holding_report(h);
     return true;
@@ -322,6 +324,7 @@ static bool follow_about_array(struct array_holding *h, const struct array_messa
     case MESSAGE_WRITE: return write_range(h, a, message);
     case MESSAGE_READ: return read_range(h, a, message);
     case MESSAGE_SAVE: return save_blob(h, a, message);
+    case MESSAGE_APPLY: return holding_apply_tally(h, a, message);
     case MESSAGE_DIGEST: return digest_array(h, a);
     default: return load_blob(h, a, message);
     }

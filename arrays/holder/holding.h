@@ -72,7 +72,8 @@ struct array_holding {
     uint32_t piece_count;
     struct kernel_span unwritten;  // by a fill or copy
     bool has_inner, has_begun, has_work, is_working;
-    struct writer totals;
+    struct writer totals, tally;
+    uint64_t tally_sent;  // bytes
     // ---- caches ----
     struct trap_cache *armed;  // those of the run
     uint64_t room, cached, twinned;
@@ -86,6 +87,7 @@ struct array_holding {
     // ---- reports ----
     uint64_t step, took_ns, reported_ns, now_ns;
     struct writer times;  // of the steps that the leader doesn't know of
+    bool has_used_gpu;    // in this step
     uint32_t unreported;
     uint64_t owned, received;
     bool is_marked;
@@ -96,9 +98,10 @@ struct array_holding {
 void array_holding_take(struct array_holding *h, const struct array_message *message);
 // Call it after any event, also after messages have left. Returns when to call it again at the latest.
 uint64_t array_holding_advance(struct array_holding *h, uint64_t now_ns);
-// False: there is none. Otherwise do it, and then call the next function, with the engine's answer.
+// False: there is none. Otherwise do it, and then call the next function, with the engine's answer, whose
+// tally it frees.
 bool array_holding_begin_work(struct array_holding *h, struct holding_work *work);
-void array_holding_end_work(struct array_holding *h, int err, const struct array_outcome *out);
+void array_holding_end_work(struct array_holding *h, int err, struct array_outcome *out);
 void array_holding_free(struct array_holding *h);
 
 // ---- during work ----

@@ -55,6 +55,7 @@ void holding_free_neighbour(struct neighbour *n)
     array_messages_clear(&n->picks);
     array_messages_clear(&n->stores);
     free(n->totals.data);
+    free(n->tally.data);
 }
 
 void holding_expect(struct array_holding *h, struct neighbour *n)

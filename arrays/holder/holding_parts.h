@@ -31,7 +31,7 @@ struct neighbour {
     uint64_t wanted_bytes;                 // of the messages in `wants`
     struct held_transfer answer;           // to the first of these
     uint64_t unacknowledged, waiting, owed;
-    struct writer totals;  // that are being joined
+    struct writer totals, tally;  // that are being joined
 };
 
 #define HOLDING_INVALID   "it got an invalid message"
@@ -69,6 +69,11 @@ bool holding_run(struct array_holding *h, const struct array_message *message);
 void holding_drop_run(struct array_holding *h);
 // Makes the totals neutral, unless some were added since the last reduction. False: a failure.
 bool holding_open_totals(struct array_holding *h, struct kernel_launch *launch);
+
+// ---- holding_tallies.c; false: a failure ----
+bool holding_copy_tallies(struct array_holding *h);  // the run's operands become private copies, which have no number
+void holding_forget_tallies(struct array_holding *h);
+bool holding_apply_tally(struct array_holding *h, const struct held_array *a, const struct array_message *message);
 
 // ---- holding_tree.c; true: the instruction is done ----
 bool holding_merge(struct array_holding *h, const struct array_message *message);

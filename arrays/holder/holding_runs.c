@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "arrays/common/totals.h"
+#include "arrays/common/tally.h"
 #include "arrays/holder/holding_parts.h"
 #include "core/check.h"
 
@@ -19,6 +20,7 @@ static struct mycel_array *array_named(void *holding, uint32_t number)
 
 void holding_drop_run(struct array_holding *h)
 {
+    holding_forget_tallies(h);
     array_operation_free(h->run);
     free(h->part);
     h->run = h->part = NULL;
@@ -100,7 +102,7 @@ static bool begin_run(struct array_holding *h, const struct array_message *messa
     }
     holding_begin_sparse(h);
     holding_prefetch(h);
-    return true;
+    return !h->run->is_tallied || !h->piece_count || holding_copy_tallies(h);
 }
 
 // ---- work ----
@@ -173,17 +175,26 @@ bool holding_open_totals(struct array_holding *h, struct kernel_launch *launch)
     return true;
 }
 
-void array_holding_end_work(struct array_holding *h, int err, const struct array_outcome *out)
+void array_holding_end_work(struct array_holding *h, int err, struct array_outcome *out)
 {
     struct kernel_launch launch;
     check(h->is_working);
     h->is_working = false;
-    h->took_ns += out->took_ns;
+    h->took_ns += MAX(out->took_ns, 2);  // without its waits, a short run may seem to take no time
+    h->has_used_gpu |= out->has_used_gpu;
     holding_end_slice(h, out->accesses);
     if (err)
         holding_fault(h, out->why);
     else if (h->run->has_totals && holding_open_totals(h, &launch))
         array_totals_merge(&launch, h->totals.data, out->totals.data);
+    if (!err && !h->tally.size) {
+        tally_free(&h->tally);
+        h->tally = out->tally;
+        out->tally = (struct writer){0};
+    }
+    if (!err && !tally_merge(&h->tally, (struct slice){out->tally.data, out->tally.size}))
+        (void)holding_fail(h, HOLDING_NO_MEMORY);
+    tally_free(&out->tally);
 }
 
 // Nobody knows who has written whose bytes, so each holder tells all others when its patches have left.

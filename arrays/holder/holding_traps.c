@@ -419,9 +419,15 @@ enum array_trap_answer array_holding_trap(struct array_holding *h, uintptr_t add
     return TRAP_STRAY;
 }
 
+// The private copy of a tally has no number.
+static struct trap_cache *find_cache(const struct array_holding *h, const struct mycel_array *a)
+{
+    return a->number ? h->arrays[a->number]->cache : NULL;
+}
+
 bool array_holding_allows(const struct array_holding *h, const struct mycel_array *a, uint64_t offset, bool writes)
 {
-    const struct trap_cache *c = h->arrays[a->number]->cache;
+    const struct trap_cache *c = find_cache(h, a);
     const enum chunk_state state = c ? c->of[chunk_at(c, offset)].state : CHUNK_OWN;
     return state <= CHUNK_EDGE || state == CHUNK_TWINNED || (state == CHUNK_USED && !writes);
 }
@@ -429,7 +435,7 @@ bool array_holding_allows(const struct array_holding *h, const struct mycel_arra
 enum array_trap_answer array_holding_obtain(struct array_holding *h, const struct mycel_array *a,
                                             struct kernel_range *r)
 {
-    struct trap_cache *c = h->arrays[a->number]->cache;
+    struct trap_cache *c = find_cache(h, a);
     const uint32_t last = c ? chunk_at(c, r->end - 1) : 0;
     if (!c || !c->is_armed) return TRAP_REPEAT;
     for (uint32_t k = chunk_at(c, r->begin); k <= last; k++) {
@@ -444,7 +450,7 @@ enum array_trap_answer array_holding_obtain(struct array_holding *h, const struc
 
 bool array_holding_publish(struct array_holding *h, const struct mycel_array *a, struct kernel_range r)
 {
-    struct trap_cache *c = h->arrays[a->number]->cache;
+    struct trap_cache *c = find_cache(h, a);
     if (!c || !c->is_armed) return true;
     for (uint32_t k = chunk_at(c, r.begin); k <= chunk_at(c, r.end - 1); k++) {
         const struct kernel_range all = range_of(c, k, 1);

@@ -1,6 +1,8 @@
 // The instructions that go along the holders' tree: GATHER and MERGE are reductions, and MEET is a barrier.
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "arrays/common/tally.h"
 #include "arrays/common/totals.h"
 #include "arrays/holder/holding_parts.h"
 
@@ -16,9 +18,14 @@ static bool take_totals(struct array_holding *h, struct neighbour *n, const stru
 {
     for (const struct array_message *message; n->is_awaited && (message = holding_first_message(n));
          holding_consume(h, n)) {
+        if (message->type == MESSAGE_TALLY && tally_append(&n->tally, h->run, message->bytes)) continue;
         if (message->type != MESSAGE_TOTALS || !array_totals_join(launch, &n->totals, message->bytes))
             return holding_blame(h, n->rank, 0);
         if (!message->totals.is_last) continue;
+        const struct slice tally = {n->tally.data, n->tally.size};
+        if (!tally_is_valid(h->run, tally)) return holding_blame(h, n->rank, 0);
+        if (!tally_merge(&h->tally, tally)) return holding_fail(h, HOLDING_NO_MEMORY);
+        tally_free(&n->tally);
         array_totals_merge(launch, h->totals.data, n->totals.data);
         free(n->totals.data);
         n->totals = (struct writer){0};
@@ -42,7 +49,35 @@ static bool reduce_children(struct array_holding *h, const struct kernel_launch 
     return !h->awaited;
 }
 
-// `to` NULL: the leader. True: they have all left.
+// `to` NULL stands for the leader, here and in the next two.
+static bool may_report(const struct array_holding *h, const struct neighbour *to)
+{
+    return to ? holding_may_send(h, to) : !array_stream_is_full(&h->out);
+}
+
+static void report(struct array_holding *h, struct neighbour *to, struct array_message message)
+{
+    if (to)
+        holding_send(h, to, message);
+    else
+        holding_tell(h, ARRAY_LEADER, message);
+}
+
+// True: all of it has left.
+static bool send_tally(struct array_holding *h, struct neighbour *to, uint64_t step)
+{
+    while (h->tally_sent < h->tally.size) {
+        const struct slice piece = {h->tally.data + h->tally_sent, MIN(h->tally.size - h->tally_sent, ARRAY_BLOCK)};
+        if (!may_report(h, to)) return false;
+        report(h, to, (struct array_message){MESSAGE_TALLY, .tally = {step}, .bytes = piece});
+        h->tally_sent += piece.size;
+    }
+    tally_free(&h->tally);
+    h->tally_sent = 0;
+    return true;
+}
+
+// True: they have all left.
 static bool send_totals(struct array_holding *h, const struct kernel_launch *launch, struct neighbour *to,
                         uint64_t step)
 {
@@ -52,13 +87,9 @@ static bool send_totals(struct array_holding *h, const struct kernel_launch *lau
         return holding_fail(h, HOLDING_NO_MEMORY);
     for (bool is_last = false; !is_last;) {
         struct writer w = writer_over(room, sizeof room);
-        if (to ? !holding_may_send(h, to) : array_stream_is_full(&h->out)) return false;
+        if (!may_report(h, to)) return false;
         is_last = array_totals_pack(&w, (struct slice){h->totals.data, h->totals.size}, neutral->data, &h->next);
-        const struct array_message totals = {MESSAGE_TOTALS, .totals = {step, is_last}, .bytes = {room, w.size}};
-        if (to)
-            holding_send(h, to, totals);
-        else
-            holding_tell(h, ARRAY_LEADER, totals);
+        report(h, to, (struct array_message){MESSAGE_TOTALS, .totals = {step, is_last}, .bytes = {room, w.size}});
     }
     h->next = neutral->size = 0;
     return true;
@@ -68,14 +99,16 @@ bool holding_gather(struct array_holding *h, const struct array_message *message
 {
     struct kernel_launch launch;
     const struct neighbour *own = &h->neighbours[h->place];
-    if (!h->run || !h->run->has_totals) return holding_fail(h, HOLDING_INVALID);
+    if (!h->run || !(h->run->has_totals || h->run->is_tallied)) return holding_fail(h, HOLDING_INVALID);
     if (!holding_open_totals(h, &launch)) return false;
     if (message->gather.key && h->stage == TREE_NEW)
         h->totals_digest +=
             array_totals_digest(&launch, h->totals.data, message->gather.key * ARRAY_HOLDERS_MAX + h->place);
     struct neighbour *to = own->tells_totals ? NULL : &h->neighbours[own->parent];
-    if (!reduce_children(h, &launch, false) || !send_totals(h, &launch, to, message->gather.step)) return false;
+    if (!reduce_children(h, &launch, false) || !send_tally(h, to, message->gather.step)) return false;
+    if (!send_totals(h, &launch, to, message->gather.step)) return false;
     h->totals.size = 0;
+    if (h->run->is_tallied) holding_drop_run(h);  // with its copies
     return true;
 }
 

@@ -178,7 +178,8 @@ bool leader_has_room(const struct leader *l)
 bool leader_needs_keepers(const struct leader *l)
 {
     const bool saves_within_launch = leader_guards_base(l) && !leader_defers_checkpoint(l);
-    return leader_places(l) > 1 || (leader_places(l) && (!leader_has_room(l) || l->audit_rate || saves_within_launch));
+    const bool one_needs_them = !leader_has_room(l) || l->audit_rate || saves_within_launch;
+    return leader_places(l) > 1 || (leader_places(l) && one_needs_them);
 }
 
 bool leader_seeks_keepers(const struct leader *l)

@@ -135,7 +135,7 @@ static void make_key(const struct partition_order *order, const struct leader_co
     *word++ = order->division ? 1 + order->division->axis : 0;
     for (uint32_t place = 0; order->division && place < order->shares->count; place++)
         *word++ = order->division->ends[place];
-    *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->kind;
+    *word++ = (uint64_t)(code ? op->code->number : 0) << 32 | op->flags << 8 | op->is_tallied << 7 | op->kind;
     *word++ =
         (uint64_t)order->passes << 32 | magnitude((double)order->spare) << 8 | (magnitude(order->block_bytes) + 2) / 3;
     *word++ = (uint64_t)op->first_block << 32 | op->blocks;
@@ -473,7 +473,8 @@ static void send_partition(struct leader *l, const struct array_operation *op, c
 static bool may_write(const struct array_operation *op, const struct leader_entry *e)
 {
     bool writes = op->flags & MYCEL_CALL_STORED_POINTERS;
-    for (uint32_t i = 0; i < op->count; i++) writes |= op->operands[i].array == e->array && op->written >> i & 1;
+    for (uint32_t i = 0; i < op->count; i++)
+        writes |= op->operands[i].array == e->array && (op->written & ~array_private_operands(op)) >> i & 1;
     return writes;
 }
 
@@ -562,6 +563,7 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
     uint32_t number = 0;
     l->has_failed |= op->code && !code;
     if (l->has_failed || !leader_load_targets(l, op)) return false;
+    if (op->last_range && !leader_prepare_range(l, op)) return false;
     if (leader_places(l) > 1) partition = prepare_arrays(l, op, code);
     const bool is_prepared = leader_places(l) > 1 ? partition != NULL : load_arrays(l, op);
     if (!is_prepared) return false;
@@ -588,6 +590,6 @@ bool leader_send_run(struct leader *l, struct array_operation *op)
         e->used_position = MAX(e->used_position, op->position);
         if (l->audit_rate && may_write(op, e)) leader_note_result(l, e);
     }
-    if (op->has_totals) leader_send_reduction(l, op);
+    if (op->has_totals || op->is_tallied) leader_send_reduction(l, op);
     return true;
 }

@@ -24,7 +24,7 @@ struct leader_calls {
     void (*warned)(void *context, const char *text);    // by a holder's engine, or of a kernel; may be NULL
     void (*reported)(void *context, const char *text);  // an audit's finding, after which the loop goes on; may be NULL
     // For the profiler; each may be NULL. A holder has spent time on the operation, and the caller is about to get it.
-    void (*worked)(void *context, const struct array_operation *op, uint32_t rank);
+    void (*worked)(void *context, const struct array_operation *op, uint32_t rank, bool on_gpu);
     void (*ran)(void *context, const struct array_operation *op);
 };
 

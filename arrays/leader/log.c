@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "arrays/common/tally.h"
 #include "arrays/leader/directory.h"
 #include "arrays/leader/pieces.h"
 #include "arrays/leader/ranges.h"
@@ -209,6 +210,7 @@ void leader_log_save(struct leader *l, struct array_operation *op)
     if (op && earlier && earlier->position <= op->position) {  // no epoch will begin with it
         free(earlier->subtotals);
         earlier->subtotals = NULL;
+        tally_free(&earlier->subtally);
     }
     l->log->saved = op;
 }

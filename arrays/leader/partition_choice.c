@@ -53,7 +53,8 @@ void partition_find_spans(const struct partitioner *c, uint32_t operand, bool wr
     const struct array_operand *o = &c->op->operands[operand];
     const struct kernel_parameter *p = &c->op->code->bundle.signature.parameters[operand];
     spans->count = 0;
-    if (!o->array || (writes && !(c->op->written >> operand & 1))) return;
+    if (!o->array || array_private_operands(c->op) >> operand & 1) return;
+    if (writes && !(c->op->written >> operand & 1)) return;
     if (p->pointer)
         spans->count = kernel_reach_spans(&c->footprint, operand, writes, o->number, o->array->memory.size, spans->of);
     else
@@ -410,7 +411,8 @@ void partition_choose(struct partitioner *c)
 {
     const struct array_operation *op = c->op;
     const struct partition_division *given = c->order->division;
-    c->partition->is_whole = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) || op->blocks == 1;
+    const bool needs_one_holder = op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST) && !op->is_tallied;
+    c->partition->is_whole = needs_one_holder || op->blocks == 1;
     const bool follows = given && (!c->order->needs_ranges || gives_ranges(c, given->axis));
     if (c->order->has_elements) find_loose_operands(c);
     uint32_t trapped;

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "arrays/common/digest.h"
+#include "arrays/common/tally.h"
 #include "arrays/common/totals.h"
 #include "arrays/leader/audits.h"
 #include "arrays/leader/checkpoints.h"
@@ -14,6 +15,7 @@
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
 #include "arrays/leader/steps.h"
+#include "arrays/leader/tallies.h"
 #include "core/check.h"
 
 enum {
@@ -21,7 +23,7 @@ enum {
     PROBE_RATIO = 1000,      // .. are so many times their cost apart
     SEARCHED_RANGES = 8,     // of a launch that are searched for races, unless a search has covered all blocks
     TOTALS_NS_PER_BYTE = 1,  // in which a holder clears, merges and packs them
-    UNCUT_FLAGS = MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | ARRAY_TRACE_ALL,
+    LIST_NS_PER_BYTE = 20,   // in which a tally list is made and merged
 };
 #define PROBE_LEAST_NS   1e6
 #define PROBED_BYTES_NS  1e7  // that a probe may cost beside its round trip
@@ -30,10 +32,11 @@ enum {
 struct leader_cut {
     struct spread_pace pace;
     uint32_t first_block;
-    bool stays_whole;     // it is only a range because it hasn't all blocks of its grid
+    bool stays_whole;     // it is only a range because it has tallies, or not all blocks of its grid
     uint32_t ranges;      // that were cut
     double took_ns;       // of all holders, in the ranges that were measured
     uint64_t slowest_ns;  // the sum over the ranges, for the profiler
+    bool has_tallies;     // that its holders share
     bool has_checkpoint;
     bool is_in_lockstep;  // holders wait for each other's bytes in each range, so none gets ahead
 };
@@ -104,18 +107,38 @@ static bool takes_probe(struct leader *l, const struct array_operation *op, cons
     return true;
 }
 
+static bool shares_tallies(const struct leader *l, const struct array_operation *op)
+{
+    const bool would_leave_gpus = op->flags & MYCEL_CALL_STORED_POINTERS && leader_has_gpus(l);
+    return op->tallies && !would_leave_gpus && !leader_refuse_tallies(l, op);
+}
+
+static bool needs_one_holder(const struct array_operation *op, bool has_tallies)
+{
+    return op->flags & MYCEL_CALL_ONE_HOST || (op->flags & MYCEL_CALL_SERIAL && !has_tallies);
+}
+
+static double fixed_ns(const struct array_operation *op, bool is_tallied)
+{
+    return TOTALS_NS_PER_BYTE * (double)(totals_size(op) + (is_tallied ? leader_tally_bytes(op) : 0));
+}
+
 // False: the launch stays whole.
-static bool begin_pace(struct leader *l, const struct array_operation *op, struct spread_pace *pace)
+static bool begin_pace(struct leader *l, const struct array_operation *op, bool has_tallies, struct spread_pace *pace)
 {
     const struct kernel_signature *s = &op->code->bundle.signature;
     const struct leader_code *code = leader_code_of(l, op);
-    *pace = (struct spread_pace){.block_threads = s->block_x * s->block_y * MAX(s->block_z, 1),
-                                 .blocks = op->blocks,
-                                 .left = op->blocks,
-                                 .block_ns = code->mean_block_ns,
-                                 .bytes = bytes_of(l, op),
-                                 .fixed_ns = TOTALS_NS_PER_BYTE * (double)totals_size(op)};
-    if (op->flags & UNCUT_FLAGS || !spread_has_waves(leader_spread(l), pace)) return false;
+    *pace = (struct spread_pace){
+        .block_threads = s->block_x * s->block_y * MAX(s->block_z, 1),
+        .blocks = op->blocks,
+        .left = op->blocks,
+        .block_ns = code->mean_block_ns,
+        .bytes = bytes_of(l, op),
+        .tally_bytes = has_tallies ? (double)leader_tally_bytes(op) : 0,
+        .needs_cores = op->flags & MYCEL_CALL_STORED_POINTERS,
+        .fixed_ns = fixed_ns(op, has_tallies && (leader_places(l) > 1 || tally_has_reals(op, op->tallies)))};
+    if (needs_one_holder(op, has_tallies) || op->flags & ARRAY_TRACE_ALL) return false;
+    if (!spread_has_waves(leader_spread(l), pace)) return false;
     if (spread_pays_ranges(leader_spread(l), pace)) {
         pace->block_ns = MAX(pace->block_ns, code->first_block_ns);
         return true;
@@ -152,6 +175,7 @@ static struct array_operation *copy_launch(const struct array_operation *rest)
     if (!op) return NULL;
     op->flags = rest->flags;
     op->written = rest->written;
+    op->tallies = rest->tallies;
     op->serial = rest->serial;
     op->weight = rest->weight;
     op->code = rest->code;
@@ -177,7 +201,9 @@ static void split_off(struct leader *l, struct array_operation *rest, uint32_t b
     op->first_block = rest->first_block;
     op->blocks = blocks;
     op->subtotals = rest->subtotals;
+    op->subtally = rest->subtally;
     rest->subtotals = NULL;
+    rest->subtally = (struct writer){0};
     rest->first_block += blocks;
     rest->cut->pace.left = rest->blocks -= blocks;
     check(rest->blocks &&
@@ -190,13 +216,15 @@ static bool open_cut(struct leader *l, struct array_operation *op)
     struct spread_pace pace;
     uint32_t grid[3];
     if (!leader_enter_code(l, op)) return false;
-    const bool stays_whole = !begin_pace(l, op, &pace);
+    const bool has_tallies = shares_tallies(l, op), stays_whole = !begin_pace(l, op, has_tallies, &pace);
     array_launch_grid(op, grid);
-    if (stays_whole && op->blocks == grid[0] * grid[1] * grid[2]) return false;
+    const bool is_tallied = has_tallies && leader_places(l) > 1 && op->blocks > 1;
+    if (stays_whole && !is_tallied && op->blocks == grid[0] * grid[1] * grid[2]) return false;
     op->cut = malloc(sizeof *op->cut);
     l->has_failed |= !op->cut;
     if (!op->cut) return false;
-    *op->cut = (struct leader_cut){.pace = pace, .first_block = op->first_block, .stays_whole = stays_whole};
+    *op->cut = (struct leader_cut){
+        .pace = pace, .first_block = op->first_block, .stays_whole = stays_whole, .has_tallies = has_tallies};
     op->last_range = op;
     return true;
 }
@@ -216,6 +244,12 @@ bool leader_cut_range(struct leader *l)
     const uint32_t blocks = fit_box(l, rest, wanted);
     if (blocks < rest->blocks) split_off(l, rest, blocks);
     return !l->has_failed;
+}
+
+bool leader_prepare_range(struct leader *l, struct array_operation *op)
+{
+    const struct leader_cut *cut = op->last_range->cut;
+    return !cut->has_tallies || leader_prepare_tallies(l, op, cut->ranges > 0);
 }
 
 // ---- parts ----
@@ -257,7 +291,7 @@ static void choose_parts(struct leader *l, struct array_operation *op, uint32_t 
 {
     const uint32_t slice_blocks = op->blocks / slices;
     const struct array_shares *shares = leader_shares(l);
-    if (leader_code_of(l, op)->races_on_holders || op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST)) {
+    if (leader_code_of(l, op)->races_on_holders || needs_one_holder(op, op->last_range->cut->has_tallies)) {
         op->parts[leader_is_repeating(l) ? 0 : fastest_place(l)].blocks = op->blocks;
     } else if (leader_is_repeating(l) || leader_places(l) == 1 || op->last_range->cut->stays_whole) {
         for (uint32_t place = 0; place < shares->count; place++) {
@@ -324,7 +358,7 @@ void leader_note_part(struct leader *l, struct array_operation *op, uint32_t pla
 
 // ---- ranges that have run ----
 
-void leader_add_subtotals(struct leader *l, struct array_operation *op)
+static void add_subtotals(struct leader *l, struct array_operation *op)
 {
     struct kernel_launch launch;
     check(leader_is_later_range(op) == (op->subtotals != NULL));  // invariant 2
@@ -342,6 +376,21 @@ void leader_add_subtotals(struct leader *l, struct array_operation *op)
     free(op->next->subtotals);
     op->next->subtotals = op->totals;
     op->totals = NULL;
+}
+
+// A list costs what its touched elements do, and these grow with the range.
+void leader_finish_range(struct leader *l, struct array_operation *op)
+{
+    struct leader_cut *cut = op->last_range->cut;
+    const double list_ns = (double)op->tally.size * (LIST_NS_PER_BYTE + 1 / leader_facts_at(l, 0)->bytes_per_ns);
+    cut->pace.fixed_ns = fixed_ns(op, op->is_tallied) + list_ns;
+    if (op->has_totals) {
+        add_subtotals(l, op);
+    } else {
+        free(op->totals);
+        op->totals = NULL;
+    }
+    if (cut->has_tallies) leader_finish_tallies(l, op);
 }
 
 void leader_time_launch(struct leader *l, struct array_operation *op)
@@ -408,7 +457,8 @@ bool leader_forgive_race(struct leader *l, const struct array_operation *op, con
     char text[ARRAY_WHY_SIZE];
     const char *race = strstr(why, ARRAY_RACE_OF_HOLDERS);
     const bool needs_several = leader_spread(l)->forced > 1 || leader_largest_memory(l) < leader_open_bytes(l);
-    if (!op->last_range || !race || needs_several || !code || code->races_on_holders) return false;
+    const bool is_news = code && !code->races_on_holders;
+    if (!op->last_range || !race || needs_several || !is_news) return false;
     code->races_on_holders = true;
     snprintf(text, sizeof text, "kernel %s" ARRAY_STAYS_BECAUSE "%.*s. Write each element in one block, or by atomics",
              op->code->bundle.signature.name, (int)strcspn(race, ";"), race);
@@ -439,6 +489,8 @@ static void make_whole(struct array_operation *op)
     op->first_block = op->cut->first_block;
     op->flags &= ~(ARRAY_IS_RANGE | ARRAY_SEARCHES_ALL);
     op->last_range = NULL;
+    op->is_tallied = op->awaits_tally = false;
+    tally_free(&op->subtally);
     free(op->cut);
     free(op->parts);
     free(op->subtotals);

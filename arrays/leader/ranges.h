@@ -39,14 +39,15 @@ bool leader_is_later_range(const struct array_operation *op);
 // ---- a range's way ----
 // May put a range in front of the log's next operation. False: that must wait for the times of earlier ranges.
 bool leader_cut_range(struct leader *l);
+bool leader_prepare_range(struct leader *l, struct array_operation *op);           // false: it must wait
 double leader_range_ns(const struct leader *l, const struct array_operation *op);  // expected
 // The parts of a range that is about to be sent. They are valid until the next call. NULL: no memory.
 const struct partition_division *leader_divide_range(struct leader *l, struct array_operation *op);
 // Before its RUNs. `partition` NULL: there is one holder.
 void leader_note_range_sent(struct leader *l, struct array_operation *op, const struct array_partition *partition);
 void leader_note_part(struct leader *l, struct array_operation *op, uint32_t place, double took_ns);
-// Adds the earlier ranges' totals to those of a range that has run, and passes them on unless it is the last one.
-void leader_add_subtotals(struct leader *l, struct array_operation *op);
+// Adds the earlier ranges' totals and tallies to those of a range that has run, and passes them on.
+void leader_finish_range(struct leader *l, struct array_operation *op);
 // Notes the times of a launch or a range that has run. The last range gets those of its whole launch.
 void leader_time_launch(struct leader *l, struct array_operation *op);
 

@@ -4,10 +4,14 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "arrays/common/digest.h"
+#include "arrays/common/tally.h"
 #include "arrays/common/totals.h"
+#include "arrays/leader/audits.h"
 #include "arrays/leader/log.h"
 #include "arrays/leader/plan.h"
 #include "arrays/leader/steps.h"
+#include "arrays/leader/tallies.h"
 #include "core/check.h"
 
 bool leader_load_targets(struct leader *l, const struct array_operation *op)
@@ -68,7 +72,7 @@ static void send_gather(struct leader *l, struct array_operation *op)
     const uint64_t key = l->audit_rate && leader_places(l) > 1 ? op->position + 1 : 0;
     struct kernel_launch launch;
     array_launch_describe(op, &launch);
-    op->totals = malloc(array_totals_offset(&launch, launch.count));
+    op->totals = malloc(array_totals_offset(&launch, launch.count) + 1);  // a tallied range may have none
     l->has_failed |= !op->totals;
     if (op->totals) array_totals_reset(&launch, op->totals);
     leader_tell_holders(l, (struct array_message){MESSAGE_GATHER, .gather = {leader_last_step(l) + 1, key}});
@@ -95,10 +99,33 @@ void leader_send_reduction(struct leader *l, struct array_operation *op)
     }
 }
 
+bool leader_take_totals(struct leader *l, struct leader_rank *p, struct array_operation *op,
+                        const struct array_message *message)
+{
+    struct kernel_launch launch;
+    if (!op || !op->totals || !p->tells_totals || message->totals.step <= p->totals_step) return false;
+    if (message->type == MESSAGE_TALLY) return tally_append(&p->tally, op, message->bytes);
+    array_launch_describe(op, &launch);
+    if (!array_totals_join(&launch, &p->totals, message->bytes)) return false;
+    if (!message->totals.is_last) return true;
+    if (!leader_take_tally(l, p, op)) return false;
+    array_totals_merge(&launch, op->totals, p->totals.data);
+    p->totals_step = message->totals.step;
+    p->totals.size = 0;
+    if (--op->answers) return true;
+    // Rounding the sums takes time, which only an audit is worth.
+    const struct kernel_range all = {0, array_totals_offset(&launch, launch.count)};
+    const uint64_t key = leader_value_key(l, op);
+    leader_note_value(l, op, NULL,
+                      l->audit_rate ? array_totals_digest(&launch, op->totals, key)
+                                    : array_digest(op->totals, all, key));
+    return true;
+}
+
 bool leader_is_merging(const struct leader *l)
 {
     const struct array_operation *op = leader_log_sent(l);
-    return leader_log_flight(l).count && op->has_targets && op->totals;
+    return leader_log_flight(l).count && ((op->has_targets && op->totals) || op->awaits_tally);
 }
 
 // Targets may overlap. The later ones then begin with these bytes, and are written over them.

@@ -10,6 +10,9 @@
 bool leader_load_targets(struct leader *l, const struct array_operation *op);  // false: it must wait
 // Behind the launch's RUNs. The operation has `totals` afterwards if they come to the leader.
 void leader_send_reduction(struct leader *l, struct array_operation *op);
+// Takes an untrusted TOTALS or TALLY, for the operation at its step or NULL. False: it is invalid.
+bool leader_take_totals(struct leader *l, struct leader_rank *p, struct array_operation *op,
+                        const struct array_message *message);
 bool leader_is_merging(const struct leader *l);
 void leader_merge_totals(struct leader *l, struct array_operation *op);  // once all its answers have come
 

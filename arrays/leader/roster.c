@@ -202,7 +202,8 @@ void leader_unlist_ranks(struct leader *l)
         p->is_listed = false;
         for (struct leader_read *r; (r = p->reads); free(r)) p->reads = r->next;
         free(p->totals.data);
-        p->totals = (struct writer){0};
+        free(p->tally.data);
+        p->totals = p->tally = (struct writer){0};
         p->held = p->received = p->owned = p->room = 0;
         leader_tell(l, p, (struct array_message){.type = MESSAGE_EPOCH});
         leader_ping(l, p, (struct slice){0});
@@ -235,6 +236,7 @@ static bool greet(struct leader *l, struct leader_rank *p, const struct array_me
         facts = (struct spread_holder){.has_gpu = message->greeting.has_gpu,
                                        .cores = (uint32_t)MAX(MIN(message->greeting.cores, 4096), 1),
                                        .memory = MIN(message->greeting.memory, ARRAY_BYTES_MAX),
+                                       .knows_tallies = p->member.level >= ARRAY_LEVEL_1_8,
                                        .host = p->member.host,
                                        .site = p->member.site};
         facts.speed = facts.cores + (facts.has_gpu ? GPU_CORES : 0);

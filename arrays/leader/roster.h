@@ -49,7 +49,7 @@ struct leader_rank {
     bool tells_totals;
     uint64_t done, held, received, owned, room, totals_step, probed;
     struct leader_read *reads, *last_read;
-    struct writer totals;  // that are being joined
+    struct writer totals, tally;  // that are being joined
     // ---- of a keeper ----
     uint64_t kept, full_until_ns;
     bool needs_list;  // a RETAIN

@@ -391,27 +391,6 @@ static bool take_data(struct leader *l, struct leader_rank *p, const struct arra
     return true;
 }
 
-static bool take_totals(struct leader *l, struct leader_rank *p, const struct array_message *message)
-{
-    struct array_operation *op = operation_at(l, message->totals.step);
-    struct kernel_launch launch;
-    if (!op || !op->totals || !p->tells_totals || message->totals.step <= p->totals_step) return false;
-    array_launch_describe(op, &launch);
-    if (!array_totals_join(&launch, &p->totals, message->bytes)) return false;
-    if (!message->totals.is_last) return true;
-    array_totals_merge(&launch, op->totals, p->totals.data);
-    p->totals_step = message->totals.step;
-    p->totals.size = 0;
-    if (--op->answers) return true;
-    // Rounding the sums takes time, which only an audit is worth.
-    const struct kernel_range all = {0, array_totals_offset(&launch, launch.count)};
-    const uint64_t key = leader_value_key(l, op);
-    leader_note_value(l, op, NULL,
-                      l->audit_rate ? array_totals_digest(&launch, op->totals, key)
-                                    : array_digest(op->totals, all, key));
-    return true;
-}
-
 // A holder sends an operation's results before it reports its step.
 static bool take_done(struct leader *l, struct leader_rank *p, const struct array_message *message)
 {
@@ -427,7 +406,9 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
         if (op) op->took_ns += took_ns;
         if (op) op->slowest_ns = MAX(op->slowest_ns, (uint64_t)took_ns);
-        if (op && claimed_ns && l->calls.worked) l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks));
+        const bool on_gpu = p->member.level >= ARRAY_LEVEL_1_8 ? claimed_ns % 2 : leader_facts_at(l, p->place)->has_gpu;
+        if (op && claimed_ns && l->calls.worked)
+            l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks), on_gpu);
         if (op && op->last_range)
             leader_note_part(l, op, p->place, took_ns);
         else if (leader_is_steady(l))
@@ -477,7 +458,8 @@ bool leader_take_result(struct leader *l, struct leader_rank *p, const struct ar
     switch (message->type) {
     case MESSAGE_DONE: return take_done(l, p, message);
     case MESSAGE_DATA: return take_data(l, p, message);
-    case MESSAGE_TOTALS: return take_totals(l, p, message);
+    case MESSAGE_TALLY:
+    case MESSAGE_TOTALS: return leader_take_totals(l, p, operation_at(l, message->totals.step), message);
     case MESSAGE_FAULT: return take_fault(l, p, message);
     case MESSAGE_PROBED: return leader_take_probe(l, p, message);
     case MESSAGE_WARNING: return take_warning(l, p, message);
@@ -571,7 +553,7 @@ static bool finish_running(struct leader *l)
         leader_roll_back(l);
         return false;
     }
-    if (op->last_range && op->has_totals) leader_add_subtotals(l, op);
+    if (op->last_range) leader_finish_range(l, op);
     if (op->has_targets)
         leader_merge_totals(l, op);
     else if (!leader_is_early_range(op) && !check_result(l, op))

@@ -36,7 +36,7 @@ bool leader_send_next(struct leader *l);  // false: it must wait
 uint64_t leader_step(struct leader *l, struct array_operation *op);  // ends what was sent; returns the step
 bool leader_drain(struct leader *l);                                 // true: the holders have done all that was sent
 bool leader_serve_at_once(struct leader *l, struct array_operation *op);  // true: `pending` needed no holder
-// Takes an untrusted DONE, FAULT, DATA, TOTALS or PROBED of a holder in the plan. False: it is invalid.
+// Takes an untrusted DONE, FAULT, DATA, TOTALS, TALLY or PROBED of a holder in the plan. False: it is invalid.
 bool leader_take_result(struct leader *l, struct leader_rank *p, const struct array_message *message);
 void leader_ask_for_bytes(struct leader *l, const struct leader_entry *e, struct leader_read read,
                           struct kernel_range range, uint32_t *answers);

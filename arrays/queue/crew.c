@@ -187,13 +187,12 @@ static void on_finished(void *context, uint64_t serial)
     queue_finish(c->q, serial);
 }
 
-static void on_worked(void *context, const struct array_operation *op, uint32_t rank)
+static void on_worked(void *context, const struct array_operation *op, uint32_t rank, bool on_gpu)
 {
     const struct leader *l = &((struct crew *)context)->leader;
     char place[LEADER_NAME_SIZE + 8];
     if (op->kind != ARRAY_LAUNCH || !op->code->profile) return;
-    snprintf(place, sizeof place, "%s %s", l->ranks[rank].member.name,
-             leader_spread(l)->holders[rank].has_gpu ? "gpu" : "cpu");
+    snprintf(place, sizeof place, "%s %s", l->ranks[rank].member.name, on_gpu ? "gpu" : "cpu");
     mycel_profiler_add_place(op->code->profile, place);
 }
 

@@ -21,7 +21,7 @@
 #include "arrays/gpus/choice.h"
 #include "arrays/queue/evacuation.h"
 
-enum { QUEUE_FAILURES = 8 };
+enum { QUEUE_FAILURES = 8, QUEUE_ZONE_BITS = 30, QUEUE_ZONES = 1 << 18 };
 
 struct queue_failure {
     uint64_t first, last;  // serials
@@ -69,7 +69,8 @@ struct mycel_queue {
     struct queue_failure failures[QUEUE_FAILURES];
     bool is_unreported;  // the last failure
     struct mycel_array *arrays;
-    void *addresses;  // a tree of those that have their own memory
+    void *addresses;                   // a tree of those that have their own memory
+    uint64_t zones[QUEUE_ZONES / 64];  // a bit for each GiB of addresses in which such an array has been
     uint64_t bytes;
     struct queue_warning *warnings;  // the first one first
     struct cached_code *codes;       // named.c
@@ -114,6 +115,13 @@ bool queue_announce(struct mycel_queue *q, enum array_operation_kind kind, struc
 void queue_release(struct mycel_queue *q);
 
 // ---- for callers ----
+// A quick test in front of mycel_array_at, for a caller beside which no other one opens arrays.
+static inline bool queue_may_have_address(const struct mycel_queue *q, uint64_t address)
+{
+    const uint64_t zone = address >> QUEUE_ZONE_BITS;
+    return zone < QUEUE_ZONES && q->zones[zone / 64] >> zone % 64 & 1;
+}
+
 CORE_MUST_USE int queue_check(const struct mycel_queue *q);                 // USAGE: it is closed, or another process's
 bool queue_take_warning(struct mycel_queue *q, char text[ARRAY_WHY_SIZE]);  // false: there is no new one
 // Opening and closing an array never wait. A caller that can wait bounds their number by this.

@@ -42,6 +42,9 @@ static int admit(struct mycel_queue *q, struct mycel_array *a, size_t bytes, str
     q->arrays = a;
     q->bytes += bytes;
     q->users++;
+    const uint64_t last_zone = MIN((a->address + bytes) >> QUEUE_ZONE_BITS, QUEUE_ZONES - 1);
+    for (uint64_t zone = a->address >> QUEUE_ZONE_BITS; zone <= last_zone; zone++)
+        q->zones[zone / 64] |= UINT64_C(1) << zone % 64;
     const bool is_found = a->is_borrowed || tsearch(a, &q->addresses, compare_addresses);
     pthread_mutex_unlock(&q->lock);
     if (is_found) {

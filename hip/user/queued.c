@@ -78,6 +78,27 @@ static void add_merges(struct kernel_bundle *b, const struct kernel_usage *u, ui
         (struct kernel_image){.target = KERNEL_MERGES_IMAGE, .code = {merges, b->signature.count}};
 }
 
+// Through a pointer that it follows, a kernel may only read. The caller must know that it doesn't read a tally so.
+static bool may_have_tallies(const struct kernel_usage *u, bool has_rows)
+{
+    const bool may_order = u->fences || u->may_wait || (u->rounds_sums && !u->has_running_sums);
+    const bool may_reach_any = u->far_changes || (u->follows_pointers && u->bins.has_unaligned_words);
+    return !may_order && !may_reach_any && !u->stores_pointers && kernel_usage_stores_apart(u, has_rows);
+}
+
+static void add_bins(struct kernel_bundle *b, const struct kernel_usage *u, struct writer w)
+{
+    if (!u->bins.count || !may_have_tallies(u, b->signature.rows)) return;
+    for (const struct kernel_bin_set *f = u->bins.of; f < u->bins.of + u->bins.count; f++) {
+        write_u8(&w, f->parameter);
+        write_u8(&w, f->reduction);
+        write_u32(&w, f->period);
+        write_u64(&w, (uint64_t)f->low);
+        write_u64(&w, (uint64_t)f->high);
+    }
+    b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_BINS_IMAGE, .code = {w.data, w.size}};
+}
+
 // Adds the images of `from` to `b`, as traced ones.
 static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 {
@@ -96,8 +117,9 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
-    _Static_assert(KERNEL_TARGETS + 5 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges and `more` fit");
+    _Static_assert(KERNEL_TARGETS + 6 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges, bins and `more` fit");
     uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2], merges[KERNEL_PARAMETERS_MAX];
+    uint8_t bins[KERNEL_BIN_SETS_MAX * KERNEL_BIN_SET_SIZE];
     struct writer w = writer_over(uses, sizeof uses);
     r->traced_too = !kernel_request_defines(r, "MYCEL_UNTRACED");
     enum core_err err = kernel_compile(r);
@@ -114,6 +136,7 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
         write_uses(&w, &b->signature, r);
         b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_USES_IMAGE, .code = {uses, w.size}};
         add_merges(b, &r->usage, merges);
+        add_bins(b, &r->usage, writer_over(bins, sizeof bins));
         b->source = (struct slice){uses, 0};  // no holder needs it
         err = kernel_bundle_write(b, &r->bundle);
     }

@@ -5,6 +5,8 @@
 //   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;
 //                                then enum kernel_trait: u16 for a program with the runtime of 1.4, and otherwise u8
 //   merges                       for each parameter: u8 enum kernel_reduction (usage.h). It is left out if all are NONE
+//   bins                         for each bin set of a tally (bins.h): u8 parameter | u8 enum kernel_reduction |
+//                                u32 period | i64 low | i64 high. It is left out if there is none
 //
 // `totals` has a bit for each enum kernel_kind as which the parameter's values can be merged.
 #ifndef HIP_USER_QUEUED_H
@@ -14,6 +16,7 @@
 
 #define KERNEL_USES_IMAGE   "uses"
 #define KERNEL_MERGES_IMAGE "merges"
+#define KERNEL_BINS_IMAGE   "bins"
 #define KERNEL_TRACED_IMAGE "traced-"
 
 // With this option, a program's kernel is compiled for the cores and for a row of KERNEL_ANY_BLOCK_MAX threads. Its

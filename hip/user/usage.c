@@ -356,6 +356,7 @@ enum core_err kernel_usage_read(struct kernel_usage *u, struct slice module, uin
     const bool read = analyse_or_fail(&a, module);
     if (read) find_spans_or_fail(&a);
     ir_close(&a.m);
+    if (read && u->atomics) kernel_bins_find(&u->bins, module, threads);
     return read ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 

@@ -4,6 +4,7 @@
 #ifndef HIP_USER_USAGE_H
 #define HIP_USER_USAGE_H
 
+#include "hip/user/bins.h"
 #include "hip/user/launch.h"
 
 enum kernel_change {  // the atomics have the numbers of device/runtime.inc
@@ -33,6 +34,7 @@ enum kernel_reduction {
     KERNEL_REDUCE_OR,
     KERNEL_REDUCE_XOR,
     KERNEL_REDUCE_REALS,      // adds running sums
+    KERNEL_REDUCE_MIXED,      // in no bundle: the array has bin sets of several kinds (bins.h)
     KERNEL_REDUCE_WIDE = 16,  // is added to those for elements of 64 bits, and not of 32
 };
 
@@ -54,6 +56,7 @@ struct kernel_usage {
     bool arrays;                       // shared, local or constant ones
     bool shuffles;
     uint32_t bit_operations;  // a bit for each of atomicAnd, atomicOr and atomicXor that it has
+    struct kernel_bins bins;
     // ---- only in a whole file's module ----
     uint32_t summed;        // by whole_settle_atomics: a bit for each parameter to whose elements it adds floats
     uint16_t far_changes;   // as `changes`, through the pointers that it follows

@@ -93,7 +93,9 @@ static double clocks_us[DEVICES_MAX];  // only users' kernels take time
 static void run_blocks(const void *job)
 {
     const struct job *j = job;
-    clocks_us[j->device] += system_launch_us((uint64_t)j->grid[0] * j->grid[1] * j->grid[2], j->block[0] * j->block[1]);
+    const double us = system_launch_us((uint64_t)j->grid[0] * j->grid[1] * j->grid[2], j->block[0] * j->block[1]);
+    clocks_us[j->device] += us;
+    system_await_launch(us);
     if (!has_faulted[j->device]) has_faulted[j->device] = !user_kernel_launch(j->to, j->grid, j->block, j->args);
 }
 

@@ -36,6 +36,7 @@
 //   MYCEL_FAKE_UNITS=N           multiprocessors of each device (2), each for 1,536 threads in up to 16 blocks
 //   MYCEL_FAKE_WAVE_US=N         by its events, each wave of a user's kernel takes so long (100), all else no time
 //   MYCEL_FAKE_BLOCK_US=N        .. each block instead, as if the memory's speed were the limit
+//   MYCEL_FAKE_WAITS             a launch really takes that time, and not only by its events
 //   MYCEL_FAKE_BACKWARDS=1       the times between events are negative, as ROCm's are now and then
 //   MYCEL_FAKE_ABOVE=LIBRARY     the real libcuda or ROCr, which starts and lists the devices (real_library.h)
 //   MYCEL_FAKE_CONTEXTS=FILE     gets a line "PID DEVICE 1" for each context of NVIDIA's, and -1 at its release

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/param.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tests/fake/gfx942.h"
@@ -171,6 +172,18 @@ double system_launch_us(uint64_t blocks, unsigned threads)
     const uint64_t wave = (uint64_t)number_of("MYCEL_FAKE_UNITS", UNITS) * system_blocks_per_unit(threads);
     const uint64_t waves = (blocks + wave - 1) / wave;
     return (double)(block_us ? blocks * block_us : waves * number_of("MYCEL_FAKE_WAVE_US", WAVE_US));
+}
+
+// A sleep that ends late is made up for by the next one.
+void system_await_launch(double launch_us)
+{
+    static _Thread_local double late_us;
+    struct timespec began, ended;
+    if (!getenv("MYCEL_FAKE_WAITS")) return;
+    clock_gettime(CLOCK_MONOTONIC, &began);
+    if (launch_us > late_us) usleep((useconds_t)(launch_us - late_us));
+    clock_gettime(CLOCK_MONOTONIC, &ended);
+    late_us += (double)(ended.tv_sec - began.tv_sec) * 1e6 + (double)(ended.tv_nsec - began.tv_nsec) / 1e3 - launch_us;
 }
 
 // ---- facts ----

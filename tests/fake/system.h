@@ -26,6 +26,7 @@ void system_hang(void);                                            // MYCEL_FAKE
 void system_spoil(const void *results, size_t size);
 // Each multiprocessor runs so many blocks of this size at once. All of these are a wave, which takes a fixed time.
 unsigned system_blocks_per_unit(unsigned threads);
+void system_await_launch(double launch_us);  // with MYCEL_FAKE_WAITS
 double system_launch_us(uint64_t blocks, unsigned threads);
 
 #endif
