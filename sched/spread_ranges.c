@@ -123,11 +123,12 @@ bool spread_knows_pace(const struct spread *s, const struct spread_pace *pace)
 // A holder gets nothing of a range that is much shorter than its wave.
 static double range_ns(const struct spread *s, const struct spread_pace *pace)
 {
+    if (!spread_knows_pace(s, pace)) return shortest_range_ns(s, pace);
     const double longest_ns = rest_ns(s, pace) / REST_PART, least_speed = spread_plan_speed(s) / MINOR_PART;
     double ns = MIN(pace->age_ns / AGE_PART, MAX(RANGE_MOST_NS, EXCHANGE_RATIO * spread_round_trip_ns(s)));
     for (uint32_t place = 0; place < s->plan.count; place++) {
         const struct spread_holder *h = holder_at(s, place);
-        if (h->measured_ns > 0 && h->speed >= least_speed) ns = MAX(ns, wave_ns(h, pace));
+        if (h->speed >= least_speed) ns = MAX(ns, wave_ns(h, pace));
     }
     return MAX(MIN(ns, longest_ns), shortest_range_ns(s, pace));
 }

@@ -422,14 +422,15 @@ int array_devices_run(struct array_devices *d, const struct array_operation *op,
     out->why[0] = 0;
     pthread_mutex_lock(&d->lock);
     check(!d->busy);
+    d->setup_ns = 0;
     const int err =
         op->kind == ARRAY_LAUNCH ? devices_launch(d, op, first, count, out) : run_transfer(d, op, bytes, out);
     if (err && !out->why[0]) {
         array_operation_name(op, name);
         snprintf(out->why, sizeof out->why, "%s failed: %.480s", name, d->places.why);
     }
+    out->took_ns = array_clock_ns() - began_ns - d->setup_ns;
     pthread_mutex_unlock(&d->lock);
-    out->took_ns = array_clock_ns() - began_ns;
     return err;
 }
 

@@ -106,9 +106,11 @@ static enum preparation explain_lack(struct array_devices *d, uint32_t gpu)
 
 static bool load_module(struct array_devices *d, const struct array_gpu_share *s, char why[LAUNCHER_WHY_SIZE])
 {
+    const uint64_t began_ns = array_clock_ns();
     d->is_loading = true;
     const bool is_loaded = array_gpu_module_open(s->gpu, s->module, s->op->code, why);
     d->is_loading = false;
+    d->setup_ns += array_clock_ns() - began_ns;
     return is_loaded;
 }
 
@@ -247,8 +249,10 @@ static int try_on_cores(struct array_devices *d, const struct array_operation *o
         count = op->blocks;
     }
     pthread_mutex_unlock(&d->lock);
+    const uint64_t began_ns = array_clock_ns();
     if (!err) err = array_engine_try(d->order.engine, op, first, count, out);
     pthread_mutex_lock(&d->lock);
+    d->setup_ns += array_clock_ns() - began_ns;
     if (!err) op->code->tried_nulls |= nulls;
     return err;
 }
@@ -430,7 +434,9 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
     for (const struct array_access *a = d->accesses; a < d->accesses + d->access_count && !err; a++)
         if (a->writes && a->place != PLACE_HOME) err = devices_publish(d, a->array, a->range);
     if (!err && op->has_totals) err = merge_totals(d, out);
+    const uint64_t ran_ns = array_clock_ns();
     if (!err && op->is_tallied && !is_on_cores) err = collect_tallies(d, d->shares, out);
+    d->setup_ns += array_clock_ns() - ran_ns;
     if (!err && !is_first) review_plan(d, array_clock_ns() - began_ns);
     return err;
 }

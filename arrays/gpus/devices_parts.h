@@ -32,6 +32,7 @@ struct array_devices {
     uint32_t share_count;
     struct array_access *accesses;
     size_t access_count, access_room;
+    uint64_t setup_ns;  // of the running launch: for loading its kernel, the search for races, and its tally list
     struct writer totals;
     struct kernel_reach reach;
 };

@@ -139,7 +139,8 @@ void leader_count_time(struct leader *l, uint64_t now_ns)
     const uint64_t ns = leader_log_flight(l).count ? now_ns - l->schedule->counted_ns : 0;
     l->now_ns = l->schedule->counted_ns = now_ns;
     leader_age_checkpoints(l, ns);
-    if (leader_is_steady(l) && !leader_is_repeating(l)) leader_measure_wall(l, ns);
+    const bool runs_range = ns && leader_log_running(l)->last_range;  // which is measured when it ends
+    if (leader_is_steady(l) && !leader_is_repeating(l) && !runs_range) leader_measure_wall(l, ns);
 }
 
 bool leader_begin_epoch(struct leader *l)

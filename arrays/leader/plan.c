@@ -15,6 +15,7 @@ struct leader_plan {
     struct spread_plan coming;
     uint64_t memory, largest_memory;  // of the holders that are ready
     uint64_t changed_ns;              // when a change began, after which no run has finished yet; or 0
+    uint64_t ranged_ns;               // when the last range finished
     bool is_changing, is_return;
     bool awaits_more;     // a forced plan waits for its holders
     bool has_progressed;  // since the last review
@@ -251,11 +252,15 @@ void leader_measure_run(struct leader *l, double alone_ns)
 }
 
 // The window gets the times that the plan's own shares would have taken. One holder's loop is judged by whole launches.
+// Checkpoints count, too: without bytes, one is being made nearly all the time.
 void leader_measure_range(struct leader *l, struct spread_pace *pace, const struct spread_part *parts, bool is_last)
 {
     struct spread *s = &l->plan->spread;
     const double work_ns = spread_measure_range(s, pace, parts);
-    if (!leader_is_steady(l)) return;
+    const uint64_t began_ns = MAX(leader_progress_ns(l), l->plan->ranged_ns);
+    l->plan->ranged_ns = l->now_ns;
+    if (!leader_has_loaded(l)) return;
+    leader_measure_wall(l, l->now_ns - began_ns);
     for (uint32_t place = 0; place < s->plan.count; place++)
         leader_measure_holder(l, leader_rank_at(l, place),
                               work_ns * spread_share(&s->plan, place) / leader_facts_at(l, place)->speed);

@@ -101,9 +101,14 @@ bool leader_has_fault(const struct leader *l)
     return l->steps->fault.step > 0;
 }
 
+bool leader_has_loaded(const struct leader *l)
+{
+    return l->steps->window != FIRST_WINDOW;
+}
+
 bool leader_is_steady(const struct leader *l)
 {
-    return !leader_is_saving(l) && l->steps->window != FIRST_WINDOW;
+    return !leader_is_saving(l) && leader_has_loaded(l);
 }
 
 uint64_t leader_progress_ns(const struct leader *l)

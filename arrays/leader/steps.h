@@ -26,6 +26,7 @@ uint64_t leader_passed_step(const struct leader *l);     // by all holders, befo
 bool leader_is_midway(const struct leader *l);           // the log's next operation was sent in part ..
 bool leader_is_streaming(const struct leader *l);        // .. and that part has changed an array
 bool leader_has_fault(const struct leader *l);           // of an operation in flight
+bool leader_has_loaded(const struct leader *l);          // a run of the epoch has finished
 bool leader_is_steady(const struct leader *l);  // it neither loads nor saves, so times say something about the plan
 uint64_t leader_progress_ns(const struct leader *l);  // the time of the last progress
 void leader_note_progress(struct leader *l);
