@@ -1,6 +1,6 @@
 // Range sizes for a long launch, by guided self-scheduling (Polychronopoulos and Kuck, 1987): the part of spread.h that
-// decides within a launch. A *range* is consecutive blocks of the grid, and each holder of the plan runs a *part* of it.
-// A *wave* is the blocks that a holder runs at once.
+// decides within a launch. A *range* is consecutive blocks of the grid, and each holder of the plan runs a *part* of
+// it. A *wave* is the blocks that a holder runs at once.
 //
 // Ranges grow from one wave of each holder to about a second, and shrink towards the launch's end. The parts of a range
 // are chosen so that all holders end it together, whatever they still have to do of earlier ones. Neighbouring blocks

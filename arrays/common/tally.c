@@ -172,8 +172,8 @@ bool tally_next(struct tally_reader *reader, struct tally_entry *entry)
     const uint64_t head = array_number_read(r), value = array_number_read(r), gap = head >> REDUCTION_BITS;
     const uint64_t keys = ((uint64_t)KERNEL_PARAMETERS_MAX << OFFSET_BITS) / sizeof(uint32_t);
     const uint8_t reduction = head % (1 << REDUCTION_BITS), operation = reduction & ~KERNEL_REDUCE_WIDE;
-    r->failed |=
-        !gap || reader->key > keys || gap > keys - reader->key || !operation || operation > KERNEL_REDUCE_REALS;
+    const bool ascends = gap && reader->key <= keys && gap <= keys - reader->key;
+    r->failed |= !ascends || !operation || operation > KERNEL_REDUCE_REALS;
     if (tally_is_real(reduction))
         r->failed |= !value || value > TALLY_TERMS_MAX || value > (r->size - r->at) / sizeof(double);
     if (r->failed) return false;

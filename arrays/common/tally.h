@@ -4,8 +4,8 @@
 //
 //   entry   number: 32 * (its key - the last entry's key, or 0) + its enum kernel_reduction | value
 //   key     1 + (operand << 48 | the element's offset in its array) / 4; keys ascend
-//   value   of an integer: a number, with the sign in its lowest bit. Of a float: a number | so many f64, whose exact sum
-//           it is
+//   value   of an integer: a number, with the sign in its lowest bit. Of a float: a number | so many f64, whose exact
+//           sum it is
 //
 // Numbers are those of messages.h. Pure, but for memory; any thread.
 #ifndef ARRAYS_COMMON_TALLY_H

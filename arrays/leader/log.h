@@ -8,7 +8,7 @@
 // Invariants
 //   1. The last checkpoint is the state behind `saved`, which has run. The *base* is the state in front of `oldest`.
 //   2. The caller gets each operation once, and in order.
-//   3. Positions ascend. In front of each submitted operation, LOG_RANGES_MAX of them are free for its ranges (ranges.h).
+//   3. Positions ascend. LOG_RANGES_MAX of them in front of each submitted operation are for its ranges (ranges.h).
 #ifndef ARRAYS_LEADER_LOG_H
 #define ARRAYS_LEADER_LOG_H
 

@@ -1,18 +1,18 @@
-// Ranges of a long launch: a part of the leader (leader.h). A *range* is consecutive blocks that form a box of the grid.
-// It is an operation of the log with its own step, so checkpoints, new plans, losses and audits fall between ranges.
-// sched/spread_ranges.h chooses their sizes, and each holder's part.
+// Ranges of a long launch: a part of the leader (leader.h). A *range* is consecutive blocks that form a box of the
+// grid. It is an operation of the log with its own step, so checkpoints, new plans, losses and audits fall between
+// ranges. sched/spread_ranges.h chooses their sizes, and each holder's part.
 //
 // The submitted operation stays in the log as the *last range*, and the others are cut from its front just before they
-// are sent. A launch is cut if its kernel's last launch was long. It is also cut if it is *unforeseen*: it is one of its
-// kernel's first two, or has other numbers than the last one. Its first range then shows whether the rest is short.
+// are sent. A launch is cut if its kernel's last launch was long. It is also cut if it is *unforeseen*: it is one of
+// its kernel's first two, or has other numbers than the last one. Its first range then shows whether the rest is short.
 //
 //   WHOLE -leader_cut_range-> PROBED -the first range has run-> PACED -the last range is delivered-> DONE
 //   A kernel that is known to be long begins PACED. A failure makes the launch WHOLE again (leader_join_ranges).
 //
 // The caller may submit only a box of the grid, too. It is a range even if it isn't cut.
 //
-// The totals of each range come to the leader. It adds them exactly to those of the earlier ranges, and hands the sum to
-// the next range as its `subtotals`. Only the last range rounds them.
+// The totals of each range come to the leader. It adds them exactly to those of the earlier ranges, and hands the sum
+// to the next range as its `subtotals`. Only the last range rounds them.
 //
 // Invariants
 //   1. A launch's ranges follow each other in the log, and each of its blocks is in exactly one.

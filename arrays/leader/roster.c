@@ -53,6 +53,7 @@ void leader_tell(struct leader *l, struct leader_rank *p, struct array_message m
 {
     check(!l->unsynced || !names_a_rank(message.type));  // the invariant
     check(message.type < MESSAGE_MERGE || p->member.level >= ARRAY_LEVEL_1_5);
+    check(message.type < MESSAGE_TALLY || p->member.level >= ARRAY_LEVEL_1_8);
     array_stream_put(&p->out, ARRAY_LEADER, &message);
     l->has_failed |= p->out.has_failed;
 }

@@ -1,5 +1,6 @@
 #include "arrays/leader/tallies.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "arrays/common/tally.h"
@@ -80,7 +81,9 @@ bool leader_prepare_tallies(struct leader *l, struct array_operation *op, bool h
     }
     op->is_tallied = leader_places(l) > 1 || (has_several_ranges && tally_has_reals(op, op->tallies));
     op->last_range->awaits_tally |= op->is_tallied;
-    tally_free(&op->tally);
+    tally_free(&op->tally);  // it may have been tallied before a loss
+    free(op->totals);
+    op->totals = NULL;
     for (uint32_t i = 0; leader_places(l) > 1 && i < op->count; i++) {
         struct leader_entry *e = op->tallies >> i & 1 ? leader_entry(l, op->operands[i].array) : NULL;
         if (e && (!leader_load(l, e, false) || !align_layout(l, e))) return false;

@@ -1,7 +1,7 @@
 // Tallies on a mesh: a part of the leader (leader.h). A launch with tallies (hip/user/bins.h) is shared as ranges
 // (ranges.h). In a *tallied* range each holder changes private copies, and the lists of these changes
-// (arrays/common/tally.h) are merged up the tree to the leader. They pass from range to range as totals do. Once the last
-// range has run, the owners of the tallies get the whole list; the leader sends nothing else meanwhile.
+// (arrays/common/tally.h) are merged up the tree to the leader. They pass from range to range as totals do. Once the
+// last range has run, the owners of the tallies get the whole list; the leader sends nothing else meanwhile.
 //
 // One holder changes integers in place, since their order leaves no trace. It does so with floats only if it has the
 // whole launch in one range: their running sums end with each RUN.
@@ -19,7 +19,8 @@ uint64_t leader_tally_bytes(const struct array_operation *op);  // of their arra
 bool leader_prepare_tallies(struct leader *l, struct array_operation *op, bool has_several_ranges);
 // Takes a holder's list, once all its pieces have come. False: it is invalid.
 bool leader_take_tally(struct leader *l, struct leader_rank *p, struct array_operation *op);
-// Adds the earlier ranges' list to that of a range that has run. It passes that on, or after the last one to the owners.
+// Adds the earlier ranges' list to that of a range that has run. It passes that on, or after the last one to the
+// owners.
 void leader_finish_tallies(struct leader *l, struct array_operation *op);
 
 #endif

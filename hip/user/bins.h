@@ -1,6 +1,6 @@
 // Bin sets of tallies. A *tally* is an array that a kernel changes only by atomics whose order leaves no trace, and
-// doesn't read. A *bin set* is those of its elements that one kind of atomic changes: all of a histogram, or one member of
-// a struct of totals. Cores and members may each change a private copy of a tally, and merge these by its bin sets.
+// doesn't read. A *bin set* is those of its elements that one kind of atomic changes: all of a histogram, or one member
+// of a struct of totals. Cores and members may each change a private copy of a tally, and merge these by its bin sets.
 //
 // The analysis reads the module of usage.h. It follows each address as an interval and a stride, and gives a parameter
 // bin sets only if those of different kinds can't overlap. Pure; any thread.

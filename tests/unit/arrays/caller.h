@@ -117,7 +117,8 @@ static struct array_operation *make_launch(enum proof proof, int from, int to, s
     struct array_operation *op;
     char why[KERNEL_WHY_SIZE];
     s.numbers[N] = w.elements;
-    const uint64_t sum = w.block_ns ? 0 : run_serially(&s, w.twins[from], to == NO_ARRAY ? NULL : w.twins[to]);
+    uint32_t *written = to == NO_ARRAY ? NULL : w.twins[to];
+    const uint64_t sum = w.block_ns ? 0 : run_serially(&s, w.twins[from], written, proof == TALLYING);
     if (total) *total = sum;
     for (int i = 0; i < PARAMETERS; i++) call.values[i].number = s.numbers[i];
     call.values[FROM] = (struct mycel_value){MYCEL_VALUE_ARRAY, 0, w.arrays[from]};
@@ -192,12 +193,12 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
         w.members[k] =
-            (struct member){{{(uint8_t)k, [31] = 1}, .host = k + 1, .level = ARRAY_LEVEL_1_5, .device = "cpu"},
+            (struct member){{{(uint8_t)k, [31] = 1}, .host = k + 1, .level = ARRAY_LEVEL_1_8, .device = "cpu"},
                             .ranks = {-1, -1},
                             .wrong_until = UINT64_MAX};
         snprintf(w.members[k].who.name, LEADER_NAME_SIZE, "p%u", k);
     }
-    for (enum proof proof = 0; proof < PROOFS; proof++) w.codes[proof] = make_code(proof);
+    for (enum proof proof = 0; proof < FORMS; proof++) w.codes[proof] = make_code(proof);
     for (int i = 0; i < (block_ns ? 2 : ARRAYS); i++) renew_array(i);
 }
 
@@ -216,7 +217,7 @@ static void world_close(void)
         array_release(w.arrays[i]);
         free(w.twins[i]);
     }
-    for (enum proof proof = 0; proof < PROOFS; proof++) {
+    for (enum proof proof = 0; proof < FORMS; proof++) {
         assert_int_equal(w.codes[proof]->users, 1);
         array_code_release(w.codes[proof]);
     }

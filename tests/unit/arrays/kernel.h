@@ -2,6 +2,8 @@
 //
 //   for r below `repeats`: to[(x * wx + y * wy + r * wr + w0) % n] = mix(from[k % n], from[(k + apart) % n], x + y + r)
 //   where k = x * rx + y * ry + r * rr + r0
+//
+// Its form TALLYING adds to that element by an atomic, so `to` is a tally.
 #ifndef TESTS_UNIT_ARRAYS_KERNEL_H
 #define TESTS_UNIT_ARRAYS_KERNEL_H
 
@@ -17,7 +19,7 @@
 
 enum { FROM, TO, N, REPEATS, WX, WY, WR, W0, RX, RY, RR, R0, APART, TOTAL, PARAMETERS };
 enum { BLOCK_X = 8, BLOCK_Y = 4 };
-enum proof { PROVEN, WRITES_PROVEN, UNPROVEN, PROOFS };
+enum proof { PROVEN, WRITES_PROVEN, UNPROVEN, PROOFS, TALLYING = PROOFS, FORMS };
 
 struct shape {
     uint64_t over[2], numbers[PARAMETERS];
@@ -35,15 +37,18 @@ static uint64_t index_of(const uint64_t *numbers, int first, uint64_t x, uint64_
 }
 
 // Returns the total. `to` NULL: the kernel has only that.
-static inline uint64_t run_serially(const struct shape *s, const uint32_t *from, uint32_t *to)
+static inline uint64_t run_serially(const struct shape *s, const uint32_t *from, uint32_t *to, bool adds)
 {
     const uint64_t *v = s->numbers;
     uint64_t total = 0;
     for (uint64_t r = 0; r < v[REPEATS]; r++)
         for (uint64_t y = 0; y < s->over[1]; y++)
-            for (uint64_t x = 0, k; x < s->over[0] && (k = index_of(v, RX, x, y, r), true); x++)
-                total += *(to ? &to[index_of(v, WX, x, y, r) % v[N]] : &(uint32_t){0}) =
-                    mix(from[k % v[N]], from[(k + v[APART]) % v[N]], x + y + r);
+            for (uint64_t x = 0, k; x < s->over[0] && (k = index_of(v, RX, x, y, r), true); x++) {
+                const uint32_t value = mix(from[k % v[N]], from[(k + v[APART]) % v[N]], x + y + r);
+                uint32_t *element = to ? &to[index_of(v, WX, x, y, r) % v[N]] : &(uint32_t){0};
+                *element = adds ? *element + value : value;
+                total += value;
+            }
     return total;
 }
 
@@ -88,7 +93,7 @@ static void add_access(struct writer *w, const uint16_t coordinates[3], int firs
     (void)add_node(w, first == WX ? REACH_WRITE : REACH_READ, offset, four, first == WX ? 1 << TO : 1 << FROM);
 }
 
-static struct slice write_reach(struct writer *w, enum proof proof)
+static struct slice write_reach(struct writer *w, enum proof proof, bool is_tallying)
 {
     uint16_t coordinates[3];
     (void)add_node(w, REACH_ANY, 0, 0, 0);
@@ -99,6 +104,7 @@ static struct slice write_reach(struct writer *w, enum proof proof)
     if (proof != UNPROVEN) add_access(w, coordinates, WX, false);
     if (proof != PROVEN) (void)add_node(w, REACH_READ, 0, four, 1 << FROM);
     for (int k = 0; proof == PROVEN && k < 2; k++) add_access(w, coordinates, RX, k);
+    if (is_tallying) (void)add_node(w, REACH_READ, 0, four, 1 << TO);
     return (struct slice){w->data, w->size};
 }
 
@@ -120,6 +126,17 @@ static struct kernel_image make_traced_image(void)
     return image;
 }
 
+static struct kernel_image make_bins_image(void)
+{
+    static uint8_t bins[KERNEL_BIN_SET_SIZE];
+    struct writer w = writer_over(bins, sizeof bins);
+    write_bytes(&w, (uint8_t[]){TO, KERNEL_REDUCE_ADD}, 2);
+    write_u32(&w, sizeof(uint32_t));
+    write_u64(&w, 0);
+    write_u64(&w, KERNEL_BINS_FAR);
+    return (struct kernel_image){.target = KERNEL_BINS_IMAGE, .code = {bins, w.size}};
+}
+
 static struct mycel_code *make_code(enum proof proof)
 {
     static struct kernel_bundle b;
@@ -127,7 +144,8 @@ static struct mycel_code *make_code(enum proof proof)
     struct writer w = writer_over(program, sizeof program);
     struct mycel_code *code;
     struct slice bytes;
-    b = (struct kernel_bundle){.source.data = (const uint8_t *)"", .reach = write_reach(&w, proof), .image_count = 2};
+    b = (struct kernel_bundle){.source.data = (const uint8_t *)"", .image_count = 2};
+    b.reach = write_reach(&w, proof == TALLYING ? PROVEN : proof, proof == TALLYING);
     b.signature = (struct kernel_signature){
         .name = "k", .block_x = BLOCK_X, .block_y = BLOCK_Y, .count = PARAMETERS, .rows = true};
     for (int i = 0; i < PARAMETERS; i++) {
@@ -139,6 +157,10 @@ static struct mycel_code *make_code(enum proof proof)
     }
     b.images[0] = (struct kernel_image){.target = "uses", .code = {uses, sizeof uses}};
     b.images[1] = make_traced_image();
+    if (proof == TALLYING) {
+        uses[5 * TO] |= KERNEL_USE_ATOMICS | KERNEL_USE_COMMUTES;
+        b.images[b.image_count++] = make_bins_image();
+    }
     check(!kernel_bundle_write(&b, &bytes) && !array_code_new(bytes, &code));
     check(code->traces_all);
     free((void *)(uintptr_t)bytes.data);
@@ -192,10 +214,18 @@ static inline enum thread_end step_thread(struct array_holding *h, const struct 
             *total += mix(t->values[0], t->values[1], x + y + r + salt);
             break;
         }
-        const enum thread_end end = (work->by_elements ? touch_element : access_element)(h, a, index, writes);
+        enum thread_end end =
+            writes && op->code->bins.count && work->by_elements ? touch_element(h, a, index, false) : 0;
+        if (!end) end = (work->by_elements ? touch_element : access_element)(h, a, index, writes);
         uint32_t *element = (uint32_t *)(void *)a->memory.bytes + index;
         if (end) return end;
         if (!writes) t->values[t->stage] = *element;
+        if (writes && op->code->bins.count) {
+            const uint32_t value = mix(t->values[0], t->values[1], x + y + r + salt);
+            *element += value;
+            *total += value;
+            break;
+        }
         if (writes) *element = mix(t->values[0], t->values[1], x + y + r + salt) + (t->stage == 2);
         if (t->stage == 3) *total += *element;
         if (t->stage == 2 && t->next % 64 == 0) {

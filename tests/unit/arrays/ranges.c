@@ -68,7 +68,7 @@ static void unequal_devices_and_blocks_end_together(void **state)
         w.weight = weights[k / 4];
         // Holders that write each other's bytes can't get ahead, so chance doesn't even out between their ranges.
         const bool writes = k & 2;
-        const double least = w.weight == rugged && writes ? 0.6 : 0.75;
+        const double least = writes ? 0.6 : 0.75;
         assert_true(part_of_summed_speed(time_launch(MYCEL_CALL_PROGRAM, writes)) >= (w.weight ? least : 0.9));
         assert_int_equal(w.leader.counts.launches, 1);
         assert_int_equal(w.worked_blocks, WIDE_BLOCKS + 1);

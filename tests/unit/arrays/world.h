@@ -6,6 +6,7 @@
 #ifndef TESTS_UNIT_ARRAYS_WORLD_H
 #define TESTS_UNIT_ARRAYS_WORLD_H
 
+#include "arrays/common/tally.h"
 #include "world_state.h"
 
 // ---- recruiting ----
@@ -264,12 +265,15 @@ static bool transmit(uint32_t from, uint32_t channel, struct array_stream *out)
 
 static void end_work(struct node *n, int err)
 {
-    struct array_outcome out = {{(const uint8_t *)&n->total, 8}, n->took_ns + 1000, .why = "it has strayed"};
+    struct array_outcome out = {{(const uint8_t *)&n->total, 8}, .took_ns = n->took_ns + 1000, .why = "it has strayed"};
     n->is_busy = false;
     const bool adds_excess =
         n->member->excess && n->holding.run && n->holding.run->has_totals && !n->holding.totals.size;
     n->total += adds_excess ? n->member->excess : 0;
     n->member->mistakes += adds_excess;
+    const struct array_operation *op = n->holding.run;
+    if (!err && op && op->is_tallied)
+        assert_true(tally_collect(&out.tally, op, TO, op->operands[TO].array->memory.bytes, NULL, NULL));
     array_holding_end_work(&n->holding, err, &out);
 }
 
@@ -393,6 +397,7 @@ static void deliver(const struct event *e)
             fail_msg("rank %u sent type %d before %u had the roster", l.from, l.type, e->to);
         if (l.type == MESSAGE_EPOCH && l.from == ARRAY_LEADER && n->is_busy) end_work(n, MYCEL_CANCELLED);
         assert_true(l.type < MESSAGE_MERGE || n->member->who.level >= ARRAY_LEVEL_1_5);
+        assert_true(l.type < MESSAGE_TALLY || n->member->who.level >= ARRAY_LEVEL_1_8);
         if (n->keeps) array_keeper_take(&n->keeper, &l);
         if (!n->keeps) array_holding_take(&n->holding, &l);
     }

@@ -92,7 +92,7 @@ static struct world {
     uint64_t arrivals[NODES][NODES];
     struct event *heap;
     size_t events, room;
-    struct mycel_code *codes[PROOFS];
+    struct mycel_code *codes[FORMS];
     struct mycel_array *arrays[ARRAYS];
     uint32_t *twins[ARRAYS];
     struct expected *expected;
