@@ -136,6 +136,11 @@ void mycel_profiler_add_launch(struct profiler_row *row, uint64_t took_ns)
     add_to(&row->counts.took_ns, took_ns);
 }
 
+void profiler_add_time(struct profiler_row *row, uint64_t took_ns)
+{
+    if (row) add_to(&row->counts.took_ns, took_ns);
+}
+
 void mycel_profiler_add_compiling(struct profiler_row *row, uint64_t took_ns)
 {
     if (row) add_to(&row->counts.compiling_ns, took_ns);

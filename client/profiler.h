@@ -27,6 +27,7 @@ struct profiler_row *mycel_profiler_row(const char *name);  // NULL: the profile
 
 // These do nothing without a row. A place is a device or a member, and may be a stranger's text.
 void mycel_profiler_add_launch(struct profiler_row *row, uint64_t took_ns);
+void profiler_add_time(struct profiler_row *row, uint64_t took_ns);  // of a launch that is counted already
 void mycel_profiler_add_place(struct profiler_row *row, const char *place);
 void mycel_profiler_add_compiling(struct profiler_row *row, uint64_t took_ns);
 void profiler_add_race_check(struct profiler_row *row, uint64_t took_ns);

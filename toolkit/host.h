@@ -51,6 +51,7 @@ struct host_kernel {
     struct mycel_kernel *opened[HOST_VARIANTS];  // each NULL until it is launched
     uint32_t first_width;                        // blockDim.x of its first launch; 0: it has had none
     bool may_take_any_block;                     // is set with the former
+    struct host_lists *lists;                    // host_lists.h; NULL until it is launched
     struct mycel_array *packed;                  // for a UNIT_PACKED parameter; NULL until it is launched
     uint8_t *packed_bytes;                       // that it has
 };
@@ -115,6 +116,9 @@ struct host_saved_launch {
 
 bool host_has_references(const struct host_kernel *k);  // to textures
 enum host_variant host_choose_variant(const struct host *h, struct host_kernel *k, const struct mycel_host_shape *s);
+// Opens a module in the name of that kernel. It returns an error of mycel.h.
+int host_open_module(const struct host *h, const struct host_unit *u, const struct host_kernel *k, const char *module,
+                     struct mycel_kernel **out);
 // Sets k->opened[variant]. It returns an error of mycel.h.
 int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *k, enum host_variant variant);
 int host_run_launch(struct host *h, struct host_saved_launch *saved);  // whose kernel and shape are valid

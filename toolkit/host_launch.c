@@ -3,7 +3,7 @@
 // A pointer that the kernel only adds to, or only takes minima or maxima with, is bound to a total. So all cores and
 // members take part, and sums of floats are exact. The total is then merged into the array. Other atomics on arrays
 // make the launch run on one GPU, or on the cores of one machine (arrays/cores/engine_atomics.c); their floats have
-// running sums (arrays/cores/running_sums.h).
+// running sums (arrays/cores/running_sums.h). A kernel with lists of hits or flags runs as its recorder (host_lists.h).
 #include "toolkit/host.h"
 
 #include <stdio.h>
@@ -19,6 +19,7 @@
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
 #include "hip/user/reach.h"
+#include "toolkit/host_lists.h"
 #include "toolkit/host_memory.h"
 
 enum {
@@ -38,6 +39,7 @@ struct launch {
     enum host_variant variant;
     struct mycel_call call;
     struct mycel_array *printed;
+    struct host_lists *lists;                // NULL: the kernel runs as it is
     uint64_t fronts[KERNEL_PARAMETERS_MAX];  // elements of each total in front of its pointer, for negative indices
     struct mycel_value merged[KERNEL_PARAMETERS_MAX];  // the array behind each total, from the total's first element on
     uint64_t stray;                                    // the first pointer that has no array; or 0
@@ -107,20 +109,28 @@ static bool seeks_races(const struct launch *l)
     return l->host->mesh || getenv("MYCEL_RACES");
 }
 
-int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *kernel,
-                     enum host_variant variant)
+int host_open_module(const struct host *h, const struct host_unit *u, const struct host_kernel *kernel,
+                     const char *module, struct mycel_kernel **k)
 {
-    struct mycel_kernel **k = &kernel->opened[variant];
-    int failure = mycel_kernel_open(h->mesh, kernel->module, kernel->name, k);
+    int failure = mycel_kernel_open(h->mesh, module, kernel->name, k);
     if (!failure)
         failure = mycel_kernel_tools(*k, access(u->program, X_OK) ? NULL : u->program,
                                      access(u->compiler, X_OK) ? NULL : u->compiler);
     if (!failure && profiler_is_on()) kernel_set_title(*k, host_make_title(h, kernel));
-    if (!failure && variant == HOST_ANY_BLOCK) failure = mycel_kernel_option(*k, KERNEL_ANY_BLOCK);
-    if (!failure && variant == HOST_ROUNDED_SUMS) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
     if (!failure) failure = mycel_kernel_option(*k, "-DMYCEL_RUNTIME_1_4");
     // Holders also need the traced image to fetch single elements.
     if (!failure && is_untraced() && !h->mesh) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
+    return failure;
+}
+
+int host_open_kernel(const struct host *h, const struct host_unit *u, struct host_kernel *kernel,
+                     enum host_variant variant)
+{
+    struct mycel_kernel **k = &kernel->opened[variant];
+    int failure = host_open_module(h, u, kernel, kernel->module, k);
+    if (!failure && variant == HOST_ANY_BLOCK) failure = mycel_kernel_option(*k, KERNEL_ANY_BLOCK);
+    if (!failure && variant == HOST_ROUNDED_SUMS) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
+    if (!failure) failure = mycel_kernel_option(*k, KERNEL_RECORD_HITS);
     return failure;
 }
 
@@ -361,7 +371,7 @@ static void set_flags(struct launch *l)
         (void)host_refuse(MYCEL_HOST_OK, "note: kernel %s reads the clock, so bits that depend on it aren't fixed",
                           l->kernel->name);
     }
-    if (!(traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS)) || l->kernel->has_warned) return;
+    if (!(traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS)) || l->kernel->has_warned || l->lists) return;
     l->kernel->has_warned = true;
     (void)host_refuse(MYCEL_HOST_OK,
                       "note: kernel %s shows the order of its threads, by %s, so its bits may differ between devices "
@@ -381,10 +391,12 @@ static int run(struct launch *l, void **arguments)
         error = find_code(l, HOST_ROUNDED_SUMS);
         totals = error ? 0 : choose_totals(l, &is_exact);
     }
-    if (!error && !is_better_in_place(l, totals)) error = bind_totals(l, totals);
+    if (!error) l->lists = host_find_lists(l->host, l->unit, l->kernel, &l->shape, &l->call, &totals);
+    if (!error && (l->lists || !is_better_in_place(l, totals))) error = bind_totals(l, totals);
     if (!error) set_flags(l);
-    const bool is_merged_there = queue_defers_results(l->host->queue);
-    if (!error) error = host_call(l->host, &l->call, is_merged_there ? l->merged : NULL);
+    const bool is_merged_there = queue_defers_results(l->host->queue) && !l->lists;
+    if (!error && l->lists) error = host_run_lists(l->host, l->lists, &l->call);
+    if (!error && !l->lists) error = host_call(l->host, &l->call, is_merged_there ? l->merged : NULL);
     for (uint32_t i = 0; i < l->call.count; i++) {
         if (!l->merged[i].pointer) continue;
         if (!error && !is_merged_there) error = merge_total(l, i);

@@ -54,6 +54,7 @@ void host_free_all(void);                             // but pinned memory and v
 
 int host_share(struct host_block *b);     // a new block of shared memory
 void host_unshare(struct host_block *b);  // closes its arrays; no queued operation may use them
+const struct host_block *host_find_shared(const struct mycel_array *a);  // whose array it is; NULL: none
 // Bytes that go to the device may have pointers, by which kernels then reach pinned memory.
 void host_note_pointers(struct host *h, const void *bytes, size_t size);
 // A queued copy will write these bytes of the view; the other one settles if the host mustn't use them yet.

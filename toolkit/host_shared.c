@@ -291,6 +291,11 @@ static struct host_block *block_of_mirror(const struct mycel_array *a)
     return NULL;
 }
 
+const struct host_block *host_find_shared(const struct mycel_array *a)
+{
+    return block_of_mirror(a);
+}
+
 struct mycel_array *host_reach(struct host *h, uint64_t address, size_t *offset)
 {
     struct host_block *b = host_find_block(address);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "toolkit/host_lists.h"
 #include "toolkit/host_memory.h"
 
 static bool has_unloaded_units;
@@ -107,6 +108,7 @@ static void close_unit(struct host_unit *u)
 {
     for (struct host_kernel *k = u->kernels; k < u->kernels + u->kernel_count; k++) {
         for (int variant = 0; variant < HOST_VARIANTS; variant++) mycel_kernel_close(k->opened[variant]);
+        host_close_lists(k);
         mycel_array_close(k->packed);
         free(k->packed_bytes);
     }

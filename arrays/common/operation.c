@@ -174,7 +174,9 @@ void array_operation_count(const struct array_operation *op, uint64_t took_ns)
                                                      [ARRAY_COPY] = PROFILER_ON_DEVICE,
                                                      [ARRAY_WRITE] = PROFILER_TO_DEVICE,
                                                      [ARRAY_READ] = PROFILER_TO_HOST};
-    if (op->kind == ARRAY_LAUNCH)
+    if (op->is_later_part)
+        profiler_add_time(op->code->profile, took_ns);
+    else if (op->kind == ARRAY_LAUNCH)
         mycel_profiler_add_launch(op->code->profile, took_ns);
     else if (op->kind <= ARRAY_READ)
         mycel_profiler_add_traffic(traffics[op->kind], op->size, took_ns);

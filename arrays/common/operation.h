@@ -172,6 +172,10 @@ struct array_operation {
     uint64_t awaited;              // the serial for which the call that has submitted it waits; 0: none
     bool is_issue_awaited;         // beside GPUs, that call waits only until it no longer needs `data`
     bool revives;                  // it writes all of an array that was invalid
+    // ---- of a part of a launch (queue_call_part). It has a `first_block` and its own `blocks`, as a range does ----
+    bool is_part;        // its totals are delivered as their buffers are, without rounding
+    bool is_later_part;  // the profile has counted its launch
+    bool keeps_order;    // of its blocks, on one core
     // ---- the leader's ----
     uint64_t position;            // in the log; it ascends as `serial` does, and also among a launch's ranges
     uint64_t digest, new_digest;  // of what the caller has got, and of this time

@@ -133,18 +133,25 @@ static uint64_t result_at(const struct kernel_argument *a, const uint8_t *buffer
     return integer_at(a, buffer, index);
 }
 
+void array_total_deliver(const struct kernel_argument *a, const uint8_t *buffer, uint8_t *to)
+{
+    if (a->kind == KERNEL_HITS) to = (uint8_t *)memcpy(to, buffer, 8) + 8;
+    for (size_t k = 0; k < a->value; k++) {
+        const uint64_t value = result_at(a, buffer, k);
+        memcpy(to + 8 * k, &value, 8);
+    }
+}
+
 void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals)
 {
     for (uint32_t i = 0; i < l->count; i++) {
-        const struct kernel_argument *a = &l->arguments[i];
         uint8_t *to = op->operands[i].data;
-        if (!kernel_is_total(a) || !to) continue;
+        if (!kernel_is_total(&l->arguments[i]) || !to) continue;
         const uint8_t *buffer = totals + array_totals_offset(l, i);
-        if (a->kind == KERNEL_HITS) to = (uint8_t *)memcpy(to, buffer, 8) + 8;
-        for (size_t k = 0; k < a->value; k++) {
-            const uint64_t value = result_at(a, buffer, k);
-            memcpy(to + 8 * k, &value, 8);
-        }
+        if (op->is_part)
+            memcpy(to, buffer, kernel_buffer_size(l, i, 0));
+        else
+            array_total_deliver(&l->arguments[i], buffer, to);
     }
 }
 

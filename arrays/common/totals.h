@@ -11,6 +11,7 @@ void array_totals_reset(const struct kernel_launch *l, uint8_t *totals);
 // Adds one argument's untrusted buffer, or those of all arguments.
 void array_total_merge(const struct kernel_launch *l, uint32_t argument, uint8_t *totals, const uint8_t *buffer);
 void array_totals_merge(const struct kernel_launch *l, uint8_t *totals, const uint8_t *others);
+void array_total_deliver(const struct kernel_argument *a, const uint8_t *buffer, uint8_t *to);  // its results
 // Writes the results to the places that the operation names.
 void array_totals_deliver(const struct array_operation *op, const struct kernel_launch *l, const uint8_t *totals);
 // Merges one such result into an element of an array. `kind`: an enum mycel_value_kind.

@@ -196,7 +196,7 @@ static void share_by_locks(struct run *r, uint32_t width)
 // A launch of a program on its own machine has that flag, unless the user seeks races.
 static bool may_lock(const struct array_operation *op)
 {
-    return op->code->traits & KERNEL_TRAIT_LOCKS && op->flags & MYCEL_CALL_BLOCKS_MAY_RACE;
+    return op->code->traits & KERNEL_TRAIT_LOCKS && op->flags & MYCEL_CALL_BLOCKS_MAY_RACE && !op->keeps_order;
 }
 
 static bool may_copy(struct array_engine *e)

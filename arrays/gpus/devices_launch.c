@@ -451,7 +451,7 @@ bool devices_queue_launch(struct array_devices *d, const struct array_operation 
     if (!is_loaded || has_results || op->flags & ARRAY_CORES_ONLY || reason_for_cores(d, op)) return false;
     array_launch_describe(op, &d->launch);
     if (!spread_fits(&d->spread, &d->spread.plan, devices_pool_load(d, op))) return false;
-    if (!devices_cut(d, op, &d->spread.plan, 0, op->blocks) || is_trial_due(d, op)) return false;
+    if (!devices_cut(d, op, &d->spread.plan, op->first_block, op->blocks) || is_trial_due(d, op)) return false;
     if (check_share(d, s) != PREPARED || allocate_share(d, s) != PREPARED || !array_gpu_can_queue(s)) return false;
     if (bring_accesses(d, UINT32_MAX) || note_writes(d, false)) return false;
     warn_of_order(d, op);

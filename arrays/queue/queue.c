@@ -263,7 +263,7 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     const uint64_t for_room = is_full ? serial - DEPTH + DEPTH_FREED : 0;
     const uint64_t awaited = op->awaited = waits ? serial : for_room;
     const bool is_repeated = op->flags & ARRAY_CORES_ONLY;  // after a GPU has declined it
-    if (!err && op->kind == ARRAY_LAUNCH) op->launch = op->code->queued += !is_repeated;
+    if (!err && op->kind == ARRAY_LAUNCH && !op->is_part) op->launch = op->code->queued += !is_repeated;
     if (!err && op->kind == ARRAY_LAUNCH && q->takes_help && !q->first_launch_ns) q->first_launch_ns = array_clock_ns();
     if (!err && q->takes_help && op->launch == 1) q->untried_serial = serial;
     if (!err) {
@@ -314,6 +314,12 @@ int queue_call(struct mycel_queue *q, const struct mycel_call *call, const struc
     queue_widen_grid(q, op);
     if (targets) take_targets(op, targets);
     return submit(q, op, (op->has_totals && !op->has_targets) || needs_cores, needs_cores ? 0 : q->patience_ms);
+}
+
+int queue_run_launch(struct mycel_queue *q, struct array_operation *op)
+{
+    op->flags |= trace_flags;
+    return submit(q, op, true, 0);
 }
 
 int mycel_queue_call(struct mycel_queue *q, const struct mycel_call *call)

@@ -107,9 +107,10 @@ void queue_add_on_cores(const struct mycel_queue *q, char *json, size_t size);
 int queue_report(struct mycel_queue *q, uint32_t number);     // explains and returns that failure
 int queue_result_of(struct mycel_queue *q, uint64_t serial);  // of an operation that has finished
 
-// ---- for queue_arrays.c ----
-bool queue_is_inherited(const struct mycel_queue *q);      // from the parent of a forked process
-int queue_reserve(struct mycel_queue *q, uint64_t bytes);  // of all its arrays
+// ---- for queue_arrays.c and queue_parts.c ----
+int queue_run_launch(struct mycel_queue *q, struct array_operation *op);  // takes it over, and waits
+bool queue_is_inherited(const struct mycel_queue *q);                     // from the parent of a forked process
+int queue_reserve(struct mycel_queue *q, uint64_t bytes);                 // of all its arrays
 bool queue_announce(struct mycel_queue *q, enum array_operation_kind kind, struct mycel_array *a,
                     struct mycel_code *code);
 void queue_release(struct mycel_queue *q);
@@ -130,6 +131,15 @@ CORE_MUST_USE int queue_await_room(struct mycel_queue *q);
 // `targets`, unless NULL, has an array for each total, into which that is merged. The call then doesn't wait.
 CORE_MUST_USE int queue_call(struct mycel_queue *q, const struct mycel_call *call, const struct mycel_value *targets,
                              bool *needs_cores);
+// Consecutive blocks of a launch that its caller divides. They form a box of the grid.
+struct queue_part {
+    uint64_t launch;  // counts the kernel's, from 1 on
+    uint32_t first_block, blocks;
+    bool is_later;     // than the first part of its launch
+    bool keeps_order;  // a kernel that shows its order runs on one core
+};
+// Runs them, and waits. Each total gets its buffer (hip/user/buffers.h) in place of its results.
+CORE_MUST_USE int queue_call_part(struct mycel_queue *q, const struct mycel_call *call, struct queue_part part);
 // It is on a mesh, and has no audits, which must see each value before the program does. So it takes targets.
 bool queue_defers_results(const struct mycel_queue *q);
 // As mycel_array_read, but `data` has the bytes only after a later wait.

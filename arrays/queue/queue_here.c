@@ -113,8 +113,8 @@ static int run_operation(struct mycel_queue *q, const struct array_operation *op
     if (op->kind >= ARRAY_MARK) return MYCEL_OK;
     if (op->serial <= q->cancelled) array_cores_interrupt(array_engine_cores(q->engine));
     if (q->line && op->code) announce_launch(q, op);
-    const int err = q->devices ? array_devices_run(q->devices, op, 0, op->blocks, out)
-                               : array_engine_run(q->engine, op, 0, op->blocks, out);
+    const int err = q->devices ? array_devices_run(q->devices, op, op->first_block, op->blocks, out)
+                               : array_engine_run(q->engine, op, op->first_block, op->blocks, out);
     if (op->code) {
         progress_end(q->line);
         const bool had_all_cores = op->code->width == array_cores_count(array_engine_cores(q->engine));

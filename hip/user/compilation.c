@@ -378,6 +378,7 @@ enum core_err compilation_find_signature(struct compilation *c)
     release(&bytes);
     memcpy(r->unset, c->needs.unset, sizeof r->unset);
     r->is_whole = c->module.data;
+    r->keeps_step = c->needs.lockstep;
     c->source.hash = r->is_whole ? hash_bytes(c->module.data, c->module.size) : cut;
     c->bundle.source = module_is(r->source) ? (struct slice){r->source.data, strlen(MODULE_START)} : r->source;
     return err;

@@ -34,6 +34,7 @@ struct kernel_request {
     // ---- found ----
     bool is_whole;     // Clang's HIP mode has compiled the file
     bool needs_cores;  // a program's kernel keeps a function's address, so the bundle lacks an image for a GPU
+    bool keeps_step;   // a warp's threads meet at volatile accesses or fences (marks.h)
     bool has_setters;  // its host code copies to variables
     struct kernel_usage usage;
     struct slice bundle;            // the caller frees it

@@ -179,6 +179,7 @@ static void read_instructions(const struct reading *r, const struct ir_instructi
         } else if (*i->op && !has_no_effect(i)) {
             if (ends_in_front(r, b, i)) b = split_block(r, b);
             add_instruction(r, b, i);
+            b->code[b->size - 1].line = r->f->first_line + 1 + (uint32_t)(i - lines);
             b->has_barrier = ir_among(i->detail, "@mycel_barrier");
             if (b->has_barrier) b = split_block(r, b);
         }

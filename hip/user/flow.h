@@ -27,6 +27,7 @@ struct flow_instruction {
     const char *convention;                  // a call's: "fastcc " or ""
     struct flow_operand *operands;
     uint32_t count;
+    uint32_t line;  // in the module; 0: it is the branch of a block that was split
     struct flow_block *block;
     // ---- lanes_arrays.h ----
     uint32_t interleaved;    // of an alloca: bytes of an element, if the lanes' elements lie side by side; else 0

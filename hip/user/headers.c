@@ -19,6 +19,7 @@
     __has_include("hip/user/device/atomics.inc") && \
     __has_include("hip/user/device/operations.inc") && \
     __has_include("hip/user/device/link.inc") && \
+    __has_include("hip/user/device/hit_cells.inc") && \
     __has_include("hip/user/device/sums.inc") && \
     __has_include("hip/user/address_table.h") && \
     __has_include("hip/user/device/api.inc") && \
@@ -57,6 +58,7 @@ EMBED(kernel_text_whole, "hip/user/device/whole.inc");
 EMBED(kernel_text_atomics, "hip/user/device/atomics.inc");
 EMBED(kernel_text_operations, "hip/user/device/operations.inc");
 EMBED(kernel_text_link, "hip/user/device/link.inc");
+EMBED(kernel_text_hit_cells, "hip/user/device/hit_cells.inc");
 EMBED(kernel_text_sums, "hip/user/device/sums.inc");
 EMBED(kernel_text_address_table, "hip/user/address_table.h");
 EMBED(kernel_text_api, "hip/user/device/api.inc");
@@ -123,6 +125,7 @@ const struct kernel_header kernel_headers[] = {
     {"", "mycel_math.h", kernel_text_math},
     {"", "mycel_operations.h", kernel_text_operations},
     {"", "mycel_link.h", kernel_text_link},
+    {"", "mycel_hit_cells.h", kernel_text_hit_cells},
     {"", "mycel_half_link.h", kernel_text_half_link},
     {"", "mycel_half_bits.h", kernel_text_half_bits},
     {"", "mycel_address_table.h", kernel_text_address_table},

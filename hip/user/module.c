@@ -478,6 +478,11 @@ bool module_has_shared_memory(struct slice module)
     return module_has_dynamic_memory(module) || ir_find((const char *)module.data, "addrspace(3)");
 }
 
+bool module_has_meetings(struct slice module)
+{
+    return ir_has_word((const char *)module.data, "@mycel_link_barrier @mycel_link_shuffle @mycel_link_fence volatile");
+}
+
 struct placing {
     enum kernel_vendor vendor;
     uint32_t shared;  // bytes of the array of dynamic memory
@@ -545,13 +550,13 @@ static void place_global(struct ir *m, FILE *to, const struct placing *p, const 
 }
 
 // `__restrict__` would let the optimiser move an access across the point where another thread's value arrives.
-static const char *drop_restrict(struct ir *m, const char *head)
+const char *module_drop_restrict(struct ir *m, const char *head)
 {
     const char *at = ir_find(head, " noalias");
     if (!at) return head;
     const char *rest = at + strlen(" noalias");
     const bool is_argument_copy = ir_starts(rest, " readonly dereferenceable(");
-    return ir_format(m, "%.*s%s", (int)((is_argument_copy ? rest : at) - head), head, drop_restrict(m, rest));
+    return ir_format(m, "%.*s%s", (int)((is_argument_copy ? rest : at) - head), head, module_drop_restrict(m, rest));
 }
 
 static void place(struct ir *m, FILE *to, const void *context)
@@ -571,7 +576,7 @@ static void place(struct ir *m, FILE *to, const void *context)
                 fprintf(to, "%.*s = addrspacecast ptr addrspace(5) %%mycel.private.%u to ptr\n",
                         (int)(ir_find(m->lines[i], " = alloca ") - m->lines[i]), m->lines[i], i);
         } else {
-            write_with_casts(m, to, p, p->meets && ir_starts(line, "define ") ? drop_restrict(m, line) : line);
+            write_with_casts(m, to, p, p->meets && ir_starts(line, "define ") ? module_drop_restrict(m, line) : line);
         }
     }
     place_global(
@@ -584,8 +589,7 @@ enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint3
                            struct slice *text)
 {
     const bool has_any_size = vendor == KERNEL_CPU && module_has_dynamic_memory(module);
-    const bool meets =
-        ir_has_word((const char *)module.data, "@mycel_link_barrier @mycel_link_shuffle @mycel_link_fence volatile");
+    const bool meets = module_has_meetings(module);
     const struct placing p = {vendor, has_any_size ? KERNEL_SHARED_MAX : shared, has_any_size, is_traced, meets};
     return ir_rewrite(module, place, &p, text);
 }

@@ -89,6 +89,8 @@ bool module_is(struct slice source);
 const char *module_indirect_call(const char *module);  // the rest of that comment; NULL: it has none
 bool module_has_dynamic_memory(struct slice module);   // it ends with a NUL, or is empty
 bool module_has_shared_memory(struct slice module);    // fixed or dynamic
+bool module_has_meetings(struct slice module);         // at which threads may exchange values through memory
+const char *module_drop_restrict(struct ir *m, const char *head);  // of a function in such a module
 // Gives valid text for this vendor, which the caller frees. The user's functions and variables get neutral names there.
 // `shared`: bytes of `extern __shared__`, for a GPU; a CPU's text serves all sizes (dynamic_memory.h). `is_traced`:
 // shared memory is only declared, without its size, so that the optimiser adds no read of it. NO_MEMORY.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hip/user/compilation.h"
+#include "hip/user/hit_recorder.h"
 #include "hip/user/module.h"
 #include "hip/user/printed.h"
 #include "hip/user/records.h"
@@ -117,22 +118,25 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
-    _Static_assert(KERNEL_TARGETS + 6 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges, bins and `more` fit");
+    _Static_assert(KERNEL_TARGETS + 7 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges, bins, hits and `more` fit");
     uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2], merges[KERNEL_PARAMETERS_MAX];
     uint8_t bins[KERNEL_BIN_SETS_MAX * KERNEL_BIN_SET_SIZE];
     struct writer w = writer_over(uses, sizeof uses);
     r->traced_too = !kernel_request_defines(r, "MYCEL_UNTRACED");
     enum core_err err = kernel_compile(r);
     if (err) return err;
-    struct slice plain = r->bundle;
+    struct slice plain = r->bundle, hits = {0};
     struct kernel_bundle *b = malloc(sizeof *b);
     r->bundle = (struct slice){0};
     err = b ? kernel_bundle_read(b, plain) : CORE_ERR_NO_MEMORY;
     const bool prints = !err && !module_is(r->source) && kernel_printed_parameter(&b->signature) >= 0;
     if (prints) err = kernel_refuse(r->log, "printf isn't offered in a launch over arrays: try 'mycel kernel run'");
     if (!err && r->traced_bundle.data) err = add_traced(b, r->traced_bundle);
+    r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
+    const bool asks_for_hits = has_runtime_1_4(r) && kernel_request_defines(r, "MYCEL_RECORD_HITS");
+    if (!err && asks_for_hits && r->usage.shows_order) err = hit_recorder_make(r, &b->signature, &hits);
+    if (hits.data) b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_HITS_IMAGE, .code = hits};
     if (!err) {
-        r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
         write_uses(&w, &b->signature, r);
         b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_USES_IMAGE, .code = {uses, w.size}};
         add_merges(b, &r->usage, merges);
@@ -142,6 +146,7 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
     }
     if (err && !prints) snprintf(r->log, sizeof r->log, "%s", core_error_text(err));
     release(&r->traced_bundle);
+    release(&hits);
     release(&plain);
     free(b);
     return err;

@@ -7,6 +7,7 @@
 //   merges                       for each parameter: u8 enum kernel_reduction (usage.h). It is left out if all are NONE
 //   bins                         for each bin set of a tally (bins.h): u8 parameter | u8 enum kernel_reduction |
 //                                u32 period | i64 low | i64 high. It is left out if there is none
+//   hits                         hit_program.h; only with KERNEL_RECORD_HITS, and if the kernel shows its order
 //
 // `totals` has a bit for each enum kernel_kind as which the parameter's values can be merged.
 #ifndef HIP_USER_QUEUED_H
@@ -18,6 +19,9 @@
 #define KERNEL_MERGES_IMAGE "merges"
 #define KERNEL_BINS_IMAGE   "bins"
 #define KERNEL_TRACED_IMAGE "traced-"
+#define KERNEL_HITS_IMAGE   "hits"
+
+#define KERNEL_RECORD_HITS "-DMYCEL_RECORD_HITS"  // the option by which a program's runtime asks for that image
 
 // With this option, a program's kernel is compiled for the cores and for a row of KERNEL_ANY_BLOCK_MAX threads. Its
 // images then run shorter rows too, and its bundle has no reach. The limit is odd, so the last vector may lack lanes.

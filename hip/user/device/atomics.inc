@@ -76,7 +76,7 @@ MYCEL_ATOMIC_OF(atomicExch, mycel_atomic(at, MYCEL_ATOMIC_SWAP, value))
 MYCEL_ATOMIC_OF(atomicInc, mycel_replace(at, [=](T old) { return old >= value ? 0 : old + 1; }))
 MYCEL_ATOMIC_OF(atomicDec, mycel_replace(at, [=](T old) { return old == 0 || old > value ? value : old - 1; }))
 template <class P, class E, class V, class T = typename mycel_bare<P>::type>
-MYCEL_INLINE T atomicCAS(P *at, E expected, V value)
+MYCEL_INLINE T atomicCAS(P *at, E expected, V value, int line = __builtin_LINE())
 {
     if constexpr (sizeof(T) == 2)
         return mycel_replace_short((T *)at, [=](unsigned short old) -> unsigned short {

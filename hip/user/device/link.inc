@@ -221,6 +221,44 @@ MYCEL_LINK uint64_t mycel_link_atomic64(void *at, int operation, uint64_t value,
     return mycel_change_by<uint64_t, int64_t>((uint64_t *)at, operation, value, expected);
 }
 
+// ---- records of hits (hit_recorder.h). `counts`: the thread's records, and the barriers that it has passed ----
+
+#include "mycel_hit_cells.h"
+
+MYCEL_LINK void mycel_link_record(uint64_t *table, uint64_t shape, unsigned *counts, unsigned site, uint64_t first,
+                                  uint64_t second)
+{
+    const uint64_t place = (uint64_t)mycel_block_rank() << 32 | mycel_thread() << MYCEL_HIT_COUNT_BITS | 1;
+    const uint64_t order = (uint64_t)counts[1] << 32 | counts[0]++ << MYCEL_HIT_SITE_BITS | site;
+    mycel_link_atomic64(table, MYCEL_ATOMIC_ADD, 1, 0);
+#pragma nounroll
+    for (unsigned copy = 0; copy < MYCEL_HIT_COPIES; copy++) {
+        uint64_t *cell = table + mycel_hit_cell(shape, place, order, copy);
+        mycel_link_atomic64(cell, MYCEL_ATOMIC_ADD, place, 0);
+        mycel_link_atomic64(cell + 1, MYCEL_ATOMIC_ADD, order, 0);
+        mycel_link_atomic64(cell + 2, MYCEL_ATOMIC_ADD, first, 0);
+        mycel_link_atomic64(cell + 3, MYCEL_ATOMIC_ADD, second, 0);
+    }
+}
+
+// The inputs of each record are its offset * 16 + its size, and up to 8 bytes. `from` null: all bytes are `fill`.
+MYCEL_LINK void mycel_link_record_bytes(uint64_t *table, uint64_t shape, unsigned *counts, unsigned site,
+                                        const unsigned char *from, uint64_t fill, uint64_t size)
+{
+#pragma nounroll
+    for (uint64_t offset = 0; offset < size; offset += 8) {
+        uint64_t word = 0, taken = 0;
+#pragma nounroll
+        for (; taken < 8 && offset + taken < size; taken++) word |= (from ? from[offset + taken] : fill) << 8 * taken;
+        mycel_link_record(table, shape, counts, site, offset * 16 + taken, word);
+    }
+}
+
+MYCEL_LINK void mycel_link_record_end(uint64_t *table, uint64_t shape, unsigned *counts, unsigned site)
+{
+    if (mycel_thread() == mycel_link_threads() - 1) mycel_link_record(table, shape, counts, site, 0, 0);
+}
+
 MYCEL_LINK void mycel_link_fence()
 {
     MYCEL_TRACE(VOLATILE, 0);
