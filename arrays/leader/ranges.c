@@ -182,6 +182,9 @@ static struct array_operation *copy_launch(const struct array_operation *rest)
     op->code->users++;
     op->launch = rest->launch;
     op->has_totals = rest->has_totals;
+    op->part = rest->part;
+    op->is_part = rest->is_part;
+    op->is_later_part = rest->is_later_part;
     memcpy(op->over, rest->over, sizeof op->over);
     for (uint32_t i = 0; i < op->count; i++) {
         op->operands[i] = rest->operands[i];

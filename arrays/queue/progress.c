@@ -21,6 +21,7 @@ struct progress {
     bool is_closed, is_shown;
     uint64_t serial;  // of the running launch; 0: there is none
     uint64_t began_ns, blocks, earlier_blocks;
+    uint64_t first_block, grid_blocks;  // of a launch that its caller divides; otherwise the latter is `blocks`
     double part, rest_ns;
     char kernel[KERNEL_NAME_SIZE], devices[PROGRESS_DEVICES_SIZE];
 };
@@ -43,6 +44,10 @@ static void format_line(const struct progress *p, uint64_t now_ns, char line[LIN
     char age[TIME_SIZE], rest[TIME_SIZE];
     if (p->cores) {
         part = (double)(array_cores_ended_blocks(p->cores) - p->earlier_blocks) / (double)p->blocks;
+        rest_ns = part > 0 && part < 1 ? age_ns * (1 - part) / part : -1;
+    }
+    if (p->blocks < p->grid_blocks) {
+        part = ((double)p->first_block + MAX(part, 0) * (double)p->blocks) / (double)p->grid_blocks;
         rest_ns = part > 0 && part < 1 ? age_ns * (1 - part) / part : -1;
     }
     format_time(age_ns, age);
@@ -124,6 +129,15 @@ void progress_close(struct progress *p)
     free_progress(p);
 }
 
+static void note_part(struct progress *p, const struct array_operation *op)
+{
+    uint32_t grid[3];
+    array_launch_grid(op, grid);
+    p->first_block = op->part.first_block;
+    p->blocks = op->part.blocks;
+    p->grid_blocks = (uint64_t)grid[0] * grid[1] * grid[2];
+}
+
 void progress_note(struct progress *p, const struct array_operation *op, const char *devices, double part,
                    double rest_ns)
 {
@@ -132,8 +146,9 @@ void progress_note(struct progress *p, const struct array_operation *op, const c
     if (p->serial != op->serial) {
         erase(p);
         p->serial = op->serial;
-        p->began_ns = array_clock_ns();
-        p->blocks = op->blocks;
+        if (!op->is_later_part) p->began_ns = array_clock_ns();
+        p->blocks = p->grid_blocks = op->blocks;
+        if (op->is_part) note_part(p, op);
         p->earlier_blocks = p->cores ? array_cores_ended_blocks(p->cores) : 0;
         memcpy(p->kernel, op->code->bundle.signature.name, sizeof p->kernel);
     }

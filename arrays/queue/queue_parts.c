@@ -13,10 +13,10 @@ int queue_call_part(struct mycel_queue *q, const struct mycel_call *call, struct
     if (err) return err;
     if ((err = array_launch_new(call, &op, why))) return explain((enum mycel_error)err, "%s", why);
     check(part.blocks && part.first_block + (uint64_t)part.blocks <= op->blocks);
-    if (part.keeps_order && q->devices) op->flags |= ARRAY_CORES_ONLY;
+    if (part.keeps_order) op->flags |= ARRAY_CORES_ONLY;
     op->launch = part.launch;
-    op->first_block = part.first_block;
-    op->blocks = part.blocks;
+    op->first_block = op->part.first_block = part.first_block;
+    op->blocks = op->part.blocks = part.blocks;
     op->is_part = true;
     op->is_later_part = part.is_later;
     op->keeps_order = part.keeps_order;

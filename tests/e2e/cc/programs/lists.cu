@@ -229,7 +229,8 @@ template <class Form> void check(const char *name, dim3 grid, void (*kernel)(uns
     const unsigned all = grid.x * grid.y * THREADS;
     Arrays x(all);
     for (int launch = 0; launch < 2; launch++) {
-        kernel<<<grid, grid.y > 1 ? dim3(16, 4) : dim3(THREADS)>>>(x.there[0], x.there[1], x.there[2], x.there[3]);
+        void *arguments[] = {x.there, x.there + 1, x.there + 2, x.there + 3};
+        cudaLaunchKernel((const void *)kernel, grid, grid.y > 1 ? dim3(16, 4) : dim3(THREADS), arguments);
         for (unsigned i = 0; i < all; i++)
             Form::run(i, all, x.here[0].data(), x.here[1].data(), x.here[2].data(), x.here[3].data());
     }

@@ -1,8 +1,6 @@
 // Spans of compiled kernels: a share of the grid needs nothing outside of them, and they hold little else.
 #include "hip/user/queued.h"
-#include "hip/user/unit.h"
-#include "hip/user/whole.h"
-#include "unit/hip/user/harness.h"
+#include "unit/hip/user/modules.h"
 #include "unit/hip/user/spans.h"
 
 enum { SHARES = 4, IN = 3, OUT = 4, ELEMENTS = 9 * 256 * 256 };
@@ -135,31 +133,6 @@ static struct kernel_reach reach;
 static float in[ELEMENTS], poisoned[ELEMENTS], out[ELEMENTS], wanted[ELEMENTS];
 
 // ---- compiling ----
-
-static void keep_module(void *source, const char *module)
-{
-    *(struct slice *)source = (struct slice){(const uint8_t *)strdup(module), strlen(module)};
-}
-
-// Replaces the request's source by the module that `mycel cc` makes of it.
-static void make_module(struct kernel_request *r)
-{
-    static struct toolchain tools;
-    const struct unit_origin origin = {r->file, "mycel", "clang", keep_module, &r->source};
-    struct slice whole, unit;
-    char why[KERNEL_WHY_SIZE];
-    assert_int_equal(toolchain_find(&tools, r), CORE_ERR_OK);
-    assert_int_equal(toolchain_prepare(&tools, r->log), CORE_ERR_OK);
-    if (toolchain_run(&tools, TOOLCHAIN_WHOLE, "whole",
-                      WHOLE_LANGUAGE " " WHOLE_DEVICE " -std=c++20 --target=x86_64-linux-gnu -ffreestanding -nostdinc "
-                                     "-gline-tables-only -S -emit-llvm",
-                      r->source, &whole, r->log))
-        fail_msg("%s", r->log);
-    toolchain_close(&tools);
-    if (unit_write(whole, &origin, &unit, why)) fail_msg("%s", why);
-    free((void *)(uintptr_t)whole.data);
-    free((void *)(uintptr_t)unit.data);
-}
 
 static void compile(const struct example *e, enum way way)
 {
