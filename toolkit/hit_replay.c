@@ -285,7 +285,7 @@ static bool run_step(struct hit_replay *r, const struct hit_step *s, const struc
     uint64_t result = 0;
     struct place at;
     switch (s->operation) {
-    case HIT_PRINT: return false;
+    case HIT_STOP: return false;
     case HIT_END: return true;
     case HIT_STORE: return find_place(r, a, c, &at) && store(r, at, (uint32_t)c, b);
     case HIT_GUARD:
@@ -337,7 +337,7 @@ static bool marks_end(const struct hit_program *p, const struct hit_record *reco
 static bool is_order_known(const struct hit_replay *r, const struct hit_record *records, size_t count)
 {
     const struct hit_record *first = NULL;  // whose place in the order isn't known
-    bool is_known = !(r->program->traits & HIT_TRAIT_WARPS_MEET);
+    bool is_known = !(r->program->traits & HIT_TRAIT_INTERLEAVES);
     for (const struct hit_record *record = records; record < records + count; record++) {
         if (record->site >= r->program->site_count || record->thread >= r->threads) return false;
         if (marks_end(r->program, record)) {

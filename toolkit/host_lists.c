@@ -23,6 +23,7 @@
 #include "arrays/queue/queue.h"
 #include "core/check.h"
 #include "hip/user/queued.h"
+#include "toolkit/block_proof.h"
 #include "toolkit/hit_pace.h"
 #include "toolkit/hit_replay.h"
 #include "toolkit/host_memory.h"
@@ -41,6 +42,7 @@ struct host_lists {
     struct mycel_kernel *recorder;
     bool is_broken;  // the recorder doesn't compile
     struct hit_pace pace;
+    struct block_proof proof;
     uint64_t launches;
     uint32_t salt;
     // ---- from host_find_lists to the end of that launch ----
@@ -118,10 +120,11 @@ static bool awaits_host(const struct hit_program *p, const struct mycel_call *ca
     return b && (is_watched || b->kind != MYCEL_HOST_MANAGED);
 }
 
-static const char *refuse_arguments(const struct host *h, const struct hit_program *p, const struct mycel_call *call,
-                                    uint32_t totals)
+// `may_race`: the compiler's proof doesn't keep the stores of the recorder's blocks apart.
+static const char *refuse_arguments(const struct hit_program *p, const struct mycel_call *call, uint32_t totals,
+                                    bool *may_race)
 {
-    bool may_race = p->traits & HIT_TRAIT_UNPROVEN_STORES;
+    *may_race = p->traits & HIT_TRAIT_UNPROVEN_STORES;
     uint32_t used = 0;
     for (uint32_t i = 0; i < call->count; i++) used |= (uint32_t)(call->code->uses[i].flags != 0) << i;
     for (uint32_t i = 0; i < call->count; i++) {
@@ -130,10 +133,9 @@ static const char *refuse_arguments(const struct host *h, const struct hit_progr
         if (others && p->deferred >> i & 1) return "the list or flag lies in one allocation with another argument";
         if (others && flags & KERNEL_USE_ATOMICS) return "two arguments share an array that its other atomics change";
         if (awaits_host(p, call, i)) return "it polls memory that the host may set";
-        may_race |= others && flags & KERNEL_USE_WRITES;
+        *may_race |= others && flags & KERNEL_USE_WRITES;
     }
-    // One member gives racing blocks an order, and several would fail. The cores of one machine never gave them one.
-    return may_race && h->mesh ? "its blocks aren't proven to store to different elements" : "";
+    return "";
 }
 
 static bool fits_kernel(const struct mycel_code *recorder, const struct mycel_call *call, uint32_t totals)
@@ -199,9 +201,14 @@ struct host_lists *host_find_lists(struct host *h, const struct host_unit *u, st
     end_launch(lists);  // one that has failed before it ran
     const uint32_t kept = *totals & ~lists->program.deferred;
     const char *refusal = lists->program.refusal;
-    if (!*refusal) refusal = refuse_arguments(h, &lists->program, call, kept);
+    bool may_race = false;
+    if (!*refusal) refusal = refuse_arguments(&lists->program, call, kept, &may_race);
     if (!*refusal) refusal = open_recorder(h, u, k, shape, lists);
     if (!*refusal && !fits_kernel(lists->code, call, kept)) refusal = "its form with records still shows an order";
+    // One member gives racing blocks an order, and several would fail. The cores of one machine never gave them one.
+    const bool needs_proof = !*refusal && may_race && h->mesh;
+    if (needs_proof && !block_proof_holds(&lists->proof, lists->code, call))
+        refusal = "its blocks aren't proven to keep to their own elements of its other arrays";
     if (!*refusal) refusal = open_backups(h, lists, call, kept);
     lists->refusal = refusal;
     if (*refusal) {
@@ -334,11 +341,17 @@ static int restore(struct run *r)
 
 // ---- a range ----
 
+static bool takes_turns(const struct run *r)
+{
+    return r->lists->program.traits & HIT_TRAIT_TAKES_TURNS;
+}
+
 // The blocks that run in order from this one on. They double while such blocks follow each other closely.
 static uint32_t choose_stretch(struct run *r, uint32_t block, uint32_t end)
 {
     const bool is_close = block - r->stretch_end < r->stretch;
-    r->stretch = (uint32_t)MIN(is_close ? 2 * (uint64_t)r->stretch : 1, end - block);
+    const uint64_t wanted = is_close ? 2 * (uint64_t)r->stretch : 1;
+    r->stretch = takes_turns(r) ? end - block : (uint32_t)MIN(wanted, end - block);
     r->stretch_end = block + r->stretch;
     return r->stretch;
 }
@@ -426,7 +439,7 @@ static int run_ranges(struct run *r)
     while (!error && r->next < r->blocks) {
         demand.left = r->blocks - r->next;
         struct hit_range range = hit_pace_choose(pace, &demand);
-        range.blocks = fit_box(r, r->next, range.blocks);
+        range.blocks = fit_box(r, r->next, !range.third && takes_turns(r) ? demand.left : range.blocks);
         const uint64_t began_ns = array_clock_ns();
         error = range.third ? run_recorded(r, range) : run_unrecorded(r, range.blocks);
         if (!range.third) hit_pace_note_ordered(pace, range, array_clock_ns() - began_ns);

@@ -175,7 +175,7 @@ struct array_operation {
     // ---- of a part of a launch (queue_call_part). It has a `first_block` and its own `blocks`, as a range does ----
     struct {
         uint32_t first_block, blocks;
-    } part;  // as it was submitted, since the leader may cut ranges from it
+    } part;              // as it was submitted, since the leader may cut ranges from it
     bool is_part;        // its totals are delivered as their buffers are, without rounding
     bool is_later_part;  // the profile has counted its launch
     bool keeps_order;    // of its blocks, on one core

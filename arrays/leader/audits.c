@@ -93,7 +93,7 @@ static bool awaits_conclusion(const struct leader *l)
 
 static bool has_unfixed_bits(const struct array_operation *op)
 {
-    return op->kind == ARRAY_LAUNCH && op->code->traits & UNFIXED_TRAITS;
+    return !op->keeps_order && op->kind == ARRAY_LAUNCH && op->code->traits & UNFIXED_TRAITS;
 }
 
 // Only a launch that can be audited gives a later interval the last audit.

@@ -334,9 +334,9 @@ static void check_exchanges(const struct hit_analysis *a)
         has_shared |= changed && hit_value_of(a, changed).points_elsewhere && !is_own_memory(changed);
         orders |= flow_calls(i, "@mycel_link_fence");
         orders |= is_volatile(i) && !(parameters_at(a, accessed) & p->deferred) && !is_own_memory(accessed);
-        if (flow_calls(i, "@mycel_link_shuffle") || a->keeps_step) p->traits |= HIT_TRAIT_WARPS_MEET;
+        if (flow_calls(i, "@mycel_link_shuffle") || a->keeps_step) p->traits |= HIT_TRAIT_INTERLEAVES;
     }
-    if (a->keeps_step && orders && (has_shared || stored & read))
+    if ((a->keeps_step || a->may_wait) && orders && (has_shared || stored & read))
         ir_fail(a->m, "its threads may exchange values by fences or volatile accesses");
     if (stored & ~a->own) p->traits |= HIT_TRAIT_UNPROVEN_STORES;
 }
@@ -466,12 +466,14 @@ static bool ends_by_count(const struct hit_analysis *a, const struct flow_block 
     for (uint32_t at = head->place; at <= head->last; at++) {
         const struct flow_block *b = a->flow.order[at];
         const struct flow_instruction *branch = &b->code[b->size - 1];
-        if (!flow_is(branch, "br") || !branch->count) continue;
+        if (b->loop != head || !flow_is(branch, "br") || !branch->count) continue;
         const bool stays = flow_in_loop(b->after[1], head);
         bool is_in_each_round = stays != flow_in_loop(b->after[0], head);
         for (uint32_t k = 0; k < head->before_count; k++)
             is_in_each_round &= !flow_in_loop(head->before[k], head) || dominates(b, head->before[k]);
-        if (is_in_each_round && counts(a, branch->operands, stays, head)) return true;
+        if (!is_in_each_round || !counts(a, branch->operands, stays, head)) continue;
+        a->blocks[at].counts_loop = true;
+        return true;
     }
     return false;
 }
@@ -482,7 +484,7 @@ static void note_steering(const struct hit_analysis *a, const struct flow_block 
     a->program->traits |= HIT_TRAIT_STEERS;
     for (const struct flow_block *head = b->loop; head; head = head->outer) {
         if (!ends_by_count(a, head)) ir_fail(a->m, "the counter or flag decides how long its threads go on");
-        a->program->traits |= HIT_TRAIT_ENDS_LOOPS;
+        if (!a->may_wait) a->program->traits |= HIT_TRAIT_ENDS_LOOPS;
     }
 }
 
@@ -531,6 +533,39 @@ static void count_barriers(struct hit_analysis *a)
     }
 }
 
+// ---- the order of one core ----
+
+static bool has_call(const struct hit_analysis *a, const char *functions)
+{
+    for (const struct flow_instruction *i = a->flow.code; i < end_of(a); i++)
+        if (ir_among(i->detail, functions)) return true;
+    return false;
+}
+
+// A kernel that swaps, but uses no old value, runs in vector code there. Without loops, the blocks of a grid's row then
+// take turns, too (device/entry.inc).
+static void check_vector_code(const struct hit_analysis *a)
+{
+    bool uses_old_value = false, has_loop = false;
+    for (const struct flow_instruction *i = a->flow.code; i < end_of(a); i++) {
+        uses_old_value |= hit_is_atomic(i) && (result_of(a, i)->is_used || operation_of(a, i) > MYCEL_ATOMIC_SWAP);
+        has_loop |= i->block->loop != NULL;
+    }
+    if (uses_old_value) return;
+    a->program->traits |= HIT_TRAIT_INTERLEAVES;
+    if (a->has_rows && !has_loop) ir_fail(a->m, "its blocks swap in no fixed order");
+}
+
+// A short loop that polls a flag passes for one that waits. Its threads keep their order until one of them has polled
+// for long, which the recorder's threads count (hit_sites.c).
+static void check_waiting(const struct hit_analysis *a)
+{
+    if (!a->may_wait) return;
+    if (a->has_rows || a->program->watched || has_call(a, "@mycel_link_barrier @mycel_link_shuffle"))
+        ir_fail(a->m, "its threads may wait for each other in a loop");
+    a->program->traits |= HIT_TRAIT_TAKES_TURNS | HIT_TRAIT_INTERLEAVES | HIT_TRAIT_STEERS;
+}
+
 void hit_analyse(struct hit_analysis *a)
 {
     flow_read(&a->flow, a->m, HIT_THREAD);
@@ -549,4 +584,6 @@ void hit_analyse(struct hit_analysis *a)
     }
     check_exchanges(a);
     count_barriers(a);
+    check_vector_code(a);
+    check_waiting(a);
 }

@@ -32,6 +32,7 @@ struct hit_value {
 struct hit_block {
     uint64_t arms;      // a bit for each arm of a guard in which it lies, and that the replay may skip
     uint64_t skips[2];  // of a guard: the bit of its arm for false, and for true; or 0
+    bool counts_loop;   // its branch ends a loop by its count, which a hit may also end
 };
 
 struct hit_analysis {
@@ -40,6 +41,8 @@ struct hit_analysis {
     struct hit_program *program;  // gets all but its steps and its recorder
     uint32_t own;                 // a bit for each parameter in which each block is proven to keep to its own elements
     bool keeps_step;              // as in a request (compile.h)
+    bool may_wait;                // as in its usage (usage.h)
+    bool has_rows;                // in its grid
     // ---- found ----
     struct flow flow;
     struct hit_value *values;  // by instruction

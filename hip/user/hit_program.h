@@ -26,10 +26,11 @@ enum {
 
 enum hit_trait {
     HIT_TRAIT_BARRIERS = 1,
-    HIT_TRAIT_WARPS_MEET = 2,       // so the order of a block's threads isn't known
-    HIT_TRAIT_ENDS_LOOPS = 4,       // a hit may end the loops of other threads
+    HIT_TRAIT_INTERLEAVES = 2,  // one core doesn't run a block's threads one after the other, from barrier to barrier
+    HIT_TRAIT_ENDS_LOOPS = 4,   // a hit may end the loops of other threads
     HIT_TRAIT_UNPROVEN_STORES = 8,  // the recorder's blocks aren't proven to keep to their own elements
     HIT_TRAIT_STEERS = 16,          // a hit may change what the recorder's threads do: by a poll, or by a guard
+    HIT_TRAIT_TAKES_TURNS = 32,     // the kernel may wait (waiting.h), so it can only run in order to the grid's end
 };
 
 // A register has its value without a sign, in the low `bits`.
@@ -43,7 +44,7 @@ enum hit_operation {
     // The recorder has branched by b, and the kernel by a. If they differ, the thread skips the arm whose bit is the
     // constant in c (for b = 0) or `number` (for b = 1). Without such a bit, the block can't be replayed.
     HIT_GUARD,
-    HIT_PRINT,     // the block can't be replayed
+    HIT_STOP,      // the thread prints or may wait, so the block can't be replayed
     HIT_END,       // of the block's last thread
     HIT_MOVE,
     HIT_EXTEND,    // the sign of a, which has `number` bits

@@ -280,7 +280,6 @@ static void write_recorder(struct making *k, const struct hit_analysis *a, FILE 
 static const char *refuse_by_usage(const struct making *k)
 {
     const struct kernel_usage *u = &k->request->usage;
-    if (u->may_wait) return "its threads may wait for each other in a loop";
     if (u->follows_pointers || u->keeps_calls) return "it follows stored pointers";
     if (u->reads_clock) return "it reads the clock";
     if (u->rounds_sums) return "it also adds floats to an array that is no small total";
@@ -316,10 +315,15 @@ static bool open_kernel(struct making *k)
 // Returns the refusal, or "".
 static const char *write_or_refuse(struct making *k, struct slice optimised, FILE *to)
 {
-    struct hit_analysis a = {
-        .m = &k->thread, .program = &k->program, .own = find_own_parameters(k), .keeps_step = k->request->keeps_step};
+    struct hit_analysis a = {.m = &k->thread,
+                             .program = &k->program,
+                             .own = find_own_parameters(k),
+                             .keeps_step = k->request->keeps_step,
+                             .may_wait = k->request->usage.may_wait,
+                             .has_rows = k->signature->rows};
     if (setjmp(k->kernel.failure)) return k->kernel.why;
-    if (setjmp(k->thread.failure)) return k->thread.why;
+    if (setjmp(k->thread.failure))
+        return k->request->usage.may_wait ? "its threads may wait for each other in a loop" : k->thread.why;
     ir_open(&k->thread, optimised);
     ir_index(&k->thread);
     hit_analyse(&a);

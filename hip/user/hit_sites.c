@@ -15,7 +15,10 @@
 
 #define RECORD_OPERANDS "ptr %%mycel.table, i64 %%mycel.shape, ptr %%mycel.counts, i32 %u"
 
-enum { UNROLLED_COPY_MAX = 256 };  // bytes; a longer copy is recorded in a loop
+enum {
+    UNROLLED_COPY_MAX = 256,  // bytes; a longer copy is recorded in a loop
+    POLLS_MAX = 4000,         // of a thread; after 4,096 it would give way to the others (device/entry.inc)
+};
 
 struct writing {
     const struct hit_analysis *a;
@@ -155,11 +158,16 @@ static void append_step(struct writing *w, struct hit_step step)
     w->p->steps[w->p->step_count++] = step;
 }
 
+static uint32_t new_site(struct writing *w)
+{
+    if (w->p->site_count == HIT_SITES_MAX) ir_fail(w->m, "its hits take more than %d kinds of records", HIT_SITES_MAX);
+    return w->p->site_count++;
+}
+
 static void begin_site(struct writing *w)
 {
     if (w->has_site) return;
-    if (w->p->site_count++ == HIT_SITES_MAX)
-        ir_fail(w->m, "its hits take more than %d kinds of records", HIT_SITES_MAX);
+    (void)new_site(w);
     append_step(w, (struct hit_step){HIT_SITE, .number = w->a->blocks[w->block->place].arms});
     w->has_site = true;
     w->input_count = 0;
@@ -404,6 +412,39 @@ static void defer_copy(struct writing *w, const struct flow_instruction *i)
     w->has_site = false;
 }
 
+// ---- kernels that may wait: a thread that has polled too often leaves its loops, and stops the replay ----
+
+static const char *has_polled_enough(struct writing *w)
+{
+    return COMPUTE(w, "icmp uge i64 %s, %d", compute(w, "load i64, ptr %mycel.polls, align 8"), POLLS_MAX);
+}
+
+static void count_poll(struct writing *w, const struct flow_instruction *i)
+{
+    const bool is_volatile_load = flow_is(i, "load") && ir_among("volatile", i->flags);
+    if (!is_volatile_load && !hit_is_atomic(i) && !flow_calls(i, "@mycel_link_fence")) return;
+    const char *polls = compute(w, "load i64, ptr %mycel.polls, align 8");
+    WRITE(w, "  store i64 %s, ptr %%mycel.polls, align 8", COMPUTE(w, "add i64 %s, 1", polls));
+}
+
+static void write_counting_branch(struct writing *w, const struct flow_instruction *i)
+{
+    struct flow_block *const *after = w->block->after;
+    const bool leaves_if_true = !flow_in_loop(after[1], w->block->loop);
+    const char *is_over = has_polled_enough(w);
+    const char *condition = COMPUTE(w, "select i1 %s, i1 %d, i1 %s", is_over, leaves_if_true, i->operands->text);
+    WRITE(w, "  br i1 %s, label %%%s, label %%%s", condition, label_of(w, after[1]), label_of(w, after[0]));
+}
+
+// A copy of one byte leaves one record, and a copy of none leaves none.
+static void stop_if_waiting(struct writing *w)
+{
+    const char *size = COMPUTE(w, "zext i1 %s to i64", has_polled_enough(w));
+    append_step(w, (struct hit_step){.operation = HIT_SITE});
+    append_step(w, (struct hit_step){.operation = HIT_STOP});
+    WRITE(w, "  call void @mycel_link_record_bytes(" RECORD_OPERANDS ", ptr null, i64 0, i64 %s)", new_site(w), size);
+}
+
 // ---- the function ----
 
 // Thread-by-thread code lets an index pass an array's end as far as the array is aligned, and vector code mustn't fault
@@ -457,7 +498,7 @@ static void write_call(struct writing *w, const struct flow_instruction *i)
     if (ir_among(i->detail, HIT_POINTER " " HIT_NUMBER)) {
         WRITE(w, "  %s = bitcast %s %%p%s to %s", name_of(w, i), i->type, i->operands->text, i->type);
     } else if (flow_calls(i, HIT_PRINTS)) {
-        (void)add_step(w, (struct hit_step){.operation = HIT_PRINT});
+        (void)add_step(w, (struct hit_step){.operation = HIT_STOP});
     } else if (flow_calls(i, "@mycel_link_barrier")) {
         end_site(w);
         write_kept(w, i);
@@ -470,6 +511,7 @@ static void write_call(struct writing *w, const struct flow_instruction *i)
 
 static void write_instruction(struct writing *w, const struct flow_instruction *i)
 {
+    if (w->a->may_wait) count_poll(w, i);
     if (hit_is_deferred(w->a, i)) {
         if (hit_is_atomic(i)) defer_atomic(w, i);
         if (hit_is_copy(i)) defer_copy(w, i);
@@ -480,8 +522,11 @@ static void write_instruction(struct writing *w, const struct flow_instruction *
         if (i->count && hit_value_of(w->a, i->operands).atomics) replay_guard(w, i);
         end_site(w);
         if (flow_is(i, "ret") && w->a->marks_end) write_end(w);
+        if (flow_is(i, "ret") && w->a->may_wait) stop_if_waiting(w);
     }
-    if (flow_is(i, "call"))
+    if (flow_is(i, "br") && w->a->may_wait && w->a->blocks[w->block->place].counts_loop)
+        write_counting_branch(w, i);
+    else if (flow_is(i, "call"))
         write_call(w, i);
     else if (flow_is(i, "alloca"))
         write_alloca(w, i);
@@ -496,7 +541,8 @@ static void begin_thread(struct writing *w)
 {
     fputs("  %mycel.barriers = getelementptr i32, ptr %mycel.counts, i64 1\n"
           "  store i32 0, ptr %mycel.counts, align 4\n"
-          "  store i32 0, ptr %mycel.barriers, align 4\n",
+          "  store i32 0, ptr %mycel.barriers, align 4\n"
+          "  store i64 0, ptr %mycel.polls, align 8\n",
           w->to);
     clear_copied_memory(w);
 }
@@ -507,7 +553,7 @@ static void write_block(struct writing *w, const struct flow_block *b)
     bool has_begun = b->place > 0;
     w->block = b;
     WRITE(w, "%s:", label_of(w, b));
-    if (!has_begun) fputs("  %mycel.counts = alloca [2 x i32], align 4\n", w->to);
+    if (!has_begun) fputs("  %mycel.counts = alloca [2 x i32], align 4\n  %mycel.polls = alloca i64, align 8\n", w->to);
     for (uint32_t line = first_line_of(w, b) + 1; w->m->lines[line][0] == ' '; line++) {
         const char *text = w->m->lines[line], *callee = ir_next_name(text, '@');
         if (!has_begun && !ir_find(text, " = alloca ")) {

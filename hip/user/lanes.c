@@ -43,7 +43,7 @@ static void require_known_function(struct ir *m, const char *name)
                   "memmove memset rint sadd scmp smax smin sqrt ssub trap trunc uadd ucmp umax umin usub")
             : ir_among(name, "@mycel_thread @mycel_shuffle @mycel_barrier @mycel_sum") ||
                   ir_starts(name, LANES_ADD_WORDS) || ir_starts(name, "@_ZL9mycel_hit") ||
-                  ir_starts(name, "@_ZL11mycel_print");
+                  ir_starts(name, "@_ZL11mycel_print") || ir_starts(name, "@_ZL16mycel_add_record");
     if (!known) ir_fail(m, "a call of %.80s", name + 1);
 }
 

@@ -225,20 +225,34 @@ MYCEL_LINK uint64_t mycel_link_atomic64(void *at, int operation, uint64_t value,
 
 #include "mycel_hit_cells.h"
 
+// In vector code, lanes call it one by one. Its atomics would otherwise be compiled again for each site and lane.
+#ifdef MYCEL_LANES
+#define MYCEL_RECORDING             MYCEL_APART
+#define MYCEL_ADD_TO_WORD(at, term) (*(at) += (term))
+#else
+#define MYCEL_RECORDING             MYCEL_INLINE
+#define MYCEL_ADD_TO_WORD(at, term) mycel_link_atomic64(at, MYCEL_ATOMIC_ADD, term, 0)
+#endif
+MYCEL_RECORDING void mycel_add_record(uint64_t *table, uint64_t shape, uint64_t place, uint64_t order, uint64_t first,
+                                      uint64_t second)
+{
+    MYCEL_ADD_TO_WORD(table, 1);
+#pragma nounroll
+    for (unsigned copy = 0; copy < MYCEL_HIT_COPIES; copy++) {
+        uint64_t *cell = table + mycel_hit_cell(shape, place, order, copy);
+        MYCEL_ADD_TO_WORD(cell, place);
+        MYCEL_ADD_TO_WORD(cell + 1, order);
+        MYCEL_ADD_TO_WORD(cell + 2, first);
+        MYCEL_ADD_TO_WORD(cell + 3, second);
+    }
+}
+
 MYCEL_LINK void mycel_link_record(uint64_t *table, uint64_t shape, unsigned *counts, unsigned site, uint64_t first,
                                   uint64_t second)
 {
     const uint64_t place = (uint64_t)mycel_block_rank() << 32 | mycel_thread() << MYCEL_HIT_COUNT_BITS | 1;
     const uint64_t order = (uint64_t)counts[1] << 32 | counts[0]++ << MYCEL_HIT_SITE_BITS | site;
-    mycel_link_atomic64(table, MYCEL_ATOMIC_ADD, 1, 0);
-#pragma nounroll
-    for (unsigned copy = 0; copy < MYCEL_HIT_COPIES; copy++) {
-        uint64_t *cell = table + mycel_hit_cell(shape, place, order, copy);
-        mycel_link_atomic64(cell, MYCEL_ATOMIC_ADD, place, 0);
-        mycel_link_atomic64(cell + 1, MYCEL_ATOMIC_ADD, order, 0);
-        mycel_link_atomic64(cell + 2, MYCEL_ATOMIC_ADD, first, 0);
-        mycel_link_atomic64(cell + 3, MYCEL_ATOMIC_ADD, second, 0);
-    }
+    mycel_add_record(table, shape, place, order, first, second);
 }
 
 // The inputs of each record are its offset * 16 + its size, and up to 8 bytes. `from` null: all bytes are `fill`.

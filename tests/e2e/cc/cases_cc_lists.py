@@ -9,11 +9,11 @@ from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
 COVERS = ("hip/user/hit_analysis.c", "hip/user/hit_recorder.c", "hip/user/hit_sites.c", "toolkit/host_lists.c",
-          "toolkit/hit_replay.c", "toolkit/hit_pace.c", "examples/kernels/search.cu")
+          "toolkit/hit_replay.c", "toolkit/hit_pace.c", "toolkit/block_proof.c", "examples/kernels/search.cu")
 GATE_CASES = ("members_share_a_launch_with_a_list",)
 
-FORMS = ("plain", "sized", "structs", "several", "within", "stateful", "flags", "polled", "best", "dense", "rows",
-         "summed", "phases")
+FORMS = ("plain", "sized", "structs", "several", "within", "stateful", "flags", "polled", "brief", "strided", "best",
+         "dense", "rows", "summed", "phases")
 SEARCH = os.path.join(ROOT, "examples/kernels/search.cu")
 
 UNRECORDED = r"""#include <stdio.h>
@@ -80,7 +80,7 @@ def members_share_a_launch_with_a_list(world: World) -> None:
     """Also while a flag is polled, until its first hit."""
     build(world, "lists.cu")
     first, _ = lenders(world, 3)
-    places = check_forms(world, "sized", "polled", "rows", MYCEL_ON="mesh", MYCEL_HOME=first.home, MYCEL_SPREAD="2")
+    places = check_forms(world, "strided", "brief", "rows", MYCEL_ON="mesh", MYCEL_HOME=first.home, MYCEL_SPREAD="2")
     equal([used.count("cpu") for used in places.values()], [2, 2, 2], f"the members of {places}")
 
 

@@ -124,6 +124,18 @@ FORM(polled)
     }
 }
 
+FORM(brief)  // its loop is so short that it passes for one that waits
+{
+    for (unsigned seed = i; seed < 9 * all && !*(volatile unsigned *)n; seed += all)
+        if (seed * seed == 70001u * 70001u && !claim(n, seed)) break;
+}
+
+FORM(strided)  // only the launch's numbers show that its blocks keep to their own elements
+{
+    for (unsigned k = i; k < all; k += all) own[k] += k;
+    if (mix(i) % 64 == 0) a[add(n, 1u)] = i;
+}
+
 FORM(best)  // a maximum that threads read
 {
     const unsigned score = (unsigned)mix(i);
@@ -252,6 +264,8 @@ int main(int count, char **words)
         CHECK(stateful);
         CHECK(flags);
         CHECK(polled);
+        CHECK(brief);
+        CHECK(strided);
         CHECK(best);
         CHECK(dense);
         if (!strcmp(name, "rows")) check<polled>(name, dim3(23, 13), in_rows<polled>);

@@ -26,11 +26,12 @@ static void compile_module(struct slice module, const char *option, uint32_t tar
 static bool recognise(const char *body, const char *option)
 {
     static char source[2048];
-    snprintf(source, sizeof source,
-             "__global__ void k(unsigned *n, unsigned *list, unsigned *other, unsigned most, float *sum) {\n"
-             "unsigned i = blockIdx.x * blockDim.x + threadIdx.x; auto hit = [](unsigned x) { return x * x %% 97 == 3; };\n"
-             "%s\n}\n",
-             body);
+    snprintf(
+        source, sizeof source,
+        "__global__ void k(unsigned *n, unsigned *list, unsigned *other, unsigned most, float *sum) {\n"
+        "unsigned i = blockIdx.x * blockDim.x + threadIdx.x; auto hit = [](unsigned x) { return x * x %% 97 == 3; };\n"
+        "%s\n}\n",
+        body);
     b.request = (struct kernel_request){.source = {(const uint8_t *)source, strlen(source)}, .file = "k.hip"};
     make_module(&b.request);
     compile_module(b.request.source, option, 0);
@@ -57,18 +58,21 @@ static void lists_and_flags_get_a_recorder_that_shows_no_order(void **state)
         {"if (hit(i)) list[min(atomicAdd((unsigned long *)n, 1), 9ul)] = i; other[i * most] = 1;", N | LIST,
          HIT_TRAIT_UNPROVEN_STORES},
         {"if (hit(i) && !atomicCAS(n, 0, 1)) *list = i;", N | LIST, 0},
-        {"if (hit(i)) atomicExch(n, 1), *list = i;", N | LIST, 0},
-        {"if (*n) return; if (hit(i)) atomicExch(n, i);", N, HIT_TRAIT_STEERS},
+        {"if (hit(i)) atomicExch(n, 1), *list = i;", N | LIST, HIT_TRAIT_INTERLEAVES},
+        {"if (*n) return; if (hit(i)) atomicCAS(n, 0, i);", N, HIT_TRAIT_STEERS},
+        {"for (; i < most && !*(volatile int *)n; i += 4096) if (hit(i) && !atomicCAS(n, 0, 1)) return;", N,
+         HIT_TRAIT_STEERS | HIT_TRAIT_INTERLEAVES | HIT_TRAIT_TAKES_TURNS},
         {"for (; i < most; i += 4096) if (hit(i)) { int k = atomicAdd(n, 1); if (k > 9) break; list[k] = i; }",
          N | LIST, HIT_TRAIT_STEERS | HIT_TRAIT_ENDS_LOOPS},
-        {"if (hit(__shfl_xor(i, 1))) list[atomicAdd(n, 1)] = i;", N | LIST, HIT_TRAIT_WARPS_MEET},
+        {"if (hit(__shfl_xor(i, 1))) list[atomicAdd(n, 1)] = i;", N | LIST, HIT_TRAIT_INTERLEAVES},
         {"__shared__ unsigned s[64]; s[i % 64] = i; __syncthreads(); if (hit(s[most])) list[atomicAdd(n, 1)] = i;",
          N | LIST, HIT_TRAIT_BARRIERS},
     };
     for (size_t k = 0; k < sizeof forms / sizeof *forms; k++) {
         assert_true(recognise(forms[k].body, asking));
         if (*program.refusal || program.deferred != forms[k].deferred || program.traits != forms[k].traits)
-            fail_msg("%s: %s; deferred %u, traits %u", forms[k].body, program.refusal, program.deferred, program.traits);
+            fail_msg("%s: %s; deferred %u, traits %u", forms[k].body, program.refusal, program.deferred,
+                     program.traits);
         const struct slice kernel = b.request.bundle;
         const uint32_t best = 1u << (31 - __builtin_clz(kernel_cpu_targets()));
         compile_module((struct slice){(const uint8_t *)program.recorder, strlen(program.recorder)}, NULL, best);
