@@ -4,6 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "hip/user/hit_loops.h"
+
 enum {
     ORDERED_MAX = 64,      // atomics
     STORED_DEPTH_MAX = 3,  // instructions between an old value and a store of it; more is a thread's work, not its hit
@@ -70,7 +72,7 @@ bool hit_is_deferred(const struct hit_analysis *a, const struct flow_instruction
     return parameters_at(a, changed_by(i)) & a->program->deferred;
 }
 
-static bool is_poll(const struct hit_analysis *a, const struct flow_instruction *i)
+bool hit_is_poll(const struct hit_analysis *a, const struct flow_instruction *i)
 {
     return parameters_at(a, read_by(i)) & a->program->deferred;
 }
@@ -336,7 +338,8 @@ static void check_exchanges(const struct hit_analysis *a)
         orders |= is_volatile(i) && !(parameters_at(a, accessed) & p->deferred) && !is_own_memory(accessed);
         if (flow_calls(i, "@mycel_link_shuffle") || a->keeps_step) p->traits |= HIT_TRAIT_INTERLEAVES;
     }
-    if ((a->keeps_step || a->may_wait) && orders && (has_shared || stored & read))
+    const bool may_exchange = has_shared || stored & read;
+    if ((a->keeps_step || a->may_wait) && orders && may_exchange)
         ir_fail(a->m, "its threads may exchange values by fences or volatile accesses");
     if (stored & ~a->own) p->traits |= HIT_TRAIT_UNPROVEN_STORES;
 }
@@ -415,75 +418,14 @@ static void allow_skip(const struct hit_analysis *a, const struct arm *arm, uint
         if (lies_in(arm, a->flow.order[at])) a->blocks[at].arms |= bit;
 }
 
-// ---- loops ----
-
-static bool is_invariant(const struct hit_analysis *a, const struct flow_operand *o, const struct flow_block *head)
-{
-    const struct flow_instruction *i = o->made;
-    if (hit_value_of(a, o).atomics) return false;
-    if (!i || !flow_in_loop(i->block, head)) return true;
-    if (flow_is(i, "phi call") || is_poll(a, i) || hit_value_of(a, i->operands).points_elsewhere) return false;
-    for (uint32_t k = 0; k < i->count; k++)
-        if (!is_invariant(a, &i->operands[k], head)) return false;
-    return true;
-}
-
-// Returns the phi to which the operand adds something, or that it is; or NULL.
-static const struct flow_instruction *find_phi(const struct flow_operand *o, const struct flow_block *head)
-{
-    const struct flow_instruction *i = o->made;
-    if (!i || !flow_in_loop(i->block, head)) return NULL;
-    if (flow_is(i, "phi")) return i->block == head ? i : NULL;
-    if (!flow_is(i, "add sub getelementptr zext sext trunc freeze")) return NULL;
-    const struct flow_instruction *phi = find_phi(i->operands, head);
-    return !phi && flow_is(i, "add") ? find_phi(&i->operands[1], head) : phi;
-}
-
-static bool is_induction(const struct hit_analysis *a, const struct flow_operand *o, const struct flow_block *head)
-{
-    const struct flow_instruction *phi = find_phi(o, head);
-    for (uint32_t k = 0; phi && k < phi->count; k++) {
-        const struct flow_operand *next = &phi->operands[k];
-        if (flow_in_loop(next->source, head) && (next->made == phi || find_phi(next, head) != phi)) return false;
-    }
-    return phi && !hit_value_of(a, o).atomics;
-}
-
-// `stays`: the condition's value that keeps a thread in the loop.
-static bool counts(const struct hit_analysis *a, const struct flow_operand *condition, bool stays,
-                   const struct flow_block *head)
-{
-    const struct flow_instruction *i = condition->made;
-    const struct flow_operand *second = i ? flow_second_of_joint(i, stays) : NULL;
-    if (second) return counts(a, i->operands, stays, head) || counts(a, second, stays, head);
-    for (uint32_t k = 0; i && flow_is(i, "icmp") && k < 2; k++)
-        if (is_induction(a, &i->operands[k], head) && is_invariant(a, &i->operands[1 - k], head)) return true;
-    return false;
-}
-
-static bool ends_by_count(const struct hit_analysis *a, const struct flow_block *head)
-{
-    for (uint32_t at = head->place; at <= head->last; at++) {
-        const struct flow_block *b = a->flow.order[at];
-        const struct flow_instruction *branch = &b->code[b->size - 1];
-        if (b->loop != head || !flow_is(branch, "br") || !branch->count) continue;
-        const bool stays = flow_in_loop(b->after[1], head);
-        bool is_in_each_round = stays != flow_in_loop(b->after[0], head);
-        for (uint32_t k = 0; k < head->before_count; k++)
-            is_in_each_round &= !flow_in_loop(head->before[k], head) || dominates(b, head->before[k]);
-        if (!is_in_each_round || !counts(a, branch->operands, stays, head)) continue;
-        a->blocks[at].counts_loop = true;
-        return true;
-    }
-    return false;
-}
+// ---- steering ----
 
 // The recorder sees no hit, not even a thread's own. So a loop that a hit may end must also end without one.
 static void note_steering(const struct hit_analysis *a, const struct flow_block *b)
 {
     a->program->traits |= HIT_TRAIT_STEERS;
     for (const struct flow_block *head = b->loop; head; head = head->outer) {
-        if (!ends_by_count(a, head)) ir_fail(a->m, "the counter or flag decides how long its threads go on");
+        if (!hit_loop_ends_by_count(a, head)) ir_fail(a->m, "the counter or flag decides how long its threads go on");
         if (!a->may_wait) a->program->traits |= HIT_TRAIT_ENDS_LOOPS;
     }
 }
@@ -578,7 +520,7 @@ void hit_analyse(struct hit_analysis *a)
     find_guards(a);
     for (const struct flow_instruction *i = a->flow.code; i < end_of(a); i++) {
         require_known_use(a, i);
-        if (!is_poll(a, i)) continue;
+        if (!hit_is_poll(a, i)) continue;
         note_poll(a, i);
         note_steering(a, i->block);
     }

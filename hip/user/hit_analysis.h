@@ -30,9 +30,10 @@ struct hit_value {
 };
 
 struct hit_block {
-    uint64_t arms;      // a bit for each arm of a guard in which it lies, and that the replay may skip
-    uint64_t skips[2];  // of a guard: the bit of its arm for false, and for true; or 0
-    bool counts_loop;   // its branch ends a loop by its count, which a hit may also end
+    uint64_t arms;        // a bit for each arm of a guard in which it lies, and that the replay may skip
+    uint64_t skips[2];    // of a guard: the bit of its arm for false, and for true; or 0
+    bool counts_loop;     // its branch ends a loop by its count, which a hit may also end ..
+    bool leaves_if_true;  // .. and does so for this condition
 };
 
 struct hit_analysis {
@@ -62,6 +63,7 @@ struct hit_value hit_value_of(const struct hit_analysis *a, const struct flow_op
 bool hit_is_atomic(const struct flow_instruction *i);  // on an integer: address, operation, value, expected
 bool hit_is_copy(const struct flow_instruction *i);    // memcpy, memmove or memset
 bool hit_is_deferred(const struct hit_analysis *a, const struct flow_instruction *i);  // it changes such an array
+bool hit_is_poll(const struct hit_analysis *a, const struct flow_instruction *i);
 struct hit_offset hit_offset_of(struct ir *m, const struct flow_instruction *address);
 // False: it isn't at a constant offset from one parameter.
 bool hit_find_fixed_address(struct ir *m, const struct flow_operand *o, uint32_t *parameter, int64_t *offset);

@@ -7,7 +7,7 @@
 // as it would have there (toolkit/host_lists.c). The steps:
 //
 //   hit_recorder.c   lets Clang make one optimised function of the kernel's module, and a new module of that
-//   hit_analysis.h   proves the form, or refuses the kernel
+//   hit_analysis.h   proves the form, with hit_loops.h, or refuses the kernel
 //   hit_sites.h      writes the recorder's function, and the replay (hit_program.h)
 //
 // Blocks; any thread.

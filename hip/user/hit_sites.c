@@ -430,7 +430,7 @@ static void count_poll(struct writing *w, const struct flow_instruction *i)
 static void write_counting_branch(struct writing *w, const struct flow_instruction *i)
 {
     struct flow_block *const *after = w->block->after;
-    const bool leaves_if_true = !flow_in_loop(after[1], w->block->loop);
+    const bool leaves_if_true = w->a->blocks[w->block->place].leaves_if_true;
     const char *is_over = has_polled_enough(w);
     const char *condition = COMPUTE(w, "select i1 %s, i1 %d, i1 %s", is_over, leaves_if_true, i->operands->text);
     WRITE(w, "  br i1 %s, label %%%s, label %%%s", condition, label_of(w, after[1]), label_of(w, after[0]));

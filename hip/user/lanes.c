@@ -35,15 +35,16 @@ static void require_scalar(struct ir *m, const char *type)
 static void require_known_function(struct ir *m, const char *name)
 {
     if (*name != '@') ir_fail(m, "a call through a pointer");
+    const bool is_collecting = ir_starts(name, LANES_ADD_WORDS) || ir_starts(name, "@_ZL9mycel_hit") ||
+                               ir_starts(name, "@_ZL16mycel_add_record");
     const bool known =
         ir_starts(name, "@llvm.")
             ? ir_among(
                   ir_intrinsic(m, name),
                   "abs bitreverse bswap ceil copysign ctlz ctpop cttz fabs floor fma fptosi fptoui fshl fshr is memcpy "
                   "memmove memset rint sadd scmp smax smin sqrt ssub trap trunc uadd ucmp umax umin usub")
-            : ir_among(name, "@mycel_thread @mycel_shuffle @mycel_barrier @mycel_sum") ||
-                  ir_starts(name, LANES_ADD_WORDS) || ir_starts(name, "@_ZL9mycel_hit") ||
-                  ir_starts(name, "@_ZL11mycel_print") || ir_starts(name, "@_ZL16mycel_add_record");
+            : ir_among(name, "@mycel_thread @mycel_shuffle @mycel_barrier @mycel_sum") || is_collecting ||
+                  ir_starts(name, "@_ZL11mycel_print");
     if (!known) ir_fail(m, "a call of %.80s", name + 1);
 }
 
