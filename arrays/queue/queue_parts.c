@@ -20,6 +20,7 @@ int queue_call_part(struct mycel_queue *q, const struct mycel_call *call, struct
     op->is_part = true;
     op->is_later_part = part.is_later;
     op->keeps_order = part.keeps_order;
+    if (part.keeps_order) op->tallies = 0;
     err = queue_run_launch(q, op);
     // Beside GPUs, that returns as soon as a launch without totals is in flight.
     return !err && q->devices ? mycel_queue_wait(q) : err;

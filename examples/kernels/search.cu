@@ -1,5 +1,5 @@
-// A whole CUDA program that searches: it lists the primes p for which 2^(p - 1) leaves 1 + A p modulo p^2, with an A of
-// at most 10 either way. Those with A = 0 are the Wieferich primes, of which only 1093 and 3511 are known.
+// A whole CUDA program that searches: it lists the primes p above 1000 for which 2^(p - 1) leaves 1 + A p modulo p^2,
+// with an A of at most 10 either way. Those with A = 0 are the Wieferich primes, of which only 1093 and 3511 are known.
 //
 //   mycel cc -O2 examples/kernels/search.cu -o search
 //   ./search 1000000                    # on this machine

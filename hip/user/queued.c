@@ -118,7 +118,8 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
-    _Static_assert(KERNEL_TARGETS + 7 <= KERNEL_IMAGES_MAX, "two traced images, uses, merges, bins, hits and `more` fit");
+    _Static_assert(KERNEL_TARGETS + 7 <= KERNEL_IMAGES_MAX,
+                   "two traced images, uses, merges, bins, hits and `more` fit");
     uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2], merges[KERNEL_PARAMETERS_MAX];
     uint8_t bins[KERNEL_BIN_SETS_MAX * KERNEL_BIN_SET_SIZE];
     struct writer w = writer_over(uses, sizeof uses);

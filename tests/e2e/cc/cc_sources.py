@@ -96,7 +96,7 @@ PRINTED = "thread 0\none  0.50 1099511627776 1 ffffffff% z|7  |\nthread 1\nthrea
 
 # HIP's dialect, with a static kernel of the same name. It hands out places by an atomic's old value.
 OTHER = """#include <hip/hip_runtime.h>
-static __global__ void mixed(int *all) { all[1 + atomicAdd(all, 1)] = blockIdx.x * 32 + threadIdx.x; }
+static __global__ void mixed(int *all) { all[1 + atomicAdd(all, 1)] += blockIdx.x * 32 + threadIdx.x; }
 int other(int *at)
 {
     int got[65], sum = 0;

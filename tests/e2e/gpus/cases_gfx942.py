@@ -40,7 +40,7 @@ def the_emulator_of_gfx942_passes_its_own_tests(world: World) -> None:
 
 @case
 def the_examples_have_the_same_bits_on_gfx942(world: World) -> None:
-    """Each kernel of examples/kernels, and its two whole programs."""
+    """Each kernel of examples/kernels, and its three whole programs."""
     dice = random.Random(1)
     for name in ("a.bin", "b.bin"):
         world.file(name, struct.pack("<4096f", *(dice.gauss(0, 1) for _ in range(4096))))
@@ -54,6 +54,9 @@ def the_examples_have_the_same_bits_on_gfx942(world: World) -> None:
         start(world, world.binary, "cc", str(EXAMPLES / file))
         with on_gfx942(world) as env:
             equal(start(world, "./a.out", "48", "10", **env).stdout, start(world, "./a.out", "48", "10").stdout, f"the output of {file}")
+    start(world, world.binary, "cc", str(EXAMPLES / "search.cu"))
+    with on_gfx942(world) as env:
+        equal(start(world, "./a.out", "2000", **env).stdout, start(world, "./a.out", "2000").stdout, "the hits")
 
 
 @case
