@@ -82,9 +82,12 @@ static void add_merges(struct kernel_bundle *b, const struct kernel_usage *u, ui
 // Through a pointer that it follows, a kernel may only read. The caller must know that it doesn't read a tally so.
 static bool may_have_tallies(const struct kernel_usage *u, bool has_rows)
 {
-    const bool may_order = u->fences || u->may_wait || (u->rounds_sums && !u->has_running_sums);
+    // A swap passes for an atomicXor (device/link.inc).
+    const bool may_order = u->shows_order || u->fences || u->may_wait;
+    const bool rounds_each = u->rounds_sums && !u->has_running_sums;
     const bool may_reach_any = u->far_changes || (u->follows_pointers && u->bins.has_unaligned_words);
-    return !may_order && !may_reach_any && !u->stores_pointers && kernel_usage_stores_apart(u, has_rows);
+    if (may_order || rounds_each || may_reach_any) return false;
+    return !u->stores_pointers && kernel_usage_stores_apart(u, has_rows);
 }
 
 static void add_bins(struct kernel_bundle *b, const struct kernel_usage *u, struct writer w)
