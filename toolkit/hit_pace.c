@@ -6,7 +6,10 @@
 
 enum {
     FIRST_THREADS = 1 << 16,  // of an unknown kernel's first range ..
-    FIRST_THIRD = 1 << 13,    // .. and its table
+    FIRST_THIRD = 1 << 13,    // .. and its table, at least; few cores get larger ones
+    FIRST_THIRDS = 1 << 17,
+    RESTARTS_MAX = 4,  // of a kernel: its launches with new numbers that are taken for unknown
+    STEERED_GROWTH = 4,
     STEERED_BLOCKS_LEAST = 16,
     GROWTH = 16,
     THIRD_LEAST = 128,
@@ -19,18 +22,26 @@ enum {
 #define LONG_RANGE_NS  1e9  // idle devices at its end cost little
 #define COSTLY_NS      2e5
 
+// A program may warm up with a short launch. And once a flag is set, blocks end at once, unlike the next launch's.
+void hit_pace_begin_launch(struct hit_pace *p, bool is_like_last)
+{
+    if (!is_like_last && p->restarts < RESTARTS_MAX) *p = (struct hit_pace){.restarts = p->restarts + 1};
+    if (p->uncut_block_ns > 0) *p = (struct hit_pace){.block_ns = p->uncut_block_ns, .block_records = p->uncut_records, .restarts = p->restarts};
+    if (!is_like_last) p->ordered_blocks = 0;
+}
+
 static double choose_steered_blocks(const struct hit_pace *p, const struct hit_demand *d)
 {
     const double least = MAX(STEERED_BLOCKS_LEAST, d->cores), quiet = (double)p->quiet_blocks;
     if (!(p->block_ns > 0)) return least;
-    const double short_blocks = MIN(SHORT_RANGE_NS / p->block_ns, GROWTH * MAX(quiet, least));
+    const double short_blocks = MIN(SHORT_RANGE_NS / p->block_ns, STEERED_GROWTH * MAX(quiet, least));
     const double doubled = MIN(quiet, MAX(LONG_RANGE_NS / p->block_ns, quiet / 4));
     return MAX(least, MAX(short_blocks, doubled));
 }
 
 static uint32_t choose_third(const struct hit_pace *p, const struct hit_demand *d, uint32_t blocks)
 {
-    if (!(p->block_ns > 0)) return MIN(FIRST_THIRD, d->third_max);
+    if (!(p->block_ns > 0)) return MIN(MAX(FIRST_THIRD, FIRST_THIRDS / d->cores), d->third_max);
     const double by_records = 1.5 * p->block_records * blocks, by_time = p->block_ns * blocks / THIRD_NS / d->cores;
     const double third = MAX(THIRD_LEAST, MAX(by_records, by_time)) * (1 << p->failures);
     return (uint32_t)MIN(third, d->third_max);
@@ -64,6 +75,10 @@ void hit_pace_note_recorded(struct hit_pace *p, struct hit_range range, const st
     const bool is_hopeless = range.blocks == 1 || p->failures == FAILURES_MAX;
     p->block_ns = (double)(o->recorder_ns + 1) / range.blocks;
     p->block_records = (double)o->records / range.blocks;
+    if (o->is_cut && !(p->uncut_block_ns > 0)) {
+        p->uncut_block_ns = p->block_ns;
+        p->uncut_records = p->block_records;
+    }
     p->failures = o->is_read ? 0 : MIN(p->failures + 1, FAILURES_MAX);
     p->quiet_blocks = o->is_cut ? o->done / 2 : p->quiet_blocks + o->done;
     if (!o->is_read && (!is_hopeless || p->failures == 1)) return;

@@ -19,6 +19,8 @@ struct hit_pace {
     double block_ns;        // of the recorder's launch, on all its devices; 0: unknown
     double block_records;
     uint32_t failures;  // tables in a row that couldn't be read
+    uint32_t restarts;
+    double uncut_block_ns, uncut_records;  // of a block at the launch's first cut; zeros: it has had none
     // ---- running in order, because that may be faster ----
     double rival_block_ns;  // of the last recorded range, with its replay
     double rival_ns, credit_ns;
@@ -49,6 +51,8 @@ struct hit_outcome {
     uint64_t repair_ns;    // of all launches behind that
 };
 
+// `is_like_last`: it has the last launch's grid and numbers.
+void hit_pace_begin_launch(struct hit_pace *p, bool is_like_last);
 struct hit_range hit_pace_choose(const struct hit_pace *p, const struct hit_demand *d);
 void hit_pace_note_recorded(struct hit_pace *p, struct hit_range range, const struct hit_outcome *o);
 void hit_pace_note_ordered(struct hit_pace *p, struct hit_range range, uint64_t took_ns);

@@ -29,7 +29,7 @@
 #include "toolkit/host_memory.h"
 
 enum {
-    CORES_OF_DEVICES = 16,  // assumed for GPUs and members
+    CORES_OF_DEVICES = 64,  // assumed for GPUs and members
     UNFIT_TRAITS = KERNEL_TRAIT_SERIAL | KERNEL_TRAIT_FOLLOWS_POINTERS | KERNEL_TRAIT_SHOWS_ORDER |
                    KERNEL_TRAIT_MAY_WAIT | KERNEL_TRAIT_RUNNING_SUMS,
 };
@@ -44,6 +44,7 @@ struct host_lists {
     struct hit_pace pace;
     struct block_proof proof;
     uint64_t launches;
+    uint64_t numbers;  // a digest of the last one's, and of its grid
     uint32_t salt;
     // ---- from host_find_lists to the end of that launch ----
     struct mycel_code *code;
@@ -483,13 +484,23 @@ static int prepare_calls(struct run *r, const struct mycel_call *call)
     return MYCEL_HOST_OK;
 }
 
+static void begin_pace(struct host_lists *lists, const struct mycel_call *call)
+{
+    uint64_t numbers = mycel_hit_mix(call->over[0]) + call->over[1] * call->over[2];
+    for (const struct mycel_value *v = call->values; v < call->values + call->count; v++)
+        if (v->kind == MYCEL_VALUE_NUMBER) numbers = mycel_hit_mix(numbers) + v->number;
+    hit_pace_begin_launch(&lists->pace, numbers == lists->numbers);
+    lists->numbers = numbers;
+    lists->launches++;
+}
+
 int host_run_lists(struct host *h, struct host_lists *lists, const struct mycel_call *call)
 {
     struct run *r = calloc(1, sizeof *r);
     if (!r) return lack_memory();
     r->host = h;
     r->lists = lists;
-    lists->launches++;
+    begin_pace(lists, call);
     int error = host_has_failed() ? MYCEL_HOST_FAULT : describe_launch(r, call);
     if (!error) error = prepare_calls(r, call);
     if (!error) error = run_ranges(r);

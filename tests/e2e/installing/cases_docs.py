@@ -176,6 +176,7 @@ def docs_examples(world):
     os.symlink(os.path.abspath(world.binary), world.path("bin", "mycel"))
     os.symlink(sys.executable, world.path("bin", "python3"))
     os.symlink(os.path.join(ROOT, "tests"), world.path("tests"))
+    os.symlink(os.path.join(ROOT, "examples"), world.path("examples"))
     env = {**environment(world, anna), "PYTHONPATH": ":".join(PACKAGES), "PATH": f"{world.path('bin')}:{os.environ['PATH']}"}
     for page in sorted({f"docs/{name}" for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md")} - {*documents()}):
         with open(os.path.join(ROOT, page), encoding="utf-8") as file:

@@ -109,6 +109,33 @@ static void a_loss_costs_only_the_last_ranges(void **state)
     }
 }
 
+// As a program's runtime does for lists of hits: a few blocks, one in order, and the rest, which is long.
+static void a_caller_may_divide_its_launch(void **state)
+{
+    const uint32_t ends[] = {16, 17, WIDE_BLOCKS + 1};
+    open_members(4, 2, (uint64_t[]){4 * MS, 4 * MS});
+    struct array_operation *whole = make_launch(PROVEN, 0, 1, row, MYCEL_CALL_PROGRAM, NULL);
+    for (uint32_t k = 0, first = 0; k < 3; first = ends[k++]) {
+        struct array_operation *op = array_operation_new(ARRAY_LAUNCH, whole->count, 0);
+        memcpy(op, whole, whole->weight);
+        op->code->users++;
+        for (uint32_t i = 0; i < op->count; i++) (void)array_hold(op->operands[i].array);
+        op->first_block = first;
+        op->blocks = ends[k] - first;
+        op->is_part = true;
+        op->keeps_order = k == 1;
+        if (op->keeps_order) op->flags |= MYCEL_CALL_SERIAL;
+        submit(op);
+    }
+    array_operation_free(whole);
+    read_whole(1);
+    run_all();
+    assert_string_equal(w.failure, "");
+    assert_int_equal(w.worked_blocks, WIDE_BLOCKS + 1);
+    assert_in_range(w.members[1].worked_blocks, WIDE_BLOCKS / 3, 2 * WIDE_BLOCKS / 3);
+    world_close();
+}
+
 static void short_launches_stay_whole(void **state)
 {
     enum { LAUNCHES = 200 };
@@ -231,6 +258,7 @@ int main(void)
         cmocka_unit_test(a_very_slow_member_holds_nobody_up),
         cmocka_unit_test(a_member_that_comes_later_takes_part),
         cmocka_unit_test(a_loss_costs_only_the_last_ranges),
+        cmocka_unit_test(a_caller_may_divide_its_launch),
         cmocka_unit_test(short_launches_stay_whole),
         cmocka_unit_test(a_long_launch_spreads_after_short_ones),
         cmocka_unit_test(a_cancelled_launch_leaves_no_trace),
