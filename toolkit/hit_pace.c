@@ -26,7 +26,9 @@ enum {
 void hit_pace_begin_launch(struct hit_pace *p, bool is_like_last)
 {
     if (!is_like_last && p->restarts < RESTARTS_MAX) *p = (struct hit_pace){.restarts = p->restarts + 1};
-    if (p->uncut_block_ns > 0) *p = (struct hit_pace){.block_ns = p->uncut_block_ns, .block_records = p->uncut_records, .restarts = p->restarts};
+    if (p->uncut_block_ns > 0)
+        *p = (struct hit_pace){
+            .block_ns = p->uncut_block_ns, .block_records = p->uncut_records, .restarts = p->restarts};
     if (!is_like_last) p->ordered_blocks = 0;
 }
 

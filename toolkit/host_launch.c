@@ -15,6 +15,7 @@
 #include "arrays/common/totals.h"
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/queue.h"
+#include "arrays/queue/staying.h"
 #include "client/profiler.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
@@ -381,6 +382,13 @@ static void set_flags(struct launch *l)
                                                         : "an atomic's old value or a swap");
 }
 
+static void note_source(const struct launch *l)
+{
+    uint32_t line;
+    const char *refusal = host_lists_refusal(l->kernel, &line);
+    staying_note_source(l->call.code, refusal, line);
+}
+
 static int run(struct launch *l, void **arguments)
 {
     bool is_exact = true;
@@ -394,6 +402,7 @@ static int run(struct launch *l, void **arguments)
     if (!error) l->lists = host_find_lists(l->host, l->unit, l->kernel, &l->shape, &l->call, &totals);
     if (!error && (l->lists || !is_better_in_place(l, totals))) error = bind_totals(l, totals);
     if (!error) set_flags(l);
+    if (!error) note_source(l);
     const bool is_merged_there = queue_defers_results(l->host->queue) && !l->lists;
     if (!error && l->lists) error = host_run_lists(l->host, l->lists, &l->call);
     if (!error && !l->lists) error = host_call(l->host, &l->call, is_merged_there ? l->merged : NULL);

@@ -81,6 +81,15 @@ struct array_waits {
     bool has_warned;
 };
 
+// For the warning of arrays/queue/staying.h.
+struct array_stay {
+    _Atomic bool has_source;  // the caller has set the next two
+    char refusal[ARRAY_WHY_SIZE / 4];
+    uint32_t line;
+    bool has_warned;
+    uint64_t began_ns, took_ns;
+};
+
 // A queue's decision about a kernel's grid-stride loop (arrays/queue/widening.h).
 struct array_widening {
     struct core_hash key;   // of the launch
@@ -115,6 +124,7 @@ struct mycel_code {
     uint32_t width;              // the cores of its last launch
     struct array_pace pace;
     struct array_waits waits;
+    struct array_stay stay;
     bool prefers_chunks;        // on a holder: single elements cost its last launch more
     struct {                    // on a holder: its last launch that ran in ranges
         uint64_t launch, runs;  // the latter: in front of it

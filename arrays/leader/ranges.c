@@ -118,6 +118,13 @@ static bool needs_one_holder(const struct array_operation *op, bool has_tallies)
     return op->flags & MYCEL_CALL_ONE_HOST || (op->flags & MYCEL_CALL_SERIAL && !has_tallies);
 }
 
+bool leader_keeps_on_one(const struct leader *l, const struct array_operation *op, const char **reason)
+{
+    const bool has_lone_gpu = op->flags & MYCEL_CALL_STORED_POINTERS && leader_has_gpus(l) && leader_places(l) == 1;
+    *reason = op->tallies ? leader_refuse_tallies(l, op) : NULL;
+    return op->blocks > 1 && (has_lone_gpu || needs_one_holder(op, shares_tallies(l, op)));
+}
+
 static double fixed_ns(const struct array_operation *op, bool is_tallied)
 {
     return TOTALS_NS_PER_BYTE * (double)(totals_size(op) + (is_tallied ? leader_tally_bytes(op) : 0));

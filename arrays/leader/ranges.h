@@ -36,6 +36,10 @@ static inline bool leader_is_early_range(const struct array_operation *op)
 // It is a range, and others of its launch lie in front of it.
 bool leader_is_later_range(const struct array_operation *op);
 
+// True: the launch has several blocks, but only one holder may run them. `reason` gets leader_refuse_tallies(), if that
+// is the cause.
+bool leader_keeps_on_one(const struct leader *l, const struct array_operation *op, const char **reason);
+
 // ---- a range's way ----
 // May put a range in front of the log's next operation. False: that must wait for the times of earlier ranges.
 bool leader_cut_range(struct leader *l);

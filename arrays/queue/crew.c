@@ -15,6 +15,7 @@
 #include "arrays/leader/ranges.h"
 #include "arrays/queue/crew_parts.h"
 #include "arrays/queue/progress.h"
+#include "arrays/queue/staying.h"
 #include "client/explain.h"
 #include "client/profiler.h"
 
@@ -177,6 +178,30 @@ static void note_progress(struct crew *c)
     progress_note(c->q->line, op, devices, part, rest_ns);
 }
 
+// With MYCEL_SPREAD, the user has asked for more holders.
+static void note_lone_holder(struct crew *c, const struct array_operation *op, uint64_t took_ns)
+{
+    const struct leader *l = &c->leader;
+    const char *reason = NULL;
+    if (op->kind != ARRAY_LAUNCH || !leader_places(l) || !leader_keeps_on_one(l, op, &reason)) return;
+    const bool has_idle_cores = leader_facts_at(l, 0)->cores > 1 && op->code->traits & KERNEL_TRAIT_SHOWS_ORDER;
+    const bool defies_user = leader_spread(l)->forced > 1 && leader_places(l) > 1 && !op->keeps_order;
+    if (!has_idle_cores && c->recruiter.member_count + c->recruiter.older_count < 2) return;
+    if (staying_is_due(op, took_ns) || defies_user) staying_warn(c->q, op, reason);
+}
+
+// A long launch is judged while it runs. Its holder's heartbeats wake the loop.
+static void note_running(struct crew *c)
+{
+    const struct array_operation *op = leader_log_flight(&c->leader).count ? leader_log_running(&c->leader) : NULL;
+    const uint64_t position = op ? op->position : 0;
+    if (position != c->running_position) c->running_ns = c->now_ns;
+    c->running_position = position;
+    if (!op || c->now_ns - c->running_ns < STAYING_DUE_NS) return;
+    note_lone_holder(c, op, c->now_ns - c->running_ns);
+    c->running_ns = c->now_ns;
+}
+
 static void on_finished(void *context, uint64_t serial)
 {
     struct crew *c = context;
@@ -202,6 +227,7 @@ static void on_ran(void *context, const struct array_operation *op)
     array_operation_count(op, op->kind <= ARRAY_COPY ? op->slowest_ns : 0);
     mycel_profiler_add_traffic(PROFILER_EXCHANGED, c->leader.counts.exchanged - c->profiled_bytes, 0);
     c->profiled_bytes = c->leader.counts.exchanged;
+    note_lone_holder(c, op, op->slowest_ns);
 }
 
 static void on_failed(void *context, struct array_operation *ops, enum queue_loss loss, int err, const char *why)
@@ -282,6 +308,7 @@ void crew_lead(void *crew)
         const uint64_t due_ns = advance(c);
         if (c->q->line) note_progress(c);
         if (c->q->wants_places) describe_places(c);
+        note_running(c);
         await_events(c, due_ns);
     }
     leader_fail(&c->leader, QUEUE_INVALIDATES, MYCEL_CANCELLED, "its queue was closed");

@@ -27,7 +27,8 @@ struct crew {
     struct crew_channel channels[WARM_RANKS_MAX];
     char connection[65];
     uint64_t now_ns, taken, noted_ns, noted_launches;
-    uint64_t profiled_bytes;  // of those that the holders have exchanged
+    uint64_t running_position, running_ns;  // of the oldest operation in flight; since when it is that
+    uint64_t profiled_bytes;                // of those that the holders have exchanged
     struct crew_allowed *allowed;
     uint32_t allowed_count;
 };

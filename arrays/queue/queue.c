@@ -507,15 +507,6 @@ static void count_fork(void)
     generation++;
 }
 
-// Once for a process, whose queues on a mesh may have audits all the same.
-static void warn_of_missing_audits(void)
-{
-    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
-    const char *percent = getenv("MYCEL_AUDITS");
-    if (!percent || !percent[strspn(percent, "0.")] || atomic_flag_test_and_set(&has_warned)) return;
-    fputs("mycel: warning: MYCEL_AUDITS has no effect on arrays that aren't on a mesh\n", stderr);
-}
-
 static void prepare_process(void)
 {
     const char *races = getenv("MYCEL_RACES");
@@ -547,7 +538,7 @@ static int start_queue(struct mycel_queue *q, const struct mycel *m)
     char why[ARRAY_WHY_SIZE];
     const int lack = m ? MYCEL_OK : array_choice_open(&q->choice, q->engine, &q->devices, why);
     if (lack) return explain((enum mycel_error)lack, "%s", why);
-    if (!m) warn_of_missing_audits();
+    if (!m) queue_warn_of_missing_audits();
     if (!m && !q->devices) array_cores_place(array_engine_cores(q->engine));
     q->line = progress_open(m ? NULL : array_engine_cores(q->engine));
     q->spins = !m && !sched_getaffinity(0, sizeof cores, &cores) && CPU_COUNT(&cores) > 1;

@@ -89,6 +89,7 @@ void queue_tell_places(struct mycel_queue *q, char *json);  // takes it over; an
 // unless the queue is a program's, whose runtime does. A launch that keeps waiting may block that, so its warning
 // is always printed at once, as is that of an unsafe checkpoint.
 void queue_warn(void *queue, const char *text);
+void queue_warn_of_missing_audits(void);  // for a queue without a peer
 // As an engine's hook `writers`.
 unsigned queue_find_writers(void *queue, const struct array_operation *running, const uint8_t *at, uint64_t size);
 // False: operations after `taken` wait. Otherwise `wake` can be read as soon as some do, until queue_sleep_end.

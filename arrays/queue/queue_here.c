@@ -10,6 +10,7 @@
 #include "arrays/gpus/devices.h"
 #include "arrays/queue/progress.h"
 #include "arrays/queue/queue.h"
+#include "arrays/queue/staying.h"
 #include "core/pool.h"
 
 enum {
@@ -103,6 +104,14 @@ static void announce_launch(struct mycel_queue *q, const struct array_operation 
     progress_note(q->line, op, devices, -1, -1);
 }
 
+// Tallies may use other cores, and only don't if that is slower.
+static void note_lone_core(struct mycel_queue *q, const struct array_operation *op, uint64_t took_ns)
+{
+    const bool has_idle_cores = op->code->width == 1 && array_cores_count(array_engine_cores(q->engine)) > 1;
+    const bool must_stay = op->flags & MYCEL_CALL_SERIAL && !op->tallies && op->blocks > 1;
+    if (has_idle_cores && must_stay && staying_is_due(op, took_ns)) staying_warn(q, op, NULL);
+}
+
 static int run_operation(struct mycel_queue *q, const struct array_operation *op, struct array_outcome *out)
 {
     struct kernel_launch l;
@@ -119,6 +128,7 @@ static int run_operation(struct mycel_queue *q, const struct array_operation *op
         progress_end(q->line);
         const bool had_all_cores = op->code->width == array_cores_count(array_engine_cores(q->engine));
         atomic_store_explicit(&q->is_crowded, had_all_cores, memory_order_relaxed);
+        if (!err && !q->devices) note_lone_core(q, op, out->took_ns);
     }
     const bool is_declined = op->flags & ARRAY_GPU_ONLY && *(bool *)op->data;
     // Most of a GPU's copies stay in flight, and so have no time.

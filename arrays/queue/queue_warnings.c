@@ -37,6 +37,15 @@ void queue_warn(void *queue, const char *text)
     pthread_mutex_unlock(&q->lock);
 }
 
+// Once for a process, whose queues on a mesh may have audits all the same.
+void queue_warn_of_missing_audits(void)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    const char *percent = getenv("MYCEL_AUDITS");
+    if (!percent || !percent[strspn(percent, "0.")] || atomic_flag_test_and_set(&has_warned)) return;
+    fputs("mycel: warning: MYCEL_AUDITS has no effect on arrays that aren't on a mesh\n", stderr);
+}
+
 bool queue_take_warning(struct mycel_queue *q, char text[ARRAY_WHY_SIZE])
 {
     if (!q->untaken_warnings) return false;

@@ -63,7 +63,7 @@ struct hit_step {
 };
 
 struct hit_program {
-    uint32_t line;        // of the kernel's first atomic that shows the order of threads; 0: unknown
+    uint32_t line;        // of the kernel's first atomic that shows the order of threads, or else of its first; or 0
     const char *refusal;  // why the kernel has no recorder, such as "it follows stored pointers"; or ""
     uint8_t traits;
     uint32_t deferred;  // a bit for each parameter that only the replay changes

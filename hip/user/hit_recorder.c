@@ -39,7 +39,7 @@ static bool is_used_behind(const struct ir *m, uint32_t line, const char *name)
 }
 
 // The last argument of each atomic is its line (device/atomics.inc).
-static uint32_t find_ordering_line(struct ir *m)
+static uint32_t find_atomic_line(struct ir *m, bool must_show_order)
 {
     for (uint32_t k = 0; k < m->count; k++) {
         const char *callee = m->lines[k][0] == ' ' ? ir_next_name(m->lines[k], '@') : NULL;
@@ -47,7 +47,8 @@ static uint32_t find_ordering_line(struct ir *m)
         if (!ir_among(name, ordering_atomics) && !ir_among(name, swapping_atomics)) continue;
         const struct ir_instruction i = ir_instruction(m, k);
         const bool shows_order = ir_among(name, swapping_atomics) || is_used_behind(m, k, i.name);
-        if (shows_order && i.count > 2) return (uint32_t)strtoul(i.operands[i.count - 1].text, NULL, 10);
+        if ((shows_order || !must_show_order) && i.count > 2)
+            return (uint32_t)strtoul(i.operands[i.count - 1].text, NULL, 10);
     }
     return 0;
 }
@@ -280,6 +281,7 @@ static void write_recorder(struct making *k, const struct hit_analysis *a, FILE 
 static const char *refuse_by_usage(const struct making *k)
 {
     const struct kernel_usage *u = &k->request->usage;
+    if (!u->shows_order) return "it has no list or flag";  // so the image only has its line
     if (u->follows_pointers || u->keeps_calls) return "it follows stored pointers";
     if (u->reads_clock) return "it reads the clock";
     if (u->rounds_sums) return "it also adds floats to an array that is no small total";
@@ -308,7 +310,7 @@ static bool open_kernel(struct making *k)
     k->module = k->request->source;
     k->module.data = (const uint8_t *)ir_format(&k->kernel, "%.*s", (int)k->module.size, k->module.data);
     k->has_meetings = module_has_meetings(k->module);
-    k->program.line = find_ordering_line(&k->kernel);
+    k->program.line = find_atomic_line(&k->kernel, k->request->usage.shows_order);
     return true;
 }
 

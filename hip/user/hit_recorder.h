@@ -16,7 +16,7 @@
 
 #include "hip/user/compile.h"
 
-// For a program's request that has been compiled. The caller frees the image of hit_program.h, which has the recorder
+// For a compiled request of a program with atomics. The caller frees the image of hit_program.h, which has the recorder
 // or a refusal. IO, NO_MEMORY.
 CORE_MUST_USE enum core_err hit_recorder_make(struct kernel_request *r, const struct kernel_signature *s,
                                               struct slice *image);

@@ -138,7 +138,7 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
     if (!err && r->traced_bundle.data) err = add_traced(b, r->traced_bundle);
     r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
     const bool asks_for_hits = has_runtime_1_4(r) && kernel_request_defines(r, "MYCEL_RECORD_HITS");
-    if (!err && asks_for_hits && r->usage.shows_order) err = hit_recorder_make(r, &b->signature, &hits);
+    if (!err && asks_for_hits && r->usage.atomics) err = hit_recorder_make(r, &b->signature, &hits);
     if (hits.data) b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_HITS_IMAGE, .code = hits};
     if (!err) {
         write_uses(&w, &b->signature, r);

@@ -17,7 +17,7 @@ from support.tasks import lenders
 
 COVERS = ("arrays/leader/ranges.c", "arrays/leader/tallies.c", "arrays/common/tally.c", "arrays/gpus/gpu_tallies.c",
           "arrays/holder/holding_tallies.c", "arrays/queue/progress.c", "hip/user/bins.c", "sched/spread_ranges.c",
-          "toolkit/host_exposure.c")
+          "toolkit/host_exposure.c", "arrays/queue/staying.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member", "tallies_have_one_result_everywhere")
 RELEASES_NEEDED = {"a_holder_of_1_7_takes_ranges_but_no_tallies": "1.7"}
@@ -117,6 +117,27 @@ def tallies_have_one_result_everywhere(world: World) -> None:
     for name in TALLIES[:-1]:
         ran = start(world, "./a.out", name, "300", BINS, "0", MYCEL_SPREAD="4", **on_mesh(first))
         equal((ran.stdout, places_in(ran.stderr)), ("right\n", ["amd gpu", "nvidia gpu", "p2 cpu", "p3 cpu"]), name)
+
+
+@case
+def a_launch_that_stays_on_one_device_says_why_once(world: World) -> None:
+    """At once if the user has asked for more, and otherwise when it has cost seconds."""
+    build(world, "staying.cu")
+    with open(os.path.join(os.path.dirname(__file__), "programs", "staying.cu"), encoding="utf-8") as file:
+        lines = {line.rpartition("// ")[2].strip(): number for number, line in enumerate(file, 1)}
+    first, _ = lenders(world, 3)
+    mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
+    causes = {"counter": "work from", "reader": "reads or stores what its atomics change", "aliased": "Allocate them apart"}
+
+    def warnings(name: str, seconds: str, **env: str) -> list[str]:
+        return [line for line in start(world, "./a.out", name, seconds, **env).stderr.splitlines() if " stays on " in line]
+
+    for name, cause in causes.items():
+        [said] = warnings(name, "0", MYCEL_SPREAD="2", **mesh)
+        expect(f"kernel {name} " in said and f"line {lines[name]}," in said and cause in said, said)
+    equal(warnings("reader", "0", **mesh), [], "warnings of a short launch")
+    equal(len(warnings("reader", "10", **mesh)), 1, "warnings on a mesh")
+    equal(len(warnings("reader", "10", MYCEL_CORES="2")), 1, "warnings on two cores")
 
 
 @case

@@ -112,11 +112,12 @@ static void other_uses_of_an_old_value_are_refused_with_their_line(void **state)
     }
 }
 
-static void an_older_runtime_and_a_plain_count_get_no_program(void **state)
+static void an_older_runtime_gets_no_program_and_a_plain_count_no_recorder(void **state)
 {
     assert_false(recognise("if (hit(i)) list[atomicAdd(n, 1)] = i;", NULL));
     built_free(&b);
-    assert_false(recognise("if (hit(i)) atomicAdd(n, 1);", asking));
+    assert_true(recognise("if (hit(i)) atomicAdd(n, 1);", asking) && *program.refusal);
+    assert_int_equal(program.line, FIRST_LINE);
     built_free(&b);
 }
 
@@ -125,7 +126,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lists_and_flags_get_a_recorder_that_shows_no_order),
         cmocka_unit_test(other_uses_of_an_old_value_are_refused_with_their_line),
-        cmocka_unit_test(an_older_runtime_and_a_plain_count_get_no_program),
+        cmocka_unit_test(an_older_runtime_gets_no_program_and_a_plain_count_no_recorder),
     };
     return cmocka_run_group_tests(tests, use_own_zig, NULL);
 }
