@@ -354,6 +354,11 @@ bool crew_has_audits(const struct crew *c)
     return c && c->leader.audit_rate;
 }
 
+bool queue_defers_results(const struct mycel_queue *q)
+{
+    return q->crew && !crew_has_audits(q->crew);
+}
+
 struct crew *crew_open(struct mycel_queue *q)
 {
     struct crew *c = calloc(1, sizeof *c);

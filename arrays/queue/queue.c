@@ -281,11 +281,6 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     return awaited ? await(q, awaited, patience_ms, needs_end) : MYCEL_OK;
 }
 
-bool queue_defers_results(const struct mycel_queue *q)
-{
-    return q->crew && !crew_has_audits(q->crew);
-}
-
 static void take_targets(struct array_operation *op, const struct mycel_value *targets)
 {
     for (uint32_t i = 0; i < op->count; i++) {

@@ -17,16 +17,16 @@ static const struct hit_program listing = {.refusal = "",
                                            .register_count = 8,
                                            .step_count = 11,
                                            .steps = {{HIT_SITE, .bits = 64},
-{HIT_CONSTANT, 64, 1, .number = FIRST_PARAMETER},
-{HIT_CONSTANT, 64, 2, .number = 8},
-{HIT_ATOMIC, 64, 3, 1, 2, .number = MYCEL_ATOMIC_ADD},
-{HIT_INPUT, 64, 4, .number = 1},
-{HIT_ULT, 64, 5, .a = 4, .b = 3},
-{HIT_GUARD, 64, 6, .a = 5},
-{HIT_INPUT, 64, 4, .number = 0},
-{HIT_ADD, 64, 3, .a = 3, .b = 2},
-{HIT_ADD, 64, 3, .a = 3, .b = 1},
-{HIT_STORE, 64, 7, .a = 3, .b = 4, .c = 2}}};
+                                                     {HIT_CONSTANT, 64, 1, .number = FIRST_PARAMETER},
+                                                     {HIT_CONSTANT, 64, 2, .number = 8},
+                                                     {HIT_ATOMIC, 64, 3, 1, 2, .number = MYCEL_ATOMIC_ADD},
+                                                     {HIT_INPUT, 64, 4, .number = 1},
+                                                     {HIT_ULT, 64, 5, .a = 4, .b = 3},
+                                                     {HIT_GUARD, 64, 6, .a = 5},
+                                                     {HIT_INPUT, 64, 4, .number = 0},
+                                                     {HIT_ADD, 64, 3, .a = 3, .b = 2},
+                                                     {HIT_ADD, 64, 3, .a = 3, .b = 1},
+                                                     {HIT_STORE, 64, 7, .a = 3, .b = 4, .c = 2}}};
 
 static struct mycel_call *open_call(void)
 {
