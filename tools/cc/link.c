@@ -49,6 +49,23 @@ static const char *output_or(const struct cc_build *b, const char *usual)
     return b->flags.output[0] ? b->flags.output : usual;
 }
 
+// nvcc names the libraries of -l behind all files, and Makefiles rely on that. They are repeated and not moved, since
+// the linker's flags around them, such as --whole-archive, apply by position.
+static void repeat_early_libraries(const struct cc_words *inputs, struct cc_words *c)
+{
+    bool has_library = false, is_early = false;
+    for (size_t i = 0; i < inputs->count; i++) {
+        is_early |= has_library && *inputs->all[i] != '-';
+        has_library |= cc_fits(inputs->all[i], "-l?*");
+    }
+    if (!is_early) return;
+    // A library that -Bstatic has served mustn't become a dependency in its shared form.
+    cc_add(c, "-Wl,--push-state,--as-needed");
+    for (size_t i = 0; i < inputs->count; i++)
+        if (cc_fits(inputs->all[i], "-l?*")) cc_add(c, "%s", inputs->all[i]);
+    cc_add(c, "-Wl,--pop-state");
+}
+
 // `more`: further flags.
 static bool run_linker(const struct cc_build *b, const struct cc_words *inputs, const char *more,
                        struct slice *messages)
@@ -64,6 +81,7 @@ static bool run_linker(const struct cc_build *b, const struct cc_words *inputs, 
     cc_add(&c, "-o");
     cc_add(&c, "%s", output_or(b, "a.out"));
     cc_add_all(&c, inputs);
+    if (!b->libraries.count) repeat_early_libraries(inputs, &c);  // Zig's own linker searches archives in any order
     cc_add_split(&c, more, " ");
     const bool has_runtime = add_runtime(b, &c);
     if (b->openmp[0]) cc_add_split(&c, "-Wl,--push-state,--as-needed -lgomp -Wl,--pop-state", " ");

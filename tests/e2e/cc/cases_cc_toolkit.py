@@ -152,3 +152,22 @@ void {name}(int *x) {{ int v = {value}; cudaMemcpyToSymbol(own, &v, sizeof v), a
     world.file("main.cu", "void first(int *), second(int *);\n"
                'int main() { int *x; cudaMallocManaged(&x, 4), *x = 0, first(x), second(x), cudaDeviceSynchronize(), printf("%d", *x); }\n')
     equal(start(world, world.binary, "cc", "-rdc=true", "main.cu", "first.cu", "second.cu", "--run").stdout, str((20 * 2 + 3) * 2), "the output")
+
+
+@case
+def libraries_may_come_before_objects(world: World) -> None:
+    """As with nvcc. Flags that apply by position still do."""
+    world.file("sieve.c", "int base(void); int primes(void) { return base() + 5; }")
+    world.file("base.c", "int base(void) { return 20; }")
+    world.file("main.c", "int primes(void); int main(void) { return primes(); }")
+    start(world, "gcc", "-c", "-fPIC", "sieve.c", "base.c", "main.c")
+    for name in ("sieve", "base"):
+        start(world, "ar", "rcs", f"lib{name}.a", f"{name}.o")
+    whole = "-Xlinker --whole-archive -lsieve,base -Xlinker --no-whole-archive main.o"
+    for words in ("-lsieve -lbase main.o", "-lsieve main.c -lbase", whole):
+        start(world, world.binary, "cc", "-L.", *words.split())
+        start(world, "./a.out", status=25)
+    # The loader wouldn't find this shared library.
+    start(world, "gcc", "-shared", "base.o", "-o", "libbase.so")
+    start(world, world.binary, "cc", "-L.", "sieve.o", "-Wl,-Bstatic", "-lbase", "-Wl,-Bdynamic", "main.o")
+    start(world, "./a.out", status=25)
