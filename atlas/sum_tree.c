@@ -3,12 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "atlas/boxes.h"
 #include "atlas/total.h"
 #include "core/bytes.h"
 
-enum { SUMS_SIZE = ATLAS_SUBTOTAL_MAX + 40, NAMES_COLUMNS = 24, HOST_TITLE_SIZE = NAMES_COLUMNS + 24 };
+enum { SUM_COLUMNS = 56 };  // a longer sum gets lines of its own
+enum { SUMS_SIZE = SUM_COLUMNS + 40, NAMES_COLUMNS = 24, HOST_TITLE_SIZE = NAMES_COLUMNS + 24 };
 
 struct drawing {
     struct atlas_boxes *b;
@@ -35,8 +37,22 @@ static const char *sums_text(char out[SUMS_SIZE], const struct drawing *d, const
     out[0] = 0;
     if (parts <= 0) return out;
     used = snprintf(out, SUMS_SIZE, "%s%lld %.8s%s", lead, parts, text_of(d->total, "unit"), parts == 1 ? "" : "s");
-    if (sum[0] && strlen(sum) <= ATLAS_SUBTOTAL_MAX) snprintf(out + used, SUMS_SIZE - (size_t)used, ", %s", sum);
+    if (sum[0] && strlen(sum) <= SUM_COLUMNS) snprintf(out + used, SUMS_SIZE - (size_t)used, ", %s", sum);
     return out;
+}
+
+// Adds the sum that sums_text has left out: a line for each of a kernel's totals. A longer one goes on in the next
+// line, behind a backslash.
+static void add_long_sum(const struct drawing *d, uint32_t box, const char *indent, const json_t *node, const char *key)
+{
+    const char *rest = text_of(node, key);
+    if (strlen(rest) <= SUM_COLUMNS) return;
+    while (*rest) {
+        const size_t whole = strcspn(rest, ","), size = MIN(whole, SUM_COLUMNS);
+        atlas_boxes_add(d->b, box, ITEM_LINE, "%s%.*s%s", indent, (int)size, rest, size < whole ? "\\" : "");
+        rest += size;
+        if (size == whole) rest += strspn(rest, ", ");
+    }
 }
 
 // 1 + the member's index among the peers; 0: it isn't there.
@@ -99,6 +115,7 @@ static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool 
         snprintf(title, sizeof title, "host %.6s", text_of(host, "host"));
     const uint32_t box = atlas_boxes_add(d->b, site, ITEM_HOST, "%s%s", title,
                                          adds_up ? sums_text(sums, d, ": ", host, "subtotal") : "");
+    if (adds_up) add_long_sum(d, box, "", host, "subtotal");
     size_t i;
     json_array_foreach(members, i, member)
     {
@@ -109,6 +126,7 @@ static void add_host(struct drawing *d, uint32_t site, const json_t *host, bool 
         const uint32_t line = atlas_boxes_add(d->b, box, ITEM_LINE, "%s%s%s", name,
                                               sums_text(sums, d, ": ", member, "subtotal"), is_lacking ? " *" : "");
         atlas_boxes_mark(d->b, line, mark_of(d, member));
+        add_long_sum(d, box, "    ", member, "subtotal");
     }
 }
 
@@ -142,6 +160,7 @@ static void add_site(struct drawing *d, uint32_t total, const json_t *site)
     if (name[0] || has_siblings)
         box = atlas_boxes_add(d->b, total, ITEM_SITE, "%s%s", name[0] ? name : "no site",
                               has_siblings ? sums_text(sums, d, ": ", site, "subtotal") : "");
+    if (has_siblings) add_long_sum(d, box, "", site, "subtotal");
     json_array_foreach(hosts, i, host) add_host(d, box, host, json_array_size(hosts) > 1);
     add_traffic(d, box, site);
 }
@@ -155,6 +174,7 @@ static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, cons
     atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "aggregation tree of %.60s", text_of(total, "of"));
     const uint32_t box =
         atlas_boxes_add(b, ATLAS_ROOT, ITEM_SOCKET, "total%s", sums_text(sums, &d, ": ", total, "value"));
+    add_long_sum(&d, box, "", total, "value");
     json_array_foreach(json_object_get(total, "sites"), i, site) add_site(&d, box, site);
     if (json_is_true(json_object_get(total, "inconsistent")))
         atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "the members' subtotals don't add up to the total, so none is shown");

@@ -32,9 +32,9 @@ static json_t *text_json(const char *text)
     return json_string(copy);
 }
 
-static json_t *short_or_null(json_t *text)
+static json_t *text_or_null(json_t *text)
 {
-    if (json_is_string(text) && json_string_length(text) <= ATLAS_SUBTOTAL_MAX) return text;
+    if (json_is_string(text)) return text;
     json_decref(text);
     return json_null();
 }
@@ -51,7 +51,7 @@ static json_t *with_sums(json_t *node, const struct atlas_total *t, const struct
 {
     json_object_set_new(node, "parts", json_integer(parts_of(shares, count)));
     json_object_set_new(node, "subtotal",
-                        short_or_null(t->subtotal_text ? t->subtotal_text(t->context, shares, count) : NULL));
+                        text_or_null(t->subtotal_text ? t->subtotal_text(t->context, shares, count) : NULL));
     return node;
 }
 
@@ -97,6 +97,6 @@ json_t *atlas_total_json(struct atlas_total *t)
     }
     return json_pack("{s:o, s:s, s:I, s:o, s:b, s:b, s:o}", "of", text_json(t->title), "unit", t->unit, "parts",
                      parts_of(t->shares, t->share_count), "value",
-                     short_or_null(t->value ? json_string(t->value) : NULL), "inconsistent", t->is_inconsistent,
+                     text_or_null(t->value ? json_string(t->value) : NULL), "inconsistent", t->is_inconsistent,
                      "bytes_span_rounds", t->bytes_span_rounds, "sites", sites);
 }

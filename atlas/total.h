@@ -7,8 +7,6 @@
 
 #include "atlas/snapshot.h"
 
-enum { ATLAS_SUBTOTAL_MAX = 56 };  // characters; a longer text is left out, never cut
-
 // One member's share of the total.
 struct atlas_share {
     struct core_id id;

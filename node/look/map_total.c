@@ -20,7 +20,7 @@ struct map_total {
     struct map_total_spec spec;  // its views point to the next four fields
     char title[64];
     uint8_t id[CORE_HASH_SIZE];
-    struct subtotal total;
+    uint8_t *total;
     uint8_t *program;
     struct atlas_total tree;
     struct subtotal *subtotals;  // of each share, by its `number`
@@ -164,7 +164,7 @@ static bool subtotals_contradict_total(const struct map_total *t)
 {
     const struct slice bytes = merge(t, t->tree.shares, t->tree.share_count);
     const bool differ =
-        bytes.size && (bytes.size != t->total.size || memcmp(bytes.data, t->total.bytes, bytes.size) != 0);
+        bytes.size && (bytes.size != t->spec.total.size || memcmp(bytes.data, t->total, bytes.size) != 0);
     free((void *)(uintptr_t)bytes.data);
     return differ;
 }
@@ -172,7 +172,7 @@ static bool subtotals_contradict_total(const struct map_total *t)
 json_t *map_total_json(struct map_total *t)
 {
     if (!t->tree.title || t->failed) return NULL;
-    json_t *value = t->total.size ? t->spec.number_text(t->spec.program, subtotal_bytes(&t->total)) : NULL;
+    json_t *value = t->spec.total.size ? t->spec.number_text(t->spec.program, t->spec.total) : NULL;
     t->tree.value = json_string_value(value);
     t->tree.is_inconsistent = value && subtotals_contradict_total(t);
     t->tree.subtotal_text = value && !t->tree.is_inconsistent ? subtotal_text : NULL;
@@ -201,15 +201,16 @@ void map_total_describe(struct map_total *t, const struct map_total_spec *spec)
 {
     check(!t->tree.title && spec->id.size <= sizeof t->id);
     t->program = malloc(spec->program.size + 1);
-    t->failed |= !t->program;
+    t->total = malloc(spec->total.size + 1);
+    t->failed |= !t->program || !t->total;
+    if (t->total && spec->total.size) memcpy(t->total, spec->total.data, spec->total.size);
     if (t->program && spec->program.size) memcpy(t->program, spec->program.data, spec->program.size);
     memcpy(t->id, spec->id.data, spec->id.size);
     snprintf(t->title, sizeof t->title, "%s", spec->title);
-    subtotal_add(&t->total, 1, spec->total);
     t->spec = *spec;
     t->spec.title = t->title;
     t->spec.id.data = t->id;
-    t->spec.total = subtotal_bytes(&t->total);
+    t->spec.total.data = t->total;
     t->spec.program.data = t->program;
     if (!spec->number_text) t->spec.number_text = plain_number_text;
     t->tree.title = t->title;
@@ -225,5 +226,6 @@ void map_total_close(struct map_total *t)
     free(t->tree.crossings);
     free(t->subtotals);
     free(t->program);
+    free(t->total);
     free(t);
 }

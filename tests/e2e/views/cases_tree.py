@@ -126,6 +126,23 @@ def tree_of_a_kernel(world: World) -> None:
 
 
 @case
+def long_totals_are_shown_whole(world: World) -> None:
+    """A kernel's totals that exceed a line, also singly, and so many that they exceed a subtotal's bytes."""
+    anna, *_ = two_sites(world, "--lend", "tasks")
+    for count, stem in (3, "sum_of_power"), (30, "sum"), (1, "s" * 50):
+        names = [f"{stem}_{k}" for k in range(count)]
+        body = "".join(f"atomicAdd({name}, {k} + 0x1p-20);" for k, name in enumerate(names))
+        source = world.file("sums.hip", f"__global__ void sums(double *{', double *'.join(names)}) {{ {body} }}")
+        task = anna.json("kernel", "run", source, "--over", "1024", *(f"{name}=fsum:1" for name in names))["id"]
+        total, drawn = tree(anna, "--task", task), anna.run("map", "--task", task).out
+        shown = dict(entry.split(" = ") for entry in total["value"].split(", "))
+        equal([float(shown[name]) for name in names], [1024 * k + 2**-10 for k in range(count)], "the totals")
+        joined = re.sub(r"\\[\s│|]+", "", drawn)
+        expect(all(f"{name} = {text}" in joined for name, text in shown.items()), drawn)
+        expect(count > 3 or all(names[-1] in m["subtotal"] for m in members(total).values()), "the subtotals")
+
+
+@case
 def subtotals_of_offers_are_the_analysts(world: World) -> None:
     """The analyst sees each holder's subtotal, also after the step. A holder tells it to no other member."""
     anna, ben, cleo, dora = two_sites(world)
