@@ -24,6 +24,7 @@
 #include "client/explain.h"
 #include "client/json_field.h"
 #include "client/kernel_compile.h"
+#include "client/kernel_driver.h"
 #include "client/kernel_step.h"
 #include "core/bytes.h"
 
@@ -392,10 +393,7 @@ static int run_command(struct launching *l)
     }
     free((void *)variables);
     close(ends[1]);
-    const int err = error ? explain(MYCEL_NOT_FOUND,
-                                    "cannot start %s, which compiles kernels: %s; name the program in MYCEL_PROGRAM",
-                                    l->words[0], strerror(error))
-                          : read_output(l, ends[0]);
+    const int err = error ? kernel_driver_explain_absence(l->words[0], error) : read_output(l, ends[0]);
     if (err && !error) kill(pid, SIGTERM);
     while (!error && waitpid(pid, NULL, 0) < 0 && errno == EINTR) continue;
     close(ends[0]);
@@ -497,8 +495,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
 
 static int run_child(struct launching l, struct mycel_launch *launch)
 {
-    const char *tmp = getenv("TMPDIR");
-    snprintf(l.folder, sizeof l.folder, "%s/mycel-kernel-XXXXXX", tmp && *tmp == '/' ? tmp : "/var/tmp");
+    snprintf(l.folder, sizeof l.folder, "%s/mycel-kernel-XXXXXX", kernel_driver_folder());
     if (!mkdtemp(l.folder)) return explain(MYCEL_IO, "cannot make the folder '%s': %s", l.folder, strerror(errno));
     begin_guard(&l);
     int err = make_command(&l, launch);

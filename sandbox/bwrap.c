@@ -261,6 +261,8 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     add_bind(b, "--bind", folder, "tmp", "/dev/shm");
     add_bind(b, "--bind", folder, "tmp", "/tmp");
     add_bind(b, "--bind", folder, "files", "/task");
+    if (o->has_tools) add_bind(b, "--ro-bind", folder, "../tools", SANDBOX_TOOLS);
+    if (o->has_tools) add_bind(b, "--bind", folder, "../cache", SANDBOX_CACHE);
     if (o->offer) add_all(b, (const char *const[]){"--tmpfs", SANDBOX_OFFER, NULL});
     for (size_t i = 0; sent && i < o->sent_count; i++) {
         char to[PATH_ROOM];

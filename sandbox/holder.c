@@ -41,15 +41,17 @@ static void send_end(int fd, enum core_err err, const struct sandbox_end *end)
     (void)send(fd, bytes, w.size, MSG_NOSIGNAL);  // a closed connection needs no answer
 }
 
-static void open_left(const char *folder)
+static void open_left(const char *folder, bool has_cache)
 {
-    char path[HOLDER_PATH + 8];
+    char path[HOLDER_PATH + 16];
     snprintf(path, sizeof path, "%s/files", folder);
     folder_open(path, true);
     snprintf(path, sizeof path, "%s/root", folder);
     folder_open(path, true);
     snprintf(path, sizeof path, "%s/tmp", folder);
     folder_open(path, true);
+    snprintf(path, sizeof path, "%s/../cache", folder);
+    if (has_cache) folder_open(path, true);
 }
 
 // Returns the packet's size; 0: it hasn't come whole.
@@ -78,7 +80,7 @@ static void *run(void *context)
         a->read.order.lease = a->lease;
         a->read.order.asker = a->fd;
         const enum core_err err = sandbox_run(&a->read.order, &end);
-        open_left(a->read.order.folder);
+        open_left(a->read.order.folder, a->read.order.has_tools);
         send_end(a->fd, err, &end);
     }
     if (a->lease > 0) close(a->lease);

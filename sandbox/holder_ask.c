@@ -47,6 +47,8 @@ static enum core_err open_part(const struct sandbox_order *o)
     folder_open(path, true);
     snprintf(path, sizeof path, "%s/root", o->folder);
     folder_open(path, true);
+    snprintf(path, sizeof path, "%s/../cache", o->folder);
+    if (o->has_tools) folder_open(path, true);
     if (o->sent) folder_open(o->sent, false);
     if (o->reach && o->reach->folder_count && !bwrap_make_cover(o->folder)) return core_error_from_errno(errno);
     return CORE_ERR_OK;

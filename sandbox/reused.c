@@ -58,6 +58,7 @@ static struct core_hash key_of(const struct sandbox_order *o)
     hash_add(&state, held, strlen(held) + 1);
     hash_add(&state, numbers, sizeof numbers);
     hash_add(&state, o->folder, (size_t)(strrchr(o->folder, '/') + 1 - o->folder));
+    hash_add(&state, &o->has_tools, sizeof o->has_tools);
     if (o->worker) hash_add(&state, o->worker, strlen(o->worker) + 1);
     if (o->affinity) hash_add(&state, o->affinity, sizeof *o->affinity);
     for (size_t i = 0; o->reach && i < o->reach->folder_count; i++) {

@@ -197,9 +197,8 @@ static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, u
     if (t->gets_mounts && refuse_other_mounts(o, t)) return SANDBOX_CANCELLED;
     if (launch_now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
     if (t->not_grouped[0] && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
-    uint64_t bytes = o->maps_sparsely ? usage_disk_shared(o->folder) : usage_disk(o->folder);
-    if (t->folder) bytes += usage_disk(t->folder);
-    return bytes > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
+    const uint64_t bytes = usage_disk_of_program(o->folder, o->maps_sparsely, o->has_tools);
+    return bytes + (t->folder ? usage_disk(t->folder) : 0) > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
 }
 
 // All processes of a namespace end before its first one does, and bubblewrap ends after that: then no process writes
@@ -497,6 +496,7 @@ static enum core_err open_launch(const struct sandbox_order *o, const char *bwra
         give_to_nobody(o->folder, "files");
         give_to_nobody(o->folder, "tmp");
         if (o->sent) give_to_nobody(top, "sent");
+        if (o->has_tools) give_to_nobody(top, "cache");
         if (chmod(top, 0755) || chmod(o->folder, 0755)) return core_error_from_errno(errno);
     }
     const bool needs_cover = without & BWRAP_WITHOUT_PERMS && o->reach && o->reach->folder_count;

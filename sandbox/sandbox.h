@@ -6,6 +6,7 @@
 //   FOLDER/tmp     seen as /tmp and /dev/shm
 //   FOLDER/root    optional, and emptied at the start: a writable / beneath all mounts, in place of a read-only one
 //   FOLDER/out, err   its output
+//   FOLDER/../tools, cache   optional, and shared with its neighbours: SANDBOX_TOOLS, read-only, and SANDBOX_CACHE
 #ifndef SANDBOX_SANDBOX_H
 #define SANDBOX_SANDBOX_H
 
@@ -25,6 +26,8 @@ enum {
 };
 
 #define SANDBOX_OFFER "/offer"
+#define SANDBOX_TOOLS "/.mycel/tools"
+#define SANDBOX_CACHE "/.mycel/cache"
 // The variable with the name of the peer that runs a part.
 #define SANDBOX_WORKER "MYCEL_WORKER"
 
@@ -63,8 +66,9 @@ struct sandbox_order {
     bool gpus;                                // the program may use this machine's GPUs
     struct held_gpus *held;                   // .. but not these (held_gpus.h); may be NULL
     bool offer;                               // it has SANDBOX_OFFER, an empty folder in memory
-    bool own;                           // the program is this peer's owner's, and gets more processor time than others'
-    bool dedicated;                     // the machine is there for such programs: they have normal priority
+    bool has_tools;  // it has SANDBOX_TOOLS and SANDBOX_CACHE; the latter counts as its disk. Not with `fuse_mounts`
+    bool own;        // the program is this peer's owner's, and gets more processor time than others'
+    bool dedicated;  // the machine is there for such programs: they have normal priority
     bool maps_sparsely;                 // it maps far more than it uses, so only the memory that it uses is limited
     const struct sandbox_reach *reach;  // NULL: none
     const char *fuse_mounts;            // paths that the program serves itself (fuse_mounts.h); NULL: none

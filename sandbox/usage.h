@@ -39,5 +39,7 @@ uint64_t usage_normal_ticks(const char *proc, const char *name);
 uint64_t usage_disk(const char *folder);
 // The same, but hard links share their file. Only for workers: a part's result has a copy for each name.
 uint64_t usage_disk_shared(const char *folder);
+// Of the folder of a sandbox's order, by one of these two; and of the cache beside it.
+uint64_t usage_disk_of_program(const char *folder, bool maps_sparsely, bool has_cache);
 
 #endif

@@ -20,6 +20,11 @@ enum {
     KEY_TEXT = 2 * CORE_HASH_SIZE + 1,
 };
 
+bool kernel_cache_is_shared(void)
+{
+    return getenv(KERNEL_CACHE_SHARED);
+}
+
 // -1: there is no folder, or others could put code into it.
 static int open_cache(bool creates)
 {
@@ -35,7 +40,8 @@ static int open_cache(bool creates)
         (void)mkdir(path, 0700);
     }
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || (!fstat(fd, &facts) && facts.st_uid == geteuid() && !(facts.st_mode & 022))) return fd;
+    if (fd < 0 || kernel_cache_is_shared()) return fd;
+    if (!fstat(fd, &facts) && facts.st_uid == geteuid() && !(facts.st_mode & 022)) return fd;
     close(fd);
     return -1;
 }
@@ -77,6 +83,21 @@ bool kernel_cache_get(const struct core_hash *key, struct slice *bytes)
     (void)futimens(fd, NULL);
     close(fd);
     return is_whole;
+}
+
+// Each source locks a byte of one empty file.
+int kernel_cache_await_turn(struct slice source)
+{
+    uint8_t hash[CORE_HASH_SIZE];
+    const int folder = kernel_cache_is_shared() ? open_cache(true) : -1;
+    if (folder < 0) return -1;
+    const int fd = openat(folder, "turns", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    close(folder);
+    blake2b_256(hash, source.data, source.size);
+    struct reader r = reader_over(hash, sizeof hash);
+    const struct flock byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = read_u32(&r), .l_len = 1};
+    if (fd >= 0) (void)fcntl(fd, F_OFD_SETLKW, &byte);  // without the lock, two processes do the same work
+    return fd;
 }
 
 // ---- the limit ----

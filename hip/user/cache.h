@@ -11,6 +11,15 @@
 
 enum { KERNEL_CACHE_BYTES_MAX = 256 << 20 };
 
+// With this variable, the cache is one that a peer has made for the parts of a task (node/task/compiler.h). The peer
+// keeps other users out, and has one cache for each compiler.
+#define KERNEL_CACHE_SHARED "MYCEL_SHARED_CACHE"
+
+bool kernel_cache_is_shared(void);
+// In a shared cache, this waits until no other process compiles the source, so that only one of them has to. Closing
+// the descriptor ends the turn; -1: there is none.
+int kernel_cache_await_turn(struct slice source);
+
 // False: it has none. The caller frees the bytes.
 bool kernel_cache_get(const struct core_hash *key, struct slice *bytes);
 void kernel_cache_put(const struct core_hash *key, struct slice bytes);

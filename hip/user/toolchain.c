@@ -19,6 +19,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
+#include "hip/user/cache.h"
 #include "hip/user/dependencies.h"
 #include "hip/user/headers.h"
 #include "hip/user/module.h"
@@ -170,6 +171,7 @@ static bool take_any_compiler(struct toolchain *t)
 }
 
 // Some package managers give all files one time of modification, but none can set that of the last change.
+// The tools of a shared cache are new links or copies for each task.
 static struct core_hash identity_of(const struct toolchain *t)
 {
     const char *const paths[] = {t->clang, t->linker, "/proc/self/exe"};
@@ -178,6 +180,7 @@ static struct core_hash identity_of(const struct toolchain *t)
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
         struct stat f = {0};
         (void)stat(paths[i], &f);
+        if (kernel_cache_is_shared()) f = (struct stat){.st_size = f.st_size};
         const int64_t facts[] = {(int64_t)f.st_ino, f.st_size, f.st_ctim.tv_sec, f.st_ctim.tv_nsec};
         hash_add(&state, facts, sizeof facts);
     }

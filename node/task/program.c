@@ -3,10 +3,13 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "node/runtime.h"
+#include "node/task/compiler.h"
 #include "node/task/film/render_places.h"
 #include "node/task/gpus/render_nodes.h"
 #include "node/task/offered_files.h"
@@ -81,12 +84,16 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
         reach.setting = nodes.setting;
     }
     if (!err) err = program_reach_open(&reach, o->task->all, o->reach ? o->reach : o->task->reach, &order);
+    struct part_compiler compiler = {0};
+    const struct compiling_task task = {&o->task->all->rt->home, o->task->folder, &o->task->owner, inputs};
+    if (!err && !o->sent_count && !o->mounts.points) err = task_compiler_lend(&compiler, &task, &order);
     order.dedicated |= o->has_normal_priority;
     if (!err && o->also_hidden) err = hide_files(&reach.reach, o->also_hidden);
     if (!err && o->mounts.points)
         err = run_with_mounts(&o->mounts, order, end);
     else if (!err)
         err = o->reused ? reused_run(o->reused, &order, end) : sandbox_run(&order, end);
+    free(compiler.words);
     program_reach_close(&reach);
     render_places_free(&places);
     return err;

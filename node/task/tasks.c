@@ -21,6 +21,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
+#include "node/task/compiler.h"
 #include "node/task/kernel/kernel_slots.h"
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
@@ -443,6 +444,7 @@ static void end_tasks(struct tasks *all)
             continue;
         }
         *link = t->next;
+        task_compiler_keep_cache(&(struct compiling_task){&all->rt->home, t->folder, &t->owner, &t->inputs});
         tasks_clear(all, t->folder);
         forget(t);
     }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "core/bytes.h"
+#include "node/task/compiler.h"
 #include "sandbox/folder.h"
 
 enum { PATH_ROOM = 4096, UNUSED_S = 3600 };
@@ -77,11 +78,11 @@ void unpacked_folder_add(const char *tasks, const struct core_hash *object, cons
     if (path_of(tasks, object, kept)) (void)link_folder(path, kept);
 }
 
-void unpacked_folders_sweep(const char *tasks, bool all)
+static void sweep_cache(const char *tasks, const char *cache, bool all)
 {
     char folder[PATH_ROOM], path[PATH_ROOM + NAME_MAX];
     const char *name;
-    if (snprintf(folder, sizeof folder, "%s/unpacked", tasks) >= (int)sizeof folder) return;
+    if (snprintf(folder, sizeof folder, "%s/%s", tasks, cache) >= (int)sizeof folder) return;
     DIR *d = opendir(folder);
     while (d && (name = folder_next(d))) {
         struct stat st;
@@ -89,4 +90,10 @@ void unpacked_folders_sweep(const char *tasks, bool all)
         if (all || (!lstat(path, &st) && st.st_mtime + UNUSED_S < time(NULL))) folder_remove(path);
     }
     if (d) closedir(d);
+}
+
+void unpacked_folders_sweep(const char *tasks, bool all)
+{
+    sweep_cache(tasks, "unpacked", all);
+    sweep_cache(tasks, TASK_CACHES_FOLDER, all);
 }

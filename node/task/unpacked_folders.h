@@ -13,7 +13,7 @@
 bool unpacked_folder_take(const char *tasks, const struct core_hash *object, const char *path);
 // Adds the folder at `path`, as far as the disk allows.
 void unpacked_folder_add(const char *tasks, const struct core_hash *object, const char *path);
-// Deletes those that weren't used lately, or `all`.
+// Deletes those that weren't used lately, or `all`; also of the caches of kernels (compiler.h).
 void unpacked_folders_sweep(const char *tasks, bool all);
 
 #endif

@@ -135,6 +135,8 @@ bool cc_link_device(const struct cc_build *b, const struct cc_words *inputs, con
 
 // The installed libmycel. `wants_shared`: only libmycel.so.1 will do.
 bool cc_find_runtime(const struct cc_build *b, bool wants_shared, char path[PATH_MAX]);
+// The same, but only beside `program`, and without a message. "": there is none.
+void cc_find_installed_runtime(const char *program, bool wants_shared, char path[PATH_MAX]);
 bool cc_link(const struct cc_build *b, const struct cc_words *inputs);  // makes the flags' goal of them
 
 // ---- folder.c ----

@@ -13,24 +13,30 @@
 #include "tools/cc/libraries.h"
 #include "tools/cli/verbs.h"
 
-bool cc_find_runtime(const struct cc_build *b, bool wants_shared, char path[PATH_MAX])
+void cc_find_installed_runtime(const char *program, bool wants_shared, char path[PATH_MAX])
 {
     static const char *const places[] = {"/../lib/libmycel.a", "/../lib/libmycel.so.1",
                                          "/../lib*/python3*/*-packages/mycel/libmycel.so.1", "/../mycel/libmycel.so.1"};
-    const char *named = getenv("MYCEL_LIBRARY"), *program = b->call->program;
     char pattern[2 * HOME_PATH_SIZE + 64];
     size_t used = 0;
     for (const char *at = program, *end = strrchr(program, '/'); end && at < end; pattern[used++] = *at++)
         if (strchr("*?[\\", *at)) pattern[used++] = '\\';
     path[0] = 0;
-    if (named && *named && !realpath(named, path)) return cc_fail(b, "MYCEL_LIBRARY names no file");
-    if (wants_shared && !strstr(basename(path), ".so")) path[0] = 0;
     for (size_t i = wants_shared; i < sizeof places / sizeof *places && !path[0]; i++) {
         glob_t found = {0};
         snprintf(pattern + used, sizeof pattern - used, "%s", places[i]);
         if (glob(pattern, 0, NULL, &found) || !realpath(found.gl_pathv[0], path)) path[0] = 0;
         globfree(&found);
     }
+}
+
+bool cc_find_runtime(const struct cc_build *b, bool wants_shared, char path[PATH_MAX])
+{
+    const char *named = getenv("MYCEL_LIBRARY");
+    path[0] = 0;
+    if (named && *named && !realpath(named, path)) return cc_fail(b, "MYCEL_LIBRARY names no file");
+    if (wants_shared && !strstr(basename(path), ".so")) path[0] = 0;
+    if (!path[0]) cc_find_installed_runtime(b->call->program, wants_shared, path);
     return path[0] || cc_fail(b, "libmycel wasn't found beside this program: name its file in MYCEL_LIBRARY");
 }
 

@@ -12,6 +12,7 @@
 #include "arrays/holder/holder.h"
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
+#include "hip/user/cache.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/toolchain.h"
 #include "tools/cli/client.h"
@@ -78,7 +79,9 @@ int command_kernel_compile(struct call *call)
     int status = kernel_run_read_source(call, &run, 1, &grid);
     if (!status) status = find_targets(call, &targets, &of_members);
     if (!status && args_has(&call->args, "attached")) watch_caller();
+    const int turn = status ? -1 : kernel_cache_await_turn(run.request.source);
     if (!status) status = kernel_run_compile(call, &run, targets);
+    if (turn >= 0) close(turn);
     const int fd = status ? -1 : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (!status && (fd < 0 || file_write(fd, run.request.bundle))) {
         output_error(&call->out, "IO", "can't write the compiled kernel to its temporary folder");

@@ -25,6 +25,7 @@
 #include "tools/task/input_watch.h"
 #include "tools/task/task_after.h"
 #include "tools/task/task_audits.h"
+#include "tools/task/task_compiler.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_offers.h"
 #include "tools/task/task_reach.h"
@@ -47,6 +48,7 @@ struct order {
     size_t sent_count, stored_from;
     struct stored stored[INPUTS_SENT_MAX];
     int packed[INPUTS_SENT_MAX];  // of a folder of --send: a nameless file with its stream; else -1
+    struct task_compiler compiler;
     struct task_rows rows;
     struct reach_flags reach;
     struct task_command command;
@@ -118,6 +120,7 @@ static int send_all(const struct order *o, int to)
         good = o->packed[i] >= 0 ? task_stream_packed(to, o->packed[i], o->sent[i], buffer)
                                  : task_stream_file(to, TASK_STREAM_SENT, path, o->sent[i], buffer);
     for (size_t i = o->stored_from; good && i < o->sent_count; i++) good = send_stored(to, &o->stored[i], o->sent[i]);
+    good = good && task_compiler_send(&o->compiler, to, buffer);
     for (size_t i = 0; good && o->parts.paths && i < o->parts.count; i++) {
         path = o->parts.paths[i];
         if (o->reach.in_place && o->reach.in_place[i]) {
@@ -368,7 +371,7 @@ static int run(struct order *o)
 {
     struct client c;
     int ends[2] = {-1, -1};
-    const bool reads = !o->parts.numbered || o->sent_count;
+    const bool reads = !o->parts.numbered || o->sent_count || o->compiler.is_needed;
     json_t *fields = job_fields(o);
     if (!fields) return task_refuse(o->call, "the program's arguments must be valid UTF-8");
     json_object_update_new(fields, caller_fields(o));
@@ -444,6 +447,7 @@ static int send_and_take(struct order *o)
     if (!status) warn_of_secret_parts(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
     if (!status) status = pack_folders(o);
+    if (!status) task_compiler_find(o->call, INPUTS_SENT_MAX - o->sent_count, &o->compiler);
     if (!status) status = task_after_find(o->call, &o->after, &o->succeeded);
     json_t *names = task_names_of_parts(&o->parts);
     if (!status) make_repeat_key(o, names);

@@ -1,0 +1,26 @@
+#include "client/kernel_driver.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/explain.h"
+#include "client/mycel.h"
+
+// /var/tmp is on a disk, but a sandbox lacks it.
+const char *kernel_driver_folder(void)
+{
+    const char *named = getenv("TMPDIR");
+    if (named && *named == '/') return named;
+    return access("/var/tmp", W_OK) ? "/tmp" : "/var/tmp";
+}
+
+// A worker of 1.8 names its program for each part that has come with a compiler (node/task/compiler.h).
+int kernel_driver_explain_absence(const char *program, int error)
+{
+    const char *worker = getenv("MYCEL_WORKER");
+    if (worker && !access("/task/.mycel-compiler", F_OK) && !getenv("MYCEL_PROGRAM"))
+        return explain(MYCEL_NOT_FOUND, "%s needs mycel 1.8 or later to compile the kernels of a task", worker);
+    return explain(MYCEL_NOT_FOUND, "cannot start %s, which compiles kernels: %s; name the program in MYCEL_PROGRAM",
+                   program, strerror(error));
+}
