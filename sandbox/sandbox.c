@@ -197,8 +197,8 @@ static enum sandbox_how judge(const struct sandbox_order *o, struct launch *t, u
     if (t->gets_mounts && refuse_other_mounts(o, t)) return SANDBOX_CANCELLED;
     if (launch_now_ms() >= since_ms + o->limits.seconds * UINT64_C(1000)) return SANDBOX_LATE;
     if (t->not_grouped[0] && memory_bytes > o->limits.memory_bytes) return SANDBOX_MEMORY;
-    const uint64_t bytes = usage_disk_of_program(o->folder, o->maps_sparsely, o->has_tools);
-    return bytes + (t->folder ? usage_disk(t->folder) : 0) > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
+    const uint64_t bytes = usage_disk_of_program(o->folder, t->folder, o->maps_sparsely, o->has_tools);
+    return bytes > o->limits.disk_bytes ? SANDBOX_DISK : SANDBOX_ENDED;
 }
 
 // All processes of a namespace end before its first one does, and bubblewrap ends after that: then no process writes

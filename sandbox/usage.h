@@ -39,7 +39,8 @@ uint64_t usage_normal_ticks(const char *proc, const char *name);
 uint64_t usage_disk(const char *folder);
 // The same, but hard links share their file. Only for workers: a part's result has a copy for each name.
 uint64_t usage_disk_shared(const char *folder);
-// Of the folder of a sandbox's order, by one of these two; and of the cache beside it.
-uint64_t usage_disk_of_program(const char *folder, bool maps_sparsely, bool has_cache);
+// Of the folder of a sandbox's order, by one of these two; of a reused sandbox's folder, unless that is NULL; and of
+// the cache.
+uint64_t usage_disk_of_program(const char *folder, const char *reused, bool maps_sparsely, bool has_cache);
 
 #endif

@@ -138,6 +138,14 @@ int64_t library_count_in_one_array(uintptr_t first, int64_t step, int64_t most)
     return step ? MIN(most, 1 + room / llabs(step)) : most;
 }
 
+bool library_is_on_mesh(void)
+{
+    struct host *h;
+    const bool is_on_mesh = !host_enter(&h) && h->mesh;
+    (void)host_leave(MYCEL_HOST_OK);
+    return is_on_mesh;
+}
+
 struct library_pool library_pool(void)
 {
     struct host *h;

@@ -1,4 +1,5 @@
 """`mycel cc`: float atomicAdd with fixed bits, cuBLAS and cuRAND's host generators, on cores, emulated GPUs and a mesh."""
+import itertools
 import os
 
 from harness import ROOT, World, case, equal, expect
@@ -7,7 +8,7 @@ from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
 COVERS = ("arrays/cores/running_sums.c", "toolkit/library.c", "toolkit/blas.c", "toolkit/blas_products.c", "toolkit/blas_vectors.c", "toolkit/blas_kernels.inc",
-          "toolkit/generators.c", "toolkit/generators_kernels.inc", "toolkit/include")
+          "toolkit/generators.c", "toolkit/twister.c", "toolkit/generators_kernels.inc", "toolkit/include")
 MAIN_CASES = ()
 
 GENERATORS = r"""
@@ -27,6 +28,10 @@ static const struct {
      {3419031310, 78637884, 1545889867},
      {0.74142146f, -0.23574068f},
      0x1.feb3ecff9095cp-1},
+    {CURAND_RNG_PSEUDO_MRG32K3A,
+     {4237272334, 3691369444, 370585620},
+     {-1.03971565f, 1.83099091f},
+     0x1.d5e2bad79e1a9p-1},
 };
 
 int main(void)
@@ -35,7 +40,7 @@ int main(void)
     static float normal[10000];
     double uniform[5];
     int wrong = 0;
-    for (int k = 0; k < 2; k++) {
+    for (int k = 0; k < 3; k++) {
         curandGenerator_t g;
         wrong += curandCreateGeneratorHost(&g, expected[k].type) || curandSetPseudoRandomGeneratorSeed(g, 1234) ||
                  curandSetGeneratorOffset(g, 3) || curandGenerate(g, bits, 300000) ||
@@ -48,6 +53,101 @@ int main(void)
     }
     printf("%d wrong\n", wrong);
     return 0;
+}
+"""
+
+# Floats and doubles take different amounts of a sequence. The hashes are those of cuRAND 10.3's host generators.
+MIXED_HASHES = "1133686454 2079618617 1483598144 \n"
+MIXED = r"""
+#include <curand.h>
+#include <stdio.h>
+
+int main()
+{
+    static unsigned bits[500002];
+    static double uniform[500003];
+    const curandRngType_t types[] = {CURAND_RNG_PSEUDO_XORWOW, CURAND_RNG_PSEUDO_MRG32K3A,
+                                     CURAND_RNG_PSEUDO_PHILOX4_32_10};
+    const int counts[] = {70001, 3, 262147, 500002};
+    for (curandRngType_t type : types) {
+        curandGenerator_t g;
+        unsigned hash = 0;
+        curandCreateGeneratorHost(&g, type), curandSetPseudoRandomGeneratorSeed(g, 7);
+        for (int n : counts) {
+            curandGenerate(g, bits, n), curandGenerateUniformDouble(g, uniform, n + 1);
+            for (int k = 0; k < n; k++) hash = hash * 31 + bits[k];
+            for (int k = 0; k <= n; k++) hash = hash * 31 + (unsigned long)(uniform[k] * 0x1p32);
+        }
+        printf("%u ", hash);
+    }
+    puts("");
+}
+"""
+
+# L'Ecuyer's first number of MRG32k3a is 545508589 / 2^32, and the C++ standard gives the 10,000th of MT19937.
+PUBLISHED = r"""
+struct curandStateXORWOW;
+#include <curand.h>
+#include <curand_kernel.h>
+#include <math.h>
+#include <stdio.h>
+typedef struct curandStateXORWOW curandState;
+struct Stream : curandState { int kept; };
+
+__global__ void first(double *out)
+{
+    struct curandStateMRG32k3a mrg, later;
+    struct curandStatePhilox4_32_10 philox;
+    Stream stream;
+    stream.kept = 7;
+    curand_init(0, 0, 0, &mrg), curand_init(0, 0, 1000, &later);
+    curand_init(0, 0, 0, &philox), curand_init(0, 0, 0, &stream);
+    out[0] = curand_uniform_double(&mrg);
+    for (int k = 1; k < 1000; k++) curand(&mrg);
+    out[1] = curand(&mrg) == curand(&later), out[2] = curand(&philox), out[3] = stream.kept;
+}
+
+int main()
+{
+    static unsigned bits[10000];
+    static float normal[100001];
+    double *out, mean = 0, square = 0;
+    curandGenerator_t twister, mtgp;
+    cudaMallocManaged(&out, 4 * sizeof *out);
+    first<<<1, 1>>>(out);
+    cudaDeviceSynchronize();
+    printf("%.9f %.0f %x %.0f\n", out[0], out[1], (unsigned)out[2], out[3]);
+    curandCreateGeneratorHost(&twister, CURAND_RNG_PSEUDO_MT19937), curandSetPseudoRandomGeneratorSeed(twister, 5489);
+    curandCreateGeneratorHost(&mtgp, CURAND_RNG_PSEUDO_MTGP32);
+    curandGenerate(twister, bits, 9000), curandGenerate(twister, bits + 9000, 1000);
+    printf("%u\n", bits[9999]);
+    curandGenerator_t both[] = {twister, mtgp};
+    for (curandGenerator_t g : both) {
+        curandGenerateNormal(g, normal, 100001, 3, 2);
+        mean = square = 0;
+        for (float x : normal) mean += x / 100001, square += (x - 3) * (x - 3) / 100001;
+        printf("%.1f %.1f %d\n", mean, sqrt(square), curandSetGeneratorOffset(g, 1) == CURAND_STATUS_TYPE_ERROR);
+    }
+}
+"""
+
+READ_IN_PLACE = r"""
+#include <curand.h>
+#include <stdlib.h>
+enum { N = 1000000 };
+__global__ void flip(const float *r, float *spins)
+{
+    const int i = blockIdx.x * blockDim.x + threadIdx.x;
+    if (i < N && r[i] < 0.3f) spins[i] = 1 - spins[i];
+}
+int main(int, char **words)
+{
+    float *r, *spins;
+    curandGenerator_t g;
+    cudaMalloc(&r, 4 * N), cudaMalloc(&spins, 4 * N), cudaMemset(spins, 0, 4 * N);
+    curandCreateGenerator(&g, (curandRngType_t)atoi(words[1]));
+    for (int step = 0; step < 40; step++) curandGenerateUniform(g, r, N), flip<<<N / 256 + 1, 256>>>(r, spins);
+    return cudaDeviceSynchronize();
 }
 """
 
@@ -108,6 +208,32 @@ def generators_give_curands_numbers(world: World) -> None:
     start(world, world.binary, "cc", world.file("generators.c", GENERATORS), "-o", "generators", "-lcurand")
     for env in ({}, *other_places(world)):
         equal(start(world, "./generators", **env).stdout, "0 wrong\n", f"the output with {env}")
+
+
+@case
+def generators_mix_floats_and_doubles(world: World) -> None:
+    start(world, world.binary, "cc", world.file("mixed.cpp", MIXED), "-o", "mixed")
+    for env in ({}, *other_places(world)):
+        equal(start(world, "./mixed", **env).stdout, MIXED_HASHES, f"the hashes with {env}")
+
+
+@case
+def generators_give_published_numbers(world: World) -> None:
+    """Philox's number is the first of Random123's known answers. The two twisters say that they differ from cuRAND."""
+    start(world, world.binary, "cc", world.file("published.cu", PUBLISHED), "-o", "published")
+    ran = start(world, "./published")
+    equal(ran.stdout, "0.127011122 1 6627e8d5 7\n4123659995\n3.0 2.0 1\n3.0 2.0 1\n", "the numbers")
+    equal(ran.stderr.count("its numbers differ from cuRAND's"), 2, "the notes")
+
+
+@case
+def random_numbers_are_made_where_they_are_read(world: World) -> None:
+    """Of 160 MB of numbers, less than a tenth travels, the generators' states included."""
+    start(world, world.binary, "cc", world.file("flip.cu", READ_IN_PLACE), "-o", "flip")
+    for generator, mesh in itertools.product(("101", "121", "161"), other_places(world)[1:]):
+        profile = start(world, "./flip", generator, MYCEL_PROFILE="1", **mesh).stderr
+        moved = sum(int(line.split()[0]) for line in profile.splitlines() if "between members" in line)
+        expect(moved < 16_000_000 and all(f"p{k} cpu" in " ".join(profile.split()) for k in (2, 3, 4)), profile)
 
 
 @case

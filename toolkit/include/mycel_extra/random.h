@@ -11,7 +11,7 @@
 
 #ifdef MYCEL_WHOLE
 #define MYCEL_LOG_NORMALS(name, suffix, Real)                                                        \
-    MYCEL_DRAWS Real##2 name##_log_normal2##suffix(State<is_hip> *s, Real mean, Real deviation)      \
+    MYCEL_DRAWS Real##2 name##_log_normal2##suffix(State *s, Real mean, Real deviation)              \
     {                                                                                                \
         const Real##2 normal = mycel_normal2##suffix(s);                                             \
         return {exp(mean + deviation * normal.x), exp(mean + deviation * normal.y)};                 \
