@@ -98,6 +98,7 @@ enum core_err compilation_write_text(struct compilation *c)
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
     if (c->module.data && whole_needs_only_threads(c->module)) fputs("#define MYCEL_ONLY_THREADS\n", to);
+    if (c->needs.divides_wide) fputs("#define MYCEL_DIVIDES_WIDE\n", to);
     if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
     if (has_runtime_1_4(r)) fputs("#define MYCEL_CUDA_GRID\n", to);
     if (takes_any_block(r)) fputs("#define MYCEL_ANY_BLOCK\n", to);
@@ -205,6 +206,14 @@ static enum core_err refuse_unknown_targets(const struct compilation *c)
     return CORE_ERR_USAGE;
 }
 
+static bool divides_wide_numbers(const char *module)
+{
+    static const char *const divisions[] = {"udiv i128", "urem i128", "sdiv i128", "srem i128"};
+    for (size_t i = 0; i < sizeof divisions / sizeof *divisions; i++)
+        if (ir_find(module, divisions[i])) return true;
+    return false;
+}
+
 static enum core_err compile_usage(struct compilation *c)
 {
     struct kernel_request *r = c->request;
@@ -226,6 +235,7 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) find_lockstep(c, module);
     if (!err && !takes_any_block(r)) prove_reach(c, module);
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");
+    if (!err) c->needs.divides_wide = divides_wide_numbers((const char *)module.data);
     if (!err) c->needs.clang = (uint8_t)ir_clang_version((const char *)module.data);
     if (!err && c->needs.clang >= 15) c->needs.crowding = kernel_lanes_crowding(module);
     release(&module);

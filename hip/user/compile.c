@@ -37,15 +37,18 @@ static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protec
 static const char keep_loops[] =
     "-fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false";
 
+// Every processor with AVX2 has these. Searches over sets of bits spend most of their time in them.
+#define BIT_INSTRUCTIONS "-mbmi -mbmi2 -mlzcnt"
+
 // By the rows of kernel_targets.
 static const struct {
     const char *flags;
     uint32_t lanes;  // threads that run at once, unless the kernel shuffles; 0: it isn't vectorised
 } cpu_targets[] = {
     {"--target=x86_64-linux-gnu -mno-red-zone", 0},
-    {"--target=x86_64-linux-gnu -mno-red-zone -mavx2 -mfma -mtune=skylake", 16},
-    {"--target=x86_64-linux-gnu -mno-red-zone -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx512cd -mfma "
-     "-mtune=icelake-server -mprefer-vector-width=512",
+    {"--target=x86_64-linux-gnu -mno-red-zone " BIT_INSTRUCTIONS " -mavx2 -mfma -mtune=skylake", 16},
+    {"--target=x86_64-linux-gnu -mno-red-zone -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx512cd "
+     "-mfma " BIT_INSTRUCTIONS " -mtune=icelake-server -mprefer-vector-width=512",
      32},
     {"--target=aarch64-linux-gnu -mno-outline-atomics", 16},  // an image can't call libgcc
 };
@@ -240,8 +243,11 @@ static uint32_t narrow_lanes_of(const struct compilation *c)
 static enum core_err compile_cpu(struct compilation *c, int row, uint32_t lanes, struct slice *code)
 {
     char target[FLAGS_SIZE / 2], flags[FLAGS_SIZE];
-    // An image has no library that would divide numbers of 128 bits.
-    const char *divisions = " -mllvm -expand-div-rem-bits=64 -mllvm -expand-fp-convert-bits=64";
+    // An image has no library. Numbers of 128 bits are divided bit by bit, except on x86 (device/wide_division.inc).
+    const bool has_own_division =
+        c->needs.divides_wide && !c->request->traced && ir_starts(cpu_targets[row].flags, "--target=x86");
+    const char *divisions = has_own_division ? " -mllvm -expand-fp-convert-bits=64"
+                                             : " -mllvm -expand-div-rem-bits=64 -mllvm -expand-fp-convert-bits=64";
     // LLVM's CodeGenPrepare takes quadratic time, unless it counts the function as huge.
     const char *huge_functions = " -mllvm -cgpp-huge-func=500";
     snprintf(target, sizeof target, "%s %s%s%s", cpu_targets[row].flags, cpu_flags,

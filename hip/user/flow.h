@@ -58,6 +58,7 @@ struct flow_block {
     struct flow_block *same;  // a dominator whose lanes all arrive here if any does, or NULL
     bool follows;             // .. and some do whenever that one has run
     bool one_way;             // all lanes arrive by the same edge
+    bool is_unequal;          // of a head: the lanes leave by their own data, and not by counting from their indices
     bool together;            // of a head: all lanes leave the loop at once
 };
 

@@ -179,3 +179,31 @@ bool flow_offsets_of(const struct flow *f, const struct flow_operand *address, u
     }
     return !s.is_too_long && llabs(found->least) < DISTANCE_MAX;
 }
+
+bool flow_stack_offsets_of(const struct flow *f, const struct flow_operand *address, uint32_t threads,
+                           struct flow_offsets *found)
+{
+    enum { DEPTH_LEAST = 4 };
+    struct sum s = {.m = f->m, .is_narrow = true};
+    const struct term *depth = NULL;
+    add_value(&s, address, 1);
+    *found = (struct flow_offsets){.columns = threads, .is_stack = true};
+    for (const struct term *t = s.terms; t < s.terms + s.count; t++) {
+        if (*t->value->text == '@') continue;
+        if (is_thread(t->value))
+            found->pitch = (int32_t)t->factor;
+        else if (depth)
+            return false;
+        else
+            depth = t;
+    }
+    if (s.is_too_long || !depth || found->pitch <= 0) return false;
+    const int64_t step = llabs((int32_t)depth->factor), constant = (int32_t)s.constant, row = found->pitch * threads;
+    if (!step) return false;
+    if (step % row == 0) {
+        found->least = found->most = (constant % row + row) % row;
+        return true;
+    }
+    // The constant is that of `depth + 1` or `depth - 1`, or a field's offset.
+    return step * DEPTH_LEAST <= found->pitch && llabs(constant) < found->pitch;
+}

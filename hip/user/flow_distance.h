@@ -12,10 +12,15 @@ bool flow_distance(struct ir *m, const struct flow_operand *a, const struct flow
 // The column is the thread's number modulo `columns`. Without one, both are 0.
 struct flow_offsets {
     int64_t columns, pitch, least, most;
+    bool is_stack;  // it has a further index without known bounds, and they don't count it (flow_stack_offsets_of)
 };
 
 // For an address that is checked to lie in a variable of the image. `threads`: of the block. False: they aren't known.
 bool flow_offsets_of(const struct flow *f, const struct flow_operand *address, uint32_t threads,
                      struct flow_offsets *found);
+// The same for a stack of each thread. Its depth steps over all columns, as in `stack[depth][thread]`. Or it takes
+// small steps, as in `stack[thread][depth]`; it is then assumed, and not proven, to stay in its column.
+bool flow_stack_offsets_of(const struct flow *f, const struct flow_operand *address, uint32_t threads,
+                           struct flow_offsets *found);
 
 #endif

@@ -21,6 +21,7 @@
     __has_include("hip/user/device/link.inc") && \
     __has_include("hip/user/device/hit_cells.inc") && \
     __has_include("hip/user/device/sums.inc") && \
+    __has_include("hip/user/device/wide_division.inc") && \
     __has_include("hip/user/address_table.h") && \
     __has_include("hip/user/device/api.inc") && \
     __has_include("hip/user/device/api_tables.inc") && \
@@ -60,6 +61,7 @@ EMBED(kernel_text_operations, "hip/user/device/operations.inc");
 EMBED(kernel_text_link, "hip/user/device/link.inc");
 EMBED(kernel_text_hit_cells, "hip/user/device/hit_cells.inc");
 EMBED(kernel_text_sums, "hip/user/device/sums.inc");
+EMBED(kernel_text_wide_division, "hip/user/device/wide_division.inc");
 EMBED(kernel_text_address_table, "hip/user/address_table.h");
 EMBED(kernel_text_api, "hip/user/device/api.inc");
 EMBED(kernel_text_api_tables, "hip/user/device/api_tables.inc");
@@ -130,6 +132,7 @@ const struct kernel_header kernel_headers[] = {
     {"", "mycel_half_bits.h", kernel_text_half_bits},
     {"", "mycel_address_table.h", kernel_text_address_table},
     {"", "mycel_sums.h", kernel_text_sums},
+    {"", "mycel_wide_division.h", kernel_text_wide_division},
     {"", "mycel_entry.h", kernel_text_entry},
     // KERNEL_MODULE_HEADERS end here.
     {"", "mycel_prelude.h", kernel_text_prelude},

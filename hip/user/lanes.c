@@ -3,7 +3,8 @@
 //   flow.h, lanes_arrays.h    read the thread's function, and interleave its own arrays
 //   uniformity.h              proves which values and branches are alike in all lanes; lanes_trends.h guesses more
 //   barriers.h                proves that the lanes' order keeps the barriers
-//   lanes_regions.h           chooses the code that lanes run one by one, where lanes_exchanges.h allows that
+//   lanes_regions.h           chooses the code that lanes run one by one, by lanes_costs.h, and where
+//                             lanes_exchanges.h allows that
 //   lanes_stretches.h         divides the function at its barriers
 //   lanes_blocks.h            writes it, with lanes_code.h, lanes_memory.h, lanes_division.h, lanes_bounds.h
 //                             and lanes_scalar.h

@@ -11,6 +11,7 @@
 //      `if (i < n)` and in a loop over the grid. Masked accesses are slow without AVX-512.
 //   6. A region's scalar copy (lanes_scalar.h) leaves the same variables behind as its vector code.
 //   7. The vector code of a guarded region runs only with all lanes, and with the strides that its guard has foreseen.
+//   8. Between two iterations, all of a lane's state is in variables. So a loop's scalar copy can take over there.
 #include "hip/user/lanes_blocks.h"
 
 #include <string.h>
@@ -209,6 +210,14 @@ static const char *has_any(struct lanes_code *c, const char *lanes)
     return lanes_emit(c, "icmp ne %s %s, 0", c->bits, lanes);
 }
 
+// An i1: they are too many for the scalar copy of the region that begins at `head`.
+static const char *are_many(struct lanes_code *c, const struct flow_block *head, const char *lanes)
+{
+    const char *count =
+        lanes_call(c, c->bits, ir_format(c->m, "@llvm.ctpop.%s", c->bits), ir_format(c->m, "%s %s", c->bits, lanes));
+    return lanes_emit(c, "icmp ugt %s %s, %u", c->bits, count, state_of(c, head)->scalar_most);
+}
+
 // Begins code that runs if the i1 holds. Returns its label: "run" and that number begin it, and "end" follows.
 static uint32_t begin_if(struct lanes_code *c, const char *condition)
 {
@@ -276,17 +285,36 @@ static void write_block(struct lanes_code *c, const struct flow_block *b)
     end_if(c, label, NULL);
 }
 
+// An i1: the vector code of the loop has another iteration.
+static const char *goes_on(struct lanes_code *c, const struct flow_block *head, const char *waiting)
+{
+    return state_of(c, head)->has_tail ? are_many(c, head, waiting) : has_any(c, waiting);
+}
+
+// The lanes that still wait at the head go on one by one, from the values that have arrived there.
+static void write_tail(struct lanes_code *c, const struct flow_block *head)
+{
+    const char *waiting = waiting_at(c, head);
+    own_lanes(c, head, waiting);
+    const uint32_t label = begin_if(c, has_any(c, waiting));
+    c->block = head;
+    c->lanes = waiting;
+    lanes_write_scalar(c);
+    end_if(c, label, NULL);
+}
+
 static void write_loop(struct lanes_code *c, const struct flow_block *head)
 {
     const char *waiting = waiting_at(c, head);
     own_lanes(c, head, waiting);
     lanes_enter_loop(c, head);
-    const uint32_t label = begin_if(c, has_any(c, waiting));
+    const uint32_t label = begin_if(c, goes_on(c, head, waiting));
     waiting = take_arrivals(c, head);
     if (!head->together) own_lanes(c, head, waiting);
     write_copies(c, head);
     write_range(c, head->place + 1, head->last);
-    end_if(c, label, has_any(c, waiting_at(c, head)));
+    end_if(c, label, goes_on(c, head, waiting_at(c, head)));
+    if (state_of(c, head)->has_tail) write_tail(c, head);
     clear_arrivals(c, head);
     lanes_leave_loop(c, head);
 }
@@ -350,10 +378,8 @@ static void write_region(struct lanes_code *c, const struct flow_block *head)
         const char *holds = write_guard(c, head);
         fprintf(c->body, "br i1 %s, label %%many%u, label %%few%u\nfew%u:\n", holds, label, label, label);
     } else if (!state->is_scalar_only) {
-        const char *count = lanes_call(c, c->bits, ir_format(c->m, "@llvm.ctpop.%s", c->bits),
-                                       ir_format(c->m, "%s %s", c->bits, c->lanes));
-        const char *are_few = lanes_emit(c, "icmp ule %s %s, %u", c->bits, count, state->scalar_most);
-        fprintf(c->body, "br i1 %s, label %%few%u, label %%many%u\nfew%u:\n", are_few, label, label, label);
+        const char *many = are_many(c, head, c->lanes);
+        fprintf(c->body, "br i1 %s, label %%many%u, label %%few%u\nfew%u:\n", many, label, label, label);
     }
     lanes_write_scalar(c);
     if (!state->is_scalar_only) {
@@ -377,8 +403,9 @@ static void write_range(struct lanes_code *c, uint32_t first, uint32_t last)
         }
         if (state->begins_stretch) lanes_leave_stretch(c);
         lanes_enter_stretch(c);
-        if (state->scalar_most) write_region(c, b);
-        at = state->scalar_most ? state->region_last : write_vectors(c, b);
+        const bool chooses_first = state->scalar_most && !state->has_tail;
+        if (chooses_first) write_region(c, b);
+        at = chooses_first ? state->region_last : write_vectors(c, b);
         if (state->ends_stretch) lanes_leave_stretch(c);
     }
 }

@@ -444,6 +444,7 @@ static const char *compute_vector(struct lanes_code *c, const struct flow_instru
     if (flow_is(i, "load")) return lanes_access(c, i);
     if (flow_is(i, "call")) return call_for_all(c, i);
     if (flow_is(i, FLOW_DIVISIONS) && !flow_constant(&i->operands[1], &constant)) return lanes_divide_vectors(c, i);
+    if (c->has_masks && lanes_is_long_division(i)) return lanes_divide_vectors(c, i);
     return repeat_for_vectors(c, i);
 }
 

@@ -8,11 +8,19 @@
 // The factor is (1 + 2^-50) / d. After two roundings, x times it lies between x / d and (1 + 2^-49) x / d. The next
 // whole number is at least 1 / d away, so the product has the whole part of x / d for any x up to EXACT_MAX.
 #define ABOVE_ONE "0x3FF0000000000004"
+#define BELOW_ONE "0x3FEFFFFFFFFFFFF8"  // 1 - 2^-50
 #define EXACT_MAX (INT64_C(1) << 48)
 
 static bool is_long(const struct flow_instruction *i)
 {
     return strcmp(i->type, "i64") == 0;
+}
+
+bool lanes_is_long_division(const struct flow_instruction *i)
+{
+    int64_t divisor;
+    if (!flow_is(i, FLOW_DIVISIONS) || !is_long(i)) return false;
+    return !flow_constant(&i->operands[1], &divisor) || __builtin_popcountll((uint64_t)divisor) > 1;
 }
 
 // `sign`: 's' or 'u'.
@@ -164,6 +172,79 @@ static const char *divide_each(struct lanes_code *c, const struct flow_instructi
     return lanes_repeat_with(c, i, all.types[0], &all);
 }
 
+// Only the lanes that aren't idle divide.
+static const char *divide_busy_lanes(struct lanes_code *c, const struct flow_instruction *i, struct lanes_operands all)
+{
+    const char *wide = all.types[0], *arrays[] = {lanes_slot(c, wide), lanes_slot(c, wide)}, *at[2];
+    struct lanes_operands one = {.types = {i->type, i->type}};
+    for (int k = 0; k < 2; k++) lanes_store(c, arrays[k], wide, all.values[k]);
+    const struct lanes_loop loop = lanes_begin_loop(c, c->names++, false);
+    for (int k = 0; k < 2; k++) {
+        at[k] = lanes_emit(c, "getelementptr %s, ptr %s, i64 %s", i->type, arrays[k], loop.lane);
+        one.values[k] = lanes_load(c, at[k], i->type);
+    }
+    lanes_store(c, at[0], i->type, divide_one(c, i, one));
+    lanes_end_loop(c, loop);
+    return lanes_load(c, arrays[0], wide);
+}
+
+// The factor is (1 - 2^-50) / d. After four roundings, x times it lies between (1 - 2^-49) x / d and x / d. So the
+// first step leaves less than d + 2^15, and the second one less than 2 d. No step overflows.
+static struct lanes_operands divide_unsigned_longs(struct lanes_code *c, const char *x, const char *divisor,
+                                                   const char *factor)
+{
+    const char *wide = lanes_wide(c, "i64"), *doubles = lanes_wide(c, "double"), *quotient = "zeroinitializer";
+    for (int step = 0; step < 2; step++) {
+        const char *real = lanes_emit(c, "uitofp %s %s to %s", wide, x, doubles);
+        real = lanes_emit(c, "fmul %s %s, %s", doubles, real, factor);
+        const char *part = lanes_emit(c, "fptoui %s %s to %s", doubles, real, wide);
+        x = lanes_emit(c, "sub %s %s, %s", wide, x, lanes_emit(c, "mul %s %s, %s", wide, part, divisor));
+        quotient = lanes_emit(c, "add %s %s, %s", wide, quotient, part);
+    }
+    const char *fits_again = lanes_emit(c, "icmp uge %s %s, %s", wide, x, divisor);
+    const char *next = lanes_emit(c, "add %s %s, %s", wide, quotient, lanes_splat(c, "i64", "1"));
+    const char *less = lanes_emit(c, "sub %s %s, %s", wide, x, divisor);
+    return (struct lanes_operands){
+        .values = {lanes_choose(c, fits_again, wide, next, quotient), lanes_choose(c, fits_again, wide, less, x)}};
+}
+
+static const char *magnitude_of(struct lanes_code *c, const struct flow_instruction *i, const char *type,
+                                const char *value)
+{
+    if (*i->op == 'u') return value;
+    const char *name = ir_format(c->m, "@llvm.abs.%s", *type == '<' ? lanes_suffix(c, "i64") : "i64");
+    return lanes_call(c, type, name, ir_format(c->m, "%s %s, i1 false", type, value));
+}
+
+// AVX-512 converts between doubles and integers of 64 bits, and multiplies these.
+static const char *divide_in_two_steps(struct lanes_code *c, const struct flow_instruction *i,
+                                       struct lanes_operands all)
+{
+    const char *wide = all.types[0], *doubles = lanes_wide(c, "double"), *factor;
+    const char *divisor = magnitude_of(c, i, wide, all.values[1]);
+    if (has_uniform_divisor(c, i)) {
+        const char *one = magnitude_of(c, i, "i64", lanes_operand(c, &i->operands[1], LANES_FIRST));
+        factor = lanes_emit(c, "fdiv double " BELOW_ONE ", %s", lanes_emit(c, "uitofp i64 %s to double", one));
+        factor = lanes_splat(c, "double", factor);
+    } else {
+        const char *real = lanes_emit(c, "uitofp %s %s to %s", wide, divisor, doubles);
+        factor = lanes_emit(c, "fdiv %s %s, %s", doubles, lanes_splat(c, "double", BELOW_ONE), real);
+    }
+    const struct lanes_operands both =
+        divide_unsigned_longs(c, magnitude_of(c, i, wide, all.values[0]), divisor, factor);
+    const char *result = both.values[flow_is(i, "urem srem")], *sign = all.values[0];
+    if (*i->op == 'u') return result;
+    if (flow_is(i, "sdiv")) sign = lanes_emit(c, "xor %s %s, %s", wide, sign, all.values[1]);
+    const char *is_negative = lanes_emit(c, "icmp slt %s %s, zeroinitializer", wide, sign);
+    return lanes_choose(c, is_negative, wide, lanes_emit(c, "sub %s zeroinitializer, %s", wide, result), result);
+}
+
+static const char *divide_any_longs(struct lanes_code *c, const struct flow_instruction *i, struct lanes_operands all)
+{
+    if (c->has_masks) return divide_in_two_steps(c, i, all);
+    return strcmp(c->lanes, "-1") == 0 ? divide_each(c, i, all) : divide_busy_lanes(c, i, all);
+}
+
 // Indices of 64 bits mostly fit into an int.
 static const char *divide_longs(struct lanes_code *c, const struct flow_instruction *i,
                                 const struct lanes_operands *all)
@@ -174,7 +255,7 @@ static const char *divide_longs(struct lanes_code *c, const struct flow_instruct
     const char *result = lanes_emit(c, "sext %s %s to %s", ints, divide_as_doubles(c, i, 's', &narrow), wide);
     const char *both = lanes_emit(c, "or %s %s, %s", wide, all->values[0], all->values[1]);
     const char *large = lanes_emit(c, "icmp ugt %s %s, %s", wide, both, lanes_splat(c, "i64", "2147483647"));
-    return unless_large(c, i, all, in_no_lane(c, large), result, divide_each);
+    return unless_large(c, i, all, in_no_lane(c, large), result, divide_any_longs);
 }
 
 const char *lanes_divide_vectors(struct lanes_code *c, const struct flow_instruction *i)
@@ -183,5 +264,6 @@ const char *lanes_divide_vectors(struct lanes_code *c, const struct flow_instruc
     const char *are_zero = lanes_emit(c, "icmp eq %s %s, zeroinitializer", all.types[1], all.values[1]);
     lanes_require(c, in_no_lane(c, are_zero), KERNEL_ADDRESS_DIVISION);
     if (strcmp(i->type, "i32") == 0) return divide_as_doubles(c, i, *i->op, &all);
-    return is_long(i) && has_uniform_divisor(c, i) ? divide_longs(c, i, &all) : divide_each(c, i, all);
+    if (!is_long(i)) return divide_each(c, i, all);
+    return has_uniform_divisor(c, i) && i->operands[1].made ? divide_longs(c, i, &all) : divide_any_longs(c, i, all);
 }

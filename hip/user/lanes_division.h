@@ -15,5 +15,6 @@ const char *lanes_divide_scalars(struct lanes_code *c, const struct flow_instruc
 // These take a flat index that is split into row and column (uniformity_splits_index), and never fault.
 const char *lanes_share_row(struct lanes_code *c, const struct flow_instruction *i);    // an i1
 const char *lanes_split_first(struct lanes_code *c, const struct flow_instruction *i);  // right if they share it
+bool lanes_is_long_division(const struct flow_instruction *i);  // of 64 bits, and by no constant power of 2
 
 #endif

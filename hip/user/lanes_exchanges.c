@@ -79,6 +79,8 @@ static struct shared_access describe(struct lanes_code *c, const struct flow_ins
     int64_t length;
     const bool is_short = flow_constant(&s->length, &length) && length > 0 && length <= KERNEL_SHARED_MAX;
     a.has_offsets = a.object && is_short && flow_offsets_of(&c->flow, s->address, c->threads, &a.offsets);
+    if (!a.has_offsets && a.object && is_short && uniformity_in_unequal_loop(i->block))
+        a.has_offsets = flow_stack_offsets_of(&c->flow, s->address, c->threads, &a.offsets);
     if (!a.has_offsets) return a;
     const int64_t threads = threads_in(i->block, c->threads);
     a.offsets.most += length - 1;
@@ -121,7 +123,8 @@ static bool stay_in_column(const struct lanes_code *c, const struct shared_acces
 {
     enum { WARP = 32 };
     const struct flow_offsets *x = &a->offsets, *y = &b->offsets;
-    if (a->last_byte < y->least || b->last_byte < x->least) return true;
+    const bool has_bounds = !x->is_stack && !y->is_stack;
+    if (has_bounds && (a->last_byte < y->least || b->last_byte < x->least)) return true;
     const bool has_one_lane = x->columns >= WARP || x->columns == c->threads;
     // No warp has two whole rows, so a program can't rely on the threads of its columns to keep step.
     const bool straddles_warps = x->columns == c->row && 2 * c->row > WARP;

@@ -2,23 +2,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "hip/user/lanes_costs.h"
 #include "hip/user/lanes_exchanges.h"
 #include "hip/user/lanes_stretches.h"
-#include "hip/user/lanes_trends.h"
 
-// Costs count scalar instructions, of which a core does about four in a cycle.
 enum {
-    REGISTER_COST = 2,     // an operation on one vector register
-    GATHER_COST = 7,       // for each lane, also an idle one
-    APART_COST = 4,        // the same, if the lanes have a stride
-    NEAR_COST = 2,         // .. that lets them share lines of the cache, which a scalar loop would fetch again
-    NEAR_BYTES = 16,       // such a stride, at most
-    MASKED_LOAD_COST = 6,  // in addition, for one register without AVX-512
-    MASKED_STORE_COST = 32,
-    CALL_COST = 5,          // for one lane; also of an atomic
-    DIVISION_FACTOR = 8,    // also of a square root
-    BRANCH_COST = 4,        // of a scalar branch that differs between threads, and so is often mispredicted
     LANE_COST = 4,          // of a turn of the scalar loop
     CHAIN_COST = 12,        // at least, of an iteration that waits for the floating-point result of the one before
     SHORT_BODY_COST = 100,  // of a loop that goes through a row or a list
@@ -28,99 +18,52 @@ enum {
     ROW_END_PERCENT = 70,  // of a scalar copy's cost that counts against gathers, since a guard also spares their tests
     IDLE_PERCENT = 50,     // .. and against masks, since it skips the idle lanes
     VECTOR_PERCENT = 75,   // of the scalar cost, below which a long kernel's vector code is worth compiling
+    UNEQUAL_PERCENT = 60,  // the same for a loop of unequal lengths, which soon lacks many of its lanes
     NESTED_SIZE_MAX = 60,  // instructions of a region that gets both ways within another one that has
 };
 
-struct cost {
-    double vector, scalar;  // the latter for one lane
-};
-
 struct plan {
-    struct cost own;   // of the block
-    struct cost best;  // of its region, with the cheaper way for each region within
-    uint32_t last;     // of that region
-    uint32_t most;     // lanes that it may get
-    uint32_t even;     // lanes up to which a scalar copy pays; 0: it may have none
-    bool has_guard;    // a scalar copy should take a unit that lacks lanes, or isn't in one row
+    struct lanes_cost own;   // of the block
+    struct lanes_cost best;  // of its region, with the cheaper way for each region within
+    uint32_t last;           // of that region
+    uint32_t most;           // lanes that it may get
+    uint32_t even;           // lanes up to which a scalar copy pays; 0: it may have none
+    bool has_guard;          // a scalar copy should take a unit that lacks lanes, or isn't in one row
 };
 
-// ---- costs ----
-
-static double registers_of(struct lanes_code *c, const char *type)
+// Whether each thread writes its own array at its own index in the loop, as backtracking does.
+static bool has_stack(const struct lanes_code *c, const struct flow_block *head)
 {
-    const uint64_t bytes =
-        strcmp(type, "i1") == 0 ? 4 : ir_size(c->m, lanes_padded(type));  // a mask has lanes of 32 bits
-    const uint64_t count = bytes * c->width / c->register_bytes;
-    return count ? (double)count : 1;
-}
-
-static double cost_of_access(struct lanes_code *c, const struct flow_instruction *i, const struct flow_operand *address)
-{
-    if (!flow_is(i, "load store")) return CALL_COST * c->width;
-    const char *type = flow_is(i, "load") ? i->type : i->operands[0].type;
-    const bool is_varying = uniformity_of(address, i->block).varying;
-    const enum lanes_trend trend = lanes_trend_of_access(c, address, ir_size(c->m, type));
-    const bool shares_lines = llabs(uniformity_of(address, i->block).stride) <= NEAR_BYTES;
-    if (trend > LANES_CONSECUTIVE && is_varying) return GATHER_COST * c->width;
-    if (trend > LANES_CONSECUTIVE) return (shares_lines ? NEAR_COST : APART_COST) * c->width;
-    if (!is_varying && trend == LANES_SAME) return 1;
-    if (!is_varying) return REGISTER_COST * registers_of(c, type);
-    // Where the lanes' loops differ in length they mostly differ in their start, too, and the guess often fails.
-    const bool may_fail = i->block->loop && !i->block->loop->together;
-    return 3 * REGISTER_COST * registers_of(c, type) + (may_fail ? GATHER_COST * c->width / 2.0 : 0);
-}
-
-static struct cost cost_of(struct lanes_code *c, const struct flow_instruction *i)
-{
-    struct lanes_span spans[2];
-    int64_t constant;
-    if (lanes_spans_of(c, i, spans)) return (struct cost){cost_of_access(c, i, spans->address), 1};
-    if (i == &i->block->code[i->block->size - 1]) {
-        const bool parts = !uniformity_branches_alike(i->block);
-        return parts ? (struct cost){4 + REGISTER_COST * registers_of(c, "i1"), BRANCH_COST} : (struct cost){1, 1};
+    for (uint32_t at = head->place; at <= head->last; at++) {
+        const struct flow_block *b = c->flow.order[at];
+        for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
+            if (!flow_is(i, "store") || !uniformity_of(&i->operands[1], b).varying) continue;
+            const struct flow_instruction *array = flow_base(&i->operands[1])->made;
+            if (array && flow_is(array, "alloca")) return true;
+        }
     }
-    if (strcmp(i->type, "void") == 0) return (struct cost){2 * CALL_COST * c->width, CALL_COST};
-    const bool divides = (flow_is(i, "fdiv udiv sdiv urem srem") && !flow_constant(&i->operands[1], &constant)) ||
-                         ir_starts(i->detail, "@llvm.sqrt");
-    // Scalar code has these for free, in its registers and addresses.
-    const bool is_free = flow_is(i, "phi getelementptr zext sext trunc bitcast freeze inttoptr alloca");
-    double scalar = ir_among(i->type, "float double") ? REGISTER_COST : 1;
-    if (divides) scalar *= DIVISION_FACTOR;
-    if (is_free) scalar = 0;
-    if (!i->shape.varying) return (struct cost){scalar, scalar};
-    if (flow_is(i, "getelementptr zext sext bitcast freeze") || (flow_is(i, "phi") && i->block->one_way))
-        return (struct cost){0};
-    return (struct cost){REGISTER_COST * registers_of(c, i->type) * (divides ? DIVISION_FACTOR : 1), scalar};
-}
-
-static struct cost cost_of_block(struct lanes_code *c, const struct flow_block *b)
-{
-    struct cost sum = {0};
-    c->block = b;
-    for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++) {
-        const struct cost one = cost_of(c, i);
-        sum.vector += one.vector;
-        sum.scalar += one.scalar;
-    }
-    return sum;
+    return false;
 }
 
 // The plans of the blocks behind `head` are complete.
-static struct cost cost_of_region(const struct plan *plans, const struct flow_block *head)
+static struct lanes_cost cost_of_region(struct lanes_code *c, const struct plan *plans, const struct flow_block *head)
 {
-    struct cost sum = plans[head->place].own;
+    struct lanes_cost sum = plans[head->place].own;
     const uint32_t last = plans[head->place].last;
     for (uint32_t at = head->place + 1; at <= last; at++) {
         const bool is_within = plans[at].last <= last;
         sum.vector += is_within ? plans[at].best.vector : plans[at].own.vector;
-        sum.scalar += is_within ? plans[at].best.scalar : plans[at].own.scalar;
+        const double scalar = is_within ? plans[at].best.scalar : plans[at].own.scalar;
+        sum.scalar += scalar * lanes_share_of(c->flow.order[at], head);
         if (is_within) at = plans[at].last;
     }
     if (head->loop != head) return sum;
     // Loops of different lengths are mostly short, so that a core overlaps them. Their lanes wait for the longest one.
     if (head->together && flow_carries_float(head) && sum.scalar < CHAIN_COST) sum.scalar = CHAIN_COST;
-    const bool waits = !head->together && sum.scalar < SHORT_BODY_COST;
-    return (struct cost){sum.vector * ITERATIONS * (waits ? 1.5 : 1), sum.scalar * ITERATIONS};
+    const double chain = head->together || head->is_unequal ? lanes_chain_cost(c, head) : 0;
+    sum.scalar = MAX(sum.scalar, chain);
+    const bool waits = (!head->together && sum.scalar < SHORT_BODY_COST) || (head->is_unequal && has_stack(c, head));
+    return (struct lanes_cost){sum.vector * ITERATIONS * (waits ? 1.5 : 1), sum.scalar * ITERATIONS};
 }
 
 // ---- regions ----
@@ -240,19 +183,6 @@ static enum picks picks_of_block(const struct lanes_code *c, const struct flow_b
 
 // ---- the choice ----
 
-// What an access costs more if its row ends between the lanes, or else if some lanes are idle.
-static double penalty_of(struct lanes_code *c, const struct flow_instruction *i, bool has_rows)
-{
-    if (!flow_is(i, "load store")) return 0;
-    const bool stores = flow_is(i, "store");
-    const struct flow_shape address = uniformity_of(&i->operands[stores], i->block);
-    if (address.varying || uniformity_is_uniform(address)) return 0;
-    if (has_rows && !address.exact) return GATHER_COST * c->width;
-    if (c->has_masks || lanes_object_of(c, &i->operands[stores]).size) return 0;
-    return stores ? MASKED_STORE_COST * registers_of(c, i->operands->type)
-                  : MASKED_LOAD_COST * registers_of(c, i->type);
-}
-
 // The cost of a region's vector code for the lanes that a guard would give to a scalar copy.
 static double unlucky_cost(struct lanes_code *c, const struct plan *p, const struct flow_block *head)
 {
@@ -261,7 +191,7 @@ static double unlucky_cost(struct lanes_code *c, const struct plan *p, const str
     for (uint32_t at = head->place; at <= p->last; at++) {
         const struct flow_block *b = c->flow.order[at];
         for (const struct flow_instruction *i = b->code; i < b->code + b->size; i++)
-            cost += penalty_of(c, i, has_rows) * (b->loop == head->loop ? 1 : ITERATIONS);
+            cost += lanes_penalty_of(c, i, has_rows) * (b->loop == head->loop ? 1 : ITERATIONS);
     }
     return cost;
 }
@@ -282,7 +212,7 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
                   const struct lanes_exchanges *shared)
 {
     struct plan *p = &plans[head->place];
-    p->own = cost_of_block(c, head);
+    p->own = lanes_cost_of_block(c, head);
     const bool is_candidate = find_extent(c, p, head);
     const enum picks picks = picks_of_block(c, head);
     bool exchanges = is_candidate && picks != ONE_LANE && lanes_may_exchange(c, shared, head, p->last);
@@ -291,13 +221,14 @@ static void weigh(struct lanes_code *c, struct plan *plans, const struct flow_bl
         p->last = head->place;
         exchanges = false;
     }
-    p->best = cost_of_region(plans, head);
+    p->best = cost_of_region(c, plans, head);
     if (!is_candidate) return;
     const double each = p->best.scalar + LANE_COST, even = p->best.vector / each;
     c->blocks[head->place].has_no_gaps = picks == NEIGHBOURS;
     p->most = c->threads < c->width ? c->threads : c->width;
     if (picks == ONE_LANE) p->most = 1;
-    const uint32_t percent = c->is_long ? VECTOR_PERCENT : 100;
+    uint32_t percent = c->is_long ? VECTOR_PERCENT : 100;
+    if (head->is_unequal) percent = UNEQUAL_PERCENT;
     p->even = 100 * even < percent * p->most ? (uint32_t)even : p->most;
     if (p->most == 1 || (p->even && exchanges)) p->even = 1;
     const bool may_have_all = p->most == c->width && p->even < p->most && !exchanges;
@@ -328,7 +259,7 @@ void lanes_find_regions(struct lanes_code *c)
     struct plan *plans = ir_allocate(c->m, f->block_count, sizeof *plans);
     const struct lanes_exchanges *exchanges = lanes_list_exchanges(c);
     for (uint32_t at = f->block_count; at-- > 0;) weigh(c, plans, f->order[at], exchanges);
-    for (uint32_t at = 0; at < f->block_count; at++) {
+    for (uint32_t at = 0, behind_tail = 0; at < f->block_count; at++) {
         const struct plan *p = &plans[at];
         struct lanes_block *state = &c->blocks[at];
         const bool lanes_vary = may_lack_lanes(c, f->order[at]);
@@ -339,7 +270,12 @@ void lanes_find_regions(struct lanes_code *c)
         const bool is_cheaper = p->even && p->even == p->most;
         const bool counts_lanes = p->even && pays_for_both && !contains_guard(plans, at);
         state->is_guarded = p->has_guard && !state->is_in_region;
-        if (!is_cheaper && !counts_lanes && !state->is_guarded) continue;
+        const bool has_room_for_tail = has_room || at >= behind_tail;
+        const bool wants_tail = f->order[at]->is_unequal && p->even && !is_cheaper;
+        state->has_tail = wants_tail && has_room_for_tail && !contains_guard(plans, at);
+        if (!is_cheaper && !counts_lanes && !state->is_guarded && !state->has_tail) continue;
+        if (state->has_tail) state->has_no_gaps = false;
+        if (state->has_tail) behind_tail = MAX(behind_tail, p->last + 1);
         state->scalar_most = state->is_guarded ? p->most : p->even;
         state->is_scalar_only = is_cheaper;
         state->region_last = p->last;

@@ -178,7 +178,8 @@ static void find_uses(const struct copy *s)
                 is_used_outside[base - code] = true;
         }
     }
-    for (const struct flow_instruction *i = code; i < end && runs_once; i++)
+    // A tail goes on with what the vector code has stored.
+    for (const struct flow_instruction *i = code; i < end && runs_once && !c->blocks[s->head->place].has_tail; i++)
         if (i->interleaved && !is_used_outside[i - code])
             lanes_value_of(c, i)->own_array = lanes_slot(c, i->own_detail);
 }

@@ -53,6 +53,8 @@ struct lanes_value {
     // a vector, or a copy for each unit. 0: it isn't derived in that way.
     uint32_t derivation;
     enum lanes_trend trend;
+    uint32_t
+        ready;  // 1 + the cycle of its loop's iteration in which it is ready; 0: it waits for no phi (lanes_costs.h)
     bool is_shared;        // its vector is saved in the variable of another value (lanes_stretches.h)
     const char *foreseen;  // lane 0's value, while the vector code of a guarded region is written; or NULL
     // ---- of a load or store (lanes_bounds.h) ----
@@ -73,9 +75,10 @@ struct lanes_block {
     uint32_t scalar_most;  // lanes up to which the region that begins here runs its scalar copy; 0: it has none
     uint32_t region_last;  // its last place
     bool is_scalar_only;   // it has no vector code
-    bool is_guarded;       // its vector code is only for all lanes, in one row of a flat index
-    bool has_no_gaps;      // its lanes are neighbours
-    bool is_in_region;     // the block has a scalar copy
+    bool has_tail;  // it is a loop, and counts its lanes before each iteration; the scalar copy finishes the last ones
+    bool is_guarded;    // its vector code is only for all lanes, in one row of a flat index
+    bool has_no_gaps;   // its lanes are neighbours
+    bool is_in_region;  // the block has a scalar copy
 };
 
 struct lanes_code {

@@ -34,6 +34,9 @@ static enum lanes_trend trend_of_varying(const struct lanes_code *c, const struc
         all = later(all, trend_of(c, &i->operands[k], i->block));
         consecutive += trend_of(c, &i->operands[k], i->block) == LANES_CONSECUTIVE;
     }
+    // As the depth of a stack is, which some lanes raise while others lower it.
+    const bool joins_ways = flow_is(i, "phi") && !i->block->one_way && uniformity_in_unequal_loop(i->block);
+    if (joins_ways) return LANES_APART;
     const bool chooses = flow_is(i, "select phi") || ir_among(ir_intrinsic(c->m, i->detail), "smin smax umin umax");
     int64_t row;
     const bool has_short_rows =

@@ -14,6 +14,7 @@ struct kernel_needs {
     bool is_steady;         // .. and only others can end these (steady_loops.h)
     bool pairs;             // it passes structs of floats to functions; the driver sets it
     bool divides;           // the driver sets it, too
+    bool divides_wide;      // .. numbers of 128 bits
     uint8_t crowding;       // lanes_width.h
     uint8_t clang;          // the compiler's major version
     char symbols[2048];     // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument

@@ -259,6 +259,15 @@ static struct flow_shape shape_of_strided(const struct flow_instruction *i, stru
                                                             : shape_with(a.stride / (INT64_C(1) << c), false, 0);
 }
 
+// A loop that lanes leave apart, and that changes the divisor, seeks factors and doesn't split an index into rows.
+static bool tries_divisors(const struct flow_instruction *i)
+{
+    const struct flow_instruction *divisor = i->operands[1].made;
+    const struct flow_block *head = i->block->loop;
+    if (!head || head->together) return false;
+    return divisor && flow_in_loop(divisor->block, head) && flow_is(divisor, "phi add");
+}
+
 // Of a flat index that is split into row and column. Short rows would end between the lanes too often.
 static struct flow_shape shape_of_division(const struct flow_instruction *i, struct flow_shape index, uint32_t width)
 {
@@ -319,6 +328,7 @@ static struct flow_shape shape_of(struct ir *m, const struct flow_instruction *i
     const struct flow_shape aligned =
         simple && uniformity_is_aligned(a, width) ? shape_of_aligned(i, c, width) : (struct flow_shape){0};
     if (aligned.known) return aligned;
+    if (flow_is(i, FLOW_DIVISIONS) && tries_divisors(i)) return varying_shape;
     if (flow_is(i, FLOW_DIVISIONS)) return shape_of_division(i, a, width);
     if (!a.stride && !b.stride) return is_index_arithmetic(i) ? shape_with(0, false, 0) : varying_shape;
     return simple ? shape_of_strided(i, a, c, width) : varying_shape;
@@ -348,10 +358,54 @@ static bool examine_all(struct flow *f, uint32_t width)
     return changed;
 }
 
+// Whether a value is an index, or is counted up from one in the loop. Lanes then differ by few iterations.
+static bool is_counted(const struct flow_operand *o, const struct flow_block *head, uint32_t depth)
+{
+    const struct flow_instruction *i = o->made;
+    if (!i || !i->shape.varying) return true;
+    if (!depth || flow_is(i, "load call")) return false;
+    if (flow_is(i, "phi")) {
+        for (const struct flow_operand *from = i->operands; from < i->operands + i->count; from++) {
+            const struct flow_instruction *step = from->made;
+            const bool adds = step && flow_is(step, "add getelementptr") && step->operands->made == i;
+            if (!is_counted(adds ? &step->operands[step->count - 1] : from, head, depth / 2)) return false;
+        }
+        return i->block == head;
+    }
+    const bool only_counts = flow_is(i, "add getelementptr zext sext trunc freeze") || strcmp(i->type, "i1") == 0;
+    bool holds = only_counts || !flow_in_loop(i->block, head);
+    for (uint32_t k = 0; k < i->count && holds; k++) holds = is_counted(&i->operands[k], head, depth - 1);
+    return holds;
+}
+
+static bool has_unequal_lengths(const struct flow *f, const struct flow_block *head)
+{
+    enum { DEPTH_MAX = 12 };
+    for (uint32_t at = head->place; at <= head->last; at++) {
+        const struct flow_block *b = f->order[at];
+        for (uint32_t k = 0; k < b->after_count && b->after_count > 1; k++) {
+            const bool leaves = !flow_in_loop(b->after[k], head);
+            if (leaves && !is_counted(b->code[b->size - 1].operands, head, DEPTH_MAX)) return true;
+        }
+    }
+    return false;
+}
+
+bool uniformity_in_unequal_loop(const struct flow_block *b)
+{
+    const struct flow_block *head = b->loop;
+    while (head && !head->is_unequal) head = head->outer;
+    return head;
+}
+
 void uniformity_find(struct flow *f, uint32_t width)
 {
     for (uint32_t at = 0; at < f->block_count; at++) f->order[at]->together = true;
     while (examine_all(f, width)) continue;
+    for (uint32_t at = 0; at < f->block_count; at++) {
+        struct flow_block *b = f->order[at];
+        b->is_unequal = b->loop == b && !b->together && has_unequal_lengths(f, b);
+    }
     for (const struct flow_instruction *i = f->code; i < f->code + f->code_size; i++) {
         for (const struct flow_operand *o = i->operands; o < i->operands + i->count; o++) {
             if (!o->made) continue;

@@ -13,6 +13,7 @@ struct flow_block *uniformity_scatters(const struct flow_block *from, const stru
 struct flow_shape uniformity_of(const struct flow_operand *o, const struct flow_block *user);
 bool uniformity_is_uniform(struct flow_shape s);
 bool uniformity_branches_alike(const struct flow_block *b);  // whether all its lanes take the same edge
+bool uniformity_in_unequal_loop(const struct flow_block *b);
 // Whether it is a multiple of `width` plus the lane's number.
 bool uniformity_is_aligned(struct flow_shape s, uint32_t width);
 // Whether the instruction keeps a stride only if its first operand doesn't wrap between the first lane and the last.

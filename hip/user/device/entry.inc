@@ -167,6 +167,10 @@ extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kern
 #else
 // ---- CPUs: a block is a number of units, each one thread, or MYCEL_LANES threads in vector registers ----
 
+#if defined(MYCEL_DIVIDES_WIDE) && defined(MYCEL_X86) && !defined(MYCEL_TRACES_THREADS) && !defined(MYCEL_TRACES_BLOCKS)
+#include "mycel_wide_division.h"
+#endif
+
 // MYCEL_THREADS and MYCEL_UNITS are the limits of these.
 #ifdef MYCEL_ANY_BLOCK  // link.inc
 #define MYCEL_USED_THREADS mycel_block_width()

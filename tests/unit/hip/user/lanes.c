@@ -19,7 +19,7 @@ static uint32_t rows = 1;  // of the block
 
 static void build_body(const char *body, uint32_t threads)
 {
-    static char source[2048];
+    static char source[16384];
     snprintf(source, sizeof source,
              "__global__ void k(int *out, int n) { const int t = threadIdx.y * blockDim.x + threadIdx.x; %s }", body);
     b.request = (struct kernel_request){.source = {(const uint8_t *)source, strlen(source)},
@@ -157,6 +157,87 @@ static void a_uniform_divisor_gives_exact_quotients(void **state)
     }
 }
 
+// The operands have all lengths, and lie next to multiples of the divisor. A uniform n hides them from the optimiser.
+static void long_divisions_are_exact(void **state)
+{
+#define SCATTERED(k)   ((t * 977ul + n * 31 + (k)) * 0x9e3779b97f4a7c15)
+#define DIVISOR        ((SCATTERED(1) >> t % 64) + (t % 64 > 60))
+#define NEAR_MULTIPLE  ((n % 3 ? SCATTERED(2) >> n % 64 : ~0ul) / (DIVISOR | 1) * (DIVISOR | 1) + t / 64 - 1)
+#define FOLDED(x)      ((unsigned)((x) >> 32) * 3 + (unsigned)(x))
+#define BOTH(T, x, by) (FOLDED((T)(x) / (T)(by)) * 5 + FOLDED((T)(x) % (T)(by)))
+#define LONGS(x, by)   (BOTH(unsigned long, x, by) ^ BOTH(long, x, by) * 7)
+#define WIDE(k, shift) (((unsigned __int128)SCATTERED(k) << 64 | SCATTERED((k) + 1)) >> (shift) % 128)
+#define HALVES(x)      (FOLDED((unsigned long)((x) >> 64)) * 9 + FOLDED((unsigned long)(x)))
+#define WIDES(T)       (HALVES((T)WIDE(3, n) / (T)(WIDE(5, t) | 1)) ^ HALVES((T)WIDE(3, n) % (T)(WIDE(5, t) | 1)) * 3)
+#define OF_WIDES       WIDES(unsigned __int128) + WIDES(__int128) * 3
+    static const char *const bodies[] = {
+        "out[t] = " TEXT(LONGS(NEAR_MULTIPLE, DIVISOR | 1)) ";",
+        "if (t % 5) out[t] = " TEXT(LONGS(SCATTERED(7), 1000000007) + LONGS(SCATTERED(8), n * n + 3)) ";",
+        "out[t] = " TEXT(OF_WIDES) ";"};
+    for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
+        build_body(bodies[k], THREADS_MOST);
+        for (uint32_t run = 0; run < 200 * b.bundle.image_count; run++) {
+            const int n = (int)(run / b.bundle.image_count);
+            run_block(run % b.bundle.image_count, n);
+            for (int t = 0; t < THREADS_MOST; t++) {
+                const unsigned by_uniform = LONGS(SCATTERED(7), 1000000007) + LONGS(SCATTERED(8), n * n + 3);
+                const unsigned expected[] = {LONGS(NEAR_MULTIPLE, DIVISOR | 1), t % 5 ? by_uniform : 0, OF_WIDES};
+                assert_int_equal(out[t], (int)expected[k]);
+            }
+        }
+        built_free(&b);
+    }
+}
+
+// The last lanes go on one by one, with a counter, an own array and two ways out that the vector code has begun.
+static void a_loops_tail_takes_over_its_state(void **state)
+{
+#define HAILSTONES                                      \
+    unsigned x = (unsigned)(t * n + 27), seen[2] = {0}; \
+    int steps = 0;                                      \
+    while (x != 1) {                                    \
+        if (x % 1024 == 16 * (unsigned)n) {             \
+            steps += 1000;                              \
+            break;                                      \
+        }                                               \
+        seen[steps % 2] += x;                           \
+        x = x & 1 ? 3 * x + 1 : x / 2;                  \
+        steps++;                                        \
+    }                                                   \
+    const int result = steps + (int)(x * 3 + seen[0] * 5 + seen[1]);
+#define QUOTED_ALL(...) #__VA_ARGS__
+#define TEXT_ALL(...)   QUOTED_ALL(__VA_ARGS__)
+    enum { THREADS = 200 };
+    for (int n = 3; n < 9; n += 5) {
+        int expected[THREADS];
+        for (int t = 0; t < THREADS; t++) {
+            HAILSTONES
+            expected[t] = result;
+        }
+        require_results(TEXT_ALL(HAILSTONES) "out[t] = result;", THREADS, n, expected);
+    }
+}
+
+// Each thread counts the subsets of 1 to n whose sum is its number, with its stack in a row or a column of an array.
+static void stacks_in_shared_memory_stay_apart(void **state)
+{
+    enum { THREADS = 64, N = 11 };
+    static const char *const layouts[] = {"s[64][16];\n#define AT(d) s[t][d]\n", "s[16][64];\n#define AT(d) s[d][t]\n"};
+    int expected[THREADS] = {1};
+    char body[512];
+    for (int item = 1; item <= N; item++)
+        for (int sum = THREADS - 1; sum >= item; sum--) expected[sum] += expected[sum - item];
+    expected[0] = 0;
+    for (size_t k = 0; k < sizeof layouts / sizeof *layouts; k++) {
+        snprintf(body, sizeof body,
+                 "__shared__ int %s int d = 0, sum = 0, found = 0; AT(0) = 0;\n"
+                 "while (d >= 0) { const int next = ++AT(d); if (next > n) { if (--d >= 0) sum -= AT(d); continue; }\n"
+                 "found += sum + next == t; if (sum + next < t) { sum += next; AT(++d) = next; } } out[t] = found;",
+                 layouts[k]);
+        require_results(body, THREADS, N, expected);
+    }
+}
+
 // Rows of n cells lie n + 2 apart, so lanes that took the end of a row for its middle would write into the padding.
 static void a_flat_index_ends_its_rows_between_any_lanes(void **state)
 {
@@ -286,6 +367,9 @@ static void each_way_checks_its_bounds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_uniform_divisor_gives_exact_quotients),
+                                       cmocka_unit_test(long_divisions_are_exact),
+                                       cmocka_unit_test(a_loops_tail_takes_over_its_state),
+                                       cmocka_unit_test(stacks_in_shared_memory_stay_apart),
                                        cmocka_unit_test(a_flat_index_ends_its_rows_between_any_lanes),
                                        cmocka_unit_test(a_long_kernel_takes_narrow_units_through_barriers),
                                        cmocka_unit_test(a_shuffle_gives_the_half_of_an_earlier_number),
