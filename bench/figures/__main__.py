@@ -11,7 +11,8 @@ NAMES = ("arrays", "audits", "banking", "builds", "busy-group", "calls", "calm",
          "first-token", "gloo", "interference", "joiner", "kernel", "large-model", "lesson", "lines", "long-launches", "long-prompt", "long-run", "loop-audits", "manual",
          "gpu-readings", "job-queue", "job-start", "mount", "nvcc", "offers", "old-jobs", "own-machines",
          "page", "peer-memory",
-         "reduction", "render", "scripts", "serve", "shells", "single-jobs", "sites", "spread", "steps", "store",
+         "reduction", "render", "scripts", "searches", "serve", "shells",
+         "single-jobs", "sites", "spread", "steps", "store",
          "tables", "task-audits", "textbook", "together-sft",
          "top", "torchrun", "torchrun-sft", "tpch", "whole-model", "written-answers")
 
