@@ -29,7 +29,9 @@
 #include "toolkit/host_memory.h"
 
 enum {
-    CORES_OF_DEVICES = 64,  // assumed for GPUs and members
+    CORES_OF_DEVICES = 64,    // assumed for GPUs and members
+    DENSE_THREADS = 16,       // for each record, at most, in a dense launch ..
+    DENSE_RECORDS = 1 << 16,  // .. which has at least so many
     UNFIT_TRAITS = KERNEL_TRAIT_SERIAL | KERNEL_TRAIT_FOLLOWS_POINTERS | KERNEL_TRAIT_SHOWS_ORDER |
                    KERNEL_TRAIT_MAY_WAIT | KERNEL_TRAIT_RUNNING_SUMS,
 };
@@ -41,6 +43,7 @@ struct host_lists {
     const char *refusal;  // of the last launch; or ""
     struct mycel_kernel *recorder;
     bool is_broken;  // the recorder doesn't compile
+    bool is_dense;   // a launch has been so, as a compaction or a graph's frontier is
     struct hit_pace pace;
     struct block_proof proof;
     uint64_t launches;
@@ -203,6 +206,8 @@ struct host_lists *host_find_lists(struct host *h, const struct host_unit *u, st
     const uint32_t kept = *totals & ~lists->program.deferred;
     const char *refusal = lists->program.refusal;
     bool may_race = false;
+    // The host would replay for far longer than this machine's GPU runs the kernel itself. A mesh has no such choice.
+    if (!*refusal && lists->is_dense && h->queue->devices) refusal = "its hits are too many to record";
     if (!*refusal) refusal = refuse_arguments(&lists->program, call, kept, &may_race);
     if (!*refusal) refusal = open_recorder(h, u, k, shape, lists);
     if (!*refusal && !fits_kernel(lists->code, call, kept)) refusal = "its form with records still shows an order";
@@ -402,6 +407,8 @@ static int run_recorded(struct run *r, struct hit_range range)
     if (!error) error = record(r, range);
     if (error) return error;
     struct hit_outcome o = {.records = r->table[0], .recorder_ns = array_clock_ns() - began_ns};
+    const bool has_many = o.records * DENSE_THREADS >= (uint64_t)range.blocks * kernel_launch_threads(&r->launch);
+    r->lists->is_dense |= has_many && o.records / range.blocks * r->blocks >= DENSE_RECORDS;
     o.is_read = !hit_table_read(r->table, *shape_of(r), &records);
     if (o.is_read && o.records)  // a member may have made them up
         o.is_read = records->block >= r->next && records[o.records - 1].block - r->next < range.blocks;

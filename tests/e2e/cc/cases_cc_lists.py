@@ -34,6 +34,25 @@ int main(int, char **words)
 }
 """
 
+COMPACTION = r"""#include <stdio.h>
+__global__ void keep(unsigned *n, unsigned *list)
+{
+    const unsigned i = blockIdx.x * blockDim.x + threadIdx.x;
+    if (i % 2) list[atomicAdd(n, 1)] = i;
+}
+int main()
+{
+    unsigned *n, *list, count;
+    cudaMalloc(&n, 4), cudaMalloc(&list, 1 << 20);
+    for (int k = 0; k < 2; k++) {
+        cudaMemset(n, 0, 4);
+        keep<<<1024, 256>>>(n, list);
+        cudaMemcpy(&count, n, 4, cudaMemcpyDeviceToHost);
+        fprintf(stderr, "%u\n", count);
+    }
+}
+"""
+
 
 def check_forms(world: World, *forms: str, **env: str) -> dict[str, str]:
     """Returns the places of each kernel, by the profile."""
@@ -71,8 +90,17 @@ def gpus_record_lists_and_flags(world: World) -> None:
     """Two of NVIDIA's, and one of AMD's."""
     build(world, "lists.cu")
     for gpus, vendor, name in ((2, "CUDA", "nvidia:0"), (1, "HIP", "amd:0")):
-        places = check_forms(world, *FORMS, **emulated(gpus, vendor), MYCEL_ON="gpu")
+        places = check_forms(world, *(form for form in FORMS if form != "dense"), **emulated(gpus, vendor), MYCEL_ON="gpu")
         expect(all(name in used for used in places.values()) and "cpu" not in places["each<flags>"], f"{places}")
+
+
+@case
+def a_compaction_goes_back_to_this_machines_gpu(world: World) -> None:
+    """Its first launch shows that half of the threads have a hit."""
+    start(world, world.binary, "cc", world.file("keep.cu", COMPACTION))
+    first, note, second = start(world, "./a.out", **emulated(1, "CUDA"), MYCEL_ON="gpu").stderr.splitlines()
+    equal((first, second), (str(1024 * 128),) * 2, "the counts")
+    expect("shows the order of its threads" in note, note)
 
 
 @case
