@@ -237,6 +237,7 @@ static double value_of(const void *element, uint32_t size)
 
 static void store_total(void *element, double total, uint32_t size)
 {
+    if (isnan(total)) total = NAN;  // its sign would show the order of the terms
     if (size == sizeof(float))
         *(float *)element = (float)total;
     else

@@ -84,7 +84,7 @@ static void only_infinite_terms_make_a_total_infinite(void **state)
     assert_true(isinf(after(&s, &element, FLT_MAX, 0)) && after(&s, &element, -FLT_MAX, 0) == FLT_MAX);
     assert_true(isinf(after(&s, &element, FLT_MAX, 0)) && after(&s, &element, -INFINITY, 0) == -INFINITY);
     assert_true(after(&s, &element, 1, 0) == -INFINITY && isnan(after(&s, &element, INFINITY, 0)));
-    assert_true(isnan(after(&s, &element, 1, 0)));
+    assert_true(isnan(after(&s, &element, 1, 0)) && !signbit(element));
     element = -0.0f;
     assert_true(signbit(after(&s, &element, -0.0, 0)) && !signbit(after(&s, &element, 0.0, 0)));
     running_sums_close(&s);
