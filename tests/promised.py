@@ -59,6 +59,8 @@ UNSEEN = {
         "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
     "word lib/libmycel.so.1",  # the archive of `cluster up` has that name still, joined from two literals
     "word /var/lib",  # a lent folder still hides /var/lib/mycel, which core/secret_places.def has as one literal
+    "word draw_xorwow", "word seed_philox", "word seed_xorwow",  # kernels of a text that each program contains
+    "word MRG32k3a",  # a word inside an error message
     "word -layout",  # an option of pdftotext
     *(f"word hip/cpu/answer_{name}.inc" for name in ("neon", "plain", "x86")),  # files that the compiler includes
     "word -Xclang", "word -iquote", "word -working-directory",  # options of Clang

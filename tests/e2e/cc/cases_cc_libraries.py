@@ -212,6 +212,7 @@ def generators_give_curands_numbers(world: World) -> None:
 
 @case
 def generators_mix_floats_and_doubles(world: World) -> None:
+    """Calls end within a row or a turn, so the sequences come to differ in their places."""
     start(world, world.binary, "cc", world.file("mixed.cpp", MIXED), "-o", "mixed")
     for env in ({}, *other_places(world)):
         equal(start(world, "./mixed", **env).stdout, MIXED_HASHES, f"the hashes with {env}")

@@ -3,6 +3,7 @@ import os
 from pathlib import Path
 
 from harness import Peer, World, case, equal, expect, until
+from support.closed_lab import lending_lab, on_system
 from support.kernels.cc import start
 from support.tasks import lenders
 
@@ -54,6 +55,7 @@ def kept_steps(worker: Peer) -> list[str]:
 
 @case
 def a_program_runs_as_work_units(world: World) -> None:
+    """It has a kernel of its own, and one of a library."""
     start(world, world.binary, "cc", world.file("unit.cu", UNIT), "-o", "unit")
     anna, _ = lenders(world, 2)
     ran = anna.run("task", "run", "--each", "1-4", "--send", "unit", "--reduce", "sum", "--", "./unit", "{}", "50")
@@ -93,3 +95,13 @@ def a_work_units_library_goes_along(world: World) -> None:
     anna, _ = lenders(world, 2)
     anna.run("task", "run", "--each", "7-7", "--send", "bin", "-o", "out", "--shell", "--", "./bin/a=b {} 3 > {}.txt")
     equal({p.name: p.read_text() for p in Path(world.path("out")).iterdir()}, {"7.txt": "42\n"}, "the part's files")
+
+
+@case
+def work_units_run_in_a_closed_lab(world: World) -> None:
+    """Without a sandbox, the tools and the cache keep their real paths."""
+    start(world, world.binary, "cc", world.file("unit.cu", UNIT), "-o", "unit")
+    first, _ = lending_lab(world, 2)
+    on_system(world, "lab", "unconfine").good()
+    ran = first.run("task", "run", "--each", "1-2", "--send", "unit", "--reduce", "sum", "--", "./unit", "{}", "50")
+    equal(ran.out.strip(), "300", "the total")

@@ -157,23 +157,44 @@ static void a_uniform_divisor_gives_exact_quotients(void **state)
     }
 }
 
+// The operator would link Zig's runtime library, whose fma then replaces libm's for the plain builds of all tests.
+static unsigned __int128 divide_bit_by_bit(unsigned __int128 x, unsigned __int128 by, bool is_signed)
+{
+    const bool is_negative = is_signed && (x ^ by) >> 127;
+    unsigned __int128 quotient = 0;
+    if (is_signed && x >> 127) x = -x;
+    if (is_signed && by >> 127) by = -by;
+    for (int bit = 127; bit >= 0; bit--) {
+        if (x >> bit < by) continue;
+        x -= by << bit;
+        quotient |= (unsigned __int128)1 << bit;
+    }
+    return is_negative ? -quotient : quotient;
+}
+
 // The operands have all lengths, and lie next to multiples of the divisor. A uniform n hides them from the optimiser.
 static void long_divisions_are_exact(void **state)
 {
-#define SCATTERED(k)   ((t * 977ul + n * 31 + (k)) * 0x9e3779b97f4a7c15)
-#define DIVISOR        ((SCATTERED(1) >> t % 64) + (t % 64 > 60))
-#define NEAR_MULTIPLE  ((n % 3 ? SCATTERED(2) >> n % 64 : ~0ul) / (DIVISOR | 1) * (DIVISOR | 1) + t / 64 - 1)
-#define FOLDED(x)      ((unsigned)((x) >> 32) * 3 + (unsigned)(x))
-#define BOTH(T, x, by) (FOLDED((T)(x) / (T)(by)) * 5 + FOLDED((T)(x) % (T)(by)))
-#define LONGS(x, by)   (BOTH(unsigned long, x, by) ^ BOTH(long, x, by) * 7)
-#define WIDE(k, shift) (((unsigned __int128)SCATTERED(k) << 64 | SCATTERED((k) + 1)) >> (shift) % 128)
-#define HALVES(x)      (FOLDED((unsigned long)((x) >> 64)) * 9 + FOLDED((unsigned long)(x)))
-#define WIDES(T)       (HALVES((T)WIDE(3, n) / (T)(WIDE(5, t) | 1)) ^ HALVES((T)WIDE(3, n) % (T)(WIDE(5, t) | 1)) * 3)
-#define OF_WIDES       WIDES(unsigned __int128) + WIDES(__int128) * 3
+#define SCATTERED(k)       ((t * 977ul + n * 31 + (k)) * 0x9e3779b97f4a7c15)
+#define DIVISOR            ((SCATTERED(1) >> t % 64) + (t % 64 > 60))
+#define NEAR_MULTIPLE      ((n % 3 ? SCATTERED(2) >> n % 64 : ~0ul) / (DIVISOR | 1) * (DIVISOR | 1) + t / 64 - 1)
+#define FOLDED(x)          ((unsigned)((x) >> 32) * 3 + (unsigned)(x))
+#define BOTH(T, x, by)     (FOLDED((T)(x) / (T)(by)) * 5 + FOLDED((T)(x) % (T)(by)))
+#define LONGS(x, by)       (BOTH(unsigned long, x, by) ^ BOTH(long, x, by) * 7)
+#define WIDE(k, shift)     (((unsigned __int128)SCATTERED(k) << 64 | SCATTERED((k) + 1)) >> (shift) % 128)
+#define HALVES(x)          (FOLDED((unsigned long)((x) >> 64)) * 9 + FOLDED((unsigned long)(x)))
+#define WIDES(T)           (HALVES(QUOTIENT(T, WIDE(3, n), WIDE(5, t) | 1)) ^ HALVES(REST(T, WIDE(3, n), WIDE(5, t) | 1)) * 3)
+#define QUOTIENT(T, x, by) ((T)(x) / (T)(by))
+#define REST(T, x, by)     ((T)(x) % (T)(by))
+#define OF_WIDES           WIDES(unsigned __int128) + WIDES(__int128) * 3
     static const char *const bodies[] = {
         "out[t] = " TEXT(LONGS(NEAR_MULTIPLE, DIVISOR | 1)) ";",
         "if (t % 5) out[t] = " TEXT(LONGS(SCATTERED(7), 1000000007) + LONGS(SCATTERED(8), n * n + 3)) ";",
         "out[t] = " TEXT(OF_WIDES) ";"};
+#undef QUOTIENT
+#undef REST
+#define QUOTIENT(T, x, by) divide_bit_by_bit(x, by, (T)-1 >> 1 == (T)-1)
+#define REST(T, x, by)     ((x)-QUOTIENT(T, x, by) * (by))
     for (size_t k = 0; k < sizeof bodies / sizeof *bodies; k++) {
         build_body(bodies[k], THREADS_MOST);
         for (uint32_t run = 0; run < 200 * b.bundle.image_count; run++) {
