@@ -38,7 +38,21 @@ bool cpu_has_avx512(void)
 {
     return has(REGISTERS_ZMM, bit_AVX2 | bit_AVX512F | bit_AVX512BW | bit_AVX512DQ | bit_AVX512VL);
 }
+
+bool cpu_has_bit_instructions(void)
+{
+    static _Atomic int answer = -1;
+    unsigned a, b, c, d;
+    if (answer >= 0) return answer;
+    const bool counts_zeros = __get_cpuid(0x80000001, &a, &b, &c, &d) && c & bit_LZCNT;
+    return answer = counts_zeros && has(REGISTERS_YMM, bit_AVX2 | bit_BMI | bit_BMI2);
+}
 #else
+bool cpu_has_bit_instructions(void)
+{
+    return false;
+}
+
 bool cpu_has_avx2(void)
 {
     return false;

@@ -37,7 +37,7 @@ static const char cpu_flags[] = "-O3 -fPIC -fvisibility=hidden -fno-stack-protec
 static const char keep_loops[] =
     "-fno-vectorize -fno-slp-vectorize -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false";
 
-// Every processor with AVX2 has these. Searches over sets of bits spend most of their time in them.
+// Searches over sets of bits spend most of their time in these. kernel_cpu_targets asks for them.
 #define BIT_INSTRUCTIONS "-mbmi -mbmi2 -mlzcnt"
 
 // By the rows of kernel_targets.

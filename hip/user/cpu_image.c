@@ -60,7 +60,8 @@ uint32_t kernel_cpu_targets(void)
     return 1u << kernel_target_find("neon");
 #else
     const char *limit = getenv("MYCEL_ISA");
-    const bool avx2 = cpu_has_avx2() && !(limit && strcmp(limit, "portable") == 0);
+    // Without LZCNT, a processor silently takes that instruction for another one.
+    const bool avx2 = cpu_has_bit_instructions() && !(limit && strcmp(limit, "portable") == 0);
     const bool avx512 = avx2 && cpu_has_avx512() && !(limit && strcmp(limit, "avx2") == 0);
     return 1u << kernel_target_find("x86-64") | (uint32_t)avx2 << kernel_target_find("avx2") |
            (uint32_t)avx512 << kernel_target_find("avx512");
