@@ -32,7 +32,7 @@ enum {
 struct leader_cut {
     struct spread_pace pace;
     uint32_t first_block;
-    bool stays_whole;     // it is only a range because it has tallies, or not all blocks of its grid
+    bool stays_whole;     // it is only a range because it has tallies or a race, or not all blocks of its grid
     uint32_t ranges;      // that were cut
     double took_ns;       // of all holders, in the ranges that were measured
     uint64_t slowest_ns;  // the sum over the ranges, for the profiler
@@ -229,7 +229,8 @@ static bool open_cut(struct leader *l, struct array_operation *op)
     const bool has_tallies = shares_tallies(l, op), stays_whole = !begin_pace(l, op, has_tallies, &pace);
     array_launch_grid(op, grid);
     const bool is_tallied = has_tallies && leader_places(l) > 1 && op->blocks > 1;
-    if (stays_whole && !is_tallied && op->blocks == grid[0] * grid[1] * grid[2]) return false;
+    const bool has_own_division = is_tallied || (leader_code_of(l, op)->races_on_holders && leader_places(l) > 1);
+    if (stays_whole && !has_own_division && op->blocks == grid[0] * grid[1] * grid[2]) return false;
     op->cut = malloc(sizeof *op->cut);
     l->has_failed |= !op->cut;
     if (!op->cut) return false;
@@ -468,7 +469,7 @@ bool leader_forgive_race(struct leader *l, const struct array_operation *op, con
     const char *race = strstr(why, ARRAY_RACE_OF_HOLDERS);
     const bool needs_several = leader_spread(l)->forced > 1 || leader_largest_memory(l) < leader_open_bytes(l);
     const bool is_news = code && !code->races_on_holders;
-    if (!op->last_range || !race || needs_several || !is_news) return false;
+    if (!race || needs_several || !is_news) return false;
     code->races_on_holders = true;
     snprintf(text, sizeof text, "kernel %s" ARRAY_STAYS_BECAUSE "%.*s. Write each element in one block, or by atomics",
              op->code->bundle.signature.name, (int)strcspn(race, ";"), race);

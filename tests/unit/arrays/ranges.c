@@ -192,18 +192,22 @@ static void a_programs_launch_that_is_given_up_leaves_invalid_arrays(void **stat
     world_close();
 }
 
-// All blocks write one element, as a search does with its find. One holder runs that in order.
+// All blocks write one element, as a search does with its find. One holder runs that in order. The second time, the
+// racing launch has no ranges, and follows a long one.
 static void a_race_between_holders_only_ends_the_spreading(void **state)
 {
-    open_members(6, 2, (uint64_t[]){MS, MS});
-    w.has_race = true;
-    launch(PROVEN, 0, 1, (struct shape){{ELEMENTS, 1}, {[REPEATS] = 1, [W0] = 77, [RX] = 1}}, MYCEL_CALL_PROGRAM,
-           false);
-    run_all();
-    assert_string_equal(w.failure, "");
-    assert_says(w.warning,
-                "kernel k stays on one device while others idle: blocks on two holders give to[77] different");
-    world_close();
+    for (int is_whole = 0; is_whole < 2; is_whole++) {
+        const struct shape racing = {{ELEMENTS, 1}, {[REPEATS] = 1, [W0] = 77, [RX] = 1}};
+        open_members(6, 2, (uint64_t[]){4 * MS, 4 * MS});
+        if (is_whole) launch(PROVEN, 0, 1, row, MYCEL_CALL_PROGRAM, false);
+        run_all();
+        w.has_race = true;
+        launch(PROVEN, 0, 1, racing, MYCEL_CALL_PROGRAM | (is_whole ? ARRAY_TRACE_ALL : 0), false);
+        run_all();
+        assert_string_equal(w.failure, "");
+        assert_says(w.warning, "kernel k stays on one device while others idle: blocks on two holders give to[77]");
+        world_close();
+    }
 }
 
 static void audits_cover_all_ranges_of_a_first_launch(void **state)
