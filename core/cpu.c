@@ -43,9 +43,11 @@ bool cpu_has_bit_instructions(void)
 {
     static _Atomic int answer = -1;
     unsigned a, b, c, d;
-    if (answer >= 0) return answer;
+    if (answer >= 0) return answer > 0;
     const bool counts_zeros = __get_cpuid(0x80000001, &a, &b, &c, &d) && c & bit_LZCNT;
-    return answer = counts_zeros && has(REGISTERS_YMM, bit_AVX2 | bit_BMI | bit_BMI2);
+    const bool has_all = counts_zeros && has(REGISTERS_YMM, bit_AVX2 | bit_BMI | bit_BMI2);
+    answer = has_all;
+    return has_all;
 }
 #else
 bool cpu_has_bit_instructions(void)

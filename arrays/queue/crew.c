@@ -18,6 +18,7 @@
 #include "arrays/queue/staying.h"
 #include "client/explain.h"
 #include "client/profiler.h"
+#include "hip/user/queued.h"
 
 enum {
     READ_SIZE = 256 << 10,

@@ -1,7 +1,7 @@
 """One long launch of an unchanged program on a mesh, without MYCEL_SPREAD, beside one device.
 
 cores  One peer, and then two, that lend one core each. The launch takes about --seconds on one of them.
-gpus   Emulated GPUs of both vendors that really wait for each block, with speeds of 4, 2 and 1. Each is on its own host,
+gpus   Emulated GPUs of both vendors that really wait for each block, with speeds of 4, 2 and 1. Each has its own host,
        a network namespace, which needs root. In turn, each of them is behind 20 Mbit/s and a round trip of 80 ms. The
        launch would take --seconds at their summed speed. In the last row, the fastest one is killed after a third of
        that time, and a new one comes after half of it; the summed speed counts each for the time that it was there.
@@ -52,7 +52,8 @@ def lend_gpu(world: World, peer: Peer, host: int) -> None:
     speed, vendor = GPUS[host - 2]
     block_us = FASTEST_US * GPUS[0][0] // speed
     change_hosts(world, "exec", str(host), "--", world.binary, "--home", peer.home, "up", "--detach", "--lend", "tasks",
-                 "--lend-gpu", "--gpus", "all", MYCEL_FAKE_WAITS="1", MYCEL_FAKE_BLOCK_US=str(block_us), **emulated(1, vendor))
+                 "--lend-gpu", "--gpus", "all", MYCEL_FAKE_WAITS="1", MYCEL_FAKE_BLOCK_US=str(block_us),
+                 **emulated(1, vendor))
 
 
 def run_with_a_loss(world: World, peer: Peer, blocks: int, seconds: float, env: dict[str, str]) -> tuple[float, str]:

@@ -90,7 +90,8 @@ def gpus_record_lists_and_flags(world: World) -> None:
     """Two of NVIDIA's, and one of AMD's."""
     build(world, "lists.cu")
     for gpus, vendor, name in ((2, "CUDA", "nvidia:0"), (1, "HIP", "amd:0")):
-        places = check_forms(world, *(form for form in FORMS if form != "dense"), **emulated(gpus, vendor), MYCEL_ON="gpu")
+        sparse_forms = (form for form in FORMS if form != "dense")
+        places = check_forms(world, *sparse_forms, **emulated(gpus, vendor), MYCEL_ON="gpu")
         expect(all(name in used for used in places.values()) and "cpu" not in places["each<flags>"], f"{places}")
 
 

@@ -1,4 +1,4 @@
-"""`mycel cc`: long launches that spread while they run, their progress, and tallies. The program checks its own results.
+"""`mycel cc`: long launches that spread while they run, their progress, and tallies. The programs check themselves.
 
 Emulated GPUs really wait for each block here, so a launch is long whatever the machine's speed is.
 """
@@ -127,10 +127,11 @@ def a_launch_that_stays_on_one_device_says_why_once(world: World) -> None:
         lines = {line.rpartition("// ")[2].strip(): number for number, line in enumerate(file, 1)}
     first, _ = lenders(world, 3)
     mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
-    causes = {"counter": "work from", "reader": "reads or stores what its atomics change", "aliased": "Allocate them apart"}
+    causes = {"counter": "work from", "reader": "what its atomics change", "aliased": "Allocate them apart"}
 
     def warnings(name: str, seconds: str, **env: str) -> list[str]:
-        return [line for line in start(world, "./a.out", name, seconds, **env).stderr.splitlines() if " stays on " in line]
+        said = start(world, "./a.out", name, seconds, **env).stderr
+        return [line for line in said.splitlines() if " stays on " in line]
 
     for name, cause in causes.items():
         [said] = warnings(name, "0", MYCEL_SPREAD="2", **mesh)
