@@ -111,6 +111,11 @@ bool spread_pays_ranges(const struct spread *s, const struct spread_pace *pace)
     return launch_ns(s, pace) >= RANGES_LEAST * shortest_range_ns(s, pace) && outweighs_traffic(s, pace);
 }
 
+bool spread_fits_one_range(const struct spread *s, const struct spread_pace *pace)
+{
+    return launch_ns(s, pace) <= RANGE_MOST_NS;
+}
+
 // ---- the next range ----
 
 bool spread_knows_pace(const struct spread *s, const struct spread_pace *pace)

@@ -41,6 +41,7 @@ double spread_traffic_ns(const struct spread *s, const struct spread_pace *pace)
 bool spread_has_waves(const struct spread *s, const struct spread_pace *pace);
 // True: ranges cost the launch little beside its blocks' time, both in round trips and in bytes.
 bool spread_pays_ranges(const struct spread *s, const struct spread_pace *pace);
+bool spread_fits_one_range(const struct spread *s, const struct spread_pace *pace);  // the launch, on the plan
 // False: the next range should wait for the times of those in flight.
 bool spread_knows_pace(const struct spread *s, const struct spread_pace *pace);
 // The blocks of the next range, from 1 to `pace->left`.

@@ -21,7 +21,7 @@ struct leader_code {
     // ---- for ranges.h ----
     double mean_block_ns, first_block_ns;  // of its last launch, at a speed of 1; 0: unknown
     uint64_t numbers_digest;               // of that launch's grid and numbers
-    uint32_t probes;
+    uint32_t probes, uneven_launches;
     uint64_t probed_ns;
     bool races_on_holders;  // so one of them gets each range whole
 };

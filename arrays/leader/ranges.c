@@ -21,10 +21,12 @@
 enum {
     FREE_PROBES = 4,         // of a kernel; the later ones ..
     PROBE_RATIO = 1000,      // .. are so many times their cost apart
+    UNEVEN_LAUNCHES = 8,     // that are cut after a whole one whose holders haven't ended together
     SEARCHED_RANGES = 8,     // of a launch that are searched for races, unless a search has covered all blocks
     TOTALS_NS_PER_BYTE = 1,  // in which a holder clears, merges and packs them
     LIST_NS_PER_BYTE = 20,   // in which a tally list is made and merged
 };
+#define UNEVEN_RATIO     1.3  // of the slowest holder's time to the mean
 #define PROBE_LEAST_NS   1e6
 #define PROBED_BYTES_NS  1e7  // that a probe may cost beside its round trip
 #define GUARDED_LEAST_NS 2e9  // of a launch, before a checkpoint that can't replace the base is due within it
@@ -95,10 +97,7 @@ static bool takes_probe(struct leader *l, const struct array_operation *op, cons
 {
     const struct spread *s = leader_spread(l);
     struct leader_code *code = leader_code_of(l, op);
-    const uint64_t numbers = digest_numbers(op);
-    const bool is_unforeseen = op->launch <= 2 || numbers != code->numbers_digest;
-    code->numbers_digest = numbers;
-    if (!is_unforeseen || (s->forced > 1 && writes_arrays(op))) return false;
+    if (s->forced > 1 && writes_arrays(op)) return false;
     if (spread_traffic_ns(s, pace) > PROBED_BYTES_NS) return false;
     const double pause_ns = PROBE_RATIO * MAX(spread_round_trip_ns(s), PROBE_LEAST_NS);
     if (code->probes >= FREE_PROBES && (double)(l->now_ns - code->probed_ns) < pause_ns) return false;
@@ -134,7 +133,7 @@ static double fixed_ns(const struct array_operation *op, bool is_tallied)
 static bool begin_pace(struct leader *l, const struct array_operation *op, bool has_tallies, struct spread_pace *pace)
 {
     const struct kernel_signature *s = &op->code->bundle.signature;
-    const struct leader_code *code = leader_code_of(l, op);
+    struct leader_code *code = leader_code_of(l, op);
     *pace = (struct spread_pace){
         .block_threads = s->block_x * s->block_y * MAX(s->block_z, 1),
         .blocks = op->blocks,
@@ -146,12 +145,18 @@ static bool begin_pace(struct leader *l, const struct array_operation *op, bool 
         .fixed_ns = fixed_ns(op, has_tallies && (leader_places(l) > 1 || tally_has_reals(op, op->tallies)))};
     if (needs_one_holder(op, has_tallies) || op->flags & ARRAY_TRACE_ALL) return false;
     if (!spread_has_waves(leader_spread(l), pace)) return false;
+    const uint64_t numbers = digest_numbers(op);
+    const bool is_unforeseen = op->launch <= 2 || numbers != code->numbers_digest;
+    code->numbers_digest = numbers;
+    const bool suits_shares = !is_unforeseen && leader_places(l) > 1 && !code->uneven_launches && !op->is_part;
+    if (suits_shares && spread_fits_one_range(leader_spread(l), pace)) return false;
     if (spread_pays_ranges(leader_spread(l), pace)) {
+        if (code->uneven_launches) code->uneven_launches--;
         pace->block_ns = MAX(pace->block_ns, code->first_block_ns);
         return true;
     }
     pace->block_ns = 0;
-    return takes_probe(l, op, pace);
+    return is_unforeseen && takes_probe(l, op, pace);
 }
 
 // The blocks of a box that begins as the rest does, and has about so many. Holders share it by slices, so it has rows
@@ -410,6 +415,8 @@ void leader_time_launch(struct leader *l, struct array_operation *op)
     if (!op->last_range) {
         code->mean_block_ns = (op->took_ns + 1) / leader_places(l) * spread_plan_speed(leader_spread(l)) / op->blocks;
         code->first_block_ns = 0;
+        if ((double)op->slowest_ns > UNEVEN_RATIO * op->took_ns / leader_places(l))
+            code->uneven_launches = UNEVEN_LAUNCHES;
         return;
     }
     struct leader_cut *cut = op->last_range->cut;

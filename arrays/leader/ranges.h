@@ -5,6 +5,7 @@
 // The submitted operation stays in the log as the *last range*, and the others are cut from its front just before they
 // are sent. A launch is cut if its kernel's last launch was long. It is also cut if it is *unforeseen*: it is one of
 // its kernel's first two, or has other numbers than the last one. Its first range then shows whether the rest is short.
+// A foreseen launch of less than a second stays whole while the plan's shares let its holders end together.
 //
 //   WHOLE -leader_cut_range-> PROBED -the first range has run-> PACED -the last range is delivered-> DONE
 //   A kernel that is known to be long begins PACED. A failure makes the launch WHOLE again (leader_join_ranges).

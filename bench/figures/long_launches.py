@@ -32,11 +32,13 @@ def time_program(world: World, blocks: int, rounds: int, **env: str) -> tuple[fl
 
 
 def measure_cores(world: World, seconds: float, times: int) -> None:
-    first, _ = lenders(world, 3)
+    first, _ = lenders(world, 2)  # a third peer would share a core with one of these, on a machine with two
+    first.run("lend", "tasks").good()
+    await_lending(first)
     mesh = {"MYCEL_ON": "mesh", "MYCEL_HOME": first.home}
     time_program(world, 1, 1, **mesh)
     rounds = int(10_000 * seconds / time_program(world, CORE_BLOCKS, 10_000, MYCEL_HOLDERS="p2", **mesh)[0])
-    pairs = [[time_program(world, CORE_BLOCKS, rounds, MYCEL_HOLDERS=names, **mesh) for names in ("p2", "p2,p3")]
+    pairs = [[time_program(world, CORE_BLOCKS, rounds, MYCEL_HOLDERS=names, **mesh) for names in ("p2", "p1,p2")]
              for _ in range(times)]
     equal(len({printed for pair in pairs for _, printed in pair}), 1, "the number of different results")
     print_head("one peer", "two peers", "speed of two")

@@ -150,6 +150,21 @@ static void short_launches_stay_whole(void **state)
     world_close();
 }
 
+// Each takes a third of a second on one member. Ranges cost such launches more than they save, unless blocks differ.
+static void repeated_launches_are_cut_only_if_they_are_uneven(void **state)
+{
+    enum { LAUNCHES = 18 };
+    for (int is_uneven = 0; is_uneven < 2; is_uneven++) {
+        open_members(3, 2, (uint64_t[]){MS / 20, MS / 20});
+        w.weight = is_uneven ? triangle : NULL;
+        for (int k = 0; k < LAUNCHES; k++) (void)time_launch(MYCEL_CALL_PROGRAM, false);
+        const uint64_t runs = w.messages[MESSAGE_RUN];
+        for (int k = 0; k < LAUNCHES; k++) (void)time_launch(MYCEL_CALL_PROGRAM, false);
+        assert_int_equal(w.messages[MESSAGE_RUN] - runs > (uint64_t)2 * w.count * LAUNCHES, is_uneven);
+        world_close();
+    }
+}
+
 static void a_long_launch_spreads_after_short_ones(void **state)
 {
     open_members(4, 2, (uint64_t[]){10, 10});
@@ -264,6 +279,7 @@ int main(void)
         cmocka_unit_test(a_loss_costs_only_the_last_ranges),
         cmocka_unit_test(a_caller_may_divide_its_launch),
         cmocka_unit_test(short_launches_stay_whole),
+        cmocka_unit_test(repeated_launches_are_cut_only_if_they_are_uneven),
         cmocka_unit_test(a_long_launch_spreads_after_short_ones),
         cmocka_unit_test(a_cancelled_launch_leaves_no_trace),
         cmocka_unit_test(a_programs_launch_that_is_given_up_leaves_invalid_arrays),
