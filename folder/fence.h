@@ -16,6 +16,7 @@ enum { FOLDER_RANKS_MAX = 16 };
 enum folder_fence {
     FENCE_ALL_RANKS = 'A',   // before a collective of the whole job
     FENCE_SOME_RANKS = 'S',  // before any other exchange
+    FENCE_PACKETS = 'P',     // the same before packets of a job's network, which may be mere heartbeats
     FENCE_LAUNCH = 'L',      // on all hosts, before and after a launch; it has their number of ranks in place of a rank
     FENCE_FAILURE = 'F',     // A rank has failed, so its host's closed drafts may be torn.
     FENCE_STOP = 'T',        // The ranks are about to get a signal, which may cut the saves that are open.

@@ -16,6 +16,8 @@ struct folder_mount_options {
     const char *cache;     // a folder that outlasts the job; it is created if it is missing
     uint64_t cache_bytes;
     bool is_quiet;  // It doesn't report the end of its stream.
+    // In shared memory; may be NULL. While it is false, a fence would do nothing. It is set before a call returns.
+    _Atomic bool *needs_fence;
 };
 
 // Does this machine have libfuse3? It then stays loaded, so that it can be copied along with the program. Any thread.

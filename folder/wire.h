@@ -51,6 +51,8 @@ enum folder_type {
     FOLDER_REPLY,
     // ---- a request that needs HELLO_LEVEL_32 ----
     FOLDER_LINK,  // the new name's path; target and id: the existing file; the reply has an entry
+    // ---- a request in a job with a network, whose hosts all have level 32 ----
+    FOLDER_SETTLE,  // id: the handle whose provisional save is final; or flags
     FOLDER_TYPE_COUNT,
 };
 
@@ -71,7 +73,9 @@ enum {
     PUBLISH_OPEN = 1,         // Its writer goes on with it, under a lock or by appending.
     PUBLISH_INTERRUPTED = 2,  // It may be unfinished, so the version that it replaces is kept.
     PUBLISH_KILLED = 4,       // It may be torn, so it replaces no bytes unless it was synced.
+    PUBLISH_PROVISIONAL = 8,  // Its writer may yet fail, so the version that it replaces waits for SETTLE.
 };
+enum { SETTLE_FAILED = 1 };              // All provisional saves of the host give their paths back.
 enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
 enum {
@@ -93,7 +97,8 @@ enum folder_notice {
     NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
     NOTICE_DISPLACED,     // A host's save has replaced another program's bytes. The second path has those.
     NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
-    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0.
+    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0. ECANCELED: it had,
+                          // provisionally, and the version before it is back.
     NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
     NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
     NOTICE_NOT_SAVED,     // These four end the job.

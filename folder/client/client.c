@@ -13,6 +13,7 @@ static bool changes_server(const struct folder_message *m)
     switch (m->type) {
     case FOLDER_OPEN: return m->flags & OPEN_EXCLUSIVE || (m->flags && !(m->flags & OPEN_DRAFT));
     case FOLDER_WRITE: return !(m->flags & WRITE_PRIVATE);
+    case FOLDER_SETTLE: return m->flags & SETTLE_FAILED;
     case FOLDER_FSYNC:
     case FOLDER_LINK:
     case FOLDER_SET:
@@ -253,12 +254,15 @@ struct folder_client *folder_client_open(const struct folder_client_options *opt
     TAILQ_INIT(&c->questions);
     TAILQ_INIT(&c->drafts);
     STAILQ_INIT(&c->prefetches);
+    STAILQ_INIT(&c->recent_saves);
+    STAILQ_INIT(&c->orphaned_saves);
     return c;
 }
 
 void folder_client_close(struct folder_client *c)
 {
     folder_prefetches_free(c);
+    folder_saves_free(c);
     for (struct folder_question *q = TAILQ_FIRST(&c->questions), *next; q; q = next) {
         next = TAILQ_NEXT(q, link);
         (void)tdelete(q, &c->fetches, folder_block_compare);

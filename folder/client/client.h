@@ -105,13 +105,14 @@ struct folder_call {
     TAILQ_ENTRY(folder_call) link;
 };
 
-// No callback may call the client.
+// No callback may call the client, except for folder_client_needs_fence.
 struct folder_client_options {
     struct folder_cache *cache;
     uint64_t random;
     void *context;
     void (*answer)(void *context, const struct folder_call *call, int error);
     bool (*is_interrupted)(void *context, const struct folder_call *call);
+    bool (*has_ended)(void *context, uint32_t process);  // only after a FENCE_PACKETS
     // The kernel must drop the node's attributes at once. It drops its pages, or with `ends_name` its name, in the
     // order of these calls, and folder_client_run is told how many it has finished.
     void (*revoke)(void *context, const struct folder_node *node, bool ends_name);
@@ -125,6 +126,8 @@ struct folder_node *folder_client_mount(const struct folder_client *c, uint32_t 
 // Takes the messages that have come, and goes on with the waiting calls. False: the server has broken the protocol.
 bool folder_client_run(struct folder_client *c, uint64_t now_ms, uint64_t finished_revocations);
 uint64_t folder_client_next_ms(const struct folder_client *c);  // for the next run; UINT64_MAX: only after an event
+// False: all hosts see all of this host's changes, and it has no draft that a program might close.
+bool folder_client_needs_fence(const struct folder_client *c);
 // Copies the call. `answer` follows, perhaps at once.
 void folder_client_call(struct folder_client *c, const struct folder_call *call);
 // CALL_LOOKUP for a name in a listing. NULL: the name is missing, or that call would have to wait.

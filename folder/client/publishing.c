@@ -6,8 +6,6 @@
 #include "folder/client/state.h"
 
 enum {
-    // An exception closes a file as success does. The agent has so long to report the failure.
-    CLOSED_MS = 2000,
     CLOSED_ALONE_MS = 200,  // NumPy closes a new array's file, and opens it again to map it.
     SHOW_MS = 2000,
     DRAFTS_MAX = 128,  // Each is an open file of the server.
@@ -98,6 +96,16 @@ void folder_publish_closed(struct folder_client *c, const struct folder_node *ex
     }
 }
 
+static void publish_provisionally(struct folder_client *c)
+{
+    for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
+        next = TAILQ_NEXT(draft, link);
+        if (!folder_is_complete(draft) || draft->was_open_at_stop) continue;
+        folder_saves_add(c, draft);
+        publish_with(c, draft, PUBLISH_PROVISIONAL);
+    }
+}
+
 // ---- by the clock ----
 
 // Nobody can tell a growing log from a slow checkpoint. So only a job on one host shows its open files.
@@ -111,6 +119,7 @@ static uint64_t due_ms_of(const struct folder_client *c, const struct folder_fil
 
 void folder_publish_due(struct folder_client *c)
 {
+    folder_saves_settle_due(c);
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
         next = TAILQ_NEXT(draft, link);
         if (c->now_ms < due_ms_of(c, draft)) continue;
@@ -125,7 +134,7 @@ void folder_publish_due(struct folder_client *c)
 
 uint64_t folder_publish_next_ms(const struct folder_client *c)
 {
-    uint64_t next_ms = UINT64_MAX;
+    uint64_t next_ms = folder_saves_next_ms(c);
     for (const struct folder_file *draft = TAILQ_FIRST(&c->drafts); draft; draft = TAILQ_NEXT(draft, link))
         next_ms = MIN(next_ms, due_ms_of(c, draft));
     return next_ms;
@@ -186,11 +195,18 @@ static void note_hidden_drafts(struct folder_client *c)
             folder_note(c, draft->node, NOTICE_STILL_OPEN);
 }
 
+bool folder_client_needs_fence(const struct folder_client *c)
+{
+    return c->draft_count || c->fenced != c->changes;
+}
+
 int folder_call_fence(struct folder_client *c, struct folder_call *call)
 {
     const enum folder_fence fence = (enum folder_fence)call->mode;
     const uint32_t complete = judge_drafts(c, fence);
+    if (fence == FENCE_FAILURE) folder_saves_take_back(c);
     if (fence == FENCE_FAILURE || fence == FENCE_STOP) return 0;
+    if (fence == FENCE_PACKETS) publish_provisionally(c);
     if (fence == FENCE_ALL_RANKS && complete && !call->has_awaited) {
         c->awaits++;
         (void)folder_ask(c,

@@ -10,7 +10,8 @@
 #include "folder/memory.h"
 #include "folder/programs.h"
 
-enum { CALL_WAITS = -1 };  // in place of a call's errno
+enum { CALL_WAITS = -1 };   // in place of a call's errno
+enum { CLOSED_MS = 2000 };  // An exception closes a file as success does. The agent has so long to report the failure.
 
 // All openings of a node share one handle on the server.
 struct folder_file {
@@ -78,6 +79,7 @@ struct folder_client {
     uint32_t draft_count, awaits;
     uint64_t unwritten_bytes;  // of drafts, on their way
     uint64_t changes, fenced;  // requests that change the server's state, and those that all hosts have seen
+    STAILQ_HEAD(folder_saves, folder_save) recent_saves, orphaned_saves;  // provisional.c
     // ---- reading ----
     void *fetches;  // questions, by their block
     uint64_t fetching_bytes;
@@ -165,6 +167,13 @@ void folder_prefetch_paths(struct folder_client *c, struct slice paths);
 void folder_prefetch_more(struct folder_client *c);
 void folder_prefetches_free(struct folder_client *c);
 int folder_call_read(struct folder_client *c, struct folder_call *call);
+
+// ---- provisional.c ----
+void folder_saves_add(struct folder_client *c, const struct folder_file *draft);  // It is about to be published.
+void folder_saves_settle_due(struct folder_client *c);
+uint64_t folder_saves_next_ms(const struct folder_client *c);
+void folder_saves_take_back(struct folder_client *c);
+void folder_saves_free(struct folder_client *c);
 
 // ---- publishing.c ----
 void folder_drafts_add(struct folder_client *c, struct folder_file *file);  // also again, when it is closed

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,9 +37,15 @@ struct program {
 
 // ---- the client's callbacks ----
 
+static void share_need_of_fence(const struct program *p)
+{
+    if (p->options->needs_fence) atomic_store(p->options->needs_fence, folder_client_needs_fence(p->client));
+}
+
 static void answer(void *context, const struct folder_call *call, int error)
 {
     const struct program *p = context;
+    share_need_of_fence(p);
     if (call->operation == CALL_FENCE)
         folder_fences_pass(&p->fences, (int)call->opening);
     else
@@ -49,6 +56,12 @@ static bool is_interrupted(void *context, const struct folder_call *call)
 {
     (void)context;
     return libfuse.req_interrupted(call->context);
+}
+
+static bool has_ended(void *context, uint32_t process)
+{
+    (void)context;
+    return kill((pid_t)process, 0) && errno == ESRCH;
 }
 
 // On the revoker's thread. ENOENT means that the kernel has forgotten the node, or is still taking the answer to its
@@ -169,8 +182,11 @@ static const char *serve(struct program *p)
 static const char *run(struct program *p)
 {
     const struct folder_mount_options *o = p->options;
-    struct folder_client_options client = {
-        .context = p, .answer = answer, .is_interrupted = is_interrupted, .revoke = revoke_node};
+    struct folder_client_options client = {.context = p,
+                                           .answer = answer,
+                                           .is_interrupted = is_interrupted,
+                                           .has_ended = has_ended,
+                                           .revoke = revoke_node};
     if (!folder_fuse_load()) return "libfuse3 isn't installed";
     p->revoker = folder_revoker_start(drop_from_kernel);
     if (!p->revoker || !folder_fences_open(&p->fences, o->listener)) return strerror(errno);

@@ -285,13 +285,13 @@ int folder_draft_join(struct folder_server *s, struct folder_handle *h, const st
 // ---- from its path ----
 
 // An exchange needs no room, even on a full disk. NFS has none.
-static int restore(struct folder_server *s, struct folder_draft *draft, const struct folder_spot *at,
-                   const struct folder_former *former)
+int folder_staged_restore(struct folder_server *s, const struct folder_staged *file, const struct folder_spot *at,
+                          struct folder_staged *displaced)
 {
-    const int folder = folder_staged_folder(&former->file);
-    if (renameat2(folder, former->file.name, at->folder, at->name, RENAME_EXCHANGE))
-        return replace_and_stage(s, folder, former->file.name, at, &draft->own);
-    draft->own = former->file;
+    const int folder = folder_staged_folder(file);
+    if (renameat2(folder, file->name, at->folder, at->name, RENAME_EXCHANGE))
+        return replace_and_stage(s, folder, file->name, at, displaced);
+    *displaced = *file;
     return 0;
 }
 
@@ -301,7 +301,8 @@ int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, cons
     struct folder_draft *draft = &h->draft;
     struct folder_former *former = restores_former ? folder_former_at_path(draft) : NULL;
     check(draft->is_placed && !draft->own.stage);
-    const int error = former ? restore(s, draft, at, former) : folder_stage_move(s, at, &draft->own);
+    const int error =
+        former ? folder_staged_restore(s, &former->file, at, &draft->own) : folder_stage_move(s, at, &draft->own);
     if (error) {
         draft->own.stage = NULL;
         return error;

@@ -120,6 +120,13 @@ void folder_draft_abandon(struct folder_server *s, struct folder_handle *h)
 
 // ---- publishing ----
 
+// A program renames or syncs only a file that it has finished.
+static bool is_provisional(const struct folder_request *r)
+{
+    const struct folder_draft *draft = &r->handle->draft;
+    return r->message->flags == PUBLISH_PROVISIONAL && !draft->was_renamed && !draft->is_synced;
+}
+
 // True if others may have the path's file open or locked, so that the draft's bytes must go into its inode.
 static bool must_keep_inode(const struct folder_server *s, const struct folder_request *r,
                             const struct folder_target *t)
@@ -131,7 +138,8 @@ static bool must_keep_inode(const struct folder_server *s, const struct folder_r
     const bool has_loser = (t->rival && t->found.size) || t->has_others_bytes;
     if (is_unfinished || has_loser || !folder_target_can_be_joined(t, h)) return false;
     const bool is_being_locked = r->message->flags & PUBLISH_OPEN && size <= LOCK_FILE_MAX;
-    return !size || is_being_locked || (size <= FOLDER_DATA_MAX && folder_target_has_writer(s, t));
+    const bool is_emptied = !size && !(is_provisional(r) && t->found.size);  // An exception may come before any byte.
+    return is_emptied || is_being_locked || (size <= FOLDER_DATA_MAX && folder_target_has_writer(s, t));
 }
 
 static bool would_tear(const struct folder_request *r, const struct folder_target *t)
@@ -166,7 +174,8 @@ static int publish(struct folder_server *s, struct folder_request *r)
     if (error) return error;
     if (must_keep_inode(s, r, &t)) return folder_draft_join(s, h, &t, true);
     const bool is_unfinished = flags & (PUBLISH_INTERRUPTED | PUBLISH_KILLED);
-    error = folder_draft_place(s, h, NULL, &t, is_unfinished);
+    error = folder_draft_place(s, h, NULL, &t, is_unfinished || is_provisional(r));
+    if (!error && is_provisional(r)) folder_provisional_add(r);
     // The user may write the file, but not replace it, as another user's in a sticky folder.
     const bool is_forbidden = (error == EPERM || error == EACCES) && t.found.mode && !is_unfinished;
     return is_forbidden && folder_target_can_be_joined(&t, h) ? folder_draft_join(s, h, &t, true) : error;

@@ -163,6 +163,7 @@ static const struct {
     [FOLDER_FENCE] = {serve_fence, 0},
     [FOLDER_NOTE] = {serve_note, NEEDS_SPOT},
     [FOLDER_LINK] = {folder_serve_link, NEEDS_SPOT | GIVES_ENTRY},
+    [FOLDER_SETTLE] = {folder_serve_settle, 0},
 };
 
 static void send_reply(struct folder_server *s, struct folder_request *r, unsigned traits)
@@ -217,7 +218,7 @@ static void serve_host(struct folder_server *s, struct folder_host *host)
     while (!s->has_failed && folder_server_takes_requests(&host->stream)) {
         const enum core_err err = folder_stream_next(&host->stream, &m);
         if (err == CORE_ERR_WOULD_BLOCK) return;
-        if (err || (m.type > FOLDER_ACK && m.type != FOLDER_LINK))
+        if (err || (m.type > FOLDER_ACK && m.type < FOLDER_LINK))
             folder_server_fail(s, host, NOTICE_BAD_REQUEST, "", EPROTO);
         else if (m.type == FOLDER_ACK)
             host->acknowledged = m.id;
@@ -271,6 +272,7 @@ struct folder_stream *folder_server_add_host(struct folder_server *s, const char
     check(s->host_count < FOLDER_HOSTS_MAX && folder_name_is_valid(name));
     struct folder_host *host = &s->hosts[s->host_count];
     *host = (struct folder_host){.number = (int)s->host_count++, .name = folder_copy_text(name)};
+    TAILQ_INIT(&host->provisionals);
     for (const struct folder_rule *rule = STAILQ_FIRST(&s->rules); rule; rule = STAILQ_NEXT(rule, link)) {
         struct folder_entry entry;
         if (!rule->is_mount) continue;
@@ -292,6 +294,7 @@ void folder_server_drop_host(struct folder_server *s, uint32_t number)
     host->is_dropped = true;
     folder_changes_take(s);
     for (struct folder_handle *h; (h = LIST_FIRST(&host->handles));) folder_handle_close(s, h);
+    folder_provisionals_end(s, host, false);
     folder_stream_free(&host->stream);
 }
 

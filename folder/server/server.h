@@ -18,6 +18,7 @@
 //   9. A renamed file is synced before it replaces another.
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
 //  11. With a snapshot, hosts see its files until one of them writes there (frozen.c, thawing.c).
+//  12. A provisional save gives its path back if its host reports a failure in time (provisional.c).
 #ifndef FOLDER_SERVER_SERVER_H
 #define FOLDER_SERVER_SERVER_H
 

@@ -178,6 +178,8 @@ struct folder_host {
     uint32_t waits, notes;
     void *handles_by_number;
     LIST_HEAD(, folder_handle) handles;
+    TAILQ_HEAD(, folder_provisional) provisionals;
+    void *provisionals_by_handle;
 };
 
 // The request that is being served.
@@ -386,6 +388,12 @@ void folder_draft_discard(struct folder_handle *h);
 void folder_draft_abandon(struct folder_server *s, struct folder_handle *h);
 int folder_serve_publish(struct folder_server *s, struct folder_request *r);
 
+// ---- provisional.c ----
+void folder_provisional_add(struct folder_request *r);  // Its draft has just taken its path.
+// With `has_failed`, they give their paths back. Otherwise they become final.
+void folder_provisionals_end(struct folder_server *s, struct folder_host *host, bool has_failed);
+int folder_serve_settle(struct folder_server *s, struct folder_request *r);
+
 // ---- placing.c ----
 // Checks the right to write. If the draft was placed there, and a rival has deleted it, it is no longer placed.
 int folder_target_inspect(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
@@ -402,6 +410,9 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
 int folder_draft_join(struct folder_server *s, struct folder_handle *h, const struct folder_target *t, bool overwrites);
 int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                           bool restores_former);
+// Renames the staged file to the spot. The spot's file becomes `displaced`.
+int folder_staged_restore(struct folder_server *s, const struct folder_staged *file, const struct folder_spot *at,
+                          struct folder_staged *displaced);
 // Gives the draft a name in a staging folder again, by a copy, if somebody has deleted its name. `at` may be NULL.
 int folder_draft_rescue(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at);
 struct folder_former *folder_former_add(struct folder_draft *draft, const struct folder_staged *file, const char *path);

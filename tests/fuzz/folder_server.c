@@ -106,9 +106,11 @@ static void ask(struct folder_server *s, struct folder_stream *const hosts[2], s
     char path[PATH_SIZE], target[PATH_SIZE];
     uint64_t id = 0;
     for (uint64_t i = 0; i < REQUESTS_MAX && folder_server_run(s, i) && in->at < in->size && !in->failed; i++) {
-        const uint8_t type = read_u8(in), small = read_u8(in), kind = type % (FOLDER_ACK + 2);
-        struct folder_message m = {
-            .type = kind > FOLDER_ACK ? FOLDER_LINK : kind, .path = path, .target = target, .handle = small & 3};
+        const uint8_t type = read_u8(in), small = read_u8(in), kind = type % (FOLDER_ACK + 3);
+        struct folder_message m = {.type = kind > FOLDER_ACK ? FOLDER_LINK + kind % 2 : kind,
+                                   .path = path,
+                                   .target = target,
+                                   .handle = small & 3};
         m.id = id = read_replies(hosts[1], secret, read_replies(hosts[0], secret, id));
         m.epoch = m.owner = small >> 2 & 1;
         m.size = m.data.size = small >> 3 & 3 ? 32 : 0;

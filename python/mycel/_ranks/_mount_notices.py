@@ -136,6 +136,9 @@ def describe(notice: Notice) -> str:
                     f"{_describe_kept(notice)}")
         case Kind.UNFINISHED:
             return _describe_unfinished(notice, path)
+        case Kind.UNPUBLISHED if notice.error == errno.ECANCELED:
+            return (f"{member} has failed right after closing {path}, which may be incomplete. So the earlier version "
+                    f"of {path} is back, and {member}'s {_describe_kept(notice)}")
         case Kind.UNPUBLISHED:
             return (f"{member}'s version of {path} may be incomplete, or has lost its place, so it hasn't taken that "
                     f"path. It {_describe_kept(notice)}")

@@ -187,6 +187,59 @@ static void a_host_may_make_an_empty_git_marker_but_give_it_no_byte(void **state
     expect(disk_has(world.project, ".git", text("")));
 }
 
+// ---- in a job with a network ----
+
+static const struct folder_call sending = {.operation = CALL_FENCE, .mode = FENCE_PACKETS};
+static const struct folder_call failing = {.operation = CALL_FENCE, .mode = FENCE_FAILURE};
+
+static void save_and_send(const char *name, struct slice bytes, uint32_t writer)
+{
+    struct opened f;
+    expect(!open_file(ben, name, O_WRONLY | O_CREAT | O_TRUNC, &f) && folder_client_needs_fence(ben->client));
+    if (bytes.size) expect(!use_file(&f, (struct folder_call){CALL_WRITE, .data = bytes, .process = writer}, NULL));
+    close_file(&f, false);
+    expect(!call_on(ben, sending) && !folder_client_needs_fence(ben->client) && lender_has(cleo, name, bytes));
+}
+
+static void fail_after(uint64_t ms)
+{
+    pass_time(ms);
+    expect(!call_on(ben, failing));
+    pass_time(0);
+}
+
+static void a_failure_takes_back_only_the_latest_saves(void **state)
+{
+    job_begin(LENDERS, 1 << 30);
+    save_and_send("old", text("whole"), 0);
+    pass_time(1500);
+    save_and_send("model", text("first"), 0);
+    save_and_send("model", text("second"), 0);
+    save_and_send("model", text(""), 0);
+    save_and_send("shared", text("of ben"), 0);
+    expect(!call_on(cleo, sending));
+    lender_save(cleo, "shared", text("of cleo"));
+    expect(!call_on(cleo, sending));
+    fail_after(600);
+    expect(lender_has(cleo, "model", text("second")) && disk_has(world.top, "kept/ben/project/model", text("")));
+    expect(disk_has(world.project, "old", text("whole")) && disk_has(world.project, "shared", text("of cleo")));
+    expect(world.notices[NOTICE_UNPUBLISHED] == 1);
+}
+
+static void a_writer_that_has_ended_gives_its_launcher_time_to_fail(void **state)
+{
+    disk_save("model", text("whole"));
+    job_begin(LENDERS, 1 << 30);
+    world.ended_process = 7;
+    save_and_send("input", text("prepared"), 7);
+    pass_time(6000);
+    save_and_send("model", text("ha"), 7);
+    save_and_send("other", text("of a living rank"), 8);
+    fail_after(5000);
+    expect(disk_has(world.project, "model", text("whole")) && disk_has(world.project, "input", text("prepared")));
+    expect(disk_has(world.project, "other", text("of a living rank")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,6 +253,8 @@ int main(void)
         IN_WORLD(others_appends_during_a_save_stay),
         IN_WORLD(others_saves_are_neither_put_back_nor_deleted),
         IN_WORLD(a_host_may_make_an_empty_git_marker_but_give_it_no_byte),
+        IN_WORLD(a_failure_takes_back_only_the_latest_saves),
+        IN_WORLD(a_writer_that_has_ended_gives_its_launcher_time_to_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

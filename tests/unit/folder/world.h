@@ -56,6 +56,7 @@ static struct {
     bool has_own_host;             // It is the first lender.
     struct folder_server *server;
     bool has_failed, is_interrupted;
+    uint32_t ended_process;
     uint32_t lender_count, notices[NOTICE_BAD_REQUEST + 1];
     struct lender lenders[LENDERS];
     void (*take_notice)(enum folder_notice notice, const char *path, const char *second);  // These two may be NULL.
@@ -107,6 +108,11 @@ static void on_fence(void *context, uint64_t tag)
 static bool is_interrupted(void *context, const struct folder_call *call)
 {
     return world.is_interrupted;
+}
+
+static bool has_ended(void *context, uint32_t process)
+{
+    return process == world.ended_process;
 }
 
 static struct cached *find_cached(struct lender *l, const struct folder_node *node)
@@ -423,14 +429,15 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
     folder_server_share(world.server, join(world.project, "fixed"), false);
     memset(world.notices, 0, sizeof world.notices);
     world.has_failed = world.is_interrupted = false;
+    world.ended_process = 0;
     world.lender_count = lenders;
     for (uint32_t i = 0; i < lenders; i++) {
         const char *name = i ? "cleo" : "ben";
         struct lender *l = memset(&world.lenders[i], 0, offsetof(struct lender, cached));
         l->at_server = folder_server_add_host(world.server, name, 1);
         l->cache = folder_cache_open(join(world.top, name), cache_bytes);
-        l->client = folder_client_open(
-            &(struct folder_client_options){l->cache, rng_u64(&world.rng), l, on_answer, is_interrupted, on_revoke});
+        l->client = folder_client_open(&(struct folder_client_options){l->cache, rng_u64(&world.rng), l, on_answer,
+                                                                       is_interrupted, has_ended, on_revoke});
     }
     for (uint32_t i = 0; i < lenders; i++)
         while (!folder_client_mount(world.lenders[i].client, 0)) step();
