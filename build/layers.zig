@@ -86,7 +86,7 @@ pub const runtime = [_]Module{
     // The kinds of work: none sees another (node/driver.h).
     .{
         .name = "node/task",
-        .parts = &.{ "film", "gpus", "kernel", "ranks", "scripts", "total", "workers" },
+        .parts = &.{ "film", "gpus", "kernel", "network", "ranks", "scripts", "total", "workers" },
         .light = true,
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/keeper", "sandbox", "folder", "node", "node/runs" },

@@ -14,6 +14,7 @@
 #include "sandbox/fuse_mounts.h"
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/held_gpus.h"
+#include "sandbox/job_device.h"
 #include "sandbox/runner.h"
 
 enum { PATH_ROOM = 4096 };
@@ -215,6 +216,14 @@ static void add_topology(struct bwrap *b)
         add_all(b, (const char *const[]){"--ro-bind-try", folders[i], folders[i], NULL});
 }
 
+// UCX, below MPICH, takes its list of network devices from here. With GPUs, it would be the machine's.
+static void add_network_devices(struct bwrap *b)
+{
+    add_all(b, (const char *const[]){"--tmpfs", "/sys/class/net", NULL});
+    add_all(b, (const char *const[]){"--symlink", "../../devices/virtual/net/" JOB_DEVICE_NAME,
+                                     "/sys/class/net/" JOB_DEVICE_NAME, "--remount-ro", "/sys/class/net", NULL});
+}
+
 // Before 5.14, Linux counts all of the user's processes against the limit, so it must leave room for the other slots'.
 static uint32_t process_limit(uint32_t own)
 {
@@ -254,6 +263,7 @@ void bwrap_fill(struct bwrap *b, const struct sandbox_order *o, const char *prog
     if (!(without & BWRAP_WITHOUT_PROC)) add_all(b, (const char *const[]){"--proc", "/proc", NULL});
     add_all(b, (const char *const[]){"--dev", "/dev", NULL});
     if (!o->gpus || !add_gpus(b, o)) add_topology(b);
+    if (o->job_address) add_network_devices(b);
     if (without & BWRAP_WITHOUT_INIT) {
         add(b, "--as-pid-1");
         add_bind(b, "--ro-bind", folder, BWRAP_RUNNER, RUNNER_PATH);

@@ -125,7 +125,6 @@ bool fuse_mounts_receive(struct fuse_devices *out)
     struct msghdr message = {
         .msg_iov = &numbers, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
     const ssize_t size = recvmsg(FUSE_MOUNTS_FD, &message, MSG_CMSG_CLOEXEC | MSG_WAITALL);
-    close(FUSE_MOUNTS_FD);
     if (size != (ssize_t)numbers.iov_len || control.head.cmsg_len != CMSG_LEN(measure_descriptors(out))) return false;
     memcpy(out->descriptors, control.bytes + CMSG_LEN(0), measure_descriptors(out));
     return true;

@@ -46,7 +46,7 @@ bool fuse_mounts_have_device(char why[SANDBOX_WHY_SIZE]);
 // gets a /dev/shm of `shared_bytes` in memory, which NCCL and data loaders expect.
 bool fuse_mounts_make(pid_t process, const char *list, uint64_t shared_bytes, int socket, char why[SANDBOX_WHY_SIZE]);
 
-// For the program: takes its descriptors, which close at an exec. False: there are none.
+// For the program: takes its descriptors, which close at an exec. It then closes FUSE_MOUNTS_FD. False: there are none.
 bool fuse_mounts_receive(struct fuse_devices *out);
 
 #endif

@@ -1,6 +1,6 @@
 // Encoding of an order to the holder, as one packet:
 //
-//   u8 version 1, or 2 and the list of its FUSE mounts, or 3: it has tools
+//   u8 version 1, or 2 and the list of its FUSE mounts, or 3: it has tools, or 4: as 2, with its device's u32 address
 //   folder of the part   folder of the input sent along, or empty   u32 count, and its entries
 //   u32 count, and pairs: an entry, and the additional path at which the program sees it
 //   u32 count, and the program's words   u64 bytes of memory   u64 of disk   u32 processes   u32 seconds   u32 cpus
@@ -18,10 +18,11 @@
 #include "core/bytes.h"
 #include "core/path.h"
 #include "sandbox/holder.h"
+#include "sandbox/job_device.h"
 #include "sandbox/pack.h"
 
 enum { VERSION = 1, GPUS = 1, OWN = 2, PINNED = 4, DEDICATED = 8, REACHES = 16, OFFER = 32, HELD = 64, SPARSE = 128 };
-enum { VERSION_WITH_MOUNTS = 2, VERSION_WITH_TOOLS = 3 };
+enum { VERSION_WITH_MOUNTS = 2, VERSION_WITH_TOOLS = 3, VERSION_WITH_DEVICE = 4 };
 enum { LENT_WRITABLE = 1, WRITABLE = 2, NEEDED = 4 };
 
 static void write_text(struct writer *w, const char *text)
@@ -47,9 +48,11 @@ size_t holder_order_write(const struct sandbox_order *o, uint8_t *out)
     struct writer w = writer_over(out, HOLDER_ORDER_MAX);
     uint32_t words = 0;
     while (o->words[words]) words++;
+    const uint8_t with_mounts = o->job_address ? VERSION_WITH_DEVICE : VERSION_WITH_MOUNTS;
     const uint8_t without_mounts = o->has_tools ? VERSION_WITH_TOOLS : VERSION;
-    write_u8(&w, o->fuse_mounts ? VERSION_WITH_MOUNTS : without_mounts);
+    write_u8(&w, o->fuse_mounts ? with_mounts : without_mounts);
     if (o->fuse_mounts) write_text(&w, o->fuse_mounts);
+    if (o->fuse_mounts && o->job_address) write_u32(&w, o->job_address);
     write_text(&w, o->folder);
     write_text(&w, o->sent ? o->sent : "");
     write_u32(&w, (uint32_t)o->sent_count);
@@ -171,10 +174,16 @@ bool holder_order_read(const uint8_t *data, size_t size, const char *top, struct
     size_t used = 0;
     memset(out, 0, offsetof(struct holder_order, text));
     const uint8_t version = read_u8(&r);
-    if (version < VERSION || version > VERSION_WITH_TOOLS) return false;
+    if (version < VERSION || version > VERSION_WITH_DEVICE) return false;
     struct sandbox_order *o = &out->order;
     o->has_tools = version == VERSION_WITH_TOOLS;
-    if (version == VERSION_WITH_MOUNTS) o->fuse_mounts = read_text(&r, out, &used, HOLDER_ORDER_MAX);
+    if (version == VERSION_WITH_MOUNTS || version == VERSION_WITH_DEVICE)
+        o->fuse_mounts = read_text(&r, out, &used, HOLDER_ORDER_MAX);
+    if (version == VERSION_WITH_DEVICE) {
+        uint32_t host;
+        o->job_address = read_u32(&r);
+        if (!job_device_find_host(o->job_address, &host)) return false;
+    }
     o->folder = read_text(&r, out, &used, HOLDER_PATH - 1);
     o->sent = read_text(&r, out, &used, HOLDER_PATH - 1);
     o->sent_count = read_texts(&r, out, &used, out->names);

@@ -59,11 +59,6 @@ const char *network_lacks(void)
 
 // ---- children, after fork: system calls only ----
 
-union descriptor_message {
-    struct cmsghdr head;
-    uint8_t bytes[CMSG_SPACE(sizeof(int))];
-};
-
 // It outlasts this process, and slirp4netns attaches to it. slirp's hardware addresses are 52:55 and the IP address.
 static bool make_device(void)
 {
@@ -77,18 +72,10 @@ static bool make_device(void)
            ioctl(fd, TUNSETPERSIST, 1) == 0;
 }
 
-// Exits with errno.
-__attribute__((noreturn)) static void enter(const struct sandbox_network *n, int parent)
+static int prepare_inside(const void *context)
 {
-    union descriptor_message control = {
-        .head = {.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
-    struct iovec byte = {&control, 1};
-    const struct msghdr message = {
-        .msg_iov = &byte, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
-    if (setns(n->user, CLONE_NEWUSER) || setns(n->net, CLONE_NEWNET) || !make_device()) _exit(errno);
-    const int inside = socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
-    memcpy(CMSG_DATA(&control.head), &inside, sizeof inside);
-    _exit(inside >= 0 && sendmsg(parent, &message, 0) == 1 ? 0 : errno);
+    (void)context;
+    return make_device() ? socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE) : -1;
 }
 
 __attribute__((noreturn)) static void become_slirp(const struct sandbox_network *n, const char *program, int ready)
@@ -146,25 +133,66 @@ static bool open_namespaces(struct sandbox_network *n, pid_t first)
     return n->user >= 0;
 }
 
-// Only a process without threads can enter a user namespace.
-static bool prepare_inside(struct sandbox_network *n)
+union descriptor_message {
+    struct cmsghdr head;
+    uint8_t bytes[CMSG_SPACE(sizeof(int))];
+};
+
+bool network_send_descriptor(int socket, int fd)
 {
-    union descriptor_message control;
+    char byte = 0;
+    union descriptor_message control = {.bytes = {0}};
+    control.head = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(control.bytes + CMSG_LEN(0), &fd, sizeof fd);
+    const struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1},
+                                   .msg_iovlen = 1,
+                                   .msg_control = &control,
+                                   .msg_controllen = sizeof control};
+    return sendmsg(socket, &message, MSG_NOSIGNAL) == 1;
+}
+
+int network_receive_descriptor(int socket, bool waits)
+{
     char byte;
-    struct iovec part = {&byte, 1};
-    struct msghdr message = {
-        .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+    int fd = -1;
+    union descriptor_message control;
+    struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1},
+                             .msg_iovlen = 1,
+                             .msg_control = &control,
+                             .msg_controllen = sizeof control};
+    if (recvmsg(socket, &message, MSG_CMSG_CLOEXEC | (waits ? 0 : MSG_DONTWAIT)) == 1 && CMSG_FIRSTHDR(&message))
+        memcpy(&fd, control.bytes + CMSG_LEN(0), sizeof fd);
+    return fd;
+}
+
+// Only a process without threads can enter a user namespace. The child exits with errno.
+static int open_in_child(const struct sandbox_network *n, network_opener *opener, const void *context)
+{
     int ends[2];
-    if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0, ends)) return false;
+    if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0, ends)) return -1;
     const pid_t pid = fork();
-    if (pid == 0) enter(n, ends[1]);
+    if (pid == 0) {
+        if (setns(n->user, CLONE_NEWUSER) || setns(n->net, CLONE_NEWNET)) _exit(errno);
+        const int opened = opener(context);
+        _exit(opened >= 0 && network_send_descriptor(ends[1], opened) ? 0 : errno);
+    }
     const int failure = pid < 0 ? errno : WEXITSTATUS(wait_for(pid));
-    if (recvmsg(ends[0], &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) == 1 && CMSG_FIRSTHDR(&message))
-        memcpy(&n->inside, CMSG_DATA(&control.head), sizeof n->inside);
+    const int fd = network_receive_descriptor(ends[0], false);
     close(ends[0]);
     close(ends[1]);
     errno = failure;
-    return n->inside >= 0;
+    return fd;
+}
+
+int network_open_inside(pid_t first, network_opener *opener, const void *context)
+{
+    struct sandbox_network n;
+    const int fd = open_namespaces(&n, first) ? open_in_child(&n, opener, context) : -1;
+    const int failure = errno;
+    if (n.user >= 0) close(n.user);
+    if (n.net >= 0) close(n.net);
+    errno = failure;
+    return fd;
 }
 
 static bool start_slirp(struct sandbox_network *n)
@@ -201,7 +229,8 @@ struct sandbox_network *network_begin(pid_t first, char why[SANDBOX_WHY_SIZE])
     // The watch begins before the addresses are read, so that none is missed.
     if (n)
         *n = (struct sandbox_network){.user = -1, .net = -1, .inside = -1, .life = {-1, -1}, .watch = routes_watch()};
-    if (!n || n->watch < 0 || !open_namespaces(n, first) || !prepare_inside(n) || !routes_close_host(n->inside))
+    if (n && n->watch >= 0 && open_namespaces(n, first)) n->inside = open_in_child(n, prepare_inside, NULL);
+    if (!n || n->inside < 0 || !routes_close_host(n->inside))
         snprintf(why, SANDBOX_WHY_SIZE, "its network can't be set up: %s", strerror(errno));
     else if (!start_slirp(n))
         snprintf(why, SANDBOX_WHY_SIZE, "slirp4netns doesn't start");

@@ -13,12 +13,14 @@
 #ifndef SANDBOX_NETWORK_H
 #define SANDBOX_NETWORK_H
 
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "sandbox/reach.h"
 
 // It passes queries on to the machine's own name server.
 #define NETWORK_NAME_SERVER "198.19.254.3"
+#define NETWORK_GATEWAY     UINT32_C(0xc613fe02)  // 198.19.254.2
 
 struct sandbox_network;
 
@@ -27,5 +29,14 @@ const char *network_lacks(void);
 // `first`: a process in the sandbox. NULL: it failed, and `why` has the reason.
 struct sandbox_network *network_begin(pid_t first, char why[SANDBOX_WHY_SIZE]);
 void network_end(struct sandbox_network *network);  // may be NULL
+
+// ---- also for job_device.h ----
+// Runs after fork, so it makes only system calls. Returns a descriptor, or -1 and errno.
+typedef int network_opener(const void *context);
+// Calls it in a child that has all rights in the network namespace of `first`, and returns its result.
+int network_open_inside(pid_t first, network_opener *opener, const void *context);
+// A descriptor with one byte, over a Unix socket.
+bool network_send_descriptor(int socket, int fd);
+int network_receive_descriptor(int socket, bool waits);  // -1: none has come
 
 #endif

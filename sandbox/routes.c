@@ -35,6 +35,37 @@ void routes_drain(int watch)
     while (recv(watch, &byte, 1, 0) >= 0 || errno == ENOBUFS) continue;
 }
 
+static bool change_route(int inside, const void *request, size_t size)
+{
+    struct {
+        struct nlmsghdr head;
+        struct nlmsgerr result;
+    } answer;
+    if (send(inside, request, size, 0) != (ssize_t)size || recv(inside, &answer, sizeof answer, 0) != sizeof answer)
+        return false;
+    errno = -answer.result.error;
+    return answer.head.nlmsg_type == NLMSG_ERROR && answer.result.error == 0;
+}
+
+bool routes_set_default(int inside, uint32_t gateway, uint32_t source)
+{
+    const struct {
+        struct nlmsghdr head;
+        struct rtmsg route;
+        struct {
+            struct rtattr head;
+            uint32_t address;
+        } attributes[2];
+    } request = {
+        .head = {sizeof request, RTM_NEWROUTE, NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE, 0, 0},
+        .route = {.rtm_family = AF_INET,
+                  .rtm_table = RT_TABLE_MAIN,
+                  .rtm_protocol = RTPROT_STATIC,
+                  .rtm_type = RTN_UNICAST},
+        .attributes = {{{RTA_LENGTH(4), RTA_GATEWAY}, htonl(gateway)}, {{RTA_LENGTH(4), RTA_PREFSRC}, htonl(source)}}};
+    return change_route(inside, &request, sizeof request);
+}
+
 static bool prohibit(int inside, const uint8_t address[4], uint8_t prefix)
 {
     struct {
@@ -49,14 +80,8 @@ static bool prohibit(int inside, const uint8_t address[4], uint8_t prefix)
                            .rtm_protocol = RTPROT_STATIC,
                            .rtm_type = RTN_PROHIBIT},
                  .destination = {RTA_LENGTH(4), RTA_DST}};
-    struct {
-        struct nlmsghdr head;
-        struct nlmsgerr result;
-    } answer;
     memcpy(request.address, address, 4);
-    return send(inside, &request, sizeof request, 0) == sizeof request &&
-           recv(inside, &answer, sizeof answer, 0) == sizeof answer && answer.head.nlmsg_type == NLMSG_ERROR &&
-           answer.result.error == 0;
+    return change_route(inside, &request, sizeof request);
 }
 
 // The local table has a route for each address, range and broadcast address of the machine.

@@ -24,10 +24,10 @@
 #include "sandbox/bwrap.h"
 #include "sandbox/calls.h"
 #include "sandbox/folder.h"
-#include "sandbox/fuse_mounts.h"
 #include "sandbox/gpu_nodes.h"
 #include "sandbox/groups.h"
 #include "sandbox/holder.h"
+#include "sandbox/job_device.h"
 #include "sandbox/launch.h"
 #include "sandbox/lease.h"
 #include "sandbox/mounts.h"
@@ -235,15 +235,15 @@ static void let_it_run(const struct sandbox_order *o, struct launch *t)
 {
     uint32_t first = 0;
     if (launch_read_report(t, "\"child-pid\"", &first) && !usage_sleeps((pid_t)first)) return;
-    char asked;
-    const bool waits = recv(t->asks, &asked, 1, MSG_DONTWAIT) == 1;
+    const bool waits = recv(t->asks, &(char){0}, 1, MSG_DONTWAIT) == 1;
     if (waits && geteuid() != 0) {
         t->gets_mounts = !mounts_make_private((pid_t)first);
         t->is_outdated = refuse_other_mounts(o, t);
     }
     if (waits && !t->refusal[0] && o->reach && o->reach->network) t->network = network_begin((pid_t)first, t->refusal);
     if (waits && !t->refusal[0] && o->fuse_mounts)
-        (void)fuse_mounts_make((pid_t)first, o->fuse_mounts, o->limits.memory_bytes / 2, t->asks, t->refusal);
+        job_device_make_with_mounts(o->job_address, t->network, (pid_t)first, o->fuse_mounts,
+                                    o->limits.memory_bytes / 2, t->asks, t->refusal);
     else if (waits && !t->refusal[0])
         (void)!send(t->asks, "\n", 1, MSG_NOSIGNAL);
     if (t->has_runner && !t->refusal[0])

@@ -72,6 +72,7 @@ struct sandbox_order {
     bool maps_sparsely;                 // it maps far more than it uses, so only the memory that it uses is limited
     const struct sandbox_reach *reach;  // NULL: none
     const char *fuse_mounts;            // paths that the program serves itself (fuse_mounts.h); NULL: none
+    uint32_t job_address;               // only with these: that of its device (job_device.h); 0: it has none
     const _Atomic bool *cancelled;      // may be NULL
     const _Atomic bool *warned;         // the same, but SIGTERM comes first, as at the time limit
     _Atomic uint64_t *used_bytes;       // gets its memory at each look, unless a holder runs it; may be NULL

@@ -40,6 +40,7 @@ static enum core_err run_with_mounts(const struct program_mounts *mounts, struct
     order.sent_names = names;
     order.sent_count++;
     order.fuse_mounts = mounts->points;
+    order.job_address = mounts->job_address;
     return sandbox_run(&order, end);
 }
 

@@ -15,6 +15,7 @@ struct program_mounts {
     const char *points;        // as sandbox_order.fuse_mounts; NULL: there are none
     const char *const *words;  // ends with NULL
     const char *sent_name;     // its files in the task's folder `sent`
+    uint32_t job_address;      // as sandbox_order's
 };
 
 struct program_order {

@@ -1,7 +1,8 @@
 // Both ends of a warm worker's channel in one peer, which sends to itself. The input says what the program and the
 // worker write, and which false OPEN, DATA and STATE arrive between the true ones. Whatever comes, both read only whole
 // frames, and only the program reads notices. The worker may be a holder: then it alone reads rosters and ROUTED
-// frames, and the input also says how the link to another rank behaves, and what arrives over it.
+// frames, and the input also says how the link to another rank behaves, and what arrives over it. Or it is
+// the carrier of a job's network, with lossy routes.
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -74,6 +75,8 @@ static void add_lender(struct outside *worker)
     static struct task_part part = {.task = &task, .stage = PART_RUNNING, .began_ms = UINT64_MAX / 2};
     struct warm_channel *c = add(false, worker);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, c->steer)) abort();
+    const struct core_id hosts[] = {self.key.id, far};
+    if (role == WARM_NETWORK) check(!warm_routes_open_lossy(c, 0, 0, (struct slice){hosts[0].bytes, sizeof hosts}));
     c->task = &task;
     c->part = &part;
     c->phase = CHANNEL_RUNNING;
@@ -97,7 +100,7 @@ static void drain(struct outside *o)
             o->left = read_u32(&r);
             o->head_size = 0;
             o->lasts += o->head[4] == WARM_LAST;
-            const bool has_routes = !o->gets_notices && role == WARM_HOLDER;
+            const bool has_routes = !o->gets_notices && role != WARM_PROGRAM;
             check(o->left <= WARM_FRAME_MAX - WARM_HEAD);
             check(o->head[4] <= (o->gets_notices ? WARM_NOTICE : WARM_NOTE) ||
                   (has_routes && (o->head[4] == WARM_ROUTED || o->head[4] == WARM_ROSTER)));
@@ -149,6 +152,7 @@ static void route(struct reader *in, const struct outside ends[2])
     if (what == 5) warm_routes_second(&all);
     if (what < 6) return;
     struct message m = {.type = MESSAGE_WORKER_ROUTED, .worker_routed = {self.key.id, epoch, .serial = how / 8 % 8}};
+    if (role == WARM_NETWORK && how / 8 % 8) m.worker_routed.serial += WARM_SERIAL_LOSSY;
     m.worker_routed.from = input_number(in, 1);
     m.worker_routed.to = input_number(in, 0);
     void *bulk = memcpy(malloc(frames.size), room, frames.size);  // nothing lies behind it
@@ -193,11 +197,12 @@ static void turn(void)
     warm_tick(&all);
     warm_ready(&all);
     warm_tick(&all);
-    for (const struct warm_channel *c = all.warm.first; c; c = c->next)
+    for (const struct warm_channel *c = all.warm.first; c; c = c->next) {
         check(c->stream.credit <= WARM_WINDOW && c->stream.routed <= c->stream.pending.size &&
               c->stream.pending.size - c->stream.routed <= WARM_WINDOW + 3 * (size_t)WARM_FRAME_MAX &&
-              c->stream.unsent.size < 2 * (size_t)WARM_READ_MAX &&
-              warm_routes_kept(c) <= WARM_KEPT_MAX + 2 * (size_t)WARM_READ_MAX);
+              c->stream.unsent.size < 2 * (size_t)WARM_READ_MAX);
+        check(warm_routes_kept(c) <= (role == WARM_NETWORK ? WARM_LOSSY_BYTES : WARM_KEPT_MAX + 2 * WARM_READ_MAX));
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -205,12 +210,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct control_server control = {.pools[SESSION_PROGRAMS].most = CONTROL_PROGRAMS_MAX};
     static struct node_options options;
     static struct network network;
+    static const enum warm_role roles[] = {WARM_PROGRAM, WARM_HOLDER, WARM_NETWORK, WARM_HOLDER};
     struct reader in = reader_over(data, size);
     struct outside ends[2];  // the program and the worker
     signal(SIGPIPE, SIG_IGN);
     self.options = &options;
     self.key.id.bytes[0] = 1;
-    role = read_u8(&in) % 2 ? WARM_HOLDER : WARM_PROGRAM;
+    role = roles[read_u8(&in) % 4];
     line = CORE_ERR_OK;
     runtime.now_ms = 1000;
     // A peer that stops refuses every valid OPEN, so no sandbox starts.
@@ -224,7 +230,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (frames.size) (void)!write(ends[(i + how / 8) % 2].fd, frames.data, frames.size);
         if (how % 8 == 3) runtime.now_ms += (uint64_t)read_u8(&in) << how / 8 % 16;
         if (how % 8 == 4 && how > 200) (void)shutdown(ends[how / 8 % 2].fd, SHUT_RDWR);
-        if (how % 8 > 4 && role == WARM_HOLDER && how < 192)
+        if (how % 8 > 4 && role != WARM_PROGRAM && how < 192)
             route(&in, ends);
         else if (how % 8 > 4)
             send_false(&in, how);

@@ -4,6 +4,7 @@
 
 #include "core/check.h"
 #include "sandbox/holder.h"
+#include "sandbox/job_device.h"
 
 static void read_one(const uint8_t *data, size_t size)
 {
@@ -26,6 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                         .places = &place,
                                         .place_count = 1,
                                         .words = (const char *const[]){"cp", "a b", NULL},
+                                        .fuse_mounts = size % 2 ? "/m" : NULL,
+                                        .job_address = size % 4 == 3 ? job_device_address(1) : 0,
                                         .own = true};
     read_one(data, size);
     const size_t whole = holder_order_write(&order, good);

@@ -44,8 +44,9 @@ json_t *ranks_overview_json(const struct ranks *all, const struct core_hash *job
         json_array_append_new(rows, row);
     }
     hex_encode(id, job->bytes, WORK_ID_SIZE);
-    return json_pack("{s:s, s:s, s:s, s:b, s:s, s:O?, s:o, s:o, s:[]}", "kind", "ranks", "id", id, "state",
+    return json_pack("{s:s, s:s, s:s, s:b, s:s, s:O?, s:o, s:o, s:[], s:O*}", "kind", "ranks", "id", id, "state",
                      runs ? "running" : "waiting", "starts_scripts", false, "unit", "step", "progress",
                      json_object_get(figures, "progress"), "rows", rows, "absent",
-                     json_is_array(absent) ? json_deep_copy(absent) : json_array(), "curves");
+                     json_is_array(absent) ? json_deep_copy(absent) : json_array(), "curves", "pairs",
+                     json_object_get(figures, "pairs"));
 }

@@ -131,6 +131,7 @@ static void ask(struct ranks_job *j, uint32_t index)
     if (id_equal(&host->id, &parts->self->key.id)) {
         struct ranks_request request;
         check(!ranks_request_read(&request, &host->id, &host->id, &m.ranks_ask));
+        request.is_own_lender = j->needs.is_own_lender;
         ranks_place_answer(j->all, &host->id, &request, &host->told);
         hear(j, index);
     } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) &&
@@ -290,7 +291,7 @@ static json_t *explain(const struct ranks_job *j, enum gang_answer answer, char 
 
 static void report_placed(struct ranks_job *j)
 {
-    struct ranks_place *here = j->stands_in ? NULL : ranks_place_find(j->all, &j->id);
+    struct ranks_place *here = j->stands_in || j->needs.is_own_lender ? NULL : ranks_place_find(j->all, &j->id);
     json_t *hosts = json_array();
     for (uint32_t i = 0; i < j->gang.shape.candidates; i++) {
         if (!gang_is_chosen(&j->gang.candidates[i])) continue;

@@ -2,6 +2,7 @@
 //
 //   supervisor --+-- client (folder/programs.h)
 //                +-- the server of the home's lower layer (sandbox/home_overlay.h)
+//                +-- the carrier, in a job with a network (node/task/network/job_network.h)
 //                +-- reaper -- agent -- ranks
 //
 // Invariants
@@ -14,6 +15,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -22,12 +24,16 @@
 
 #include "core/file.h"
 #include "folder/programs.h"
+#include "node/task/network/job_network.h"
 #include "node/task/ranks/mounts.h"
 #include "sandbox/fuse_mounts.h"
+#include "sandbox/network.h"
 
 enum { SANDBOX_PROGRAM_PID = 2, NOT_STARTED = 127 };
 
 _Static_assert((int)FUSE_MOUNTS_MAX == (int)FOLDER_MOUNTS_MAX, "the client serves all mounts");
+
+static const struct sockaddr_un fences = {.sun_family = AF_UNIX, .sun_path = "/tmp/fences"};
 
 static int exit_status_of(int status)
 {
@@ -77,7 +83,6 @@ static int serve_home(const struct fuse_devices *devices)
 
 static bool open_descriptors(struct folder_mount_options *options, struct fuse_devices *devices)
 {
-    static const struct sockaddr_un fences = {.sun_family = AF_UNIX, .sun_path = "/tmp/fences"};
     if (!fuse_mounts_receive(devices)) return false;
     memcpy(options->devices, devices->descriptors, devices->count * sizeof *devices->descriptors);
     options->device_count = devices->count;
@@ -91,11 +96,33 @@ static bool open_descriptors(struct folder_mount_options *options, struct fuse_d
            !listen(options->listener, SOMAXCONN);
 }
 
+static bool open_network(struct carrier_options *carrier, struct folder_mount_options *mounts)
+{
+    void *shared = mmap(NULL, sizeof *mounts->needs_fence, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) return false;
+    carrier->needs_fence = mounts->needs_fence = shared;
+    carrier->device = network_receive_descriptor(FUSE_MOUNTS_FD, true);
+    carrier->in = open("/" NETWORK_PIPE_IN, O_RDONLY | O_CLOEXEC);
+    carrier->out = open("/" NETWORK_PIPE_OUT, O_WRONLY | O_CLOEXEC);
+    carrier->fences = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    if (carrier->device < 0 || carrier->in < 0 || carrier->out < 0) return false;
+    return connect(carrier->fences, (const struct sockaddr *)&fences, sizeof fences) == 0;
+}
+
+// Returns its process; -1: it has failed.
+static pid_t start_carrier(const struct carrier_options *options)
+{
+    const pid_t carrier = fork();
+    if (carrier) return carrier;
+    (void)prctl(PR_SET_NAME, "mycel-network");
+    carrier_run(options);
+}
+
 int mount_supervisor_main(char **words)
 {
     program_invocation_short_name = "mycel";
     // Anywhere else, its SIGKILL would reach all processes of the user.
-    if (getpid() != SANDBOX_PROGRAM_PID || !words[0] || !words[1]) {
+    if (getpid() != SANDBOX_PROGRAM_PID || !words[0] || !words[1] || !words[2]) {
         warnx(MOUNT_SUPERVISOR_VERB " is an internal command, which runs only in a sandbox");
         return core_error_exit(CORE_ERR_USAGE);
     }
@@ -105,6 +132,12 @@ int mount_supervisor_main(char **words)
         warn("can't take over the mounted folders");
         return EXIT_FAILURE;
     }
+    struct carrier_options network = {.address = (uint32_t)strtoul(words[1], NULL, 10)};
+    if (network.address && !open_network(&network, &options)) {
+        warn("can't take over the job's network");
+        return EXIT_FAILURE;
+    }
+    close(FUSE_MOUNTS_FD);
     (void)prctl(PR_SET_DUMPABLE, 0);  // so ranks can't get at the descriptors through /proc
     unsetenv("LD_LIBRARY_PATH");      // it was only for this program
     mask_sigterm(SIG_BLOCK);
@@ -116,8 +149,9 @@ int mount_supervisor_main(char **words)
         (void)prctl(PR_SET_NAME, "mycel-folder");
         _exit(folder_mount_run(&options));
     }
-    const pid_t reaper = client > 0 ? fork() : -1;
-    if (reaper == 0) _exit(run_reaper(words + 1));
+    const pid_t carrier = client > 0 && network.address ? start_carrier(&network) : client;
+    const pid_t reaper = carrier > 0 ? fork() : -1;
+    if (reaper == 0) _exit(run_reaper(words + 2));
     if (reaper < 0) {
         warn("can't start a process");
         return EXIT_FAILURE;
@@ -127,6 +161,9 @@ int mount_supervisor_main(char **words)
     const pid_t ended = wait(&status);
     kill(-1, SIGKILL);
     if (ended == reaper) return exit_status_of(status);
-    warnx("the client of the mounted folders ended with status %d", exit_status_of(status));
+    const bool is_carrier = network.address && ended == carrier;
+    warnx("%s ended with status %d",
+          is_carrier ? "the carrier of the job's network" : "the client of the mounted folders",
+          exit_status_of(status));
     return EXIT_FAILURE;
 }

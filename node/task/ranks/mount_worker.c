@@ -54,6 +54,7 @@ void mount_worker_adopt(struct warm_channel *worker, struct slice program)
     struct control_server *control = worker->all->ranks->parts->control;
     control->got_foreign_file = refuse_foreign_file;
     control->foreign_file_context = worker->all->ranks;
+    worker->wants_network = words.has_network;
     worker->mounts = strdup(words.mounts);
     if (!worker->mounts) warm_channel_end(worker, WARM_REFUSED, 0, "has no memory");
 }
@@ -94,14 +95,15 @@ enum core_err mount_worker_run(struct warm_channel *worker, const struct program
     const uint64_t left = tasks_disk_left(worker->all), cached = mount_cache_lend(worker);
     const double fraction = MIN((double)given->limits.disk_bytes / (double)MAX(left, 1), 1);
     const uint64_t room = given->limits.disk_bytes + (uint64_t)(fraction * (double)cached);
-    char cache_bytes[24];
+    char cache_bytes[24], address[16];
+    snprintf(address, sizeof address, "%" PRIu32, worker->job_address);
     snprintf(cache_bytes, sizeof cache_bytes, "%" PRIu64, room / 2);
 
     static const char libraries[] = "LD_LIBRARY_PATH=/task/" KERNEL_COMMAND_FOLDER;
     static const char program[] = "/task/" KERNEL_COMMAND_FOLDER "/" KERNEL_COMMAND_PROGRAM;
-    const char *const supervisor[] = {"env", libraries, program, MOUNT_SUPERVISOR_VERB, cache_bytes, NULL};
+    const char *const supervisor[] = {"env", libraries, program, MOUNT_SUPERVISOR_VERB, cache_bytes, address, NULL};
     struct program_order order = *given;
-    order.mounts = (struct program_mounts){worker->mounts, supervisor, KERNEL_COMMAND_FOLDER};
+    order.mounts = (struct program_mounts){worker->mounts, supervisor, KERNEL_COMMAND_FOLDER, worker->job_address};
     order.limits.disk_bytes += cached;
     err = script_worker_run(worker, &order, end);
     mount_cache_take_back(worker);

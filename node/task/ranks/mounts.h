@@ -66,7 +66,8 @@ struct warm_channel *mount_channel_open(struct tasks *all, const struct core_id 
                                         const struct message_worker_open *order, char why[TASK_WHY_SIZE]);
 void mount_channel_start(struct warm_channel *worker);  // once both are there, and the worker runs
 
-// ---- mount_supervisor.c ---- the sandbox's program; `words`: the cache's size in bytes, and the agent's command
+// ---- mount_supervisor.c ---- the sandbox's program; `words`: the cache's size in bytes, the address of its
+// device as a number (0: it has none), and the agent's command
 int mount_supervisor_main(char **words);
 
 // ---- mount_own.c ---- the program around the starter's own agent, in a job with frozen code

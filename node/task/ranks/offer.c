@@ -20,8 +20,12 @@
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/script_cards.h"
 #include "node/task/scripts/scripts.h"
+#include "sandbox/holder.h"
+#include "sandbox/job_device.h"
 
 enum { SURVEY_MS = 8000, OFFERS_MAX = 16, REACH_SIZE = 4000, OFFER_SIZE = 8000, VERSION_SIZE = 48 };
+
+const struct core_id ranks_any_member;
 
 // ---- the owner's rules ----
 
@@ -42,15 +46,14 @@ const struct task_part *ranks_find_evicting_part(const struct tasks *tasks)
     return NULL;
 }
 
-bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach, bool have_begun,
-                       char why[TASK_WHY_SIZE])
+static bool lends_to(const struct ranks *all, const struct core_id *member, const char *reach, bool have_begun,
+                     char why[TASK_WHY_SIZE])
 {
     struct tasks *tasks = all->parts->tasks;
     const struct node_options *o = tasks->self->options;
     uint8_t bytes[TASK_PROGRAM_MAX];
     struct writer words = writer_over(bytes, sizeof bytes);
     why[0] = 0;
-    if (id_equal(member, &tasks->self->key.id)) return true;
     script_write_words(&words, reach, &(struct script_folders){.count = 1, .own_count = 1}, "-");
     const struct warm_order order = {
         .member = *member, .program = {bytes, words.size}, .is_script = true, .outlasts_drain = have_begun};
@@ -63,14 +66,31 @@ bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, co
     return false;
 }
 
+bool ranks_are_allowed(const struct ranks *all, const struct core_id *member, const char *reach, bool have_begun,
+                       char why[TASK_WHY_SIZE])
+{
+    why[0] = 0;
+    return id_equal(member, &all->parts->self->key.id) || lends_to(all, member, reach, have_begun, why);
+}
+
 // ---- the offer ----
 
-static json_t *offer_json(const struct ranks *all, const struct core_id *member, const char *reach)
+// A holder may have the device although this process hasn't. It names a lack when the job starts.
+static json_t *explain_no_network(void)
 {
+    char why[SANDBOX_WHY_SIZE] = "";
+    if (!holder_socket()) (void)job_device_is_available(why);
+    return json_path(why);
+}
+
+// Without `lends`, it is this peer's offer to its owner's own processes.
+static json_t *offer_json(const struct ranks *all, const struct core_id *asker, const char *reach, bool lends)
+{
+    const struct core_id *member = lends ? &ranks_any_member : asker;
     const struct tasks *tasks = all->parts->tasks;
     const struct node_options *o = tasks->self->options;
-    char why[TASK_WHY_SIZE], no_card[TASK_WHY_SIZE] = "";
-    const bool is_allowed = ranks_are_allowed(all, member, reach, false, why);
+    char why[TASK_WHY_SIZE] = "", no_card[TASK_WHY_SIZE] = "";
+    const bool is_allowed = !lends || lends_to(all, asker, reach, false, why);
     const bool is_needed =
         tasks->devices->rests[0] || (o->when_idle && !tasks->idle.idle) || ranks_find_evicting_part(tasks);
     const bool is_changing = tasks->sandbox == SANDBOX_TRYING || tasks->rt->now_ms < tasks->drains_ms;
@@ -79,6 +99,7 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *member,
     json_object_set_new(offer, "no_mount", json_path(mount_trial_obstacle(all, member)));
     json_object_set_new(offer, "watches_homes", json_boolean(all->mount_trial.watches_homes));
     if (!is_allowed) return offer;
+    json_object_set_new(offer, "no_network", explain_no_network());
     script_cards_explain(tasks, no_card);
     const bool has_unused_gpus = script_cards_lent(tasks) & ~ranks_cards_for(all, member);
     if (has_unused_gpus && !no_card[0])
@@ -110,8 +131,12 @@ static void send_offer(struct ranks *all, const struct core_id *to, uint64_t non
     char text[OFFER_SIZE];
     const size_t size = json_dumpb(offer, text, sizeof text, JSON_COMPACT);
     const struct message m = {.type = MESSAGE_RANKS_OFFER, .ranks_offer = {nonce, {(const uint8_t *)text, size}}};
-    if (size && size <= sizeof text && !all->parts->tasks->stopping) send_queue_send(all->parts->network, to, &m);
     json_decref(offer);
+    if (!size || size > sizeof text || all->parts->tasks->stopping) return;
+    if (id_equal(to, &all->parts->self->key.id))
+        (void)!ranks_offer_told(all, to, &m.ranks_offer);
+    else
+        send_queue_send(all->parts->network, to, &m);
 }
 
 // Installers name their records NAME-VERSION.dist-info.
@@ -153,7 +178,7 @@ void ranks_survey_asked(struct ranks *all, const struct core_id *from, const str
     char reach[REACH_SIZE];
     if (mount_trial_defers(all, from, m)) return;
     snprintf(reach, sizeof reach, "%.*s", (int)m->reach.size, m->reach.size ? (const char *)m->reach.data : "");
-    json_t *offer = offer_json(all, from, reach);
+    json_t *offer = offer_json(all, from, reach, true);
     if (!python || !json_object_get(offer, "python")) {
         send_offer(all, from, m->nonce, offer);
         return;
@@ -204,8 +229,9 @@ void verb_ranks_survey(void *own, struct session *s)
         return;
     }
     if (!member_resolve(all->parts->protocol->peer, s, who, &member)) return;
-    if (id_equal(&member, &all->parts->self->key.id)) {
-        session_end(s, 0, json_pack("{s:o}", "offer", offer_json(all, &member, "")));
+    const bool is_self = id_equal(&member, &all->parts->self->key.id);
+    if (is_self && !session_flag(s, "has_network")) {
+        session_end(s, 0, json_pack("{s:o}", "offer", offer_json(all, &member, "", false)));
         return;
     }
     if (!warm_has_level(all->parts->tasks, &member, LEVEL_1_6)) {
@@ -223,7 +249,10 @@ void verb_ranks_survey(void *own, struct session *s)
     s->hooks = (struct session_hooks){.tick = survey_tick, .closed = survey_closed};
     struct message m = {.type = MESSAGE_RANKS_SURVEY, .ranks_survey.nonce = s->serial};
     if (reach) m.ranks_survey.reach = (struct slice){(const uint8_t *)reach, strlen(reach)};
-    send_queue_send(all->parts->network, &member, &m);
+    if (is_self)
+        ranks_survey_asked(all, &member, &m.ranks_survey);
+    else
+        send_queue_send(all->parts->network, &member, &m);
 }
 
 enum core_err ranks_offer_told(struct ranks *all, const struct core_id *from, const struct message_ranks_offer *m)

@@ -35,9 +35,14 @@ struct ranks_place *ranks_place_find(const struct ranks *all, const struct core_
     return p;
 }
 
+const struct core_id *ranks_place_borrower(const struct ranks_place *p)
+{
+    return p->request.is_own_lender ? &ranks_any_member : &p->leader;
+}
+
 static bool is_own(const struct ranks *all, const struct ranks_place *p)
 {
-    return id_equal(&p->leader, &all->parts->self->key.id);
+    return id_equal(ranks_place_borrower(p), &all->parts->self->key.id);
 }
 
 // ---- its end ----
@@ -221,7 +226,7 @@ static uint32_t count_holdings(const struct ranks *all, const struct core_id *le
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
 {
-    const struct job_gpus gpus = job_gpus_find(all->parts->tasks, &p->leader);
+    const struct job_gpus gpus = job_gpus_find(all->parts->tasks, ranks_place_borrower(p));
     const uint64_t lent = gpus.usable | gpus.withdrawn;
     const bool lacks_cpus = tasks_slots(all->parts->tasks) < (uint32_t)__builtin_popcountll(lent);
     struct gang_request request = r->gang;
@@ -317,7 +322,7 @@ void ranks_places_accept(struct ranks *all)
 void ranks_places_list(const struct ranks *all, struct work_list *l)
 {
     for (const struct ranks_place *p = all->places; p; p = p->next) {
-        if (p->refusal[0] || is_own(all, p)) continue;
+        if (p->refusal[0] || id_equal(&p->leader, &all->parts->self->key.id)) continue;
         work_list_add(l, &(struct work_item){.kind = WORK_OF_RANKS,
                                              .id = {p->request.scope.lasting.bytes, WORK_ID_SIZE},
                                              .uncounted = true,

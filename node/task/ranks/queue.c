@@ -20,7 +20,7 @@ enum {
 static uint64_t hash_needs(const json_t *request)
 {
     static const char *const fields[] = {"gpus", "gpu_memory", "cpus",  "memory", "least",
-                                         "most", "hosts",      "later", "unfit"};
+                                         "most", "hosts",      "later", "unfit",  "has_network"};
     json_t *needs = json_object();
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         json_object_set(needs, fields[i], json_object_get(request, fields[i]));
@@ -64,6 +64,7 @@ void ranks_queue_read_needs(const struct session *s, struct ranks_request *out)
     const char *title = session_text(s, "title");
     snprintf(out->title, sizeof out->title, "%s", title ? title : "");
     out->gang.gpu_memory = read_amount(s, "gpu_memory");
+    out->is_own_lender = session_flag(s, "has_network");
     out->claim = history_claim_of(s);
     out->size = (struct ranks_size){session_count(s, "cpus", 0), read_amount(s, "memory")};
 }
@@ -93,10 +94,11 @@ bool ranks_queue_next_member(const struct ranks *all, const struct session *s, u
     const json_t *later = json_object_get(s->request, "later");
     const json_t *unfit =
         all->parts->rt->now_ms < s->started_ms + UNFIT_MS ? json_object_get(s->request, "unfit") : NULL;
+    const uint32_t level = session_flag(s, "has_network") ? LEVEL_1_8 : LEVEL_1_7;
     while (*index < gossip_member_count(gossip)) {
         struct gossip_member m;
         gossip_member_at(gossip, (*index)++, &m);
-        if (m.self || m.helper || m.level < LEVEL_1_7 || is_listed(unfit, &m.id)) continue;
+        if (m.self || m.helper || m.level < level || is_listed(unfit, &m.id)) continue;
         *out = m.id;
         if (json_is_true(later) ? member_is_trusted(all->parts->self, &m) : is_listed(later, &m.id)) return true;
     }

@@ -15,7 +15,8 @@
 //   1. A job's id is the hash of its leader's key and a number, so no member can name another's job.
 //   2. A place has a worker and a socket only while its claim is held, and only once. Its hosts are then fixed.
 //   3. No other work gets a card of a held claim. A worker keeps its cards until its process has ended.
-//   4. A lender's rules are checked with each RANKS_ASK. The command's own machine needn't lend anything.
+//   4. A lender's rules are checked with each RANKS_ASK. The command's own machine needn't lend anything, unless
+//      the job has a network (node/task/network/job_network.h). It then has a worker, too.
 //
 // Loop's thread.
 #ifndef NODE_TASK_RANKS_RANKS_H
@@ -39,6 +40,7 @@ enum { RANKS_PER_HOST = 16, RANKS_TITLE_SIZE = 96, RANKS_TAIL_SIZE = 48, RANKS_K
 struct ranks_words {
     const char *reach;
     const char *mounts, *python;  // NULL: none
+    bool has_network;             // node/task/network/job_network.h
 };
 
 // The processors and the memory that a job needs on each host; 0: its GPUs' share.
@@ -55,6 +57,7 @@ struct ranks_request {
     struct ranks_size size;
     struct history_claim claim;  // Its state and status count when the job leaves.
     char title[RANKS_TITLE_SIZE];
+    bool is_own_lender;  // The leader is this peer, and takes part only as a lender does. No message has this.
 };
 
 struct ranks_answer {
@@ -130,6 +133,8 @@ struct gang_room ranks_room_unpack(uint64_t field);
 bool ranks_words_read(struct slice program, struct ranks_words *out);
 
 // ---- offer.c ----
+// Stands for this peer where it is its own lender, so that it gets the GPUs and the share of any other member.
+extern const struct core_id ranks_any_member;
 // The cards among which the member's jobs divide the processors: those that they may get, also withdrawn ones.
 uint64_t ranks_cards_for(const struct ranks *all, const struct core_id *member);
 // A part of the owner's that waits for ranks or scripts, or would once they run; NULL: there is none.
@@ -170,6 +175,7 @@ json_t *ranks_overview_json(const struct ranks *all, const struct core_hash *job
 void ranks_place_answer(struct ranks *all, const struct core_id *leader, const struct ranks_request *r,
                         struct ranks_answer *out);
 struct ranks_place *ranks_place_find(const struct ranks *all, const struct core_hash *job);  // NULL: none
+const struct core_id *ranks_place_borrower(const struct ranks_place *p);  // its leader, or ranks_any_member
 // Takes the listener over, for a place whose claim is held. False: the peer has too few open files.
 bool ranks_place_listen(struct ranks *all, struct ranks_place *p, int listener);
 void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *why);  // ends its ranks

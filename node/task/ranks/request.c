@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "gossip/level.h"
+#include "node/task/network/job_network.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/scripts.h"
 
@@ -119,8 +120,10 @@ bool ranks_words_read(struct slice program, struct ranks_words *out)
         words[count] = (const char *)program.data + at;
         at += strlen(words[count]) + 1;
     }
-    if (strcmp(words[0], MOUNTED_RANKS_WORD) == 0) {
-        *out = (struct ranks_words){.reach = words[1], .mounts = words[2], .python = words[3]};
+    const bool has_network = strcmp(words[0], NETWORKED_RANKS_WORD) == 0;
+    if (has_network || strcmp(words[0], MOUNTED_RANKS_WORD) == 0) {
+        *out =
+            (struct ranks_words){.reach = words[1], .mounts = words[2], .python = words[3], .has_network = has_network};
         return out->mounts;
     }
     *out = (struct ranks_words){.reach = words[1], .python = words[2]};

@@ -10,7 +10,7 @@
 static struct ranks_size find_whole(const struct ranks *all, const struct ranks_place *p)
 {
     const struct tasks *tasks = all->parts->tasks;
-    if (!id_equal(&p->leader, &tasks->self->key.id))
+    if (!id_equal(ranks_place_borrower(p), &tasks->self->key.id))
         return (struct ranks_size){tasks_slots(tasks), part_room_memory(tasks)};
     return (struct ranks_size){(uint32_t)sysconf(_SC_NPROCESSORS_ONLN),
                                (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE)};
@@ -25,7 +25,7 @@ static double divide(uint64_t part, uint64_t whole)
 static double find_share(const struct ranks *all, const struct ranks_place *p, uint32_t gpus)
 {
     const struct ranks_size whole = find_whole(all, p), *size = &p->request.size;
-    const double of_gpus = divide(gpus, sched_gpus_count(ranks_cards_for(all, &p->leader)));
+    const double of_gpus = divide(gpus, sched_gpus_count(ranks_cards_for(all, ranks_place_borrower(p))));
     return fmax(of_gpus, fmax(divide(size->cpus, whole.cpus), divide(size->memory_bytes, whole.memory_bytes)));
 }
 

@@ -19,10 +19,12 @@
 #include "node/home/self.h"
 #include "node/rest_control.h"
 #include "node/runtime.h"
+#include "node/task/network/job_network.h"
 #include "node/task/ranks/job_gpus.h"
 #include "node/task/ranks/ranks.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
+#include "node/task/workers/warm_routes.h"
 
 enum { LAST_SAVE_MS = 60000 };  // after the longest time, at which a job's supervisor stops it
 
@@ -123,6 +125,7 @@ bool ranks_worker_prepare(struct warm_channel *c)
     if (!gang_host_find(&all->claims, &c->content)) return false;
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
     if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
+    if (c->wants_network && !network_channel_open(c, &p->request.scope)) return false;
     // Jobs that take turns may share a slot, or fill only a part of theirs.
     const struct gang_claim *claim = gang_host_find(&all->claims, &c->content);
     if (p->request.gang.takes_turns && (claim->cards || claim->request.is_sized))
@@ -214,7 +217,7 @@ void verb_ranks_bind(void *own, struct session *s)
     }
     const struct warm_channel *worker = ranks_worker_of(all, p);
     const struct gang_claim *claim = gang_host_find(&all->claims, &s->scope->job);
-    const bool is_owners = claim && id_equal(&p->leader, &all->parts->self->key.id);
+    const bool is_owners = claim && id_equal(ranks_place_borrower(p), &all->parts->self->key.id);
     if (session_flag(s, "check") && is_owners) {
         gpu_watch_check_own(all->parts->tasks, claim->cards, s);
         return;
@@ -225,6 +228,13 @@ void verb_ranks_bind(void *own, struct session *s)
     }
     if (session_flag(s, "usage") && claim) {
         session_end(s, 0, json_pack("{s:o}", "gpu_percent", find_gpu_percent(devices, claim->cards)));
+        return;
+    }
+    if (session_flag(s, "traffic")) {
+        const bool has_network = worker && worker->network;
+        session_end(
+            s, 0,
+            json_pack("{s:o}", "traffic", has_network ? warm_routes_traffic_json(worker->network) : json_array()));
         return;
     }
     const char *pci = session_text(s, "pci");

@@ -20,7 +20,7 @@
 //      one process, and no other channel ever gets them. Workers of one key, connection and order share only the
 //      folders, which they can't write.
 //   2. The lender's end is a worker (warm_worker.h) of a task without a job. It holds its slots until its process has
-//      ended, and its channel lives until then. Keepers and folder channels have neither task nor process.
+//      ended, and its channel lives until then. Keepers, folder and network channels have neither task nor process.
 //   3. Whole frames travel, in order and once. A gap in the serials ends the channel, as the end of the link does.
 //      Nothing is sent again: the program decides which calls run elsewhere.
 //   4. An end has at most a window of bytes on their way. It reads no more until the other end has written them.
@@ -87,8 +87,9 @@ enum warm_state {
     WARM_CLOSED,     // by the program
 };
 
-// By the words of its order (core/warm_frames.h, node/task/ranks/ranks.h). The last two have routes.
-enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
+// By the words of its order (core/warm_frames.h, node/task/ranks/ranks.h). The last two have routes, as has a network
+// channel (node/task/network/job_network.h), which nobody orders.
+enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_NETWORK, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
 
 // The task of all workers of one key, connection and order.
 struct warm_task {
@@ -163,6 +164,10 @@ struct warm_channel {
     char *mounts;                  // a worker's mount points; NULL: none
     int mount_pipes[2];            // from and to its client, until its folder channel takes them; -1: none
     struct warm_channel *partner;  // a worker's folder channel, and the reverse; NULL once they end
+    // ---- the lender's, for a job's network (node/task/network/job_network.h) ----
+    bool wants_network;
+    uint32_t job_address;          // a worker's; 0: it has no network
+    struct warm_channel *network;  // a worker's network channel, and the reverse; NULL once they end
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
@@ -206,7 +211,7 @@ static inline bool warm_holds_arrays(const struct warm_channel *c)
 
 static inline bool warm_serves_ranks(const struct warm_channel *c)
 {
-    return c->role == WARM_RANKS || c->role == WARM_FOLDER;
+    return c->role == WARM_RANKS || c->role == WARM_FOLDER || c->role == WARM_NETWORK;
 }
 
 // ---- warm_channel.c ----

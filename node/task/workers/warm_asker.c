@@ -12,7 +12,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "node/task/ranks/mounts.h"
+#include "node/task/ranks/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_calls.h"
 #include "node/task/workers/warm_keeper.h"
@@ -90,6 +90,12 @@ void verb_worker_open(struct tasks *all, struct session *s)
     }
     if (!member_resolve(all->protocol->peer, s, who, &member)) return;
     const enum warm_role role = warm_role_of(o.message.bulk);
+    struct ranks_words words;
+    if (ranks_words_read(o.message.bulk, &words) && words.has_network && !warm_has_level(all, &member, LEVEL_1_8)) {
+        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.7 or older, and a job's network needs 1.8",
+                     member_name(all->protocol->peer, &member, name));
+        return;
+    }
     if (mount_is_ordered(o.message.bulk) && !warm_has_level(all, &member, LEVEL_1_7)) {
         session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.6 or older, and mounts need 1.7",
                      member_name(all->protocol->peer, &member, name));

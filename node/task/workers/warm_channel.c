@@ -23,7 +23,6 @@ enum {
     EVENTS = 64,
     NOTICE_HEAD = WARM_HEAD + 5,
     ENDING_MS = 600000,  // for a program to read the last frames
-    RETRY_MS = 50,       // for routed frames that wait, if no event of the link comes sooner
 };
 
 static bool is_self(const struct tasks *all, const struct core_id *id)
@@ -138,6 +137,7 @@ void warm_channel_assign(struct warm_channel *c, enum warm_role role)
     c->role = role;
     if (role == WARM_FOLDER) c->stream.window = c->stream.credit = WARM_FOLDER_WINDOW;
     if (role >= WARM_HOLDER) c->stream.also = c->asks ? WARM_ROSTER : WARM_ROUTED;
+    if (role == WARM_NETWORK) c->stream.also = WARM_ROUTED;
 }
 
 // Has it a process, which takes turns?
@@ -173,6 +173,13 @@ static void end_partner(struct warm_channel *c)
         warm_channel_end(partner, c->end, c->value, c->text);
 }
 
+static void end_network(struct warm_channel *c)
+{
+    struct warm_channel *other = c->network;
+    c->network = other->network = NULL;
+    warm_channel_end(other, WARM_LOST, 0, "has lost the job's network");
+}
+
 void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text)
 {
     if (c->phase == CHANNEL_ENDING) return;
@@ -183,6 +190,7 @@ void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t valu
     c->value = value;
     snprintf(c->text, sizeof c->text, "%s", text);
     if (c->partner) end_partner(c);
+    if (c->network) end_network(c);
     if (c->asks) (c->role == WARM_KEEPER ? warm_deposit_ended : warm_calls_ended)(c);
     if (!c->asks)
         (c->role == WARM_KEEPER ? warm_keeper_kill : warm_lender_kill)(c);
@@ -211,7 +219,7 @@ static void stream_failed(struct warm_channel *c, enum core_err err)
 
 static bool reads(const struct warm_channel *c)
 {
-    return c->phase == CHANNEL_RUNNING && c->all->rt->now_ms >= c->hold_ms && warm_routes_kept(c) < WARM_KEPT_MAX;
+    return c->phase == CHANNEL_RUNNING && c->all->rt->now_ms >= c->hold_ms && !warm_routes_are_full(c);
 }
 
 // Takes the rosters and notes among a program's frames.
@@ -421,6 +429,7 @@ static bool wind_up(struct warm_channel *c)
 {
     struct warm_stream *s = &c->stream;
     if (c->runs) return false;
+    if (c->role == WARM_NETWORK) warm_stream_close(s);  // Nobody waits for its last packets.
     while (!c->asks && s->in >= 0 && s->credit >= WARM_FRAME_MAX)
         if (pass_on(c)) warm_stream_close(s);
     if ((c->asks && !s->pending.size) || c->all->rt->now_ms >= c->since_ms + ENDING_MS) warm_stream_close(s);
@@ -479,7 +488,7 @@ uint64_t warm_next_ms(const struct tasks *all)
     for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
         const uint64_t due_ms = takes_turns(c) ? warm_lender_next_ms(c) : UINT64_MAX;
         if (due_ms < next_ms) next_ms = due_ms;
-        if (warm_routes_kept(c)) next_ms = MIN(next_ms, all->rt->now_ms + RETRY_MS);
+        next_ms = MIN(next_ms, warm_routes_next_ms(c));
         if (c->phase == CHANNEL_ENDING && !c->runs && c->user) return 0;
     }
     return next_ms;

@@ -256,7 +256,8 @@ struct warm_channel *warm_worker_find(struct tasks *all, const struct core_id *m
                                       uint32_t index)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next) {
-        const bool is_free = c->is_local && c->phase != CHANNEL_ENDING && (c->task->warm || !c->part);
+        if (!c->is_local || c->role == WARM_NETWORK) continue;
+        const bool is_free = c->phase != CHANNEL_ENDING && (c->task->warm || !c->part);
         if (is_free && c->index == index && id_equal(&c->peer, member) && hash_equal(&c->content, content)) return c;
     }
     return NULL;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/check.h"
 #include "gossip/level.h"
 #include "node/home/self.h"
 #include "node/look/map_exchanges.h"
@@ -15,6 +16,11 @@ enum {
     RANK_NUMBERS = UINT16_MAX + 1,  // that a frame can name
     REDIAL_MS = 1500,               // a dial that fails sooner is repeated, since it may have crossed the other end's
     SERIAL_BROKEN = 0,              // of the message by which a receiver says that it has broken the route
+    RETRY_MS = 50,                  // for frames that wait, if no event of the link comes sooner
+    // Messages of all lossy routes to one member. A link takes 20 a millisecond (mesh/links_limits.c).
+    LOSSY_MESSAGES_PER_MS = 12,
+    LOSSY_BURST_MS = 1000,
+    LOSSY_QUEUED_BYTES = 1 << 20,  // in a link's queue, which other work needs, too
 };
 
 // The bytes that a channel has sent to one member.
@@ -31,12 +37,16 @@ struct warm_route {
     struct warm_queue kept;          // frames as their receiver gets them ..
     uint64_t kept_ms;                // .. and since when
     struct warm_exchange *exchange;  // NULL: nothing has gone over a link
+    // ---- only if it is lossy ----
+    uint64_t sent_bytes, dropped_bytes;
+    uint64_t paced_us;  // the time at which its messages so far would have left, at the allowed rate
 };
 
 struct warm_routes {
     struct warm_routes *next;
     struct warm_channel *channel;
     uint64_t epoch;
+    bool is_lossy;
     uint32_t rank, count;
     struct warm_route *to;
     struct warm_exchange *exchanges;
@@ -53,6 +63,11 @@ static bool route_is_broken(const struct warm_routes *r, uint32_t rank)
 static bool route_is_used(const struct warm_routes *r, uint32_t rank)
 {
     return (r->to[rank].sent || r->to[rank].received) && !route_is_broken(r, rank);
+}
+
+static bool is_lossy(const struct message_worker_routed *m)
+{
+    return m->serial >= WARM_SERIAL_LOSSY;
 }
 
 static bool is_this_peer(const struct tasks *all, const struct core_id *member)
@@ -101,11 +116,10 @@ static bool extends_roster(const struct warm_routes *r, uint32_t rank, const uin
     return true;
 }
 
-enum core_err warm_routes_roster(struct warm_channel *c, struct slice roster)
+// The rest of `in` has the ids.
+static enum core_err take_roster(struct warm_channel *c, uint64_t epoch, uint32_t rank, struct reader in)
 {
-    struct reader in = reader_over(roster.data, roster.size);
-    const uint64_t epoch = read_u64(&in);
-    const uint32_t rank = read_u16(&in), count = (uint32_t)((in.size - in.at) / CORE_ID_SIZE);
+    const uint32_t count = (uint32_t)((in.size - in.at) / CORE_ID_SIZE);
     if (in.failed || (in.size - in.at) % CORE_ID_SIZE || count > WARM_RANKS_MAX) return CORE_ERR_MALFORMED;
     struct warm_routes *r = c->routes;
     if (!r) {
@@ -127,6 +141,22 @@ enum core_err warm_routes_roster(struct warm_channel *c, struct slice roster)
     r->epoch = epoch;
     r->rank = rank;
     return CORE_ERR_OK;
+}
+
+enum core_err warm_routes_roster(struct warm_channel *c, struct slice roster)
+{
+    struct reader in = reader_over(roster.data, roster.size);
+    const uint64_t epoch = read_u64(&in);
+    const uint32_t rank = read_u16(&in);
+    return take_roster(c, epoch, rank, in);
+}
+
+enum core_err warm_routes_open_lossy(struct warm_channel *c, uint64_t epoch, uint32_t rank, struct slice ids)
+{
+    check(!c->routes);
+    const enum core_err err = take_roster(c, epoch, rank, reader_over(ids.data, ids.size));
+    if (c->routes) c->routes->is_lossy = true;
+    return err;
 }
 
 void warm_routes_free(struct warm_channel *c)
@@ -176,10 +206,12 @@ static bool has_room_for(const struct warm_routes *r, size_t size)
 static struct warm_routes *find_receiver(const struct tasks *all, const struct core_id *from,
                                          const struct message_worker_routed *m)
 {
-    for (struct warm_routes *r = all->warm.routes; r; r = r->next)
+    for (struct warm_routes *r = all->warm.routes; r; r = r->next) {
+        if (r->is_lossy != is_lossy(m)) continue;
         if (r->epoch == m->epoch && r->rank == m->to && r->channel->phase == CHANNEL_RUNNING &&
             id_equal(&r->channel->peer, &m->owner))
             return m->from < r->count && id_equal(&r->to[m->from].member, from) ? r : NULL;
+    }
     return NULL;
 }
 
@@ -188,6 +220,10 @@ static void receive_routed(struct tasks *all, const struct core_id *from, const 
     struct warm_routes *r = find_receiver(all, from, &m->worker_routed);
     const uint32_t rank = (uint32_t)m->worker_routed.from;
     if (!r || route_is_broken(r, rank)) return;
+    if (r->is_lossy) {
+        if (r->channel->stream.routed + m->bulk.size <= WARM_LOSSY_BYTES) warm_channel_route(r->channel, m->bulk);
+        return;
+    }
     if (m->worker_routed.serial == r->to[rank].received + 1 && has_room_for(r, m->bulk.size)) {
         r->to[rank].received++;
         if (m->bulk.size) warm_channel_route(r->channel, m->bulk);
@@ -208,12 +244,13 @@ enum core_err warm_routes_message(struct tasks *all, const struct core_id *from,
     struct warm_frames found;
     if (!warm_frames_find_also(m->bulk, WARM_ROUTED, &found) || found.bytes.size != m->bulk.size)
         return CORE_ERR_MALFORMED;
+    const uint64_t frames_epoch = is_lossy(&m->worker_routed) ? 0 : m->worker_routed.epoch;
     while (found.bytes.size) {
         enum warm_frame_kind kind;
         uint64_t epoch;
         uint32_t rank;
         if (!read_route_head(warm_frames_next(&found.bytes, &kind), &epoch, &rank) || kind != WARM_ROUTED ||
-            epoch != m->worker_routed.epoch || rank != m->worker_routed.from)
+            epoch != frames_epoch || rank != m->worker_routed.from)
             return CORE_ERR_MALFORMED;
     }
     receive_routed(all, from, m);
@@ -222,11 +259,21 @@ enum core_err warm_routes_message(struct tasks *all, const struct core_id *from,
 
 // ---- sending ----
 
+// The job's pins dial its hosts (node/task/ranks/pins.c).
+static enum core_err carry_lossy(struct links *links, const struct core_id *to, const struct message *m)
+{
+    struct link_stats link;
+    if (!links_stats_of(links, to, &link) || !link.up) return CORE_ERR_UNREACHABLE;
+    if (link.queued_bytes[CHANNEL_BULK] > LOSSY_QUEUED_BYTES) return CORE_ERR_WOULD_BLOCK;
+    return links_send_behind(links, to, m, NULL);
+}
+
 enum core_err warm_routes_carry(struct tasks *all, const struct core_id *to, const struct message *m, bool may_dial,
                                 uint64_t waited_ms)
 {
     struct network *net = all->network;
     struct link_stats dial;
+    if (is_lossy(&m->worker_routed)) return carry_lossy(net->links, to, m);
     if (!may_dial) return links_send(net->links, to, m);
     if (!warm_has_level(all, to, LEVEL_1_4)) return CORE_ERR_UNSUPPORTED;
     if (!send_queue_may_link(net, to)) {
@@ -258,11 +305,72 @@ void warm_routes_exchanges(const void *own, const struct core_id *only, struct w
     }
 }
 
+// ---- sending on lossy routes ----
+
+// All networks of this peer share the rate, since they may share the link.
+static uint64_t message_gap_us(const struct tasks *all)
+{
+    uint64_t networks = 0;
+    for (const struct warm_routes *r = all->warm.routes; r; r = r->next) networks += r->is_lossy;
+    return networks * 1000 / LOSSY_MESSAGES_PER_MS;
+}
+
+static uint64_t paced_until_ms(const struct warm_route *route)
+{
+    return MAX(route->paced_us / 1000, LOSSY_BURST_MS) - LOSSY_BURST_MS;
+}
+
+// False: the frames must wait. Small packets then gather, and share a message.
+static bool send_lossy(struct warm_routes *r, uint32_t rank, struct slice frames)
+{
+    struct tasks *all = r->channel->all;
+    struct warm_route *route = &r->to[rank];
+    // Nobody checks the serial, but a link takes two messages with equal fields for one.
+    const struct message m = route_message(r, rank, WARM_SERIAL_LOSSY + route->sent_bytes, frames);
+    if (all->rt->now_ms < paced_until_ms(route) || all->warm.carry(all, &route->member, &m, false, 0)) return false;
+    route->paced_us = MAX(route->paced_us, 1000 * all->rt->now_ms) + message_gap_us(all);
+    route->sent_bytes += frames.size;
+    route->kept_ms = all->rt->now_ms;
+    return true;
+}
+
+static void send_keep_or_drop(struct warm_routes *r, uint32_t rank, struct slice frames)
+{
+    if (rank >= r->count || is_this_peer(r->channel->all, &r->to[rank].member)) return;
+    struct warm_route *route = &r->to[rank];
+    if (!route->kept.size && send_lossy(r, rank, frames)) return;
+    if (!route->kept.size) route->kept_ms = r->channel->all->rt->now_ms;
+    const size_t most = r->kept + frames.size <= WARM_LOSSY_ALL ? WARM_LOSSY_BYTES : WARM_READ_MAX;
+    if (route->kept.size + frames.size <= most && warm_queue_add(&route->kept, frames))
+        r->kept += frames.size;
+    else
+        route->dropped_bytes += frames.size;
+    check(r->kept <= WARM_LOSSY_ALL + (size_t)r->count * WARM_READ_MAX);
+}
+
+json_t *warm_routes_traffic_json(const struct warm_channel *c)
+{
+    const struct warm_routes *r = c->routes;
+    json_t *rows = json_array();
+    check(r && r->is_lossy);
+    for (const struct warm_route *route = r->to; route < r->to + r->count; route++) {
+        const bool lacks_link = route->kept.size && !links_is_up(c->all->network->links, &route->member);
+        const uint64_t unlinked_ms = lacks_link ? c->all->rt->now_ms - route->kept_ms : 0;
+        json_array_append_new(rows, json_pack("{s:I, s:I, s:I}", "sent_bytes", (json_int_t)route->sent_bytes,
+                                              "dropped_bytes", (json_int_t)route->dropped_bytes, "unlinked_s",
+                                              (json_int_t)(unlinked_ms / 1000)));
+    }
+    return rows;
+}
+
+// ---- sending on all routes ----
+
 // False: the frames must wait, or the route has broken.
 static bool send_routed(struct warm_routes *r, uint32_t rank, struct slice frames)
 {
     struct tasks *all = r->channel->all;
     struct warm_route *route = &r->to[rank];
+    if (r->is_lossy) return send_lossy(r, rank, frames);
     const struct message m = route_message(r, rank, route->sent + 1, frames);
     const uint64_t waited_ms = route->kept.size ? all->rt->now_ms - route->kept_ms : 0;
     enum core_err err = CORE_ERR_OK;
@@ -280,6 +388,10 @@ static bool send_routed(struct warm_routes *r, uint32_t rank, struct slice frame
 
 static void send_or_keep(struct warm_routes *r, uint32_t rank, struct slice frames)
 {
+    if (r->is_lossy) {
+        send_keep_or_drop(r, rank, frames);
+        return;
+    }
     if (rank >= r->count || id_is_zero(&r->to[rank].member)) break_route(r, rank);
     if (route_is_broken(r, rank)) return;
     struct warm_route *route = &r->to[rank];
@@ -305,7 +417,7 @@ enum core_err warm_routes_forward(struct warm_channel *c, struct slice *frames)
         uint8_t *frame = bytes + (rest.data - bytes);
         const struct slice body = warm_frames_next(&rest, &kind);
         if (kind == WARM_ROUTED && !read_route_head(body, &epoch, &rank)) return CORE_ERR_MALFORMED;
-        const bool is_routed = kind == WARM_ROUTED && r && epoch == r->epoch;
+        const bool is_routed = kind == WARM_ROUTED && r && epoch == (r->is_lossy ? 0 : r->epoch);
         if (batch.size && (!is_routed || rank != receiver)) {
             send_or_keep(r, receiver, batch);
             batch.size = 0;
@@ -327,6 +439,22 @@ enum core_err warm_routes_forward(struct warm_channel *c, struct slice *frames)
 size_t warm_routes_kept(const struct warm_channel *c)
 {
     return c->routes ? c->routes->kept : 0;
+}
+
+bool warm_routes_are_full(const struct warm_channel *c)
+{
+    return warm_routes_kept(c) >= WARM_KEPT_MAX && !c->routes->is_lossy;
+}
+
+uint64_t warm_routes_next_ms(const struct warm_channel *c)
+{
+    const struct warm_routes *r = c->routes;
+    const uint64_t now_ms = c->all->rt->now_ms;
+    if (!warm_routes_kept(c)) return UINT64_MAX;
+    uint64_t next_ms = now_ms + RETRY_MS;
+    for (const struct warm_route *route = r->to; r->is_lossy && route < r->to + r->count; route++)
+        if (route->kept.size && paced_until_ms(route) > now_ms) next_ms = MIN(next_ms, paced_until_ms(route));
+    return next_ms;
 }
 
 void warm_routes_tick(struct warm_channel *c)

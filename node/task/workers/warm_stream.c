@@ -36,6 +36,11 @@ void warm_queue_take(struct warm_queue *q, size_t size)
     q->room = (struct writer){0};
 }
 
+struct slice warm_queue_bytes(const struct warm_queue *q)
+{
+    return (struct slice){queue_front(q), q->size};
+}
+
 struct warm_frames warm_queue_frames(const struct warm_queue *q, size_t most)
 {
     struct warm_frames found = {0};

@@ -22,6 +22,7 @@ struct warm_queue {
 
 bool warm_queue_add(struct warm_queue *q, struct slice bytes);  // false: no memory
 void warm_queue_take(struct warm_queue *q, size_t size);        // drops the first bytes
+struct slice warm_queue_bytes(const struct warm_queue *q);      // of a queue that has some
 // The first frames of a queue of whole frames, at most `most` bytes.
 struct warm_frames warm_queue_frames(const struct warm_queue *q, size_t most);
 
