@@ -11,6 +11,7 @@ static const struct flag job_run_flags[] = {
     {"cpus", 0, FLAG_COUNT, "N", "processors needed on each host (its GPUs' share)", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory needed on each host (its GPUs' share)", false},
     {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (one)", false},
+    {"per", 0, FLAG_CHOICE, "job|host|gpu", "give them a network; start once for each (no)", false},
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
     {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its program's)", false},
@@ -71,6 +72,8 @@ static const struct flag job_cancel_flags[] = {
      "The command runs once, on a trusted host that sees your project and your activated environment. Its exit " \
      "status is the job's. With --nnodes, the launchers of PyTorch, Accelerate and DeepSpeed start their ranks on " \
      "all hosts of the job (docs/jobs.md).\n" \
+     "With --per, the hosts share a private network, for MPI, JAX or any other distributed program " \
+     "(docs/network.md).\n" \
      "A sweep makes a job for each text, with the placeholders of 'mycel task run'. Its jobs' IDs are ID.1, ID.2 " \
      "and so on.", \
      command_job_run}, \

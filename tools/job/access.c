@@ -24,6 +24,9 @@ static enum core_err check_flags(const struct job_access *a, struct args *args)
     if (a->has_session && args_has(args, "detach"))
         return args_refuse(args->error, "a detached job has no terminal; start it without one, and enter it by "
                                         "'mycel job shell ID'");
+    if (a->has_session && strcmp(args_text(args, "per", "job"), "job") != 0)
+        return args_refuse(args->error, "several processes can't share a terminal; use --per job, or enter the job by "
+                                        "'mycel job shell ID'");
     if (args_has(args, "idle") && !is_interactive)
         return args_refuse(args->error, "--idle needs --tty or --port, since other jobs have no idle limit");
     if (!args_seconds(args, "idle", 1)) return args_refuse(args->error, "--idle needs a time above 0");

@@ -105,6 +105,8 @@ static int read_shape(const struct call *call, json_t *flags)
     if (gpus && gpus < least)
         return task_refuse(call, "--gpus counts the GPUs of all hosts, so %d hosts need %d or more", (int)least,
                            (int)least);
+    if (!gpus && strcmp(args_text(args, "per", ""), "gpu") == 0)
+        return task_refuse(call, "--per gpu needs --gpus; --per host starts the command on each host");
     if (gpus && gpus < most) most = gpus;
     if (args_has(args, "grow") && least == most)
         return task_refuse(call, "--grow needs a range of hosts, such as --nnodes 2:4");

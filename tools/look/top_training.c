@@ -9,7 +9,7 @@
 #include "tools/look/top.h"
 #include "tools/look/work_text.h"
 
-enum { CURVE_ROWS = 6, CURVE_COLUMNS = 100, SCALE_WIDTH = 10, TREE_DEPTH = 3 };
+enum { CURVE_ROWS = 6, CURVE_COLUMNS = 100, SCALE_WIDTH = 10, TREE_DEPTH = 3, PAIRS_SHOWN = 24 };
 
 static void add_share(struct table *t, const json_t *row, const char *key)
 {
@@ -144,6 +144,40 @@ static void add_left_out(const json_t *absent, const struct top_display *display
     json_decref(by_cause);
 }
 
+static bool is_busier(const json_t *pair, const json_t *other)
+{
+    const double lead = field_number(pair, "bytes_per_s", 0) - field_number(other, "bytes_per_s", 0);
+    return lead > 0 || (lead == 0 && field_number(pair, "bytes", 0) > field_number(other, "bytes", 0));
+}
+
+static void add_pair(const json_t *pair, struct top_lines *out)
+{
+    char rate[TEXT_SIZE], total[TEXT_SIZE], dropped[TEXT_SIZE], loss[2 * TEXT_SIZE] = "";
+    text_bytes(rate, field_number(pair, "bytes_per_s", 0));
+    text_bytes(total, field_number(pair, "bytes", 0));
+    text_bytes(dropped, field_number(pair, "dropped_bytes", 0));
+    if (field_number(pair, "dropped_bytes", 0) > 0) snprintf(loss, sizeof loss, ", %s dropped", dropped);
+    top_lines_add(out, DIM "%8s/s" PLAIN "  %s to %s" DIM ", %s in all%s", rate, field_text(pair, "from", "?"),
+                  field_text(pair, "to", "?"), total, loss);
+}
+
+// The traffic of a job's network. Many hosts have very many pairs, so the busiest come first.
+static void add_pairs(const json_t *pairs, struct top_lines *out)
+{
+    json_t *left = json_copy((json_t *)(uintptr_t)pairs);
+    top_lines_add(out, "%s", "");
+    top_lines_add(out, BOLD "network" PLAIN ", with the bytes that each host sends to another");
+    for (int shown = 0; shown < PAIRS_SHOWN && json_array_size(left); shown++) {
+        size_t busiest = 0;
+        for (size_t i = 1; i < json_array_size(left); i++)
+            if (is_busier(json_array_get(left, i), json_array_get(left, busiest))) busiest = i;
+        add_pair(json_array_get(left, busiest), out);
+        json_array_remove(left, busiest);
+    }
+    if (json_array_size(left)) top_lines_add(out, DIM "and %zu more", json_array_size(left));
+    json_decref(left);
+}
+
 void top_training(const json_t *view, const struct top_display *display, struct top_lines *out)
 {
     const json_t *absent = json_object_get(view, "absent"), *curves = json_object_get(view, "curves");
@@ -155,6 +189,10 @@ void top_training(const json_t *view, const struct top_display *display, struct 
         top_lines_say(out, display->width, 2, WARN "%s", work_text_absence(text, json_array_get(absent, i)));
     if (more > 0 && !work_is_job(view)) top_lines_add(out, WARN "and %.0f more", more);
     for (size_t i = 0; i < json_array_size(curves); i++) add_curve(json_array_get(curves, i), display, out);
+    if (json_object_get(view, "pairs")) {  // Such a job sends no sums.
+        add_pairs(json_object_get(view, "pairs"), out);
+        return;
+    }
     if (!json_array_size(json_object_get(view, "tree"))) return;
     top_lines_add(out, "%s", "");
     top_lines_add(out, BOLD "aggregation tree" PLAIN ", with the sums that leave each node");

@@ -49,11 +49,14 @@ An agent
 Shells, ports and ssh
     _access                 a package, with parts in the command and in the agents
 
+A network for the job's hosts
+    _network                a package, with the attempt of `job run --per`, and parts in the agents
+
 Both ends of a line
     _line, _transfer        remote calls, and files
     _replica                one host's copy of a folder of --output
 
-A rank, or the user's command of `job run`
+A rank, or the user's command of `job run`. These hooks are frozen: a further launcher runs with --per
     _site, _hooks           the entry point in each Python, and the changes to others' modules
     _launchers, _intercept  the changes to torchrun and DeepSpeed, and the means to replace a function
     _rank, _steps           calls of the agent, and reports of steps

@@ -6,6 +6,7 @@
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   unmounted                            while the job runs (_unmounted.py)
                   last_fence, strays, fetch            at the end
+                  join_network, start_each, close_each, traffic, distrust    for `job run --per` (_network)
                   those of _access/_service.py         for shells, ports and the idle limit
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
@@ -33,6 +34,8 @@ from mycel._ranks._access._service import Service
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
+from mycel._ranks._network import _service as _network
+from mycel._ranks._network._layout import Place
 from mycel._ranks._replica import Replica
 
 PUBLISH_SECONDS = 2
@@ -87,6 +90,11 @@ class Agent:
             "close_output": self._on_close_output,
             "launch_output": self._on_launch_output,
             "launch_fence": self._on_launch_fence,
+            "join_network": self._on_join_network,
+            "start_each": self._on_start_each,
+            "close_each": self._on_close_each,
+            "traffic": lambda: _network.count_traffic(home),
+            "distrust": self._distrust_drafts,
             "start": self._on_start,
             "halt": self._on_halt,
             "stop": self._on_stop,
@@ -223,6 +231,20 @@ class Agent:
         self._ranks.clear()
         if os.path.exists(_fences.name_socket(self._home)):
             await asyncio.to_thread(_fences.pass_fence, self._home, _fences.LAUNCH, ranks)
+
+    # ---- a job with a network ----
+
+    def _on_join_network(self, places: list[tuple[str, str, str, int, int]], index: int, has_ssh: bool,
+                         given: dict[str, str]) -> None:
+        self._access.adopt_orphans()  # The job's end includes the daemons that its launcher starts.
+        _network.join(self._scratch, [Place(*row) for row in places], index, has_ssh, given)
+
+    def _on_start_each(self, words: list[str], variables: list[dict[str, str]], gpus: list[str]) -> None:
+        self._ranks += _network.start_each(self._line, self._home, words, variables, gpus)
+
+    def _on_close_each(self, stream: int) -> None:
+        for rank in self._ranks:
+            rank.close_pipe(stream)
 
     # ---- ranks ----
 

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
 from mycel._scheduler._calls import UNITS
-from mycel._ranks import _environment, _names
+from mycel._ranks import _environment, _names, _tool_folder
 from mycel._ranks._mounts import Mounts, list_usual
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
@@ -146,7 +146,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
     parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0,
-                        after=[])
+                        after=[], per="")
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -234,6 +234,17 @@ def _check_paths(options: Options) -> None:
             raise UsageError(f"--send names {path}, which doesn't exist")
 
 
+def _add_network_mounts(mounts: Mounts, arguments: list[str]) -> None:
+    """Adds what the programs need that a launcher such as mpirun starts. A sandbox with a network needs one mount."""
+    for word in arguments:
+        if os.path.isfile(word) and os.access(word, os.X_OK) and mounts.holds(word):
+            _environment.add_mounts(mounts, os.path.abspath(word))
+    if not mounts.select_points(with_environment=False):
+        empty = _tool_folder.name(set(), {})
+        _tool_folder.provide(empty, set(), {})
+        mounts.folders[empty] = False
+
+
 def _apply_mounts(options: Options, usual_mounts: Sequence[str]) -> None:
     """Sets `mounts`, and takes the mounted paths out of `send` and `outputs`.
 
@@ -243,6 +254,8 @@ def _apply_mounts(options: Options, usual_mounts: Sequence[str]) -> None:
     mounts.check_count()
     if options.runs_once:
         _environment.add_mounts(mounts, options.script)
+    if options.per:
+        _add_network_mounts(mounts, options.arguments)
     for path in options.outputs:
         if mounts.holds(path) and not mounts.is_writable(path):
             raise UsageError(f"--output names {path}, which is mounted read-only")

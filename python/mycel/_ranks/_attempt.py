@@ -230,7 +230,7 @@ class Attempt:
             lines.append("a collective of this rank has failed, since the ranks have called different collectives, as "
                          "they may if one lacks a file that another has")
         if not node.host.is_local and self._job.payload:
-            lines += _remedies.find(text, node.host.name, self._job.payload)
+            lines += _remedies.find(text, node.host.name, self._job.payload, bool(self._options.per))
         versions = _plan.describe_torch_versions([other.host for other in self._nodes])
         if versions:
             lines.append(versions)
@@ -411,7 +411,8 @@ class Attempt:
         self._begin_ranks()
         self._start_processes()
         watches = [node.watch_unmounted(self._own_start) for node in lenders]
-        watches.append(_watches.name_server(self._nodes, self._options))
+        if not self._options.per:  # Its programs listen for each other.
+            watches.append(_watches.name_server(self._nodes, self._options))
         await asyncio.gather(self._watch(), self._spread_output(), self._grow(), *watches)
 
     @property

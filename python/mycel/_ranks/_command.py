@@ -16,6 +16,7 @@ from mycel._ranks._figures import Figures
 from mycel._ranks._findings import Findings
 from mycel._ranks._growth import Growth
 from mycel._ranks._log import log
+from mycel._ranks._network._attempt import NetworkAttempt
 from mycel._ranks._order import Job, Order, read_order
 from mycel._ranks._outcome import Outcome
 from mycel._ranks._planner import Planner
@@ -152,7 +153,8 @@ class Command:
         self._submit(plan)
         if order.number:
             _recorder.note_facts({"command": _recorder.quote_command(options)})
-        attempt = CommandAttempt(self._job, plan) if plan.runs_once else Attempt(self._job, plan)
+        kind = CommandAttempt if plan.runs_once else Attempt
+        attempt = NetworkAttempt(self._job, plan) if options.per else kind(self._job, plan)
         return asyncio.run(attempt.run(held_lines))
 
     def run(self) -> int:

@@ -42,15 +42,15 @@ class Stream:
         self.has_reader = True  # False once the user's pipe has broken, as behind `head`
         self._terminal = sys.stdout if number == STDOUT else sys.stderr
         self._keeps_bytes = options.runs_once and not self._terminal.isatty()  # as in `job run -- tar c . > all.tar`
-        self._log = self._prefix = ""
+        self._log = self.prefix = ""
         if is_logged:
             self._log = f"{logs}/{rank}/{LOG_NAMES[number]}"
         if is_teed:
             template = string.Template(options.log_line_prefix_template or "[${role_name}${rank}]:")
-            self._prefix = template.safe_substitute(role_name=options.role, rank=rank, local_rank=local_rank,
-                                                    hostname=member)
+            self.prefix = template.safe_substitute(role_name=options.role, rank=rank, local_rank=local_rank,
+                                                   hostname=member)
         elif rank != 0:
-            self._prefix = f"[rank {rank} on {member}] "
+            self.prefix = f"[rank {rank} on {member}] "
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._unfinished = ""
         self.log(b"")  # A silent rank has a file, too.
@@ -66,18 +66,18 @@ class Stream:
         self.log(data)
         text = plain(self._decoder.decode(data))
         self.tail = (self.tail + text)[-MAX_TAIL:]
-        if not self._prefix:
+        if not self.prefix:
             self._show(data if self._keeps_bytes else text)
             return
         *lines, self._unfinished = OVERWRITTEN.sub("", self._unfinished + text).split("\n")
-        self._show("".join(f"{self._prefix}{line}\n" for line in lines))
+        self._show("".join(f"{self.prefix}{line}\n" for line in lines))
         if len(self._unfinished) > MAX_LINE:
             self.flush()
 
     def flush(self) -> None:
         """Shows the last line, though it has no end."""
         if self._unfinished:
-            self._show(f"{self._prefix}{self._unfinished}\n")
+            self._show(f"{self.prefix}{self._unfinished}\n")
         self._unfinished = ""
 
     def _show(self, text: str | bytes) -> None:

@@ -54,6 +54,7 @@ class Figures:
 
     def __init__(self, step: int = 0, total: int = 0) -> None:
         self.step, self.total = step, total
+        self.pairs: list[dict[str, object]] | None = None  # the traffic of a job with a network
         self._ranks: list[Rank] = []
         self._absent: list[dict[str, str]] = []
         self._points: dict[str, dict[int, dict[int, float]]] = {}  # that the peer lacks, by name, step and rank
@@ -136,4 +137,8 @@ class Figures:
 
     def describe(self) -> dict[str, object]:
         """Returns the figures as the verb ranks_figures takes them."""
-        return {"rows": self._describe_ranks(), "absent": self._absent, "progress": self._describe_progress()}
+        figures: dict[str, object] = {"rows": self._describe_ranks(), "absent": self._absent,
+                                      "progress": self._describe_progress()}
+        if self.pairs is not None:
+            figures["pairs"] = self.pairs
+        return figures

@@ -13,6 +13,7 @@ import stat
 
 from mycel._ranks import _missed, _transfer
 from mycel._ranks._access._sshd import ACCOUNTS
+from mycel._ranks._network._layout import HOSTS_FILE
 from mycel._ranks._replica import Replica
 from mycel._ranks._strays import Strays
 from mycel._ranks._transfer import FILE, Entries, Entry
@@ -152,7 +153,7 @@ class Mirror:
         overlays = [around.real_home] if _missed.is_logged() else []
         _launch_paths.link_into_root(self.root, overlays)
         caches = [cache for cache in around.caches if not is_within(around.working_folder, cache)]
-        skipped = [self._scratch, _missed.LOG, ACCOUNTS, *around.outputs, *caches]
+        skipped = [self._scratch, _missed.LOG, ACCOUNTS, HOSTS_FILE, *around.outputs, *caches]
         self.strays = Strays(self.root, ["/tmp", *overlays], skipped)
 
     def make_replicas(self) -> dict[str, Replica]:

@@ -24,6 +24,7 @@ from mycel._workers._world import is_within
 
 WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
 MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
+NETWORKED_WORKER_WORD = "mycel-networked-ranks"  # as in node/task/network/job_network.h
 ANY_PYTHON = "-"
 WATCHED_MARK = "?"  # as in sandbox/fuse_mounts.h
 LOOK_SECONDS, MAX_LOOK_SECONDS = 2, 60  # between two searches for strays
@@ -103,7 +104,7 @@ class Node:
             for folder in self._list_watched():
                 if len(os.fsencode(reach + lines + folder)) < _survey.MAX_WORD_BYTES:
                     lines += f"\n{WATCHED_MARK}{folder}"
-            words = [MOUNTED_WORKER_WORD, reach, lines]
+            words = [NETWORKED_WORKER_WORD if self._options.per else MOUNTED_WORKER_WORD, reach, lines]
         else:
             words = [WORKER_WORD, reach]
         if self._options.runs_once and not self.host.lent_cause:

@@ -70,6 +70,8 @@ def describe_request(plan: Plan, options: Options) -> dict[str, object]:
                "gpu_memory": options.gpu_memory, "saves_at_stop": not plan.is_local, "longest_times": longest}
     if plan.runs_once:
         request |= {"runs_once": True, "gpus": options.gpus, "cpus": options.cpus, "memory": options.memory}
+    if options.per:
+        request["has_network"] = True
     return request | plan.later_hosts
 
 

@@ -64,6 +64,9 @@ def _prepare_child(is_lent: bool) -> None:
             signal.signal(number, signal.SIG_DFL)
 
 
+prepare_lent_child = functools.partial(_prepare_child, is_lent=True)
+
+
 def explain_failed_start(program: str, variables: dict[str, str], error: OSError) -> str:
     """Returns the reason why a program didn't start.
 
@@ -105,11 +108,13 @@ class RankProcess:
     """A running rank, or the command of `job run`.
 
     `relayed` has the streams that go to the command, and with a `prefix` also to this machine's owner. Like torchrun's
-    workers, it leads a session.
+    workers, it leads a session. With `is_command`, a rank is a command of `job run --per`: it has no input, and its
+    children may outlast its success.
     """
 
     def __init__(self, line: Line, local_rank: int, words: list[str], variables: dict[str, str], relayed: int,
-                 prefix: str, folder: str | None = None) -> None:
+                 prefix: str, folder: str | None = None, is_command: bool = False) -> None:
+        self._is_command = is_command or local_rank == COMMAND
         self._line, self._local_rank, self._prefix = line, local_rank, prefix
         self._rank, self._error_path = variables.get("RANK", "-"), variables.get(ERROR_FILE, "")
         self.ended = asyncio.Event()  # It has exited, and its output and status have gone to the command.
@@ -119,7 +124,7 @@ class RankProcess:
         if relayed & STDERR:
             errors = subprocess.PIPE
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
-                                         stdin=subprocess.DEVNULL if local_rank == COMMAND else None, cwd=folder,
+                                         stdin=subprocess.DEVNULL if self._is_command else None, cwd=folder,
                                          preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self.pid = self._process.pid
@@ -141,7 +146,7 @@ class RankProcess:
         """Tells whether the process has exited since the last call. Call it at each SIGCHLD."""
         if self._exited.is_set() or self._process.poll() is None:
             return False
-        if self._local_rank != COMMAND:
+        if not self._is_command or (self._local_rank != COMMAND and self.status):
             self.send_signal(signal.SIGKILL)  # its loaders' workers
         self._exited.set()
         return True
@@ -154,14 +159,15 @@ class RankProcess:
         if self._is_killed:
             return
         self._is_killed = number == signal.SIGKILL
-        others = _process_tree.find_session(self.pid) if self._local_rank == COMMAND else []
+        others = _process_tree.find_session(self.pid) if self._is_command else []
         for group in {self.pid, *(process.group for process in others)}:
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(group, number)
 
     def close_pipe(self, stream: int) -> None:
         """Stops reading a relayed stream, so the process's next write to it gets SIGPIPE."""
-        self._pipes[stream].close()
+        if stream in self._pipes:
+            self._pipes[stream].close()
 
     async def _relay(self, stream: int, pipe: IO[bytes] | None) -> None:
         """Sends a stream's output to the command until its pipe ends."""

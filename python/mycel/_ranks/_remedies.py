@@ -14,7 +14,8 @@ COPIES = ("note: the hosts have copies of the files, which agree only at barrier
           "order. --mount shares a folder itself")
 NOT_JOINED = ("the script {} init_process_group, so each of its {} ranks works on a copy of its own, and nothing is "
               "summed. Give Lightning's Trainer or Fabric strategy=\"ddp\" and num_nodes={}. For a script that isn't "
-              "written for torchrun, use mycel.torch.together")
+              "written for torchrun, use mycel.torch.together. JAX and others that make their own connections need "
+              "'mycel job run --per gpu'")
 
 
 def name_flags(path: str) -> str:
@@ -33,7 +34,7 @@ def explain_loss(cause: str) -> str:
             "--rest never doesn't rest")
 
 
-def find(text: str, member: str, payload: Payload) -> Iterator[str]:
+def find(text: str, member: str, payload: Payload, has_job_network: bool = False) -> Iterator[str]:
     """Yields at most one remedy for a failure on `member`, whose output has ended with `text`."""
     lines = [re.sub(r"^\[rank\d+\]: ", "", line) for line in text.splitlines()[-LAST_LINES:]]
     message = "\n".join(line for line in lines if not line.startswith(" "))  # without the traceback's frames
@@ -52,8 +53,9 @@ def find(text: str, member: str, payload: Payload) -> Iterator[str]:
     elif OFFLINE.search(text):
         yield (f"ranks on {member} have no network. Download the files here first: the hub's cached ones are sent, "
                "and others with --send. Or add --network, if its owner lends that")
-    elif re.search("Connection refused|client socket has (failed|timed out)", message):
-        yield "ranks can't reach MASTER_ADDR on another host: only the process groups of torch.distributed span hosts"
+    elif re.search("Connection refused|client socket has (failed|timed out)", message) and not has_job_network:
+        yield ("ranks can't reach MASTER_ADDR on another host: only the process groups of torch.distributed span "
+               "hosts. 'mycel job run --per host' or '--per gpu' gives the hosts a network")
     elif payload.mounts and re.search("No such device|ENODEV", message):
         yield (f"{member} can't map an existing file of a mount that it has opened for writing, since hosts would "
                "overwrite each other's pages. Open it read-only, as by mode='r' of numpy.memmap or LMDB's lock=False")

@@ -38,7 +38,8 @@ UNLAUNCHED_SECONDS = 60
 TIMED_OUT = 124  # as after --timeout
 NO_LAUNCH = ("the command {} a launcher, so it has used only the first of its {} hosts. torchrun, "
              "torch.distributed.launch, accelerate launch and deepspeed span hosts, unless a script overwrites "
-             "PYTHONPATH before them")
+             "PYTHONPATH before them. Other programs need a network: add --per job for mpirun, --per host for a "
+             "launcher on each host such as Lightning's, or --per gpu for JAX and others that srun starts")
 TOO_FEW_GPUS = "If it has found too few GPUs: torch.cuda.device_count() counts only those of its own host"
 NO_WORK = f"the script has ended without a process group, and without using any of the job's GPUs. {TOO_FEW_GPUS}"
 
@@ -94,10 +95,16 @@ class CommandAttempt(Attempt):
             variables = {"MYCEL_RANKS_LAUNCH_SIZE": size, "NPROC_PER_NODE": size, "FORCE_TORCHRUN": "1"}
             asyncio.get_running_loop().call_later(UNLAUNCHED_SECONDS, self._warn_of_no_launch)
         self._running.clear()
+        self._open_command(variables)
+
+    def _open_command(self, variables: dict[str, str]) -> None:
         if self._options.has_session or self._options.port:
             self._nodes[0].line.spawn(self._run_interactively(variables))
         else:
-            self._nodes[0].start_command(variables)
+            self._start_command(variables)
+
+    def _start_command(self, variables: dict[str, str]) -> None:
+        self._nodes[0].start_command(variables)
 
     def _hear_supervisor(self, answer: dict[str, Any]) -> None:
         if answer["state"] == "accessible":
@@ -119,7 +126,7 @@ class CommandAttempt(Attempt):
             _recorder.ask_for_access(node.host.is_local)
             await self._is_accessible.wait()
             if not self._outcome.done():
-                node.start_command(variables)
+                self._start_command(variables)
             return
         self._session_status = asyncio.get_running_loop().create_future()
         end = self._access.expect_command([] if options.is_shell else node.list_words(), variables)

@@ -12,8 +12,10 @@ from mycel._ranks._transfer import LINK, Entries, Entry
 from mycel._scripts import _launch_paths
 
 MAX_SAMPLED = 1000
-# Without mounts, a sandbox's /dev/shm is its /tmp. These are PyTorch's, NCCL's, OpenMP's and Python's shared memory.
-SHARED_MEMORY = re.compile(r"/tmp/(torch_\d+_\d+\w*|nccl-\w+|cuda\.shm\..*|__KMP_\w+|psm_\w+|sem\.[^/]*|pym-[^/]*)")
+# Without mounts, a sandbox's /dev/shm is its /tmp. These are PyTorch's, NCCL's, OpenMP's and Python's shared memory,
+# and the topology that MPICH's launcher shares with its ranks.
+SHARED_MEMORY = re.compile(r"/tmp/(torch_\d+_\d+\w*|nccl-\w+|cuda\.shm\..*|__KMP_\w+|psm_\w+|sem\.[^/]*|pym-[^/]*"
+                           r"|hydra_hwloc_xmlfile_\w+)")
 
 
 class Stray(NamedTuple):

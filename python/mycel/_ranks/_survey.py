@@ -51,7 +51,8 @@ class Host:
     id: str
     name: str
     site: str
-    is_local: bool
+    is_local: bool  # It is this machine, and runs the job outside of a lender's sandbox.
+    is_starter: bool = False  # It is this machine. With --per, that takes part only as a lender.
     shares_machine: bool = False  # it is another peer on this machine
     lacks_trust: bool = False
     why: str = ""  # the reason why it is left out, if it is; continues a sentence that begins with its name
@@ -167,6 +168,9 @@ def _describe_lender(host: Host, offer: dict[str, Any], options: Options, is_own
     if options.mounts and offer["no_mount"]:
         host.why = plain(offer["no_mount"])
         return
+    if options.per and offer["no_network"]:
+        host.why = plain(offer["no_network"])
+        return
     host.can_mount, host.watches_homes = offer.get("no_mount") == "", bool(offer.get("watches_homes"))
     host.cpus, host.memory_bytes = int(offer["cpus"]), int(offer["memory_bytes"])
     host.gpu_count = int(offer.get("gpu_count", len(offer["cards"])))
@@ -227,8 +231,9 @@ def reach_of(options: Options) -> str:
 def _fetch_offer(mesh: Mesh, host: Host, reach: str) -> dict[str, Any]:
     """Waits for a member that is trying its sandbox, as it does at its start and after each change of its settings."""
     end = time.monotonic() + STARTING_SECONDS
+    as_lender: dict[str, Any] = {"has_network": True} if host.is_starter else {}
     while True:
-        offer: dict[str, Any] = mesh.command("ranks_survey", member=host.id, reach=reach)["offer"]
+        offer: dict[str, Any] = mesh.command("ranks_survey", member=host.id, reach=reach, **as_lender)["offer"]
         if not _refusals.has(offer["why"], _refusals.STARTING) or time.monotonic() > end:
             return offer
         time.sleep(RETRY_SECONDS)
@@ -261,6 +266,8 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
         _describe_lender(host, offer, options, is_own_machine)
         if offer["why"]:
             _name_reach_flags(mesh, options, host)
+        if host.why and host.is_starter:
+            host.why += ", and with --per this machine takes part only as a lender"
     except Error as error:
         log.debug("the survey of %s has failed: %s", host.name, plain(error))
         host.why, host.may_return = "doesn't answer", True
@@ -302,6 +309,8 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     novelty = _name_novelty(options)
     if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
         raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
+    if options.per and answer["peers"][0]["level"] < LEVEL_1_8:
+        raise Error("--per needs a peer of mycel 1.8: restart it with 'mycel down' and 'mycel up --detach'")
     if (options.cpus or options.memory or options.priority) and answer["peers"][0]["level"] < LEVEL_1_8:
         raise Error("--cpus, --memory and --priority need a peer of mycel 1.8: restart it with 'mycel down' and "
                     "'mycel up --detach'")
@@ -317,10 +326,11 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             continue
         if row["helper"] and not row["self"] and row["id"] not in trusted | named:  # another person's peer
             continue
-        host = Host(row["id"], plain(row["name"]), plain(row["site"]), row["self"], level=row["level"])
+        host = Host(row["id"], plain(row["name"]), plain(row["site"]), is_local=row["self"] and not options.per,
+                    is_starter=row["self"], level=row["level"])
         host.shares_machine = row["same_host"] and not row["self"]
         if named and host.id not in named:
-            if not host.is_local:
+            if not host.is_starter:
                 continue
             host.why = "isn't named in --host"
         elif not is_wanted:
@@ -330,6 +340,8 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = "can't take part, since --standalone keeps the job on this machine"
         elif row["level"] < LEVEL:
             host.why = f"runs mycel {row['version']}, and ranks need 1.6"
+        elif options.per and row["level"] < LEVEL_1_8:
+            host.why = f"runs mycel {row['version']}, and --per needs 1.8: its owner must upgrade it"
         elif novelty and row["level"] < LEVEL_1_7:
             host.why = f"runs mycel {row['version']}, and {novelty} needs 1.7"
         elif row["state"] in ("dead", "left") or (row["id"] in lost and row["state"] != "alive"):
@@ -338,7 +350,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     with concurrent.futures.ThreadPoolExecutor(32) as pool:
         ask = functools.partial(_ask, mesh, options, answer.get("unconfined", False))
         list(pool.map(ask, [host for host in hosts if not host.why]))
-    return sorted(hosts, key=lambda host: (not host.is_local, host.site != hosts[0].site, host.site))
+    return sorted(hosts, key=lambda host: (not host.is_starter, host.site != hosts[0].site, host.site))
 
 
 def measure_bandwidth(mesh: Mesh, hosts: list[Host], has_time: bool) -> None:
