@@ -36,6 +36,9 @@ PANDAS_VERSION=3.1.2
 SKLEARN_VERSION=1.9.1
 DASK_VERSION=2026.11.0
 XARRAY_VERSION=2026.9.0
+JAX_VERSION=0.10.2
+MPICH_VERSION=5.0.2 # conda-forge's, as the next
+OPENMPI_VERSION=5.0.11
 TRAINERS="transformers==5.27.1 accelerate==1.16.0 lightning==2.6.6"
 TORCH_PACKAGES="torch==2.16.0 $TRAINERS trl==1.21.0 peft==0.22.0 datasets==5.2.0 evaluate==0.4.6 expecttest==0.3.0"
 declare -A OLDER_TORCH=( # a Python of conda-forge, and its packages from PyPI
@@ -199,7 +202,7 @@ setup_optional() {
 
 # Prints the optional packages of the deep cases. node comes from Debian where there is none; one from elsewhere has its npm.
 deep_packages() {
-    echo "$TEST_BROWSER r-base-core default-jre-headless tmux vim less rsync zsh"
+    echo "$TEST_BROWSER r-base-core default-jre-headless tmux vim less rsync zsh openmpi-bin libopenmpi-dev"
     command -v node >/dev/null || echo nodejs
     command -v npm >/dev/null || echo npm
 }
@@ -441,6 +444,14 @@ setup_sklearn() {
 
 setup_dask() {
     setup_client dask "$DASK_VERSION" "xarray==$XARRAY_VERSION" "numpy==$NUMPY_VERSION" "pandas==$PANDAS_VERSION" "pyarrow==$PYARROW_VERSION"
+}
+
+# Debian has Open MPI 4. Its MPICH 4.0 hangs in MPI_Finalize over TCP, on any network.
+setup_mpis() { setup_conda mpich "mpich=$MPICH_VERSION" && setup_conda openmpi "openmpi=$OPENMPI_VERSION"; }
+
+# JAX, and Dask's own scheduler, which the jobs of a case run across hosts.
+setup_distributed() {
+    setup_client distributed "$DASK_VERSION" "jax==$JAX_VERSION" "numpy==$NUMPY_VERSION"
 }
 
 setup_pyarrow() {

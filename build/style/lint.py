@@ -32,7 +32,7 @@ C_FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-fno-strict-aliasing", "-I.", "-Itest
 WIDE = ("-mavx2", "-mfma", "-mf16c")
 WIDEST = (*WIDE, "-mavx512f", "-mavx512bw", "-mavx512dq", "-mavx512vl", "-mavx512vnni")
 INSTRUCTIONS = {"_avx2.c": WIDE, "_avx512.c": WIDEST, "_vnni.c": WIDEST}  # build/layers.zig
-FOREIGN = ("_neon.c", "_dotprod.c", "_i8mm.c")  # aarch64's, whose headers clang-tidy hasn't here
+FOREIGN = ("_neon.c", "_dotprod.c", "_i8mm.c", "_mpi_program.c")  # clang-tidy lacks aarch64's and MPI's headers here
 RUFF = ("check", "--quiet", "--output-format", "concise")
 RUFF_FOR_NEW_LINES = ("check", "--exit-zero", "--output-format=json", "--select=E501,ANN401", "--line-length=120")
 # A move changes a Python line's indentation, and the packages and folders in front of its names.

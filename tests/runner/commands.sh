@@ -50,6 +50,8 @@ fetch_for_deep_cases() {
 fetch_for_long_cases() {
     setup_containers || echo "kube-apiserver cannot be fetched: the case of the chart will be left out" >&2
     setup_notebooks || echo "JupyterLab and TensorBoard cannot be fetched: their case will fail" >&2
+    setup_mpis || echo "MPICH and Open MPI 5 cannot be fetched: their cases will fail" >&2
+    setup_distributed || echo "JAX and Dask's scheduler cannot be fetched: their case will fail" >&2
 }
 
 fetch_suites() { setup_suites ${full:+"scikit-learn==$SKLEARN_VERSION"}; }

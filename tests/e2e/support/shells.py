@@ -91,7 +91,8 @@ class Desk:
     anna: Peer
     ben: Peer
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: World, devices: str = "") -> None:
+        """`devices` is a command that makes further ones for each peer."""
         if not os.path.isdir(SSHD) or os.geteuid():
             raise Skipped("NO HOSTS WITH SSH HERE: they need root, and ./run-tests fetches sshd")
         self.world, self.python = world, stand_in(world, base="/usr/bin/python3")
@@ -103,7 +104,7 @@ class Desk:
         world.binary = world.file("bin/in-system", f'#!/bin/sh\nexec {self._system} {world.binary} "$@"\n')
         for path in (self._system, world.binary):
             os.chmod(path, 0o755)
-        allow_mounts(world)
+        allow_mounts(world, more=devices)
         self.variables = {"PATH": f"{world.path('bin')}:/usr/bin:/bin", "PWD": str(self.project), "SHELL": "/bin/bash",
                           "TERM": "xterm", "LANG": "C.UTF-8", "MYCEL_HOME": world.path("anna"),
                           "TORCH_ELASTIC_SHUTDOWN_TIMEOUT": "20"}
