@@ -56,7 +56,7 @@ struct atlas_verdict {
     uint32_t peer;  // its index in `peers`
     enum atlas_phase phase;
     int64_t took_us, more_us;
-    bool matters;  // it stands out (docs/trace.md); otherwise all peers are about equally fast
+    bool matters;  // it stands out (docs/inspect.md); otherwise all peers are about equally fast
 };
 
 // Finds the slowest peer of a settled trace. A peer's own work counts if it takes longer than the others' median for

@@ -1,4 +1,4 @@
-// Trace spans of one peer in one round, and their wire format (docs/reference/wire-format.md, Spans). Times are
+// Trace spans of one peer in one round, and their wire format (docs/specs/wire-format.md, Spans). Times are
 // relative to the answer, so that only the asking peer's clock is needed. Pure.
 #ifndef ATLAS_TRACE_SPANS_H
 #define ATLAS_TRACE_SPANS_H

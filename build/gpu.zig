@@ -49,7 +49,7 @@ const targets = [_]Target{
 /// What the images hold. A GPU is usable if its driver accepts one, so the runtime alone carries an empty kernel.
 pub const Kernels = enum { model, probe };
 
-/// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/reference/numerics.md).
+/// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/specs/numerics.md).
 fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
     const include = b.pathJoin(&.{ b.graph.zig_lib_directory.path orelse ".", "include" });
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-x", if (target.amd) "hip" else "cuda" });

@@ -307,7 +307,7 @@ pub const isas = [_]Isa{
     },
 };
 
-/// Every translation unit. `-ffp-contract=off`: a fused multiply-add is written as one or isn't one (docs/reference/numerics.md).
+/// Every translation unit. `-ffp-contract=off`: a fused multiply-add is written as one or isn't one (docs/specs/numerics.md).
 pub const flags = [_][]const u8{
     "-std=gnu11",            "-Wall",             "-Wextra",
     "-Werror",               "-Wshadow",          "-Wstrict-prototypes",

@@ -261,7 +261,7 @@ def move_centres(tour: Tour) -> None:
     for k, count in enumerate(counts):
         x, y = (abs(round(total / count, 2)) for total in sums[2 * k:2 * k + 2])
         tour.screen.write(f"  centre ({start[2 * k]}, {start[2 * k + 1]}) moves to ({x}, {y}), amid {count:,} points")
-    tour.screen.say("From Python or C the rows stay where they are, and each further step sends only the centres: docs/steps.md")
+    tour.screen.say("From Python or C the rows stay where they are, and each further step sends only the centres: docs/python.md")
 
 
 def heat_plate(tour: Tour) -> None:

@@ -114,7 +114,7 @@ static const char *describe_open_file(int fd, bool is_archive, secret_gunzip_fn 
 
 static const char *describe_content(const char *path, const struct stat *st, secret_gunzip_fn *gunzip)
 {
-    // The manual's backup of a peer is such an archive (docs/howto/back-up-and-move.md).
+    // The manual's backup of a peer is such an archive (docs/mesh.md).
     const bool is_archive = strcasestr(last_name(path), ".tar") || strcasestr(last_name(path), ".tgz");
     if (!S_ISREG(st->st_mode) || st->st_size < KEY_FILE_BYTES) return NULL;
     if (st->st_size > SEARCHED_BYTES && !is_archive) return NULL;

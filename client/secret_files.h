@@ -1,5 +1,5 @@
 // Secret files: the files and folders that stay behind when a folder is sent or stored. The command line and the Python
-// package both ask here (docs/reference/secret-files.md). It guards against mistakes, not against a user who disguises
+// package both ask here (docs/files.md). It guards against mistakes, not against a user who disguises
 // a key. Any thread.
 //
 // The usual places are those that a lent folder hides (core/secret_places.def). A sender reads every file anyway, so it

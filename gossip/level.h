@@ -14,7 +14,7 @@
 //
 // A random session looks like a level once in 2^24 starts. A member is never sent a feature above its level, and each
 // release adds one level. The numbers between those of the releases live on only in descriptions of jobs, which keep
-// them (train/run_spec.h); docs/reference/wire-format.md lists them all.
+// them (train/run_spec.h); docs/specs/wire-format.md lists them all.
 //   0   version 0.1: topics of broadcasts below TOPIC_LEVEL_1, the messages of core/message.def, wire version 2
 //   5   version 0.2: unknown topics are forwarded, unknown messages dropped without harm; descriptions with fields
 //       (jobs/description.h) and statements; inventories; tasks, the council, layers of served models
@@ -28,7 +28,7 @@
 //       (gossip/forget.h); warm workers (node/task/workers/warm.h)
 //       runs with packed rows, epochs, or rounds that follow the line (train/run_spec.h);
 //       tasks of `mycel score` (jobs/task/builtin.h)
-//  26   version 1.2: docs/reference/wire-format.md lists its features
+//  26   version 1.2: docs/specs/wire-format.md lists its features
 //  27   version 1.3: the same page lists its features
 //  28   version 1.4, likewise
 //  29   version 1.5, likewise

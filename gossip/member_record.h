@@ -1,5 +1,5 @@
 // Member records and accusations, the two signed objects of gossip. A member signs its own record; an accusation says
-// that another member is silent. Canonical little-endian bytes; format in docs/reference/wire-format.md. Pure, any
+// that another member is silent. Canonical little-endian bytes; format in docs/specs/wire-format.md. Pure, any
 // thread.
 //
 //   record      u8 2 | id 32 | u64 incarnation | u64 seq | u64 session | u8 flags (1 left, 2 located)

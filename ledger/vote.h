@@ -1,5 +1,5 @@
 // Signed consensus messages of a run's members: votes, proposals and the certificates made of votes. Canonical
-// little-endian bytes; docs/reference/record-format.md has the byte tables. Pure functions, any thread.
+// little-endian bytes; docs/specs/record-format.md has the byte tables. Pure functions, any thread.
 #ifndef LEDGER_VOTE_H
 #define LEDGER_VOTE_H
 

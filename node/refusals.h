@@ -1,5 +1,5 @@
 // Log of requests that this peer refused because a limit was reached. `status` and `doctor` show each limit as a
-// problem until REFUSALS_SHOWN_MS after its last refusal; docs/reference/limits.md lists the limits. Starts zeroed. Any
+// problem until REFUSALS_SHOWN_MS after its last refusal; docs/limits.md lists the limits. Starts zeroed. Any
 // thread.
 #ifndef NODE_REFUSALS_H
 #define NODE_REFUSALS_H

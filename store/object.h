@@ -1,6 +1,6 @@
 // Objects: ordered parts of bytes, cut into chunks. Part root = hash_merkle_root(chunk hashes), object root =
 // hash_merkle_root(part roots); the index (part sizes and chunk hashes) is what is sent and stored; a received one is
-// accepted only if its root is the requested one. docs/reference/record-format.md has the byte table.
+// accepted only if its root is the requested one. docs/specs/record-format.md has the byte table.
 #ifndef STORE_OBJECT_H
 #define STORE_OBJECT_H
 

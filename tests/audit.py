@@ -113,8 +113,8 @@ def check_vectors(compiler: list[str], folder: Path) -> None:
 
 
 def check_receipt(audit: Path, folder: Path) -> None:
-    """The example of docs/reference/receipts.md holds, however it is written, and with one letter changed it doesn't."""
-    text = (SOURCE.parents[2] / "docs" / "reference" / "receipts.md").read_text(encoding="utf-8").partition("## Example")[2]
+    """The example of docs/specs/receipts.md holds, however it is written, and with one letter changed it doesn't."""
+    text = (SOURCE.parents[2] / "docs" / "specs" / "receipts.md").read_text(encoding="utf-8").partition("## Example")[2]
     blocks = re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
     asked, receipt = blocks[0], json.loads(blocks[1].splitlines()[1])
     receipt["signature"] = blocks[3].strip()

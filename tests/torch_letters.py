@@ -165,7 +165,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mycel", type=Path, default=ROOT / "zig-out/bin/mycel")
     parser.add_argument("--steps", type=int, default=600)
-    parser.add_argument("--text", type=Path, default=ROOT / "docs/reference/api.md")
+    parser.add_argument("--text", type=Path, default=ROOT / "docs/api.md")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="mycel-letters-") as name:
         hosts = Hosts(options.mycel.resolve(), Path(name), 4)

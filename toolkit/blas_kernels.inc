@@ -1,4 +1,4 @@
-// Kernels of BLAS. The order of all sums is part of the promised bits (docs/reference/cc-libraries.md). Macros:
+// Kernels of BLAS. The order of all sums is part of the promised bits (docs/cc.md). Macros:
 //
 //   REAL       the type of the arithmetic: float, double or unsigned
 //   PARTS      2 for complex numbers, and otherwise 1

@@ -117,7 +117,7 @@ static void print_no_heirs(const json_t *o, const struct output *out)
         output_note(out, "If %s is lost, its sponsors can still invite others, but there will be no new sponsors.",
                     founder);
     else if (away_s > 0)
-        output_note(out, "%s has been away for %s. Nobody can join until it returns. If it is lost: docs/council.md",
+        output_note(out, "%s has been away for %s. Nobody can join until it returns. If it is lost: docs/mesh.md",
                     founder, away);
     else
         output_note(out, "If %s is lost, nobody can join any more. %s", founder,

@@ -57,7 +57,7 @@
 //      sums are repeated and give the same bits.
 //   5. Every wait has a timer and is reported: missing data is requested again, each time from the next candidate, and
 //      waiting.c names it. Without faults nothing waits for a timer.
-//   6. A single lying member can't stop a run for good, nor change a result of its quorum (docs/aggregation.md). Data
+//   6. A single lying member can't stop a run for good, nor change a result of its quorum (docs/design.md). Data
 //      that it only claims to have is requested from others, its sums are repeated where parameters differ, and its two
 //      signatures for one place are proof. Under the fault model byzantine no member uses another's sums at all.
 //   7. A member that reports what it computed is called a liar only if a quorum computed something else (audit.h).

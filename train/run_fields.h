@@ -4,7 +4,7 @@
 
 #include "jobs/description.h"
 
-// These numbers never change; docs/reference/run-format.md lists them.
+// These numbers never change; docs/specs/run-format.md lists them.
 enum run_field {
     FIELD_MODEL = 1,
     FIELD_HYPER,

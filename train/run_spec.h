@@ -2,7 +2,7 @@
 // it once; the run's id is the hash of these bytes. Pure; any thread.
 //
 // The level (gossip/level.h) is the least that all members must support, and it selects the rules.
-// docs/reference/run-format.md has both forms of the bytes. Level 0: the old form; trainers keep inner state from round
+// docs/specs/run-format.md has both forms of the bytes. Level 0: the old form; trainers keep inner state from round
 // to round, and the first proposer measures the held-out loss with the outer step. Level 1: the description says
 // whether trainers keep state; where they don't, a trainer's part of a round is a function of description, manifest,
 // dataset and slot. Level 2: the run can name an existing model, whose weights stay fixed while an adapter is trained.

@@ -1,6 +1,6 @@
 // The leader of a queue on a mesh: a state machine in the caller's process. It turns operations into instructions for
 // its holders, which exchange the bytes among themselves, and sends these ahead of their work. Messages and times come
-// in, and messages go out (each rank's `out`). docs/reference/array-protocol.md specifies them.
+// in, and messages go out (each rank's `out`). docs/specs/array-protocol.md specifies them.
 //
 // A *rank* is a holder or a keeper. An *epoch* is a plan with a roster of the ranks that may send each other messages.
 // It ends when one of them is lost, or the plan changes. The next one loads the last checkpoint, and the log runs again

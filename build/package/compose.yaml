@@ -1,4 +1,4 @@
-# A cluster of containers on one machine (docs/howto/containers.md):
+# A cluster of containers on one machine (docs/cluster.md):
 #
 #   mycel cluster new lab --seeds member --set lend=models
 #   CLUSTER_FILE="$(cat lab.cluster)" docker compose up --detach --scale worker=3

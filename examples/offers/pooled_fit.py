@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A logistic regression by Newton's method over tables that stay with their owners (docs/offers.md). It equals the fit to all their rows.
+"""A logistic regression by Newton's method over tables that stay with their owners (docs/tables.md). It equals the fit to all their rows.
 
     mycel data offer NAME FOLDER --to ANALYST        each owner
     python3 examples/offers/pooled_fit.py NAME       the analyst

@@ -1,4 +1,4 @@
-# A profile that runs each job of Snakemake 8 or later as a task of mycel (docs/howto/private-cluster.md#snakemake).
+# A profile that runs each job of Snakemake 8 or later as a task of mycel (docs/cluster.md).
 executor: cluster-generic
 cluster-generic-submit-cmd: "mycel-submit"
 cluster-generic-status-cmd: "mycel-status"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""k-means by Lloyd's algorithm, over points that stay in the members' memory (docs/steps.md).
+"""k-means by Lloyd's algorithm, over points that stay in the members' memory (docs/python.md).
 
     python3 examples/steps/kmeans.py [POINTS.npy [CENTRES]]        without a file: scikit-learn's digits
 """

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""k-means by a HIP kernel, over points that stay on the members' GPUs and CPUs (docs/steps.md). It gives the same bits on any mesh.
+"""k-means by a HIP kernel, over points that stay on the members' GPUs and CPUs (docs/python.md). It gives the same bits on any mesh.
 
     python3 examples/steps/kmeans_kernel.py [POINTS.npy [CENTRES]]        float32; without a file: scikit-learn's digits
 """

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A logistic regression by Newton's method, over rows that stay in the members' memory (docs/steps.md).
+"""A logistic regression by Newton's method, over rows that stay in the members' memory (docs/python.md).
 
     python3 examples/steps/logistic.py [FEATURES.npy LABELS.npy]        without files: odd and even among scikit-learn's digits
 """

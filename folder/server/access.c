@@ -1,4 +1,4 @@
-// Access rules of the server: the shared folders, their read-only parts, and secrets (docs/reference/secret-files.md).
+// Access rules of the server: the shared folders, their read-only parts, and secrets (docs/files.md).
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>

@@ -1,6 +1,6 @@
 // Sparse code of a contribution: 13/16 of a bit an element. It keeps the sign of the largest of each four elements,
 // and one magnitude for each block of 64. The encoder leaves the difference to its caller, for error feedback
-// (arXiv 1901.09847). docs/reference/replay.md has the bits, and bench/methods/training.md the reasons.
+// (arXiv 1901.09847). docs/specs/replay.md has the bits, and bench/methods/training.md the reasons.
 //
 // The first `exact` elements travel as they are, in a byte each. `elements` and `exact` are multiples of SPARSE_BLOCK.
 //

@@ -1,4 +1,4 @@
-// a * b + c rounded once, in binary32: what `fma` means in docs/reference/numerics.md. Without a CPU instruction for
+// a * b + c rounded once, in binary32: what `fma` means in docs/specs/numerics.md. Without a CPU instruction for
 // it, libm's fmaf would be correct, but a program may be linked to another one: that of the compiler's runtime library
 // rounds twice in rare cases. So this file implements it: the product is exact in binary64; the sum is rounded to odd
 // there, which keeps enough for the one rounding to binary32 (Boldo and Melquiond, "Emulation of a FMA and correctly

@@ -1,4 +1,4 @@
-// Sine and cosine with the same bits on every machine (docs/reference/numerics.md): polynomials over fma after a fixed
+// Sine and cosine with the same bits on every machine (docs/specs/numerics.md): polynomials over fma after a fixed
 // range reduction. Pure; any thread.
 #ifndef HIP_MATH_SINE_H
 #define HIP_MATH_SINE_H

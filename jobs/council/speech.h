@@ -1,4 +1,4 @@
-// Encoding of the council's statements (jobs/statement.h) and decisions. docs/reference/run-format.md has the tables.
+// Encoding of the council's statements (jobs/statement.h) and decisions. docs/specs/run-format.md has the tables.
 // Pure; any thread.
 #ifndef JOBS_COUNCIL_SPEECH_H
 #define JOBS_COUNCIL_SPEECH_H

@@ -1,7 +1,7 @@
 // Proof that a member of a run signed two contradicting statements for one place: two votes or proposals for one
 // (height, round, step), or two statements of the run's job that its kind finds contradictory (training: two commits
 // for one (round, attempt)). Both have the liar's own signature, so any peer can deliver the proof. Pure; any thread.
-// docs/reference/run-format.md has the bytes.
+// docs/specs/run-format.md has the bytes.
 #ifndef LEDGER_CHAIN_EVIDENCE_H
 #define LEDGER_CHAIN_EVIDENCE_H
 

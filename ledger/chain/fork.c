@@ -1,5 +1,5 @@
 // Two decisions for one height. Consensus excludes that as long as not more members lie than its fault model allows
-// (docs/aggregation.md). If it happens all the same, every peer that sees both certificates stops: there are two runs
+// (docs/design.md). If it happens all the same, every peer that sees both certificates stops: there are two runs
 // now, and a person must choose one.
 #include <string.h>
 

@@ -74,7 +74,7 @@ struct reply_passage {
     uint32_t page;  // of a PDF, from 1; 0: none
 };
 
-// A citation as clients show it, with the fields of docs/reference/api.md: a new reference.
+// A citation as clients show it, with the fields of docs/api.md: a new reference.
 json_t *reply_citation(const struct reply_passage *p);
 
 // Adds new output to `to`, as "reasoning_content", "content" and "tool_calls" (output_parser.h). False: no memory.

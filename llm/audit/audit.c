@@ -1734,7 +1734,7 @@ static void read_model(void)
  *
  * Members check each other: now and then one computes another's part of the last round again, in place of training. A
  * secret that it can't choose, and the last cut, say when, and whose part; so nobody can spare a friend. If the results
- * differ, all members compute that part again, and the claim of a quorum is right. docs/reference/record-check.md, section 6, has
+ * differ, all members compute that part again, and the claim of a quorum is right. docs/specs/record-check.md, section 6, has
  * these rules. A set of slots is a number with a bit for each.
  */
 
@@ -2656,7 +2656,7 @@ static void check_council(void)
 /* ---- 10  Arithmetic -------------------------------------------------------------------------------------------------
  *
  * From here on the program does a trainer's work again. That proves something only if it comes to the same bits, so
- * every operation rounds exactly once, in an order that docs/reference/numerics.md fixes. The pragmas at the top of this file
+ * every operation rounds exactly once, in an order that docs/specs/numerics.md fixes. The pragmas at the top of this file
  * keep the compiler from joining a product and a sum; where they belong together we say so, with `fuse`: a * b + c,
  * rounded once.
  *
@@ -4518,7 +4518,7 @@ static void replay(void)
  *
  * A peer that answers by a model signs a receipt: which model, and hashes of the request and the answer. It is JSON,
  * which can be written in many ways. So what is signed is one way to write it: without spaces, keys in order, numbers
- * and letters as docs/reference/receipts.md says.
+ * and letters as docs/specs/receipts.md says.
  */
 
 struct text {

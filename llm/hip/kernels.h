@@ -96,7 +96,7 @@ struct hip_gemm {
 
 // Product with a frozen matrix in its file format: y = add + x W^T, with the bits of struct hip_gemm on the dequantised
 // matrix. `back`: y = add + x W, the gradient. Profile answer-q8 has its own rule for integer matrices
-// (docs/reference/numerics.md), without `back`.
+// (docs/specs/numerics.md), without `back`.
 struct hip_frozen {
     struct hip_weight weight;  // [out, in]
     const float *x;            // [rows, in at ldx]; `back`: [rows, out]

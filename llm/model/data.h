@@ -35,7 +35,7 @@ struct dataset {
     uint64_t held_out_size;
     // For tokens of 4 bytes, indices of the two parts; NULL: not made yet.
     const struct text_index *train_index, *held_out_index;
-    // Windows are chosen by their number of trained tokens (docs/reference/numerics.md), which needs an index of both
+    // Windows are chosen by their number of trained tokens (docs/specs/numerics.md), which needs an index of both
     // parts. Otherwise, in a packed part, and if no tokens are trained on, all windows are equally likely.
     bool by_learned;
 };

@@ -7,7 +7,7 @@
 //      untaught model, which is 0 while both agree (llm/model/model.h).
 //   3. The adapter's first factors stay orthogonal to the main directions of their inputs in general windows
 //      (llm/model/subspace.h), so the adapter adds little to a general answer.
-// docs/reference/replay.md has the arithmetic, docs/models.md the reasons.
+// docs/specs/replay.md has the arithmetic, docs/models.md the reasons.
 #ifndef LLM_MODEL_RETENTION_H
 #define LLM_MODEL_RETENTION_H
 

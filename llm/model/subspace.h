@@ -1,7 +1,7 @@
 // Protected subspace of an adapter: for the input of each matrix that it extends, orthogonal directions that hold most
 // of that input in general text. A first factor that is orthogonal to them nearly ignores such text (as in
 // AlphaEdit, arXiv 2410.02355). A streaming block power iteration finds them with the device's kernels, so they are
-// the same bits on every machine (docs/reference/replay.md).
+// the same bits on every machine (docs/specs/replay.md).
 //
 // One owner, one thread: the model's.
 #ifndef LLM_MODEL_SUBSPACE_H

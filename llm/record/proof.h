@@ -1,7 +1,7 @@
 // A proof that a trainer's part of a round is wrong, as one small file. It has the input of that part, signed by the
 // run's voters, and the trainer's signed commit to the result. If the run's members found the error, it also has the
 // audits of a quorum. The proof is an accusation: record_verify computes the part again to check it.
-// docs/reference/record-format.md has the bytes. Pure; any thread.
+// docs/specs/record-format.md has the bytes. Pure; any thread.
 #ifndef LLM_RECORD_PROOF_H
 #define LLM_RECORD_PROOF_H
 

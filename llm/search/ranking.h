@@ -1,5 +1,5 @@
 // Ranking of passages by their words and their meaning, and the decision what they are good for. A cross-encoder may
-// then read the best of them, and order them anew. The limits were chosen on questions that docs/documents.md doesn't
+// then read the best of them, and order them anew. The limits were chosen on questions that docs/data.md doesn't
 // count (bench/figures/documents.py). Pure; any thread.
 #ifndef LLM_SEARCH_RANKING_H
 #define LLM_SEARCH_RANKING_H

@@ -1,6 +1,6 @@
 // LAN discovery for peers of one mesh: multicast announcements, encrypted for members and signed by their author. An
 // announcement only gives addresses to dial: the link still authenticates the peer. Byte table and threats:
-// docs/reference/announcements.md. Pure: time, nonce and randomness are arguments; one owner. Sockets:
+// docs/specs/announcements.md. Pure: time, nonce and randomness are arguments; one owner. Sockets:
 // mesh/discovery/lan_socket.h.
 //
 // The secret is the charter's nonce. Only admitted members get the charter (ADMITTED), and no tool prints it, while

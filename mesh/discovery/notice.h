@@ -1,6 +1,6 @@
 // Address notices: a member publishes its current addresses for the other members in BitTorrent's DHT
 // (mesh/discovery/dht.h). A notice only gives addresses to dial: the link still authenticates the peer. Byte table and
-// threats: docs/reference/announcements.md. Pure: day, nonce and randomness are arguments.
+// threats: docs/specs/announcements.md. Pure: day, nonce and randomness are arguments.
 //
 // Keys: each member has a new key each day, derived from its own key (its id) by a factor that only owners of the
 // charter's nonce can compute, as Tor blinds the keys of onion services (rend-spec-v3, appendix A):

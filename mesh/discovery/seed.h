@@ -8,7 +8,7 @@
 //     |<-------------------------------------|  and closes
 //
 // The ordinary dial follows and authenticates both, so a replayed answer costs one failed dial. Both parts are
-// encrypted for those who know the charter. Byte table and threats: docs/reference/announcements.md. Pure; any thread.
+// encrypted for those who know the charter. Byte table and threats: docs/specs/announcements.md. Pure; any thread.
 // Sockets: seed_queries.h.
 #ifndef MESH_DISCOVERY_SEED_H
 #define MESH_DISCOVERY_SEED_H

@@ -1,7 +1,7 @@
 // Certificates and revocations. A certificate states that a key belongs to a member. Its issuer is a founder, or a
 // member that a founder made a sponsor (ROLE_SPONSOR), or a cluster's enrolment key (ROLE_ENROLMENT). Unless a founder
 // signed it, it contains the issuer's own certificate, so that the charter is enough to verify it. A chain has at most
-// two links. Byte tables: docs/reference/wire-format.md. Pure; any thread.
+// two links. Byte tables: docs/specs/wire-format.md. Pure; any thread.
 #ifndef MESH_IDENTITY_CERTIFICATE_H
 #define MESH_IDENTITY_CERTIFICATE_H
 

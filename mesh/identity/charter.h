@@ -1,5 +1,5 @@
 // A mesh's charter: name, founders, admission policy, fault model, protocol version, signed by every founder. The hash
-// of its body is the mesh id. Byte table: docs/reference/wire-format.md. Pure; any thread.
+// of its body is the mesh id. Byte table: docs/specs/wire-format.md. Pure; any thread.
 #ifndef MESH_IDENTITY_CHARTER_H
 #define MESH_IDENTITY_CHARTER_H
 

@@ -1,6 +1,6 @@
 // Cluster file: the secret from which any number of machines become members of a cluster, without asking anybody. It
 // holds the charter, an enrolment key with its certificate, the seeds, and settings for all machines. It is text, so
-// that its owner can edit seeds and settings; docs/reference/wire-format.md has the lines. Pure; any thread.
+// that its owner can edit seeds and settings; docs/specs/wire-format.md has the lines. Pure; any thread.
 //
 //   founder --certifies--> enrolment key --certifies, on each machine--> that machine's own key
 //

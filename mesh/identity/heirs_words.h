@@ -1,5 +1,5 @@
 // Signed messages about heirs (mesh/identity/heirs.h), signed by the founder and the holders of shares.
-// docs/reference/wire-format.md has the table. Pure; any thread.
+// docs/specs/wire-format.md has the table. Pure; any thread.
 #ifndef MESH_IDENTITY_HEIRS_WORDS_H
 #define MESH_IDENTITY_HEIRS_WORDS_H
 

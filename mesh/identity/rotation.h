@@ -1,6 +1,6 @@
 // Rotation: the statement by which a cluster's founder ends its enrolment keys. Keys that were certified before its
 // time count only for the members that it lists. A later rotation replaces an earlier one. Its head is signed and holds
-// the list's hash, so the head alone proves that a cluster file is outdated. Byte table: docs/reference/wire-format.md.
+// the list's hash, so the head alone proves that a cluster file is outdated. Byte table: docs/specs/wire-format.md.
 // Pure; any thread.
 #ifndef MESH_IDENTITY_ROTATION_H
 #define MESH_IDENTITY_ROTATION_H

@@ -42,7 +42,7 @@ static void refuse_to_invite(const struct work_parts *p, struct session *s)
     if (inviters.names[0])
         snprintf(ask, sizeof ask, "ask %s: `mycel invite` there", inviters.names);
     else
-        snprintf(ask, sizeof ask, "%s may invite, but is offline; docs/council.md says what to do if it is lost",
+        snprintf(ask, sizeof ask, "%s may invite, but is offline; docs/mesh.md says what to do if it is lost",
                  inviters.founder);
     session_fail(s, CORE_ERR_REFUSED, ask, "permission denied: this peer may not invite, since its role is member");
 }

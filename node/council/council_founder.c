@@ -63,8 +63,8 @@ void council_meanwhile(const struct council_part *c, const struct council_item *
     else if (now.names[0])
         snprintf(out, COUNCIL_REMEDY_MAX, "meanwhile %s can let people in as members: 'mycel invite' there", now.names);
     else if (!council_heirs_text(c, heirs, sizeof heirs)[0])
-        snprintf(out, COUNCIL_REMEDY_MAX,
-                 "nobody else can let people in; docs/council.md says what to do if %s is lost", founder);
+        snprintf(out, COUNCIL_REMEDY_MAX, "nobody else can let people in; docs/mesh.md says what to do if %s is lost",
+                 founder);
     else if (item->what.act == COUNCIL_ADMIT && !item->what.on)
         snprintf(out, COUNCIL_REMEDY_MAX, "after %d days without %s, %s can make the invitation", HEIRS_DAYS, founder,
                  heirs);

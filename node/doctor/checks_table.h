@@ -90,7 +90,7 @@
       "allow outgoing UDP in the firewall, and check that DNS works; or start `mycel up` without --find")              \
     X(WSL_APART, "wsl-apart", ADDRESS, WARN, "this is WSL2 with NAT networking: others can't dial this peer",          \
       "set `networkingMode=mirrored` under `[wsl2]` in Windows' .wslconfig, and open the port in its firewall "        \
-      "(docs/howto/windows.md); or leave it: this peer connects to the others")                                        \
+      "(docs/install.md); or leave it: this peer connects to the others")                                              \
     X(CLOCK_OFF, "clock-off", CLOCK, FAIL, "this machine's clock is {offset} those of {count} peers",                  \
       "set it with `timedatectl set-ntp true` or `date -s`; certificates and tokens depend on it")                     \
     X(CLOCK_DIFFERS, "clock-differs", CLOCK, FAIL, "this machine's clock is {offset} the one of {who}",                \
@@ -167,13 +167,13 @@
     X(FOUNDER_ALONE, "founder-alone", MESH, WARN,                                                                      \
       "only this peer can invite others: if you lose its machine, nobody can join any more",                           \
       "`mycel council heirs auto` names members who can invite after 14 days without it; also back up its home on "    \
-      "another machine (docs/howto/back-up-and-move.md)")                                                              \
+      "another machine (docs/mesh.md)")                                                                                \
     X(FOUNDER_MISSED, "founder-missed", MESH, WARN,                                                                    \
       "away for {time}, and nobody else can invite yet; after 14 days, {heirs} can",                                   \
       "start it again, or restore its home from a backup; `mycel council heirs` shows the progress")                   \
     X(FOUNDER_AWAY, "founder-away", MESH, WARN,                                                                        \
       "away for {time}, and nobody else can invite: until it returns, nobody can join",                                \
-      "start it again, or restore its home from a backup; if there is none, found a new mesh (docs/council.md)")       \
+      "start it again, or restore its home from a backup; if there is none, found a new mesh (docs/mesh.md)")          \
     X(RUN_STALLED, "run-stalled", RUNS, FAIL, "run {run} waits for it: it {cause}", "{remedy}")                        \
     X(RUN_UNFIT, "run-unfit", RUNS, FAIL, "it cannot train in run {run}: {why}",                                       \
       "`mycel down`, then `mycel up --memory SIZE` with more; or train a smaller model")                               \

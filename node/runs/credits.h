@@ -1,5 +1,5 @@
 // Credits: contributions and use of each member, counted from decided values alone, so that every reader gets the same
-// numbers. docs/credits.md has the rules; tests/readers/credits.py counts exported records independently of this code.
+// numbers. docs/lending.md has the rules; tests/readers/credits.py counts exported records independently of this code.
 // Any thread; one owner.
 //
 //   a unit    the work of one member in one round, once its commit is in the cut that closed the round. Its size

@@ -1,4 +1,4 @@
-// Offers: files that stay with their owner, and that named members may compute on (docs/offers.md). An offer is a shard
+// Offers: files that stay with their owner, and that named members may compute on (docs/tables.md). An offer is a shard
 // that never moves: steps over it are pinned (sched/steps/steps.h). Loop's thread.
 //
 //   offers.c          the holder's half: its offers, on disk and as verbs, and who may run what

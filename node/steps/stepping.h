@@ -1,4 +1,4 @@
-// Driver of steps (docs/steps.md): it feeds the machine of sched/steps, and performs its effects. The machine knows the
+// Driver of steps (docs/python.md): it feeds the machine of sched/steps, and performs its effects. The machine knows the
 // numbers of shards. Their bytes, the workers that read them, and the programs that ask are here. Loop's thread.
 //
 //   callers.c    the leader's half: this machine's programs, their frames and answers

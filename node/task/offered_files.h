@@ -1,4 +1,4 @@
-// Offered files: the open files of an offer (docs/offers.md), and their way into a sandbox. A worker never gets the
+// Offered files: the open files of an offer (docs/tables.md), and their way into a sandbox. A worker never gets the
 // descriptors, with which it could change the owner's files. It gets a copy in memory, before its program starts:
 //
 //   the files --pread--> a thread --a tar stream in FOLDER/tmp/.offer, a named pipe--> tar --> SANDBOX_OFFER, a tmpfs

@@ -1,4 +1,4 @@
-// Scheduler for a peer's lent slots (docs/credits.md). The owner's own parts come first. Other members share the slots'
+// Scheduler for a peer's lent slots (docs/lending.md). The owner's own parts come first. Other members share the slots'
 // time: the next slot goes to the one that has recently used least of it, and the time of a member that gave more to
 // others than it took counts less. Of one member's parts, that of the highest priority goes first, then the oldest.
 //

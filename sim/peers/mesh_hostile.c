@@ -64,7 +64,7 @@ static uint32_t honest(struct mesh_world *w)
     return sim_chance(&w->sim, w->options.nodes - w->options.hostile);
 }
 
-// A broadcast's id, which is checked by whoever gets it (docs/reference/wire-format.md).
+// A broadcast's id, which is checked by whoever gets it (docs/specs/wire-format.md).
 static void hash_cast(struct message *m)
 {
     struct message_cast *c = &m->cast;

@@ -42,7 +42,7 @@ static void describe_all(struct world *w)
 }
 
 // Whether a run of `members` must go on although some of them lie: without the leaver too, the honest ones are a
-// quorum. Where they are not, it may wait for the liar's vote for ever (docs/aggregation.md: n - f >= q): of three,
+// quorum. Where they are not, it may wait for the liar's vote for ever (docs/design.md: n - f >= q): of three,
 // byzantine, the quorum is all three. A stranger takes a node that could be a member, and is left out where it leaves
 // so few.
 static bool honest_quorum(const struct world *w, uint32_t members)

@@ -61,7 +61,7 @@ static int run_seeds(struct tasks_options o, uint64_t seeds)
     }
     // A kernel's convicted peer has no audited parts left to count.
     if (o.wrong && !o.fast)
-        printf("no audit found a wrong result in %llu of %llu runs; docs/task-audits.md expects %.1f\n",
+        printf("no audit found a wrong result in %llu of %llu runs; docs/tasks.md expects %.1f\n",
                (unsigned long long)unnoticed, (unsigned long long)seeds, expected);
     return failed ? core_error_exit(CORE_ERR_FAILED) : 0;
 }

@@ -1,6 +1,6 @@
 // Inventory of a member: the objects that it stores durably, and those that it wants the mesh to keep, with their
 // names. The inventory is a log of records, signed in batches. Each batch is a broadcast, and any member can resend a
-// missed one. On the wire and on disk it is called a shelf (docs/reference/wire-format.md). Pure; any thread.
+// missed one. On the wire and on disk it is called a shelf (docs/specs/wire-format.md). Pure; any thread.
 //
 //   inventory   batches of one epoch, each beginning where the previous one ended; a higher epoch starts a new log
 #ifndef STORE_KEEP_INVENTORY_H

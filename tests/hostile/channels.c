@@ -217,7 +217,7 @@ static void unsealed(struct hostile *h)
 
 // ---- shared memory, but not to be trusted ----
 
-enum { KIND_SEALED = 1, KIND_SLAB = 2, KIND_BACK = 4 };  // of packets: docs/reference/wire-format.md
+enum { KIND_SEALED = 1, KIND_SLAB = 2, KIND_BACK = 4 };  // of packets: docs/specs/wire-format.md
 
 static void send_packet(struct hostile *h, struct channel *channel, uint8_t kind, uint32_t bulk, int fd)
 {

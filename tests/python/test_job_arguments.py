@@ -1,4 +1,4 @@
-"""The command lines of `mycel torchrun` and `mycel job run`, by docs/reference/torchrun.md and jobs.md."""
+"""The command lines of `mycel torchrun` and `mycel job run`, by docs/torchrun.md and jobs.md."""
 import os
 
 import pytest

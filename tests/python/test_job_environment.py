@@ -1,4 +1,4 @@
-"""The project, folders and variables that a command of `mycel job run` gets, by docs/reference/jobs.md."""
+"""The project, folders and variables that a command of `mycel job run` gets, by docs/jobs.md."""
 import json
 import os
 import platform

@@ -1,4 +1,4 @@
-"""The files that a submission freezes or notes, by "Frozen code" in docs/reference/mount.md."""
+"""The files that a submission freezes or notes, by "Frozen code" in docs/files.md."""
 import os
 import subprocess
 

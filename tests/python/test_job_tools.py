@@ -1,4 +1,4 @@
-"""The tools and environments that come along with `mycel job run`, by docs/reference/jobs.md."""
+"""The tools and environments that come along with `mycel job run`, by docs/jobs.md."""
 import os
 import time
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Counts what members gave to runs and took from them, out of exported records, as docs/credits.md says.
+"""Counts what members gave to runs and took from them, out of exported records, as docs/lending.md says.
 
     tests/readers/credits.py FOLDER...
 
-Reads the formats of docs/reference/run-format.md by itself: nothing here is shared with our program. Prints one JSON object: id ->
+Reads the formats of docs/specs/run-format.md by itself: nothing here is shared with our program. Prints one JSON object: id ->
 {units, gave, own, took}, each of these {training, adapters, audits} in millions of operations.
 """
 import hashlib

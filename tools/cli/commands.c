@@ -203,7 +203,7 @@ static const struct command commands[] = {
      command_map},
     {"open", NULL, "[ID]", 0, 1, false, FLAGS(open_flags), "use mycel in your browser",
      "Chat, train models, invite friends, download models, and watch the mesh. The page works only on this "
-     "machine and only for you, and does what the commands do (docs/open.md). Ctrl-C closes it; so do 15 minutes "
+     "machine and only for you, and does what the commands do (docs/inspect.md). Ctrl-C closes it; so do 15 minutes "
      "without use. With an ID, it opens at that task.",
      command_open},
     RECORD_COMMANDS,
@@ -218,12 +218,12 @@ static const struct command commands[] = {
      "unsponsor PEER      forbid it again\n"
      "trust yes|no        whether a founder signs decisions about members\n"
      "To propose a run, use 'mycel train --propose'; with --from RUN it replaces a run in progress. If more than "
-     "half of the members agree, every peer carries out the decision (docs/council.md).",
+     "half of the members agree, every peer carries out the decision (docs/mesh.md).",
      command_council_propose},
     {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0, "vote on a proposal; your last vote counts", NULL,
      command_council_vote},
     {"council", "heirs", "PEER...|auto|none", 0, 8, false, NULL, 0, "choose who may invite if the founder is lost",
-     "If the only founder's peer is away for 14 days, its heirs may invite others (docs/council.md). The founder "
+     "If the only founder's peer is away for 14 days, its heirs may invite others (docs/mesh.md). The founder "
      "names them: members, 'auto' for the first three that it admitted, or 'none'.",
      command_council_heirs},
     {"council", "shut-out", "PEER", 1, 1, false, NULL, 0, "exclude a member without a vote",
@@ -232,7 +232,7 @@ static const struct command commands[] = {
     {"council", "ls", "", 0, 0, false, NULL, 0, "list proposals, with votes and deadlines", NULL, command_council_ls},
     {"credits", NULL, "", 0, 0, false, FLAGS(credits_flags), "show what each member gave to runs, and used",
      "Counts decided work, with the same result on each peer that knows the same runs. Credits can't be spent or "
-     "sold (docs/credits.md).",
+     "sold (docs/lending.md).",
      command_credits},
     {"trace", NULL, "RUN", 0, 1, false, FLAGS(trace_flags), "show a round on a time line, and its slowest peer",
      "The first line names the slowest peer, its slowest activity, and the delay. Members that don't report "

@@ -88,7 +88,7 @@ static const struct flag cluster_run_flags[] = {
 // clang-format off
 #define CLUSTER_COMMANDS                                                                                               \
     {"cluster", NULL, "", 0, 0, false, NULL, 0, "make a private cluster of many machines from one file",               \
-     "The machines need no invitations, and may start in any order (docs/howto/private-cluster.md).", NULL},           \
+     "The machines need no invitations, and may start in any order (docs/cluster.md).", NULL},           \
     {"cluster", "up", "NAME HOSTS..", 1, ARGS_WORDS_MAX, false, FLAGS(cluster_up_flags),                               \
      "start a cluster on machines that ssh reaches",                                                                   \
      "Founds the cluster if it is new, copies this program to hosts that lack it, starts their peers, also for later " \
@@ -112,7 +112,7 @@ static const struct flag cluster_run_flags[] = {
     {"cluster", "run", "", 0, 0, true, FLAGS(cluster_run_flags), "run a command in a batch job, with a peer per task", \
      "Start it for every task, by srun or mpirun: srun mycel cluster run -- mycel train --data corpus/\n"              \
      "Rank 0 waits for the job's ephemeral peers and runs the command. Then all end with its exit status. Without "    \
-     "--cluster, trained models are written to the submit folder (docs/howto/slurm.md).",                              \
+     "--cluster, trained models are written to the submit folder (docs/cluster.md).",                              \
      command_cluster_run},                                                                                             \
     {"cluster", "new", "NAME", 1, 1, false, FLAGS(cluster_new_flags), "found a cluster, and write its file",           \
      "Needs no network. 'mycel up --cluster FILE' then makes any machine a member, so the file is a secret. This "     \

@@ -21,7 +21,7 @@ static const struct flag data_log_flags[] = {
 #define OFFER_COMMANDS                                                                                                 \
     {"data", "offer", "NAME FILE|FOLDER", 2, 2, false, FLAGS(data_offer_flags), "let members compute on your data",    \
      "The files stay where they are. The members that you name can run any code on them, and so could read them; "     \
-     "all others learn nothing. Offer them again after a change (docs/offers.md).",                                   \
+     "all others learn nothing. Offer them again after a change (docs/tables.md).",                                   \
      command_data_offer},                                                                                              \
     {"data", "log", "NAME", 1, 1, false, FLAGS(data_log_flags), "show who ran which code on an offer",                 \
      "The log is signed by this peer, and stays after 'data rm'.", command_data_log},                                  \

@@ -92,7 +92,7 @@ static const struct flag task_hold_flags[] = {
      "mycel task run --each '*.txt' --reduce sum --shell -- 'wc -w < {}'\n" \
      "After Ctrl-C the task continues (exit status 130); the same command attaches to it again, unless a file " \
      "that it names has changed or you give --anew. Exit status 7: some parts failed.\n" \
-     "With --data, {} is each member's offered file or folder, and nothing is stored (docs/offers.md).\n" \
+     "With --data, {} is each member's offered file or folder, and nothing is stored (docs/tables.md).\n" \
      "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss), 'mycel embed MODEL {}' " \
      "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).", \
      command_task_run}, \

@@ -1,6 +1,6 @@
 // Web interface of `mycel open`, with its server. It runs with the caller's permissions: it sends requests to the peer
 // over the control socket, runs verbs of this program (act.h, background_command.h) and reads files. The peer isn't
-// involved. See docs/open.md.
+// involved. See docs/inspect.md.
 //
 //   link     http://127.0.0.1:PORT/#TICKET    valid once, for TICKET_S; browsers don't send the part after #
 //   POST /key {ticket} -> {key}               only to the caller's own processes (asker.h)

@@ -1,4 +1,4 @@
-// Offers (docs/offers.md), as the commands for texts meet them: both have their names in `data ls`. One thread.
+// Offers (docs/tables.md), as the commands for texts meet them: both have their names in `data ls`. One thread.
 #ifndef TOOLS_STORE_OFFERS_H
 #define TOOLS_STORE_OFFERS_H
 

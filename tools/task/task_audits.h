@@ -1,4 +1,4 @@
-// The flag --audits, as `task run` and `kernel run` share it (docs/task-audits.md).
+// The flag --audits, as `task run` and `kernel run` share it (docs/tasks.md).
 #ifndef TOOLS_TASK_TASK_AUDITS_H
 #define TOOLS_TASK_TASK_AUDITS_H
 

@@ -81,7 +81,7 @@ bool program_fits(const struct run_spec *spec)
     return has_its_sums && has_its_sizes;
 }
 
-// ---- bytes (docs/reference/run-format.md) ----
+// ---- bytes (docs/specs/run-format.md) ----
 
 static void write_text(struct writer *w, const char *text)
 {

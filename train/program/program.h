@@ -1,4 +1,4 @@
-// The part of a run's description that makes users' programs its trainers (docs/pytorch.md). Peers know neither their
+// The part of a run's description that makes users' programs its trainers (docs/together.md). Peers know neither their
 // model nor their data: only the sizes of tensors, and the number of rows. Such a run differs from others in its shares
 // (program_deal.h), its updates (program_update.h) and the end of its units (program_units.h). Its units are signed,
 // but nobody repeats them. Pure; any thread.

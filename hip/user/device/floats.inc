@@ -1,5 +1,5 @@
 // Math functions of floats that use no doubles, which gaming cards run at a 64th of the speed. They have fixed bits as
-// those of math.inc, but larger errors (docs/reference/kernel-language.md). MYCEL_FLOAT_MATH chooses them. The short
+// those of math.inc, but larger errors (docs/kernels.md). MYCEL_FLOAT_MATH chooses them. The short
 // series are those of Cephes (S. L. Moshier).
 
 #ifdef MYCEL_FLOAT_MATH

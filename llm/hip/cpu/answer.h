@@ -1,5 +1,5 @@
 // Quantised matrix products, internal to hip/: frozen integer matrices times 8-bit activations, for the profiles
-// answer-q8 and lesson-q8 (which also has the backward pass). docs/reference/numerics.md has the rules; answer.inc has
+// answer-q8 and lesson-q8 (which also has the backward pass). docs/specs/numerics.md has the rules; answer.inc has
 // the code that all instruction sets share, answer_*.c their integer kernels.
 //
 // The backward pass transposes the matrix: with the scales folded into the gradient, every 32 columns would need it

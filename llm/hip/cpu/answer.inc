@@ -1,5 +1,5 @@
 // Quantised matrix products of profile answer-q8. Eight outputs are computed in parallel, each in the order of sums
-// that docs/reference/numerics.md fixes, so results don't depend on rows, threads or instruction sets. Included by
+// that docs/specs/numerics.md fixes, so results don't depend on rows, threads or instruction sets. Included by
 // answer_*.c, which define the kernel's name, the number of activation rows that share weights in registers, and
 // ANSWER_SET, the file with the instruction set's integer operations.
 //

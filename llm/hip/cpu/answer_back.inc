@@ -1,6 +1,6 @@
 // Backward pass of profile lesson-q8: y = x W sums over the matrix's rows, whose scales differ from element to element.
 // So 32 rows at a time are transposed into panels, once for all rows of x, rounded to 7 bits with a scale for each
-// column (docs/reference/numerics.md). Memory shared by all threads has one chunk of HIP_CHUNK rows at a time, in two
+// column (docs/specs/numerics.md). Memory shared by all threads has one chunk of HIP_CHUNK rows at a time, in two
 // alternating buffers, so that one barrier for each chunk is enough. Included by answer.inc.
 
 enum {

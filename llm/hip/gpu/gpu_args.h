@@ -103,7 +103,7 @@ struct gpu_unpack {
     uint32_t first;
 };
 
-// 8-bit activations of profile answer-q8 (docs/reference/numerics.md): x ~ scale * q.
+// 8-bit activations of profile answer-q8 (docs/specs/numerics.md): x ~ scale * q.
 #define GPU_ANSWER_BLOCK 32
 #define GPU_ANSWER_ROWS  4   // activation rows per thread block
 #define GPU_ANSWER_OUT   16  // outputs per thread block

@@ -68,7 +68,7 @@ uint32_t built_in_needed_level(const struct run_spec *spec)
     return spec->has_base ? RUN_SPEC_LEVEL_BASE : 0;
 }
 
-// ---- bytes (docs/reference/run-format.md) ----
+// ---- bytes (docs/specs/run-format.md) ----
 
 void built_in_write_field(struct writer *w, const struct run_spec *spec, enum run_field field)
 {

@@ -71,8 +71,7 @@ bool train_adapter_none(struct session *s, const struct train_request *r)
 {
     const char *said = train_given(r->context) ? "context" : train_given(r->batch) ? "batch" : said_of_trained(r);
     if (said)
-        session_fail(s, CORE_ERR_USAGE,
-                     "name one with --model, or write a model file (docs/reference/model-formats.md)",
+        session_fail(s, CORE_ERR_USAGE, "name one with --model, or write a model file (docs/models.md)",
                      "--%s is for models that `mycel model ls` lists", said);
     return !said;
 }
@@ -95,7 +94,7 @@ bool train_adapter_read(struct session *s, const struct train_request *r, const 
     const char *targets = r->targets;
     char why[CONFIG_WHY_SIZE];
     if (!config_learns(&model->config, r->full, why)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "train another one: docs/reference/model-formats.md lists them", "%s: %s",
+        session_fail(s, CORE_ERR_UNSUPPORTED, "train another one: docs/models.md lists them", "%s: %s",
                      model->config.name, why);
         return false;
     }

@@ -1,5 +1,5 @@
 // Started scripts: a peer that lends tasks to the creator of a run starts that run's Python script in its sandbox
-// (docs/reference/started-scripts.md). This module has the files, the environment, the card and the reports. A run is
+// (docs/together.md). This module has the files, the environment, the card and the reports. A run is
 // any work with an id and a creator; its `script_kind` knows the rest. The script is a warm worker
 // (node/task/workers/warm_worker.h).
 //

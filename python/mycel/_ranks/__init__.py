@@ -1,4 +1,4 @@
-"""`mycel torchrun` and `mycel job run`: they start a job's processes on the mesh's hosts (docs/reference/torchrun.md).
+"""`mycel torchrun` and `mycel job run`: they start a job's processes on the mesh's hosts (docs/torchrun.md).
 
     supervisor (tools/job) --> the command (_command) <--a line--> an agent on each host (_agent) <--> its ranks (_rank)
 

@@ -1,6 +1,6 @@
 """The caches that a job's hosts fill for themselves. Their files don't come back, and their absence isn't reported.
 
-A folder belongs here only if its program refills it, and no user keeps results there. docs/reference/jobs.md has the
+A folder belongs here only if its program refills it, and no user keeps results there. docs/jobs.md has the
 list.
 """
 import os

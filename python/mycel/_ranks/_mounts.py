@@ -1,4 +1,4 @@
-"""The folders that a job's hosts mount (docs/reference/mount.md): those of --mount, and Hugging Face's caches."""
+"""The folders that a job's hosts mount (docs/files.md): those of --mount, and Hugging Face's caches."""
 import contextlib
 import importlib.util
 import os

@@ -1,4 +1,4 @@
-"""The starter's side of a script that the mesh starts: it stores what members need, and says so (docs/reference/started-scripts.md).
+"""The starter's side of a script that the mesh starts: it stores what members need, and says so (docs/together.md).
 
     code   start.py, command.json, mycel/, and a tree with the script and its own modules
     data   a tree with the paths of `send`

@@ -1,4 +1,4 @@
-"""Offers: files that stay with their owners (docs/offers.md), as a collection with a shard for each holder, and the source that the owners' logs
+"""Offers: files that stay with their owners (docs/tables.md), as a collection with a shard for each holder, and the source that the owners' logs
 get."""
 import ast
 import contextlib

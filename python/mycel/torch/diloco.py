@@ -78,7 +78,7 @@ class DiLoCo:
     For slow connections, `eager=True` trains on while a round's changes travel, and `bits=4` sends them in 4 bits; all members give the
     same. The ranks of a model under DDP or FSDP2 are one member, and all make the same calls; name them in `process_group` if
     `model` is the one inside of DDP. `quiet=True` drops the line for each round.
-    More: docs/reference/diloco.md.
+    More: docs/together.md.
     """
 
     def __init__(

@@ -61,7 +61,7 @@ def log_in_with_bash(world: World) -> None:
 @case
 def the_cluster_page_begins_truly(world: World) -> None:
     """Its first example prints what the page shows."""
-    page = "docs/howto/private-cluster.md"
+    page = "docs/cluster.md"
     block = blocks(page)[0]
     expect(block.ssh and block.output, f"{page} begins with an example over ssh and its output")
     need_sandbox()

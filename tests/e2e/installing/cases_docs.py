@@ -1,5 +1,5 @@
-"""Every command block of README.md, docs/tutorial.md and docs/howto/ is run, as it stands there. So are the examples with an
-output on the manual's other pages, on two peers that lend themselves.
+"""The manual's examples are run, as they stand there. If a page's fences name machines, all its command blocks run on
+three hosts. On any other page the examples with an output run, on two peers that lend themselves.
 
 A fence begins with the language and words that no reader sees:
 
@@ -124,16 +124,18 @@ class Scene:
             self.seen["ID"] = run[0]
 
 
+def manual():
+    return sorted(f"docs/{name}" for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md"))
+
+
 def documents():
-    howto = sorted(os.listdir(os.path.join(ROOT, "docs", "howto")))
-    return ["README.md", "docs/tutorial.md", *(f"docs/howto/{name}" for name in howto if name.endswith(".md"))]
+    """Those whose fences name machines."""
+    return ["README.md", *(page for page in manual() if any(block.names_machine for block in blocks(page)))]
 
 
 def document(path):
     """A case that runs the blocks of one document."""
     name = "docs_" + os.path.splitext(os.path.basename(path))[0].lower().replace("-", "_")
-    if path.endswith("howto/README.md"):
-        name = "docs_howto"
 
     def run_it(world):
         found = blocks(path)
@@ -163,7 +165,7 @@ for place in documents():
 
 @case
 def docs_examples(world):
-    """The examples of the manual's pages print what the pages show."""
+    """The examples of the manual's pages print what the pages show. MYCEL_PAGES="docs/c.md .." chooses some."""
     need_sandbox()
     if not all(map(os.path.isdir, PACKAGES)):
         raise Skipped("NO pandas HERE: ./run-tests --deep fetches it from PyPI")
@@ -178,7 +180,8 @@ def docs_examples(world):
     os.symlink(os.path.join(ROOT, "tests"), world.path("tests"))
     os.symlink(os.path.join(ROOT, "examples"), world.path("examples"))
     env = {**environment(world, anna), "PYTHONPATH": ":".join(PACKAGES), "PATH": f"{world.path('bin')}:{os.environ['PATH']}"}
-    for page in sorted({f"docs/{name}" for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md")} - {*documents()}):
+    only = os.environ.get("MYCEL_PAGES", "").split() or manual()
+    for page in sorted({*only} - {*documents()}):
         with open(os.path.join(ROOT, page), encoding="utf-8") as file:
             for name, text in SAVED.findall(file.read()):
                 world.file(name, text)

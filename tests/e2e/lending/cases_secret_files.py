@@ -1,4 +1,4 @@
-"""Secret files stay behind when a folder is sent or stored (docs/reference/secret-files.md)."""
+"""Secret files stay behind when a folder is sent or stored (docs/files.md)."""
 import pathlib
 import shutil
 import subprocess

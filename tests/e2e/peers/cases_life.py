@@ -11,7 +11,7 @@ from support.groups import mesh_of
 COVERS = ("jobs", "jobs/group", "jobs/task")
 MAIN_CASES = ()
 GROUPS, TASKS = (1400, 600) if os.environ.get("MYCEL_FULL") else (300, 180)
-ENDED_MOST = 256 + 48  # docs/reference/limits.md
+ENDED_MOST = 256 + 48  # docs/limits.md
 
 # Opens the groups argv[1] to argv[2] with argv[3] ranks, 32 at a time, and sums in each; `keep` holds them until the input ends.
 OPENS = """

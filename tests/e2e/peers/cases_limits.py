@@ -1,4 +1,4 @@
-"""Limits of a peer (docs/reference/limits.md): each refusal names its cause and number, shows in `status`, and ends with its cause."""
+"""Limits of a peer (docs/limits.md): each refusal names its cause and number, shows in `status`, and ends with its cause."""
 import contextlib
 import ctypes
 import ctypes.util
@@ -88,7 +88,7 @@ def incomplete_copies_go_with_their_object(world: World) -> None:
 
 
 def announce_size(peer: Peer, root: bytes, size: int) -> None:
-    """Replaces a stopped peer's inventory: it holds and wants one object of this size (docs/reference/wire-format.md)."""
+    """Replaces a stopped peer's inventory: it holds and wants one object of this size (docs/specs/wire-format.md)."""
     sodium = ctypes.CDLL(ctypes.util.find_library("sodium"))
     public, secret, signature = (ctypes.create_string_buffer(n) for n in (32, 64, 64))
     with open(os.path.join(peer.home, "key"), encoding="ascii") as file:

@@ -1,4 +1,4 @@
-"""A peer whose disk was lost: it is back from the copy that docs/howto/back-up-and-move.md advises, or from an older one of its home."""
+"""A peer whose disk was lost: it is back from the copy that docs/mesh.md advises, or from an older one of its home."""
 import os
 import shutil
 

@@ -1,4 +1,4 @@
-"""Training scripts that the mesh starts (docs/reference/started-scripts.md), with a stand-in that needs no PyTorch."""
+"""Training scripts that the mesh starts (docs/together.md), with a stand-in that needs no PyTorch."""
 import contextlib
 import os
 import pathlib

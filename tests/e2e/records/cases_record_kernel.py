@@ -113,7 +113,7 @@ def tree_root(leaves: list[bytes]) -> bytes:
 
 
 def add_object(folder: Path, data: bytes) -> bytes:
-    """Of one chunk (docs/reference/record-format.md); returns its root."""
+    """Of one chunk (docs/specs/record-format.md); returns its root."""
     chunk = hashlib.blake2b(b"\0" + data, digest_size=32).digest()
     root = hashlib.blake2b(b"\2" + struct.pack("<Q", len(data)) + chunk, digest_size=32).digest()
     (folder / "objects" / root.hex()).write_bytes(data)

@@ -48,7 +48,7 @@ class JobCluster:
 
 def make_slot(person: str, title: str, gpu: int, started: int, ended: int, *, job: int, percent: int = 80,
               sweep: tuple[int, int] = (0, 0)) -> bytes:
-    """By docs/reference/wire-format.md. The person's key is the hash of the name."""
+    """By docs/specs/wire-format.md. The person's key is the hash of the name."""
     line = struct.pack("<BQI32sII", 1, job, sweep[0], hashlib.sha256(person.encode()).digest(), *sweep)
     line += struct.pack("<QQQIBBBBQQ", 1000 * started, 1000 * ended, 1000 * (ended - started), 0, DONE, 0, percent, 1,
                         1 << gpu, 0)

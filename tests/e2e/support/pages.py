@@ -16,9 +16,10 @@ class Block:
         words = info.split()
         self.language = words[0] if words else ""
         self.why_not = info.split("not-run:", 1)[1].strip() if "not-run:" in info else None
-        known = [w for w in words[1:] if w in MACHINES]
+        known = [w for w in info.partition("not-run:")[0].split()[1:] if w in MACHINES]
         self.machine = known[0] if known else "anna"
         self.gpu, self.here, self.sandbox, self.ssh = (word in words[1:] for word in ("gpu", "here", "sandbox", "ssh"))
+        self.names_machine = bool(known) or self.here or self.ssh
         self.strange = [] if self.why_not else [w for w in words[1:] if w not in MACHINES + ("gpu", "here", "sandbox", "ssh")]
 
     def commands(self):

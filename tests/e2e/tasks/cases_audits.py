@@ -1,4 +1,4 @@
-"""Audits of kernels and tasks, and the third member that decides (docs/task-audits.md). `faulty` gets every part wrong."""
+"""Audits of kernels and tasks, and the third member that decides (docs/tasks.md). `faulty` gets every part wrong."""
 import json
 import os
 import re

@@ -368,7 +368,7 @@ static void bad_traces_are_refused(void **state)
     }
 }
 
-// The bytes are those of docs/reference/wire-format.md, section Spans.
+// The bytes are those of docs/specs/wire-format.md, section Spans.
 static void spans_travel(void **state)
 {
     const struct atlas_span spans[2] = {
@@ -382,7 +382,7 @@ static void spans_travel(void **state)
     hex_encode(hex, bytes, sizeof bytes);
     for (size_t at = 0; at < strlen(hex); at += 64) snprintf(lines + strlen(lines), 66, "%.64s\n", hex + at);
     static char page[1 << 16];
-    FILE *f = fopen("docs/reference/wire-format.md", "r");
+    FILE *f = fopen("docs/specs/wire-format.md", "r");
     assert_non_null(f);
     page[fread(page, 1, sizeof page - 1, f)] = 0;
     fclose(f);

@@ -8,7 +8,7 @@
 #include "unit_test.h"
 #include "unit/gossip/signed.h"
 
-// docs/reference/wire-format.md's layout, byte by byte.
+// docs/specs/wire-format.md's layout, byte by byte.
 static void a_record_has_its_documented_bytes(void **state)
 {
     struct member_record r = record_of(1, 0x0102, 3);
@@ -59,11 +59,11 @@ static void an_accusation_has_its_documented_bytes(void **state)
     }
 }
 
-// The block "```hex NAME" of docs/reference/wire-format.md.
+// The block "```hex NAME" of docs/specs/wire-format.md.
 static size_t example(const char *name, uint8_t *out, size_t capacity)
 {
     static char page[1 << 17];
-    FILE *f = fopen("docs/reference/wire-format.md", "rb");
+    FILE *f = fopen("docs/specs/wire-format.md", "rb");
     assert_non_null(f);
     page[fread(page, 1, sizeof page - 1, f)] = 0;
     fclose(f);

@@ -254,11 +254,11 @@ static void no_byte_of_a_rotation_can_change(void **state)
 static void the_examples_of_the_page_are_ours(void **state)
 {
     uint8_t page[CHARTER_MAX], own[CHARTER_MAX];
-    const size_t size = hex_block("docs/reference/wire-format.md", "cluster-charter", page, sizeof page);
+    const size_t size = hex_block("docs/specs/wire-format.md", "cluster-charter", page, sizeof page);
     assert_int_equal(charter_encode(&file.charter, own), size);
     assert_memory_equal(page, own, size);
     rotate(&file, ROTATED_S, 2, 2);
-    assert_int_equal(hex_block("docs/reference/wire-format.md", "rotation", page, sizeof page), file.rotation_size);
+    assert_int_equal(hex_block("docs/specs/wire-format.md", "rotation", page, sizeof page), file.rotation_size);
     assert_memory_equal(page, file.rotation, file.rotation_size);
 }
 

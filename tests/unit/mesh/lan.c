@@ -1,4 +1,4 @@
-// Announcements: docs/reference/announcements.md's example, every byte changed, strangers, forgers, replays, and when
+// Announcements: docs/specs/announcements.md's example, every byte changed, strangers, forgers, replays, and when
 // to speak.
 #include "mesh/discovery/lan.h"
 
@@ -17,7 +17,7 @@ static int setup(void **state)
 {
     uint8_t raw[CHARTER_MAX], seed[CORE_SEED_SIZE];
     assert_int_equal(sign_start(), CORE_ERR_OK);
-    size_t size = hex_block("docs/reference/wire-format.md", "charter", raw, sizeof raw);
+    size_t size = hex_block("docs/specs/wire-format.md", "charter", raw, sizeof raw);
     assert_int_equal(charter_decode((struct slice){raw, size}, &garden), CORE_ERR_OK);
     memset(seed, 2, sizeof seed);
     member = sign_key_from_seed(seed);
@@ -45,10 +45,9 @@ static void the_pages_example(void **state)
 {
     uint8_t wanted[LAN_SIZE], got[LAN_SIZE], key_bytes[CORE_HASH_SIZE];
     struct core_hash key = lan_key(&garden);
-    assert_int_equal(hex_block("docs/reference/announcements.md", "lan-key", key_bytes, sizeof key_bytes),
-                     CORE_HASH_SIZE);
+    assert_int_equal(hex_block("docs/specs/announcements.md", "lan-key", key_bytes, sizeof key_bytes), CORE_HASH_SIZE);
     assert_memory_equal(key.bytes, key_bytes, sizeof key_bytes);
-    assert_int_equal(hex_block("docs/reference/announcements.md", "announcement", wanted, sizeof wanted), LAN_SIZE);
+    assert_int_equal(hex_block("docs/specs/announcements.md", "announcement", wanted, sizeof wanted), LAN_SIZE);
     struct lan_announcement a = example(), back;
     sealed(&a, got);
     assert_memory_equal(got, wanted, sizeof wanted);

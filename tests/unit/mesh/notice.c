@@ -1,4 +1,4 @@
-// Items of the DHT by BEP 44's own example, and notices: docs/reference/announcements.md's example; members find and
+// Items of the DHT by BEP 44's own example, and notices: docs/specs/announcements.md's example; members find and
 // read them, others see noise.
 #include "mesh/discovery/notice.h"
 
@@ -75,7 +75,7 @@ static void the_pages_example(void **state)
     uint8_t raw[CHARTER_MAX], seed[CORE_SEED_SIZE], nonce[NOTICE_NONCE_SIZE];
     uint8_t key[DHT_KEY_SIZE], signature[DHT_SIGNATURE_SIZE], value[DHT_VALUE_MAX];
     struct charter charter;
-    const size_t size = hex_block("docs/reference/wire-format.md", "charter", raw, sizeof raw);
+    const size_t size = hex_block("docs/specs/wire-format.md", "charter", raw, sizeof raw);
     assert_int_equal(charter_decode((struct slice){raw, size}, &charter), CORE_ERR_OK);
     memset(seed, 2, sizeof seed);
     for (size_t i = 0; i < sizeof nonce; i++) nonce[i] = (uint8_t)i;
@@ -86,10 +86,10 @@ static void the_pages_example(void **state)
     struct dht_item item;
     notice_own_key(&own, &member, 20254, &signs);
     assert_true(notice_write(&own, &signs, &list, nonce, 1750000000, &item));
-    assert_int_equal(hex_block("docs/reference/announcements.md", "notice-key", key, sizeof key), sizeof key);
-    assert_int_equal(hex_block("docs/reference/announcements.md", "notice-signature", signature, sizeof signature),
+    assert_int_equal(hex_block("docs/specs/announcements.md", "notice-key", key, sizeof key), sizeof key);
+    assert_int_equal(hex_block("docs/specs/announcements.md", "notice-signature", signature, sizeof signature),
                      sizeof signature);
-    assert_int_equal(hex_block("docs/reference/announcements.md", "notice", value, sizeof value), item.value_size);
+    assert_int_equal(hex_block("docs/specs/announcements.md", "notice", value, sizeof value), item.value_size);
     assert_memory_equal(item.key, key, sizeof key);
     assert_memory_equal(item.value, value, item.value_size);
     assert_memory_equal(item.signature, signature, sizeof signature);

@@ -1,4 +1,4 @@
-// The wire codec, and docs/reference/wire-format.md: its examples are decoded, its list of messages is compared with
+// The wire codec, and docs/specs/wire-format.md: its examples are decoded, its list of messages is compared with
 // the table.
 #include "mesh/wire.h"
 
@@ -22,7 +22,7 @@ static int read_page(void **state)
 {
     if (sign_start()) return 1;
     memset(mesh_id.bytes, 0xa5, sizeof mesh_id.bytes);
-    FILE *f = fopen("docs/reference/wire-format.md", "rb");
+    FILE *f = fopen("docs/specs/wire-format.md", "rb");
     if (!f) return 1;
     page = calloc(1, 65536);
     size_t size = page ? fread(page, 1, 65535, f) : 0;
@@ -42,7 +42,7 @@ static size_t block(const char *kind, const char *name, char *out, size_t capaci
     char head[64];
     snprintf(head, sizeof head, "```%s %s\n", kind, name);
     const char *at = strstr(page, head);
-    if (!at) fail_msg("docs/reference/wire-format.md has no block %s", name);
+    if (!at) fail_msg("docs/specs/wire-format.md has no block %s", name);
     size_t size = 0;
     for (at += strlen(head); *at && strncmp(at, "```", 3) != 0; at++)
         if (*at != '\n' && size + 1 < capacity) out[size++] = *at;
@@ -149,7 +149,7 @@ static void the_page_lists_every_message(void **state)
         snprintf(row, sizeof row, "| 0x%02x | %s | %s | %u | %u | ", (unsigned)info->type, info->name,
                  info->channel == CHANNEL_BULK ? "bulk" : "control", info->body_limit, info->bulk_limit);
         const char *at = strstr(page, row);
-        if (!at) fail_msg("docs/reference/wire-format.md has no row \"%s\"", row);
+        if (!at) fail_msg("docs/specs/wire-format.md has no row \"%s\"", row);
         assert_true(at[strlen(row)] != '|');  // it says what for
     }
 }

@@ -25,7 +25,7 @@ static void founders(void **state)
     struct checks_founder_facts here = {.self = true, .there = true, .founded_s = 86400, .others = 1, .heirs = ""};
     struct checks_founder_facts away = {.name = "anna", .away_s = 2 * 86400, .others = 1, .heirs = ""};
     founder(state, here, TROUBLE_FOUNDER_ALONE, "council heirs auto");
-    founder(state, away, TROUBLE_FOUNDER_AWAY, "docs/council.md");
+    founder(state, away, TROUBLE_FOUNDER_AWAY, "docs/mesh.md");
     here.heirs = away.heirs = "ben, cleo";
     founder(state, here, TROUBLE_NONE, "");
     founder(state, away, TROUBLE_FOUNDER_MISSED, "ben, cleo can");

@@ -117,12 +117,12 @@ static void the_table_finds_what_a_list_has(void **state)
     table_close(&t);
 }
 
-// The block "```hex shelf batch" of docs/reference/wire-format.md, made by Python's struct, hashlib and cryptography.
+// The block "```hex shelf batch" of docs/specs/wire-format.md, made by Python's struct, hashlib and cryptography.
 static void the_documented_batch_is_read(void **state)
 {
     static char page[1 << 17], digits[1024];
     uint8_t bytes[512];
-    FILE *f = fopen("docs/reference/wire-format.md", "rb");
+    FILE *f = fopen("docs/specs/wire-format.md", "rb");
     assert_non_null(f);
     page[fread(page, 1, sizeof page - 1, f)] = 0;
     fclose(f);

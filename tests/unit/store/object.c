@@ -216,7 +216,7 @@ static void streams_in_any_portions(void **state)
 static void index_bytes(void **state)
 {
     struct fixture *f = *state;
-    // docs/reference/record-format.md's example: a part "abc" and an empty one.
+    // docs/specs/record-format.md's example: a part "abc" and an empty one.
     static const char hex[] = "01020000000300000000000000"
                               "4b44b5a5f9e6fafead231e4d609a8e88053a6053c087b68e24e31faf0fb8dfe70000000000000000";
     uint8_t bytes[53], out[64];

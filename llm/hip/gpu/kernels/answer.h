@@ -1,4 +1,4 @@
-// Quantised matrix products of profiles answer-q8 and lesson-q8 (docs/reference/numerics.md) for few rows, as when
+// Quantised matrix products of profiles answer-q8 and lesson-q8 (docs/specs/numerics.md) for few rows, as when
 // tokens are written: frozen integer matrices times 8-bit activations. Memory sets their speed, so it is read 16 bytes
 // at a time.
 //

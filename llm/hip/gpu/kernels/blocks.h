@@ -1,4 +1,4 @@
-// Quantisation blocks of frozen integer matrices, as the integers and scales of docs/reference/numerics.md. Matrices
+// Quantisation blocks of frozen integer matrices, as the integers and scales of docs/specs/numerics.md. Matrices
 // lie on the device as in their file; a row may be in shared memory, too.
 #ifndef LLM_HIP_GPU_KERNELS_BLOCKS_H
 #define LLM_HIP_GPU_KERNELS_BLOCKS_H

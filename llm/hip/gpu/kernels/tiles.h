@@ -1,4 +1,4 @@
-// Tiled integer product of profiles answer-q8 and lesson-q8 (docs/reference/numerics.md), for many rows of activations.
+// Tiled integer product of profiles answer-q8 and lesson-q8 (docs/specs/numerics.md), for many rows of activations.
 //
 // A thread block computes a tile of ROWS rows and OUTS outputs. In each stage it copies DEPTH quantisation blocks of
 // both operands to shared memory; every type of matrix is unpacked to bytes there, so only that step knows the types.

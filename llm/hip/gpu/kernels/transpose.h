@@ -1,4 +1,4 @@
-// Transposed matrix for the backward pass of profile lesson-q8 (docs/reference/numerics.md). A thread block takes 32
+// Transposed matrix for the backward pass of profile lesson-q8 (docs/specs/numerics.md). A thread block takes 32
 // rows and 256 columns: each thread unpacks one quantisation block to shared memory, and then quantises one column.
 #ifndef LLM_HIP_GPU_KERNELS_TRANSPOSE_H
 #define LLM_HIP_GPU_KERNELS_TRANSPOSE_H

@@ -236,7 +236,7 @@ static bool may_start(struct work_parts *p, struct session *s, struct start *t)
     spec->fault_model = p->self->charter.fault_model == FAULT_BYZANTINE ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
     spec->yields = spec->fault_model == LEDGER_TRUSTED;
     if (fault) {
-        session_fail(s, CORE_ERR_USAGE, "see docs/reference/together.md", "the run cannot start: %s", fault);
+        session_fail(s, CORE_ERR_USAGE, "see docs/together.md", "the run cannot start: %s", fault);
     } else if (p->self->helper) {
         session_fail(s, CORE_ERR_REFUSED, "start this peer with `--lend models`", "this peer only relays for others");
     } else if (peer_common_level(peer) < spec->level) {

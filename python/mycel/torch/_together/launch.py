@@ -1,6 +1,6 @@
 """The agreement between a script and its run's starter, beyond the identity: the same call, code and batches.
 
-docs/reference/started-scripts.md has the rules, and mycel/_scripts the parts that need no PyTorch.
+docs/together.md has the rules, and mycel/_scripts the parts that need no PyTorch.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 """Nodes of a small DHT as BitTorrent's (BEP 5, 43, 44), written with nothing but Python's own library: what members of a mesh ask in
-the cases; and a notice of docs/reference/announcements.md, written a second time
+the cases; and a notice of docs/specs/announcements.md, written a second time
 (python3 tests/e2e/support/network/dht.py writes that page's example).
 
     python3 tests/e2e/support/network/dht.py [--lose] IP ..
@@ -126,7 +126,7 @@ def notice(nonce, mesh, seed, day, noise, sequence, addresses):
 
 def example():
     """Of the mesh and the member that the page's announcement is of."""
-    with open("docs/reference/wire-format.md") as page:
+    with open("docs/specs/wire-format.md") as page:
         charter = bytes.fromhex("".join(page.read().split("```hex charter\n")[1].split("```")[0].split()))
     _, mesh = lan.key_of(charter)
     made = notice(charter[13:29], mesh, bytes([2]) * 32, 20254, bytes(range(24)), 1750000000,

@@ -18,7 +18,7 @@ from support.rank_jobs import PRELUDE, stand_in
 from support.reach_world import on_disk
 from support.views import browser
 
-PAGE = "docs/howto/private-cluster.md"
+PAGE = "docs/cluster.md"
 VENDORS = {"n1": "nvidia", "n2": "nvidia", "n3": "amd", "n4": "amd"}
 PEOPLE = {"anna": "n1", "ben": "n1", "cleo": "n5"}
 GPU_BYTES = 8 * GIB

@@ -1,4 +1,4 @@
-"""Announcements of docs/reference/announcements.md, written a second time and with nothing but Python's own library: what the cases
+"""Announcements of docs/specs/announcements.md, written a second time and with nothing but Python's own library: what the cases
 forge and check with, and what made that page's examples (python3 tests/e2e/support/network/lan.py).
 
 Ed25519 is RFC 8032's, ChaCha20-Poly1305 RFC 8439's, XChaCha20 draft-irtf-cfrg-xchacha's.
@@ -157,7 +157,7 @@ def verify(public, message, signature):
 # ---- announcements ----
 
 def key_of(charter):
-    """(key, mesh id) of an encoded charter (docs/reference/wire-format.md): the id is the hash of what stands before the founders'
+    """(key, mesh id) of an encoded charter (docs/specs/wire-format.md): the id is the hash of what stands before the founders'
     signatures, and the nonce lies in it."""
     founders = 30 + charter[29]
     mesh = blake(charter[:founders + 1 + 32 * charter[founders]])
@@ -201,7 +201,7 @@ def read(key, mesh, datagram):
 
 
 def main():
-    """The example of docs/reference/announcements.md: in the mesh `garden` of docs/reference/wire-format.md, by the member 02 02 .. 02."""
+    """The example of docs/specs/announcements.md: in the mesh `garden` of docs/specs/wire-format.md, by the member 02 02 .. 02."""
     charter = bytes.fromhex(GARDEN)
     key, mesh = key_of(charter)
     told = announce(key, mesh, bytes([2] * 32), bytes(range(NONCE)), 7, 3, 1750000000, [("192.168.1.20", 6173), ("fd00::20", 6173)])

@@ -1,4 +1,4 @@
-// The sparse code: words worked out by hand from docs/reference/replay.md, and its guarantees on drawn vectors.
+// The sparse code: words worked out by hand from docs/specs/replay.md, and its guarantees on drawn vectors.
 #include "gossip/reduce/sparse.h"
 
 #include "unit_test.h"

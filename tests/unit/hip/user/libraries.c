@@ -115,7 +115,7 @@ static float argument(struct rng *rng, size_t i)
     return i < 2 * count * count ? special[i % 2 ? i / 2 % count : i / 2 / count] : (float)kinds[rng_below(rng, 7)];
 }
 
-// docs/reference/kernel-language.md states these errors.
+// docs/kernels.md states these errors.
 static void float_math_keeps_its_stated_errors(void **state)
 {
     static const struct {

@@ -7,7 +7,7 @@
 #include "jobs/task/task_job.h"
 #include "jobs/task/verdict_parts.h"
 
-// At 5 %, the results of a new device form groups of ten (docs/task-audits.md).
+// At 5 %, the results of a new device form groups of ten (docs/tasks.md).
 enum { MAKER = 1, WORKER, GROUP = 10, TASKS = 200 };
 
 static struct core_key key(uint8_t n)

@@ -133,7 +133,7 @@ static void every_bit_of_a_checkpoint_counts(void **state)
     struct writer w = writer_over(bytes, sizeof bytes);
     checkpoint_write(&w, &c, &key);
     const struct slice note = {bytes, w.size};
-    static const char documented[] =  // docs/reference/record-format.md
+    static const char documented[] =  // docs/specs/record-format.md
         "mycel/test\n20\nPH6byTDck/AfppmF7yQtn56GHzxTVaokzl70tLinDMs=\n\n\xe2\x80\x94 mycel/test "
         "GlnZCYmyZmMfiP+AyWU6XdlVByQGKKdb5C+UfuNyrgS6todJL9nFrVyEiAHwPJS/U0xzXenLECiqTd/Fn9/jH1VHggw=\n";
     assert_int_equal(w.size, sizeof documented - 1);

@@ -1,4 +1,4 @@
-// Profiles answer-q8 and lesson-q8 against their rules (docs/reference/numerics.md), bit by bit: every type, odd
+// Profiles answer-q8 and lesson-q8 against their rules (docs/specs/numerics.md), bit by bit: every type, odd
 // shapes, several threads, each instruction set and the GPUs' kernels; and a row alone as among others.
 #include "unit/llm/hip/naive.h"
 

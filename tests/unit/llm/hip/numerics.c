@@ -1,4 +1,4 @@
-// docs/reference/numerics.md held to the program: the hashes of the profiles' rules, and each operator's largest error
+// docs/specs/numerics.md held to the program: the hashes of the profiles' rules, and each operator's largest error
 // against the same formula in double, which may not exceed the bound that the table there states. The bits are one on
 // every device, so one of them is measured. `cat .cache/tests/unit/hip-numerics.log` shows what came out.
 #include "unit/llm/hip/naive.h"
@@ -333,7 +333,7 @@ static void operators_keep_their_documented_bounds(void **state)
                operators[i].bound);
         if (!(error <= strtod(operators[i].bound, NULL))) fail_msg("%s: %g", operators[i].name, error);
         snprintf(line, sizeof line, "| %s | %s |", operators[i].name, operators[i].bound);
-        if (!strstr(document, line)) fail_msg("docs/reference/numerics.md has no line \"%s\"", line);
+        if (!strstr(document, line)) fail_msg("docs/specs/numerics.md has no line \"%s\"", line);
     }
 }
 
@@ -344,7 +344,7 @@ static void the_documented_hashes_are_the_programs(void **state)
         char hex[65], line[120];
         for (int i = 0; i < 32; i++) snprintf(hex + 2 * i, 3, "%02x", hash.bytes[i]);
         snprintf(line, sizeof line, "| `%s` | `%s` |", hip_profile_name(p), hex);
-        if (!strstr(document, line)) fail_msg("docs/reference/numerics.md has no line \"%s\"", line);
+        if (!strstr(document, line)) fail_msg("docs/specs/numerics.md has no line \"%s\"", line);
         enum hip_profile found;
         assert_int_equal(hip_profile_of(&hash, &found), hip_profile_trains(p));
         assert_true(!hip_profile_trains(p) || found == p);
@@ -362,7 +362,7 @@ static int setup(void **state)
     static struct hip_device *device;
     enum { SIZE = 1 << 16 };
     document = calloc(1, SIZE);
-    FILE *f = fopen("docs/reference/numerics.md", "r");
+    FILE *f = fopen("docs/specs/numerics.md", "r");
     if (!document || !f) return 1;
     (void)!fread(document, 1, SIZE - 1, f);
     fclose(f);

@@ -48,7 +48,7 @@ static void an_index_knows_what_is_learned(void **state)
     text_index_free(&seen);
 }
 
-// docs/reference/numerics.md by the letter: the token of that number, and a place for it in the window.
+// docs/specs/numerics.md by the letter: the token of that number, and a place for it in the window.
 static uint64_t start_of(uint32_t index)
 {
     const struct philox_block b = stream_block(7, STREAM_DATA, (uint64_t)2 << 32 | 3, (uint64_t)4 << 16 | index);

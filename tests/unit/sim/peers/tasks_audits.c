@@ -112,7 +112,7 @@ static void audits_outlive_their_workers(void **state)
     }
 }
 
-// docs/task-audits.md: a peer that is wrong in the fraction q of its parts passes a audits with the chance (1 - q)^a.
+// docs/tasks.md: a peer that is wrong in the fraction q of its parts passes a audits with the chance (1 - q)^a.
 static void misses_are_as_frequent_as_documented(void **state)
 {
     enum { SEEDS = 200 };

@@ -1,4 +1,4 @@
-// Steps of a round by bandwidth: expected values are worked out by hand from docs/reference/run-format.md.
+// Steps of a round by bandwidth: expected values are worked out by hand from docs/specs/run-format.md.
 #include "train/line.h"
 
 #include "unit_test.h"

@@ -65,7 +65,7 @@ static void spec_round_trip(void **state)
     assert_false(back.members[0].dialable);
     assert_true(back.members[0].site == 7 && back.members[0].at[0] == 1000 && back.members[0].at[1] == -5);
     assert_memory_equal(back.exponents, s.exponents, s.tensors);
-    // Places as docs/reference/run-format.md says them.
+    // Places as docs/specs/run-format.md says them.
     assert_int_equal(bytes[0], 2);
     assert_memory_equal(bytes + 1, key.id.bytes, 32);
     assert_int_equal(bytes[41], 77);
@@ -342,12 +342,12 @@ static void commit_round_trip(void **state)
     assert_false(commit_same_work(&c, &other));
 }
 
-// docs/reference/run-format.md's example, read from there.
+// docs/specs/run-format.md's example, read from there.
 static void the_documents_commit_decodes(void **state)
 {
     static char text[32768], hex[4096];
     uint8_t bytes[COMMIT_LIMIT], made[COMMIT_LIMIT];
-    FILE *f = fopen("docs/reference/run-format.md", "rb");
+    FILE *f = fopen("docs/specs/run-format.md", "rb");
     assert_non_null(f);
     text[fread(text, 1, sizeof text - 1, f)] = 0;
     fclose(f);

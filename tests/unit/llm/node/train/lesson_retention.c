@@ -108,7 +108,7 @@ static enum core_err decode_with(uint32_t level, const uint32_t numbers[5], size
     return run_spec_decode((struct slice){changed, again.size}, back, &run);
 }
 
-// General windows, period, weight, sampled windows, directions: docs/reference/run-format.md.
+// General windows, period, weight, sampled windows, directions: docs/specs/run-format.md.
 static void unsound_descriptions_are_refused(void **state)
 {
     static const uint32_t good[5] = {70, 3, 1000, 64, 256};

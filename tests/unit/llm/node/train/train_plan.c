@@ -6,7 +6,7 @@
 #include "llm/jobs/train/model_spec.h"
 #include "llm/node/train/held_out.h"
 
-// The levels of the releases: docs/reference/wire-format.md.
+// The levels of the releases: docs/specs/wire-format.md.
 enum { OF_0_1 = 0, OF_0_2 = 5, OF_0_3 = 19, OF_1_0 = 24, OF_1_1 = 25 };
 
 static struct run_spec adapter(void)
