@@ -16,6 +16,8 @@ LINTERS="clang-format=14.0.6 clang-tools=14.0.6 clang-14=14.0.6 shellcheck=0.10.
 RUFF_VERSION=0.17.8
 MYPY_VERSION=2.5.0
 IMPORT_LINTER_VERSION=2.18
+MKDOCS_VERSION=1.6.1
+MKDOCS_MATERIAL_VERSION=9.8.3
 JOBLIB_VERSION=1.6.0
 JOBLIB_OLD_VERSION=1.4.2 # the last with the former interface for backends
 CLOUDPICKLE_VERSION=3.1.3
@@ -302,6 +304,9 @@ setup_linters() {
         .venv/bin/pip install -q --disable-pip-version-check "ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION" \
             "import-linter==$IMPORT_LINTER_VERSION"
 }
+
+# MkDocs in .cache/mkdocs, for the manual's site.
+setup_mkdocs() { setup_pypi mkdocs "mkdocs==$MKDOCS_VERSION" "mkdocs-material==$MKDOCS_MATERIAL_VERSION"; }
 
 # pytest in .venv, under which the end-to-end cases run, too.
 setup_pytest() {

@@ -135,7 +135,7 @@ said=$("$tree/bin/mycel" version 2>&1) || die "the program doesn't run here: $sa
 
 mkdir -p "$to" 2>/dev/null || true
 [ -w "$to" ] || die "$to can't be written to: use --to, or run this as root"
-documents='README.md CHANGELOG.md SECURITY.md CONTRIBUTING.md ARCHITECTURE.md LICENSE licences docs bench examples tools'
+documents='*.md LICENSE licences docs bench examples tools'
 # shellcheck disable=SC2086
 (cd "$tree" && for folder in bin include lib share; do [ ! -d $folder ] || find $folder -type f; done && find $documents -type f | sed 's|^|share/doc/mycel/|') >"$work/files"
 echo lib/mycel/install.sh >>"$work/files"

@@ -94,6 +94,10 @@ foreign_suites() {
         .venv/bin/python tests/foreign_suites.py executor joblib ${full:+scikit-learn}
 }
 
+build_site() {
+    PYTHONPATH=.cache/mkdocs .venv/bin/python -m mkdocs build --strict && python3 build/style/manual.py zig-out/site
+}
+
 lint_workflow() { PATH=$PWD/.cache/linters/bin:$PATH .cache/actionlint/bin/actionlint .github/workflows/*.yml; }
 
 lint_go() {

@@ -60,6 +60,7 @@ def sanitized_peers(sanitizer: str, work: str, part: Part) -> Step:
 STEPS = [
     Step("fetch-main", PREPARATION, FETCH, 60, f"{CALL} fetch_for_main_cases"),
     Step("fetch-linters", PREPARATION, FETCH, 30, f"{CALL} fetch_linters"),
+    Step("fetch-site", PREPARATION, FETCH, 20, f"{CALL} setup_mkdocs"),
     Step("fetch-gate", PREPARATION, FETCH, 60, f"{CALL} fetch_for_gate_cases", ("fetch-main",)),
     *(Step(name, PREPARATION, FETCH, 20, f"{CALL} setup_older_torch {name.removeprefix('fetch-torch-')}")
       for name in OLDER_TORCH_STEPS),
@@ -97,6 +98,7 @@ STEPS = [
     Step("tidy-imports", GATE, CORE, 10, "cd python && ../.venv/bin/lint-imports --no-cache --no-logo", LINTERS),
     Step("tidy-workflow", GATE, CORE, 10, f"{CALL} lint_workflow", LINTERS),
     Step("tidy-go", GATE, CORE, 20, f"{CALL} lint_go", LINTERS),
+    Step("site", GATE, CORE, 10, f"{CALL} build_site", ("fetch-site",)),
     Step("e2e-gate", GATE, PEERS, 15, expand=suites.cases),
 
     sanitized_peers("asan", "tasks", DEEP),
