@@ -4,7 +4,7 @@ site_name: mycel
 site_description: A peer-to-peer mesh for kernels, programs and training jobs
 site_dir: zig-out/site
 use_directory_urls: false
-hooks: [build/site_fences.py]
+hooks: [build/site_markdown.py]
 theme:
   name: material
   font: false
