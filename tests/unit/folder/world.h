@@ -110,7 +110,7 @@ static bool is_interrupted(void *context, const struct folder_call *call)
     return world.is_interrupted;
 }
 
-static bool has_ended(void *context, uint32_t process)
+static bool has_process_ended(void *context, uint32_t process)
 {
     return process == world.ended_process;
 }
@@ -437,7 +437,7 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
         l->at_server = folder_server_add_host(world.server, name, 1);
         l->cache = folder_cache_open(join(world.top, name), cache_bytes);
         l->client = folder_client_open(&(struct folder_client_options){l->cache, rng_u64(&world.rng), l, on_answer,
-                                                                       is_interrupted, has_ended, on_revoke});
+                                                                       is_interrupted, has_process_ended, on_revoke});
     }
     for (uint32_t i = 0; i < lenders; i++)
         while (!folder_client_mount(world.lenders[i].client, 0)) step();
