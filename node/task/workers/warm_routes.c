@@ -307,12 +307,17 @@ void warm_routes_exchanges(const void *own, const struct core_id *only, struct w
 
 // ---- sending on lossy routes ----
 
-// All networks of this peer share the rate, since they may share the link.
-static uint64_t message_gap_us(const struct tasks *all)
+// The lossy routes that have lately sent to one member share the rate of its link.
+static uint64_t message_gap_us(const struct tasks *all, const struct warm_route *own)
 {
-    uint64_t networks = 0;
-    for (const struct warm_routes *r = all->warm.routes; r; r = r->next) networks += r->is_lossy;
-    return networks * 1000 / LOSSY_MESSAGES_PER_MS;
+    uint64_t routes = 1;
+    for (const struct warm_routes *r = all->warm.routes; r; r = r->next) {
+        for (const struct warm_route *other = r->to; r->is_lossy && other < r->to + r->count; other++) {
+            const bool is_active = other->paced_us / 1000 + LOSSY_BURST_MS > all->rt->now_ms;
+            routes += other != own && is_active && id_equal(&other->member, &own->member);
+        }
+    }
+    return routes * 1000 / LOSSY_MESSAGES_PER_MS;
 }
 
 static uint64_t paced_until_ms(const struct warm_route *route)
@@ -328,7 +333,7 @@ static bool send_lossy(struct warm_routes *r, uint32_t rank, struct slice frames
     // Nobody checks the serial, but a link takes two messages with equal fields for one.
     const struct message m = route_message(r, rank, WARM_SERIAL_LOSSY + route->sent_bytes, frames);
     if (all->rt->now_ms < paced_until_ms(route) || all->warm.carry(all, &route->member, &m, false, 0)) return false;
-    route->paced_us = MAX(route->paced_us, 1000 * all->rt->now_ms) + message_gap_us(all);
+    route->paced_us = MAX(route->paced_us, 1000 * all->rt->now_ms) + message_gap_us(all, route);
     route->sent_bytes += frames.size;
     route->kept_ms = all->rt->now_ms;
     return true;
