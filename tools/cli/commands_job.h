@@ -11,7 +11,7 @@ static const struct flag job_run_flags[] = {
     {"cpus", 0, FLAG_COUNT, "N", "processors needed on each host (its GPUs' share)", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory needed on each host (its GPUs' share)", false},
     {"nnodes", 0, FLAG_TEXT, "N|MIN:MAX", "hosts that its launcher spans (one)", false},
-    {"per", 0, FLAG_CHOICE, "job|host|gpu", "give them a network; start once for each (no)", false},
+    {"per", 0, FLAG_CHOICE, "job|host|gpu", "start once for each, on a private network (none)", false},
     {"trust", 0, FLAG_TEXT, "A,B,C", "members that take part, and can run code as you", true},
     {"host", 0, FLAG_TEXT, "NAMES", "run only on these peers: n1,n[4-6]; repeatable", true},
     {"name", 0, FLAG_TEXT, "NAME", "name in the list of jobs (its program's)", false},
