@@ -26,6 +26,12 @@ def allow_networks(world: World) -> None:
     allow_mounts(world, more=TUN)
 
 
+def await_mounts(*peers: Peer) -> None:
+    """On a busy machine, a job could come before a lender's trial mount has ended."""
+    await_lending(*peers)
+    until(lambda: not any(peer.json("status", status=None)["no_mount"] for peer in peers), "the lenders can mount")
+
+
 def find_results(text: str) -> list[str]:
     """Returns the lines of a job's output that have RESULT, with their labels, and in order."""
     return sorted(re.findall(r"^.*RESULT.*$", text, re.M))
@@ -100,6 +106,6 @@ def open_lab(world: World, python: str = "", flags: dict[str, tuple[str, ...]] |
             lab.namespaces["ben"] = "b1"
         for name, count in zip(NAMES, gpus, strict=True):
             lab.add_peer(name, (flags or {}).get(name, ()), count)
-        await_lending(lab.peers["anna"])
+        await_mounts(*lab.peers.values())
         rank_jobs.await_mesh(list(lab.peers.values()))
         yield lab

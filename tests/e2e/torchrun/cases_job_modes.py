@@ -2,16 +2,18 @@
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 
-from harness import Peer, World, await_lending, case, equal, expect, until
-from support.job_networks import TUN, allow_networks, find_results, open_lab
+from harness import ROOT, Peer, World, await_lending, case, equal, expect, until
+from support.job_networks import TUN, allow_networks, await_mounts, find_results, open_lab
 from support.rank_jobs import Job, await_mesh, lends, stand_in, write
 from support.shells import Desk
 
-COVERS = ("python/mycel/_ranks", "node/task/network", "tools/job")
+COVERS = ("python/mycel/_ranks", "node/task/network", "tools/job", "docs/network.md")
 MAIN_CASES = ()
 GATE_CASES = ("each_mode_starts_what_its_programs_expect", "the_first_failure_ends_all")
+PAGE = pathlib.Path(ROOT, "docs/network.md")
 OVER_SSH = """
     set -e
     cat "$MYCEL_JOB_HOSTFILE"
@@ -82,9 +84,14 @@ def each_mode_starts_what_its_programs_expect(world: World) -> None:
 
 @case
 def the_first_failure_ends_all(world: World) -> None:
-    """Its host, status and errors are the cause. The others get a last save, and a restart gets a new network."""
+    """Its host, status and errors are the cause. The others get a last save, and a restart gets a new network.
+
+    The first example of the manual's page runs here, too.
+    """
     python, anna, ben = start_lenders(world)
-    await_mesh([anna, ben, world.member("cleo", anna, *lends(python)[:-2])])
+    cleo = world.member("cleo", anna, *lends(python)[:-2])
+    await_mounts(ben, cleo)
+    await_mesh([anna, ben, cleo])
     project = write(world, "fails.sh", FAILS).parent
 
     def start(flags: str, *command: str) -> Job:
@@ -98,6 +105,11 @@ def the_first_failure_ends_all(world: World) -> None:
     for name in ("up", "again"):
         (project / name).unlink(missing_ok=True)
     start("--per host --max-restarts 1", "sh", "fails.sh").ends(0, "restart 1")
+    example, printed = re.findall(r"```\w+[^\n]*\n([^`]*)```", PAGE.read_text())[:2]
+    text = Job(world, anna, python, *shlex.split(example)[3:], verb="job run").ends(0)
+    lines = re.findall(r"^\[.*", text, re.M)  # Either host may be the first.
+    for words in (slice(1), slice(1, None)):
+        equal(*(sorted(line.split()[words] for line in some) for some in (lines, printed.splitlines())), text)
     start("--per host", "no-such-program").ends(127, "no-such-program: No such file")
     start("--per gpu", "true").ends(2, "--per gpu needs --gpus")
     start("--per host --tty", "true").ends(2, "can't share a terminal")
@@ -110,13 +122,14 @@ def hosts_without_a_network_are_left_out(world: World) -> None:
     python, anna, ben = start_lenders(world)
     cleo = world.member("cleo", anna, *lends(python)[:-2], env={"NO_TUN": "1"})
     dora = world.member("dora", anna, *lends(python)[:-2], env={"MYCEL_FAULT": "level31"})
+    await_mounts(ben, cleo)
     await_mesh([anna, ben, cleo, dora])
     flags = "--trust=ben,cleo,dora", "--per=host"
     Job(world, anna, python, *flags, "--nnodes=2", "--", "true", verb="job run").ends(
         4, "anna lends no tasks (mycel lend tasks), and with --per this machine takes part only as a lender",
         "cleo has no /dev/net/tun (modprobe tun", "dora runs mycel", "--per needs 1.8: its owner must upgrade it")
     anna.run("lend", "tasks", "--rest", "never")
-    await_lending(anna)
+    await_mounts(anna)
     text = Job(world, anna, python, *flags, "--nnodes=2", "--", "python3", "-c",
                f"import os; print('RESULT', os.path.exists({anna.home!r}))", verb="job run").ends(0)
     equal(find_results(text), ["[anna] RESULT False", "[ben] RESULT False"], f"both are in a sandbox:\n{text}")
@@ -145,8 +158,10 @@ def roots_peer_and_a_holder_have_networks(world: World) -> None:
     ben.up(*lends(python)[:-2], env={"MYCEL_HOLDER": str(address), "NO_TUN": "1"})
     os.chmod(ben.home, 0o711)
     os.chmod(f"{ben.home}/tasks", 0o755)
-    await_lending(anna)
-    await_mesh([anna, ben])
+    # Its first trial may have come before these modes, and it tries again.
+    until(lambda: "task.lends" in ben.log_since_start() and not ben.json("status", status=None)["no_mount"], "it lends")
+    await_mounts(anna)
+    await_mesh([ben, anna])
     job = Job(world, anna, python, "--trust=ben", "--nnodes=2", "--per=job", "--", "sh", "saves.sh", verb="job run")
     job.says("ben answers")
     anna.run("down")

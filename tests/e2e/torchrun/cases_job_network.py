@@ -6,11 +6,12 @@ import time
 
 from harness import GUARD, World, case, equal, expect, next_line, until
 from support.job_networks import ADDRESSES, Lab, find_results, open_lab
+from support.rank_jobs import await_mesh
 
 COVERS = ("node/task/network", "node/task/workers", "python/mycel/_ranks/_network", "sandbox", "folder")
 MAIN_CASES = ()
 GATE_CASES = ("hosts_of_a_job_share_a_network", "a_message_follows_its_files")
-LONG_CASES = ("connections_outlast_a_minutes_drop",)
+LONG_CASES = ("connections_outlast_a_minutes_drop", "hosts_without_a_link_are_named_and_go_on_once_they_have_one")
 ALL = "anna,ben,cleo"
 MIB = 1 << 20
 # It serves on all addresses of its machine.
@@ -142,3 +143,18 @@ def connections_outlast_a_minutes_drop(world: World) -> None:
         lab.set_cable("cleo", True)
         lab.signal("stop")
         equal(len(find_results(job.ends(0, "cleo is back", guard=3 * GUARD))), 3, job.text)
+
+
+@case
+def hosts_without_a_link_are_named_and_go_on_once_they_have_one(world: World) -> None:
+    """Their only relay, dora, stops and returns. Their connections outlast the loss of that link."""
+    with open_lab(world, flags={"anna": ("--relay", "none")}, ben_behind="symmetric") as lab:
+        lab.net.public("dora", 40)
+        dora = lab.net.join("dora", lab.peers["anna"])
+        await_mesh([dora, *lab.peers.values()])
+        job = lab.start_program("ben,cleo", "step").says("stepping", 2)
+        dora.run("down")
+        job.says("has no link to")
+        lab.net.up(dora)
+        lab.signal("stop")
+        equal(len(find_results(job.ends(0))), 2, job.text)

@@ -9,9 +9,9 @@ import subprocess
 import sys
 import time
 
-# By NCCL's version: the offsets of `rank`, `nRanks` and `bootstrap` in its struct ncclComm, from the first instructions
-# of bootstrapInit.
-NCCL_OFFSETS = {"2.32.3": (0x1206e8, 0x1206ec, 0x6918)}
+# By NCCL's version: the offsets of `rank`, `nRanks`, `bootstrap` and `sharedRes` in its struct ncclComm, from the first
+# instructions of bootstrapInit and ncclProxyInit.
+NCCL_OFFSETS = {"2.32.3": (0x1206e8, 0x1206ec, 0x6918, 0x88)}
 
 
 def digest(data: bytes) -> str:
@@ -138,7 +138,9 @@ def bootstrap_nccl() -> None:
     while not os.path.exists("nccl-id"):
         time.sleep(0.1)
     handle.raw = pathlib.Path("nccl-id").read_bytes()
-    rank_at, size_at, state_at = NCCL_OFFSETS[package.version]
+    rank_at, size_at, state_at, shared_at = NCCL_OFFSETS[package.version]
+    shared = ctypes.create_string_buffer(1 << 20)
+    ctypes.c_uint64.from_buffer(communicator, shared_at).value = ctypes.addressof(shared)
     ctypes.c_int.from_buffer(communicator, rank_at).value = rank
     ctypes.c_int.from_buffer(communicator, size_at).value = size
     call("bootstrapInit", 1, ctypes.addressof(handle), ctypes.addressof(communicator), 0)

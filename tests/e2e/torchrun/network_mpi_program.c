@@ -59,7 +59,7 @@ static void fail(void)
 {
     if (rank == ranks - 1) save("checkpoint", -1, NUMBERS / 2);
     MPI_Barrier(MPI_COMM_WORLD);
-    if (rank == ranks - 1) exit(5);
+    if (rank == ranks - 1) MPI_Abort(MPI_COMM_WORLD, 5);
     pause();
 }
 
