@@ -199,7 +199,7 @@ void mycel_group_close(struct mycel_group *g);
 
 enum mycel_type { MYCEL_I32 = 1, MYCEL_I64, MYCEL_F16, MYCEL_BF16, MYCEL_F32, MYCEL_F64 };
 enum mycel_op { MYCEL_SUM = 1, MYCEL_MEAN, MYCEL_MIN, MYCEL_MAX };
-enum {                  // flags; docs/design.md has the errors of each
+enum {                  // flags; docs/specs/numerics.md has their errors
     MYCEL_WIDE = 1,     // 64 bits for each number on a grid; exact sums ignore it
     MYCEL_8_BITS = 2,   // 8 bits for each number, on a grid
     MYCEL_NAN = 4,      // NaN and infinity stay in their element, in place of NOT_FINITE and OVERFLOW

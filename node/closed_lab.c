@@ -65,7 +65,7 @@ enum core_err closed_lab_open(const struct self *self, struct node_options *opti
     read_members();
     const char *against = obstacle(self, options);
     if (against) {
-        node_failure_set(why, "docs/tasks.md says how to get a sandbox", "this peer needs a sandbox: %s", against);
+        node_failure_set(why, "docs/lending.md says how to get a sandbox", "this peer needs a sandbox: %s", against);
         return CORE_ERR_REFUSED;
     }
     options->no_lan = options->no_relay = true;

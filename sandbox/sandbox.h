@@ -1,6 +1,6 @@
 // Runs an untrusted program so that it can reach only its own folder and what is lent to it: through bubblewrap, in its
 // own namespaces, without privileges, and within limits. If that isn't possible, nothing is run, except in a closed
-// lab (unconfined.h). docs/tasks.md describes what the sandbox protects, and what it doesn't. Worker threads.
+// lab (unconfined.h). docs/lending.md says what the sandbox protects, and what it doesn't. Worker threads.
 //
 //   FOLDER/files   the program's working folder with its input; the program sees it as /task
 //   FOLDER/tmp     seen as /tmp and /dev/shm

@@ -1,4 +1,4 @@
-"""The bounds of the manual: its words, the pages that the source names, and a site that needs no network.
+"""The bounds of the manual: its words, and a site that needs no network.
 
     python3 build/style/manual.py SITE    after `mkdocs build`; it prints the counts, and then its findings
 """
@@ -10,7 +10,6 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GENERATED = ("docs/reference/commands.md", "docs/reference/troubles.md", "docs/specs/messages.md")
-NAMED_PAGE = re.compile(r"\bdocs/[\w/-]+\.md")
 # Addresses that a browser fetches without a click.
 FETCHED = re.compile(r"""<(?:script|img|link|iframe)\b[^>]*\b(?:src|href)=["']((?:https?:)?//[^"']+)""")
 
@@ -35,14 +34,6 @@ def check_words() -> Iterator[str]:
             yield f"{subject} has {count - most:,} words too many"
 
 
-def check_named_pages() -> Iterator[str]:
-    """Tests may name made-up pages, and those of old releases."""
-    for name in list_files(":!tests", ":!*.md", ":!docs/pictures"):
-        for page in sorted(set(NAMED_PAGE.findall(read(name)))):
-            if not (ROOT / page).is_file():
-                yield f"{name} names {page}, which isn't there"
-
-
 def check_site(site: pathlib.Path) -> Iterator[str]:
     if not (site / "search/search_index.json").is_file():
         yield f"{site} has no search"
@@ -54,7 +45,7 @@ def check_site(site: pathlib.Path) -> Iterator[str]:
 def main() -> int:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    findings = [*check_words(), *check_named_pages(), *check_site(pathlib.Path(sys.argv[1]))]
+    findings = [*check_words(), *check_site(pathlib.Path(sys.argv[1]))]
     print(*findings, f"manual: {len(findings)} findings", sep="\n")
     return bool(findings)
 

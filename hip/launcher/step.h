@@ -1,5 +1,6 @@
-// A launch as a step (docs/python.md): its grid is cut into shards, and an input may be split, so that each shard of the
-// grid has only its own rows. One launcher serves all steps of a connection on its core or GPU, and keeps their inputs.
+// A launch as a step (docs/python.md): its grid is cut into shards, and an input may be split, so that each shard of
+// the grid has only its own rows. One launcher serves all steps of a connection on its core or GPU, and keeps their
+// inputs.
 //
 //   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
 //              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |

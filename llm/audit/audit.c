@@ -23,7 +23,7 @@
  *     14  Receipts        who gave an answer
  *     15  The story       what is proven, and what is only claimed
  *
- * Its exit status is 0 if all is right, 6 if something is wrong, and 2 if it can't tell. In docs/reference,
+ * Its exit status is 0 if all is right, 6 if something is wrong, and 2 if it can't tell. In docs/specs,
  * record-check.md has the rules, record-format.md, run-format.md and wire-format.md the bytes, replay.md and
  * numerics.md the arithmetic. Integers in files are little-endian, unless a comment says otherwise.
  */

@@ -1,5 +1,5 @@
-// Driver of steps (docs/python.md): it feeds the machine of sched/steps, and performs its effects. The machine knows the
-// numbers of shards. Their bytes, the workers that read them, and the programs that ask are here. Loop's thread.
+// Driver of steps (docs/python.md): it feeds the machine of sched/steps, and performs its effects. The machine knows
+// the numbers of shards. Their bytes, the workers that read them, and the programs that ask are here. Loop's thread.
 //
 //   callers.c    the leader's half: this machine's programs, their frames and answers
 //   loans.c      the holder's half: the shards that this peer holds for each caller, within its lent memory

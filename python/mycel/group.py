@@ -146,7 +146,7 @@ class Group:
     def sum(self, values: Any, *, out: Any = None, private: bool = False, flags: int = 0, label: int = 0) -> Any:
         """Everybody's values, added up element by element: a numpy array, a list or a number, and the result is one, too. `out` is an
         array for the result, which may be `values`. With `private` nobody learns another member's numbers: for integers, in groups with
-        `ranks` on three members or more. Flags and errors: docs/design.md."""
+        `ranks` on three members or more. Flags and errors: docs/specs/numerics.md."""
         return self._reduce(values, "sum", out, flags | (PRIVATE if private else 0), label)
 
     def mean(self, values: Any, *, out: Any = None, flags: int = 0, label: int = 0) -> Any:

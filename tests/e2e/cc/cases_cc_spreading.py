@@ -94,6 +94,7 @@ def a_long_launch_spreads_and_outlives_a_member(world: World) -> None:
 
 @case
 def a_launch_on_one_machine_shows_progress_only_on_a_terminal(world: World) -> None:
+    """The line is erased at the end, and a pipe gets nothing."""
     build(world, "tallies.cu")
     env = emulated(1, "HIP") | waiting(1000) | {"MYCEL_ON": "gpu"}
     program = OnTerminal(world, env, "totals", "5000", "1", "0")
@@ -143,6 +144,7 @@ def a_launch_that_stays_on_one_device_says_why_once(world: World) -> None:
 
 @case
 def sixteen_million_bins_travel_as_the_touched_ones(world: World) -> None:
+    """The kernel touches 997 of them."""
     build(world, "tallies.cu")
     first, _ = lenders(world, 3)
     ran = start(world, "./a.out", "floats", "300", str(1 << 24), "0", MYCEL_SPREAD="2", **on_mesh(first))
