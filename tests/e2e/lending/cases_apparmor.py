@@ -30,7 +30,7 @@ def restrict(world: World) -> None:
 
 def read_cure() -> list[str]:
     """The manual's commands."""
-    lines = pathlib.Path(ROOT, "docs/tasks.md").read_text().splitlines()
+    lines = pathlib.Path(ROOT, "docs/lending.md").read_text().splitlines()
     commands = [line for line in lines if line.startswith("sudo ") and "apparmor" in line]
     equal(len(commands), 3, "the manual's commands")
     return commands
