@@ -96,6 +96,6 @@ def ddp_ranks_train_and_join_again(world: World) -> None:
 @case
 def diloco_lines_of_the_manual(world: World) -> None:
     """The blocks of docs/together.md run as they stand there, with Hugging Face's Trainer and Lightning."""
-    with open(os.path.join(ROOT, "docs", "reference", "diloco.md"), encoding="utf-8") as page:
-        blocks = re.findall(r"```python\n(.*?)```", page.read(), re.S)
+    with open(os.path.join(ROOT, "docs", "together.md"), encoding="utf-8") as page:
+        blocks = re.findall(r"```python\n(.*?)```", page.read().partition("\n## DiLoCo\n")[2], re.S)
     finish(start(world, world.founder("anna"), "manual", *blocks))

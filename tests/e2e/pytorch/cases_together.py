@@ -133,7 +133,7 @@ def together_survives_a_kill_and_takes_a_joiner(world: World) -> None:
 def together_example_of_the_manual(world: World) -> None:
     """docs/together.md shows the example's loop. Guessing would get 250 pictures right."""
     example = pathlib.Path(ROOT, "examples", "shapes", "train.py")
-    block = pathlib.Path(ROOT, "docs", "pytorch.md").read_text().split("```")[1].removeprefix("python\n")
+    block = pathlib.Path(ROOT, "docs", "together.md").read_text().split("```")[1].removeprefix("python\n")
     expect(block in example.read_text(), "the page's loop isn't the example's")
     said = output_of(start(world, world.founder("anna"), program=str(example)))
     expect(result_hash(said) and int(re.findall(r"(\d+) of 1000 unseen", said)[0]) > 800, said)

@@ -352,7 +352,7 @@ def alone() -> None:
 
 def manual() -> None:
     """The loop without a loader, as docs/together.md has it."""
-    with open(os.path.join(ROOT, "docs", "pytorch.md"), encoding="utf-8") as page:
+    with open(os.path.join(ROOT, "docs", "together.md"), encoding="utf-8") as page:
         block = next(part for part in page.read().split("```") if part.startswith("python\nfor step in mycel"))
     script = Script()
     before = script.loss(script.inputs).item()
