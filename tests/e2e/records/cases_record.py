@@ -201,7 +201,7 @@ def the_readme_has_the_record_of_its_result(world: World) -> None:
 def the_manual_replays_a_record_of_the_repository(world: World) -> None:
     """Its command, as it stands there; and each other unit of that record."""
     with open(os.path.join(ROOT, "docs", "record.md"), encoding="utf-8") as page:
-        commands = re.findall(r"`mycel record verify (\S+) ([^`]*--replay)`", page.read())
+        commands = re.findall(r"^mycel record verify (bench/\S+) (.*--replay)$", page.read(), re.M)
     equal(len(commands), 1, "the page's commands that replay")
     record = os.path.join(ROOT, commands[0][0])
     expect("computed again: the same bits" in verify(world, record, *commands[0][1].split()).good().out, "the verdict")
