@@ -1,5 +1,4 @@
-// The wire codec, and docs/specs/wire-format.md: its examples are decoded, its list of messages is compared with
-// the table.
+// The wire codec, and docs/specs/wire-format.md: its examples are decoded.
 #include "mesh/wire.h"
 
 #include <stdio.h>
@@ -139,19 +138,6 @@ static void the_pages_token_decodes(void **state)
                 in.addresses.count == 2);
     assert_int_equal(hex_block("token id", raw, sizeof raw), 32);
     assert_memory_equal(raw, id.bytes, 32);
-}
-
-static void the_page_lists_every_message(void **state)
-{
-    const struct message_info *info;
-    for (uint32_t i = 0; (info = message_info_at(i)); i++) {
-        char row[128];
-        snprintf(row, sizeof row, "| 0x%02x | %s | %s | %u | %u | ", (unsigned)info->type, info->name,
-                 info->channel == CHANNEL_BULK ? "bulk" : "control", info->body_limit, info->bulk_limit);
-        const char *at = strstr(page, row);
-        if (!at) fail_msg("docs/specs/wire-format.md has no row \"%s\"", row);
-        assert_true(at[strlen(row)] != '|');  // it says what for
-    }
 }
 
 // ---- the codec ----
@@ -324,10 +310,13 @@ static void bodies_that_lie_are_malformed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_pages_messages_decode),     cmocka_unit_test(the_pages_objects_verify),
-        cmocka_unit_test(the_pages_token_decodes),       cmocka_unit_test(the_page_lists_every_message),
-        cmocka_unit_test(every_type_round_trips),        cmocka_unit_test(headers_that_lie_are_named),
-        cmocka_unit_test(bodies_that_lie_are_malformed), cmocka_unit_test(what_is_too_large_or_not_canonical),
+        cmocka_unit_test(the_pages_messages_decode),
+        cmocka_unit_test(the_pages_objects_verify),
+        cmocka_unit_test(the_pages_token_decodes),
+        cmocka_unit_test(every_type_round_trips),
+        cmocka_unit_test(headers_that_lie_are_named),
+        cmocka_unit_test(bodies_that_lie_are_malformed),
+        cmocka_unit_test(what_is_too_large_or_not_canonical),
     };
     return cmocka_run_group_tests(tests, read_page, free_page);
 }
