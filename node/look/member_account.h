@@ -1,5 +1,5 @@
 // A member's own account of its contribution to a total: its subtotal, and the bytes of sums that it has sent. It
-// travels as JSON in the answer to INSPECT_SUBTOTAL (docs/specs/wire-format.md). Pure.
+// travels as JSON in the answer to INSPECT_SUBTOTAL (docs/specs/messages.md). Pure.
 #ifndef NODE_LOOK_MEMBER_ACCOUNT_H
 #define NODE_LOOK_MEMBER_ACCOUNT_H
 

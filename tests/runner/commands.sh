@@ -95,7 +95,9 @@ foreign_suites() {
 }
 
 build_site() {
-    PYTHONPATH=.cache/mkdocs .venv/bin/python -m mkdocs build --strict && python3 build/style/manual.py zig-out/site
+    python3 build/message_page.py --check &&
+        NO_MKDOCS_2_WARNING=1 PYTHONPATH=.cache/mkdocs .venv/bin/python -m mkdocs build --strict &&
+        python3 build/style/manual.py zig-out/site
 }
 
 lint_workflow() { PATH=$PWD/.cache/linters/bin:$PATH .cache/actionlint/bin/actionlint .github/workflows/*.yml; }

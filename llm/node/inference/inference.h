@@ -24,7 +24,7 @@
 //   training         yields to answers for the owner, and answers for guests yield to training (yield_rule.h)
 //   memory           a member's layers yield to this peer's own models, and all models to the owner's programs
 //
-// Messages, where several peers compute one model (docs/specs/wire-format.md):
+// Messages, where several peers compute one model (docs/specs/messages.md):
 //
 //   the answering peer                                        a member
 //   LAYERS_ASK: how much memory?                        -->

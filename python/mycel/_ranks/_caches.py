@@ -1,7 +1,6 @@
 """The caches that a job's hosts fill for themselves. Their files don't come back, and their absence isn't reported.
 
-A folder belongs here only if its program refills it, and no user keeps results there. docs/jobs.md has the
-list.
+A folder belongs here only if its program refills it, and no user keeps results there.
 """
 import os
 from collections.abc import Mapping
