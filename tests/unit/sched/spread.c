@@ -32,9 +32,9 @@ static void simulate(struct loop *l)
     struct spread *s = &l->s;
     struct spread_plan plan;
     double all_ns = 0;
-    s->holders[0] = (struct spread_holder){true, false, 1, 4 * BYTES, 5e4, 1, 1, 0, 0};
+    s->holders[0] = (struct spread_holder){true, false, 1, 4 * BYTES, 5e4, 1, 1, .host = 0};
     s->holders[1] = (struct spread_holder){
-        true, false, 1, 4 * BYTES, l->round_trip_ns, MIN(1, (1 << 20) / l->round_trip_ns), 1, 0, 0};
+        true, false, 1, 4 * BYTES, l->round_trip_ns, MIN(1, (1 << 20) / l->round_trip_ns), 1, .host = 0};
     s->count = 2;
     assert_true(spread_least(s, BYTES, &plan));
     spread_adopt(s, &plan);
@@ -53,7 +53,7 @@ static void simulate(struct loop *l)
         s->window.alone_ns += l->run_ns;
         s->busy_ns += wall_ns;
         all_ns += wall_ns;
-        if (!spread_review(s, (struct spread_load){BYTES, BYTES, MIN(l->runs - run, 4096)}, &plan)) continue;
+        if (!spread_review(s, (struct spread_load){BYTES, BYTES, MIN(l->runs - run, 4096), false}, &plan)) continue;
         const double change_ns = BYTES / 2.0 * (2 / s->holders[0].bytes_per_ns + 1 / s->holders[1].bytes_per_ns);
         s->spent_ns += change_ns;
         all_ns += change_ns;
@@ -83,12 +83,12 @@ static void short_pauses_change_no_plan(void **state)
 // The leader reviews a plan while a launch is in flight, too.
 static void a_window_lasts_until_a_run_has_ended(void **state)
 {
-    struct spread s = {.count = 1, .holders = {{true, false, 1, BYTES, 1, 1, 1, 0, 0}}};
+    struct spread s = {.count = 1, .holders = {{true, false, 1, BYTES, 1, 1, 1, .host = 0}}};
     struct spread_plan plan;
     assert_true(spread_least(&s, BYTES, &plan));
     spread_adopt(&s, &plan);
     s.window.wall_ns = 5e9;
-    assert_false(spread_review(&s, (struct spread_load){BYTES, BYTES, 10}, &plan));
+    assert_false(spread_review(&s, (struct spread_load){BYTES, BYTES, 10, false}, &plan));
     assert_true(s.window.wall_ns == 5e9 && s.run_ns == 0);
 }
 
@@ -114,9 +114,9 @@ static void a_second_holder_never_costs_a_tenth(void **state)
 
 static void arrays_that_fit_no_holder_are_shared_by_memory(void **state)
 {
-    struct spread s = {
-        .count = 2,
-        .holders = {{true, false, 1, BYTES / 4, 1, 1, 1, 0, 0}, {true, false, 1, BYTES / 4 * 3, 2, 1, 1, 0, 0}}};
+    struct spread s = {.count = 2,
+                       .holders = {{true, false, 1, BYTES / 4, 1, 1, 1, .host = 0},
+                                   {true, false, 1, BYTES / 4 * 3, 2, 1, 1, .host = 0}}};
     struct spread_plan plan;
     assert_true(spread_least(&s, BYTES / 2, &plan) && plan.count == 1 && plan.holders[0] == 1);
     assert_true(spread_least(&s, BYTES, &plan) && plan.count == 2 && spread_share(&plan, 1) > 0.74);
@@ -132,7 +132,8 @@ static void a_plan_fills_a_host_and_then_its_site(void **state)
     static struct spread s = {.count = COUNT};
     struct spread_plan plan;
     for (int k = 0; k < COUNT; k++)
-        s.holders[k] = (struct spread_holder){true, false, 1, BYTES, 1e5 * (k + 1), 1, 1, hosts[k], sites[k]};
+        s.holders[k] =
+            (struct spread_holder){true, false, 1, BYTES, 1e5 * (k + 1), 1, 1, .host = hosts[k], .site = sites[k]};
     for (uint32_t count = 1; count <= COUNT; count++) {
         assert_true(spread_least(&s, (uint64_t)BYTES * count, &plan));
         assert_int_equal(plan.count, count);
