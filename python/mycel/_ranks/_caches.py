@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 HUB_VARIABLES = ("HF_HUB_CACHE", "HF_DATASETS_CACHE", "HF_MODULES_CACHE")
 IN_HOME = (".triton", ".nv", ".cupy", ".config/miopen", ".npm", ".conda/pkgs", ".conda/environments.txt",
-           ".mamba/pkgs")
+           ".mamba/pkgs", ".local/state/mycel")  # A program of `mycel cc` looks for a peer there.
 # Shells, editors and notebooks keep their state there. Their settings in the user's home aren't missed, either.
 INTERACTIVE = (".bashrc", ".bash_history", ".zshenv", ".zshrc", ".zcompdump", ".inputrc", ".terminfo", ".lesshst",
                ".local/state/lesshst", ".viminfo", ".python_history", ".ipython", ".jupyter/lab", ".jupyter/migrated",

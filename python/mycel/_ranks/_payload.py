@@ -43,7 +43,7 @@ TORCH_SETTINGS = frozenset({
 })
 ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
 # A lender reports only the first missing name of a path, so it has these folders of the home from the start.
-WATCHED_FOLDERS = (".cache", ".config", ".local/share", ".conda", ".mamba")
+WATCHED_FOLDERS = (".cache", ".config", ".local/share", ".local/state", ".conda", ".mamba")
 MAX_WATCHED_LENGTH = 255  # A lender refuses paths of 1024 bytes.
 
 

@@ -39,6 +39,12 @@ FAILS = """
     trap 'echo "an echo" >&2; echo saved > last; exit 0' TERM
     touch up; sleep 999 & wait
 """
+SHARES_A_FILE = """
+    [ "$NODE_RANK" = 0 ] && exec 3> shared && echo first >&3 && touch opened
+    until [ -e opened ]; do sleep 0.1; done
+    [ "$NODE_RANK" = 1 ] && echo second > shared && sync shared && touch written
+    until [ -e written ]; do sleep 0.1; done
+"""
 SAVES = """
     trap 'echo saved > last; exit 0' TERM
     ssh ben 'echo $MYCEL_WORKER answers' || exit
@@ -110,6 +116,7 @@ def the_first_failure_ends_all(world: World) -> None:
     lines = re.findall(r"^\[.*", text, re.M)  # Either host may be the first.
     for words in (slice(1), slice(1, None)):
         equal(*(sorted(line.split()[words] for line in some) for some in (lines, printed.splitlines())), text)
+    start("--per host", "sh", "-c", SHARES_A_FILE).ends(1, "different versions of shared", "at their paths")
     start("--per host", "no-such-program").ends(127, "no-such-program: No such file")
     start("--per gpu", "true").ends(2, "--per gpu needs --gpus")
     start("--per host --tty", "true").ends(2, "can't share a terminal")
