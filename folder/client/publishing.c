@@ -96,13 +96,18 @@ void folder_publish_closed(struct folder_client *c, const struct folder_node *ex
     }
 }
 
-static void publish_provisionally(struct folder_client *c)
+static void publish_provisionally(struct folder_client *c, struct folder_file *draft)
 {
+    folder_saves_add(c, draft);
+    publish_with(c, draft, PUBLISH_PROVISIONAL);
+}
+
+static void publish_before_packets(struct folder_client *c)
+{
+    c->has_network = true;
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
         next = TAILQ_NEXT(draft, link);
-        if (!folder_is_complete(draft) || draft->was_open_at_stop) continue;
-        folder_saves_add(c, draft);
-        publish_with(c, draft, PUBLISH_PROVISIONAL);
+        if (folder_is_complete(draft) && !draft->was_open_at_stop) publish_provisionally(c, draft);
     }
 }
 
@@ -126,6 +131,8 @@ void folder_publish_due(struct folder_client *c)
         if (draft->writers) {
             draft->is_shown = true;
             (void)folder_ask(c, (struct folder_question){.request = {.type = FOLDER_SHOW, .handle = draft->handle}});
+        } else if (c->has_network && !c->is_alone && !draft->was_open_at_stop) {
+            publish_provisionally(c, draft);  // Its launcher may not have failed yet.
         } else {
             folder_publish(c, draft);
         }
@@ -206,7 +213,7 @@ int folder_call_fence(struct folder_client *c, struct folder_call *call)
     const uint32_t complete = judge_drafts(c, fence);
     if (fence == FENCE_FAILURE) folder_saves_take_back(c);
     if (fence == FENCE_FAILURE || fence == FENCE_STOP) return 0;
-    if (fence == FENCE_PACKETS) publish_provisionally(c);
+    if (fence == FENCE_PACKETS) publish_before_packets(c);
     if (fence == FENCE_ALL_RANKS && complete && !call->has_awaited) {
         c->awaits++;
         (void)folder_ask(c,

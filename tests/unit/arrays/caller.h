@@ -159,7 +159,7 @@ static inline void record_event(double *ms)
 }
 
 // Each cell takes the cells above and below it. The first and the last row stay.
-static struct shape stencil(uint64_t width, uint64_t height)
+static inline struct shape stencil(uint64_t width, uint64_t height)
 {
     return (struct shape){
         {width, height - 2},

@@ -55,7 +55,7 @@ static void add_random_loop(void)
     }
 }
 
-static void run_random_program(int loops)
+static inline void run_random_program(int loops)
 {
     for (int loop = 0; loop < loops && !w.failure[0]; loop++) {
         add_random_loop();

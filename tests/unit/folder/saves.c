@@ -240,6 +240,22 @@ static void a_writer_that_has_ended_gives_its_launcher_time_to_fail(void **state
     expect(disk_has(world.project, "other", text("of a living rank")));
 }
 
+// The first host of mpirun sends nothing after its rank's exception.
+static void so_does_one_whose_host_sends_nothing(void **state)
+{
+    struct opened f;
+    disk_save("model", text("whole"));
+    job_begin(LENDERS, 1 << 30);
+    world.ended_process = 7;
+    expect(!call_on(ben, sending) && !open_file(ben, "model", O_WRONLY | O_CREAT | O_TRUNC, &f));
+    expect(!use_file(&f, (struct folder_call){CALL_WRITE, .data = text("ha"), .process = 7}, NULL));
+    close_file(&f, false);
+    pass_time(2500);
+    expect(disk_has(world.project, "model", text("ha")));
+    fail_after(1000);
+    expect(disk_has(world.project, "model", text("whole")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +271,7 @@ int main(void)
         IN_WORLD(a_host_may_make_an_empty_git_marker_but_give_it_no_byte),
         IN_WORLD(a_failure_takes_back_only_the_latest_saves),
         IN_WORLD(a_writer_that_has_ended_gives_its_launcher_time_to_fail),
+        IN_WORLD(so_does_one_whose_host_sends_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
