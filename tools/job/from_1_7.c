@@ -51,8 +51,7 @@ static void take_history(struct supervisor *s)
     const char *peak = strchr(read_variable(PREFIX "PEAK"), ' ');
     snprintf(j->run_id, sizeof j->run_id, "%s", field_text(fields, "run_id", j->run_id));
     j->created_ms = (uint64_t)(1000 * field_number(fields, "created", (double)j->created_ms / 1000));
-    j->findings = json_pack("{s:b, s:b, s:i}", "has_waited", true, "has_told_plan", true, "peak",
-                            peak ? (int)strtol(peak, NULL, 10) : 0);
+    j->findings = json_pack("{s:b, s:i}", "has_waited", true, "peak", peak ? (int)strtol(peak, NULL, 10) : 0);
     json_object_update(j->findings, fields);
     json_object_update(j->findings, history);
     j->earlier_restarts = (uint32_t)field_number(fields, "restarts", 0);

@@ -184,13 +184,6 @@ json_t *job_ports_json(const struct job_ports *p)
     return list;
 }
 
-void job_ports_close(struct job_ports *p)
-{
-    for (size_t i = 0; i < p->count; i++) close_listeners(&p->of[i]);
-    if (p->ready > 0) close(p->ready);
-    p->ready = 0;
-}
-
 // ---- connections ----
 
 static bool admit(struct job_ports *p, const struct job_port *port, int connection)

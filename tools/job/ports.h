@@ -42,6 +42,5 @@ bool job_ports_listen(const struct job_ports *p);  // Has it any listener?
 // Takes the waiting connections. `host` may be NULL, for the job's first one.
 void job_ports_accept(struct job_ports *p, const char *record, const char *host);
 json_t *job_ports_json(const struct job_ports *p);  // as the field `ports` of a job's row
-void job_ports_close(struct job_ports *p);
 
 #endif
