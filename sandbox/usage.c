@@ -389,15 +389,10 @@ uint64_t usage_disk(const char *folder)
     return sum_blocks(folder, false);
 }
 
-uint64_t usage_disk_shared(const char *folder)
-{
-    return sum_blocks(folder, true);
-}
-
 uint64_t usage_disk_of_program(const char *folder, const char *reused, bool maps_sparsely, bool has_cache)
 {
     char cache[PATH_MAX];
-    uint64_t bytes = maps_sparsely ? usage_disk_shared(folder) : usage_disk(folder);
+    uint64_t bytes = sum_blocks(folder, maps_sparsely);
     if (reused) bytes += usage_disk(reused);
     snprintf(cache, sizeof cache, "%s/../cache", folder);
     return has_cache ? bytes + usage_disk(cache) : bytes;

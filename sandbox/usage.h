@@ -37,10 +37,9 @@ uint32_t usage_running(const char *proc, const char *name);
 uint64_t usage_normal_ticks(const char *proc, const char *name);
 // Disk space of the files in a folder, in bytes; links aren't followed.
 uint64_t usage_disk(const char *folder);
-// The same, but hard links share their file. Only for workers: a part's result has a copy for each name.
-uint64_t usage_disk_shared(const char *folder);
-// Of the folder of a sandbox's order, by one of these two; of a reused sandbox's folder, unless that is NULL; and of
-// the cache.
+// Of the folder of a sandbox's order; of a reused sandbox's folder, unless that is NULL; and of the cache. With
+// `maps_sparsely`, the first one's hard links share their file. That is only for workers: a part's result has a copy
+// for each name.
 uint64_t usage_disk_of_program(const char *folder, const char *reused, bool maps_sparsely, bool has_cache);
 
 #endif
