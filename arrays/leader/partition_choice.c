@@ -38,7 +38,7 @@ struct kernel_box partition_box_of(const struct array_operation *op)
     return box;
 }
 
-struct kernel_box partition_whole_box(const struct partitioner *c)
+static struct kernel_box partition_whole_box(const struct partitioner *c)
 {
     return (struct kernel_box){.end = {c->call.grid[0], c->call.grid[1], c->call.grid[2]}};
 }
