@@ -99,13 +99,13 @@ static void store_element(uint8_t *at, uint32_t size, uint64_t value)
         memcpy(at, &(uint32_t){(uint32_t)value}, sizeof(uint32_t));
 }
 
-void tally_clear_copy(const struct array_operation *op, uint32_t operand, uint8_t *bytes, bool is_zeroed)
+void tally_clear_copy(const struct array_operation *op, uint32_t operand, uint8_t *bytes)
 {
     const struct kernel_bins *all = &op->code->bins;
     for (const struct kernel_bin_set *f = all->of; f < all->of + all->count; f++) {
         const uint64_t neutral = tally_neutral(f->reduction);
         const uint32_t size = tally_element_size(f->reduction);
-        if (f->parameter != operand || (is_zeroed && !neutral)) continue;
+        if (f->parameter != operand || !neutral) continue;
         const struct tally_elements e = tally_elements_of(op, f);
         for (uint64_t at = e.begin; at < e.end; at += e.step) store_element(bytes + at, size, neutral);
     }

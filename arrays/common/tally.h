@@ -28,8 +28,8 @@ uint64_t tally_neutral(uint8_t reduction);  // that of floats is -0, which keeps
 uint64_t tally_combine(uint8_t reduction, uint64_t a, uint64_t b);  // of integers
 struct tally_elements tally_elements_of(const struct array_operation *op, const struct kernel_bin_set *set);
 bool tally_has_reals(const struct array_operation *op, uint32_t operands);
-// Gives the bin sets of a copy of the operand's array their neutral values. `is_zeroed`: it has only zeros.
-void tally_clear_copy(const struct array_operation *op, uint32_t operand, uint8_t *bytes, bool is_zeroed);
+// Gives the bin sets of a copy of the operand's array their neutral values. It must have only zeros.
+void tally_clear_copy(const struct array_operation *op, uint32_t operand, uint8_t *bytes);
 
 // ---- lists; each false means no memory ----
 

@@ -221,7 +221,7 @@ static void clear_copy(const struct copied_array *a, uint32_t core)
     const bool has_bins = a->merge == KERNEL_REDUCE_MIXED;
     if (!copy->is_neutral || has_bins)
         fill_words((void *)copy->pages, a->set->size / sizeof(uint64_t), has_bins ? 0 : a->set->neutral);
-    if (has_bins) tally_clear_copy(a->op, (uint32_t)__builtin_ctz(a->operands), first_byte_of(a, core), true);
+    if (has_bins) tally_clear_copy(a->op, (uint32_t)__builtin_ctz(a->operands), first_byte_of(a, core));
     copy->is_neutral = false;
 }
 

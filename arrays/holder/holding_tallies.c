@@ -19,7 +19,7 @@ bool holding_copy_tallies(struct array_holding *h)
         if (!copy) return holding_fail(h, HOLDING_NO_MEMORY);
         array_release(op->operands[i].array);
         op->operands[i].array = copy;
-        tally_clear_copy(op, i, copy->memory.bytes, true);
+        tally_clear_copy(op, i, copy->memory.bytes);
     }
     return true;
 }

@@ -44,7 +44,7 @@ static void merge_spoiled(struct reader *in, struct array_operation *op)
 {
     uint8_t copy[SIZE], bytes[32 * SIZE];
     struct writer own = {0}, taken = {0};
-    tally_clear_copy(op, TO, memset(copy, 0, SIZE), true);
+    tally_clear_copy(op, TO, memset(copy, 0, SIZE));
     for (uint32_t k = read_u8(in) % 16 + 1; k > 0; k--) copy[read_u8(in)] = (uint8_t)k;
     check(tally_collect(&own, op, TO, copy, find_terms, NULL) && own.size <= sizeof bytes);
     if (own.size) memcpy(bytes, own.data, own.size);
