@@ -222,6 +222,12 @@ uint64_t device_memory(const struct devices *all, const struct device *d);  // f
 // Reserves so much of the device's memory for served models; other work gets the rest.
 void devices_answer_with(struct devices *all, struct device *d, uint64_t bytes);
 
+// `gpus` is a set that isn't empty.
+static inline struct device *devices_first_gpu(struct devices *all, uint64_t gpus)
+{
+    return &all->device[1 + __builtin_ctzll(gpus)];
+}
+
 // The processor's part of this peer, for threads that answer.
 static inline struct sched_lane devices_cpu_lane(const struct devices *all)
 {

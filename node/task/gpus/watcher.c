@@ -36,11 +36,6 @@ bool gpu_watch_review_nodes(struct tasks *all)
 
 // ---- checks ----
 
-static struct device *first_device(const struct tasks *all, uint64_t gpus)
-{
-    return &all->devices->device[1 + __builtin_ctzll(gpus)];
-}
-
 // In exclusive mode, a probe's context would lock out the program that has the GPU next.
 static void fill_check(struct tasks *all, uint64_t gpus, struct gpu_check *c)
 {
@@ -50,7 +45,7 @@ static void fill_check(struct tasks *all, uint64_t gpus, struct gpu_check *c)
     home_file(&all->rt->home, "tasks/launcher", c->cache);
     c->opens = true;
     for (; gpus; gpus &= gpus - 1) {
-        const struct device *d = first_device(all, gpus);
+        const struct device *d = devices_first_gpu(all->devices, gpus);
         gpu_check_add(c, d->name, &d->facts, (uint32_t)(d - all->devices->device));
         if (d->facts.exclusive && !d->health.fault) c->opens = false;
     }
@@ -66,7 +61,7 @@ struct gpu_check *gpu_watch_prepare(const struct task *t, uint64_t gpus, enum gp
 {
     bool is_due = gpus && user != GPU_USER_PART;
     (void)gpu_watch_review_nodes(t->all);
-    for (uint64_t rest = gpus; rest; rest &= rest - 1) is_due |= is_due_for_part(t, first_device(t->all, rest));
+    for (uint64_t rest = gpus; rest; rest &= rest - 1) is_due |= is_due_for_part(t, devices_first_gpu(t->all->devices, rest));
     struct gpu_check *c = is_due ? calloc(1, sizeof *c) : NULL;
     if (!c) return NULL;
     fill_check(t->all, gpus, c);
@@ -114,7 +109,7 @@ void gpu_watch_conclude(struct tasks *all, struct gpu_check **c)
 
 void gpu_watch_suspect(struct tasks *all, uint64_t gpus)
 {
-    for (; gpus; gpus &= gpus - 1) gpu_health_suspect(first_device(all, gpus));
+    for (; gpus; gpus &= gpus - 1) gpu_health_suspect(devices_first_gpu(all->devices, gpus));
 }
 
 // ---- jobs on threads of their own, since a driver may hang ----

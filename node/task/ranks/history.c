@@ -17,11 +17,6 @@
 
 // ---- on a host ----
 
-static const struct device *find_first_gpu(const struct ranks *all, uint64_t cards)
-{
-    return &all->parts->devices->device[__builtin_ffsll((long long)cards)];
-}
-
 static bool is_running(const struct history_meter *meter)
 {
     return meter->entry && meter->entry->line.claim.state == HISTORY_RUNNING;
@@ -42,7 +37,7 @@ void ranks_history_begin(struct ranks *all, struct ranks_place *p, uint64_t card
     snprintf(line.name, sizeof line.name, "%.*s", HISTORY_NAME_SIZE - 1, name);
     text_mend(line.name);
     snprintf(line.title, sizeof line.title, "%s", r->title);
-    for (uint64_t rest = cards; rest; rest &= rest - 1) history_line_add_gpu(&line, find_first_gpu(all, rest)->name);
+    for (uint64_t rest = cards; rest; rest &= rest - 1) history_line_add_gpu(&line, devices_first_gpu(all->parts->devices, rest)->name);
     if (cards) gpu_readings_watch(all->parts->devices->readings);
     p->meter = (struct history_meter){history_log_add(&all->history, &line), cards, all->parts->rt->now_ms, 0, 0};
 }
@@ -60,7 +55,7 @@ static void sample_gpus(const struct ranks *all, struct history_meter *meter)
 {
     if (meter->cards) gpu_readings_watch(all->parts->devices->readings);
     for (uint64_t rest = meter->cards; rest; rest &= rest - 1) {
-        const uint64_t percent = gpu_readings_latest(find_first_gpu(all, rest)).utilisation_percent;
+        const uint64_t percent = gpu_readings_latest(devices_first_gpu(all->parts->devices, rest)).utilisation_percent;
         if (percent > 100) continue;
         meter->percent_sum += percent;
         meter->samples++;

@@ -9,11 +9,6 @@
 #include "node/task/gpus/own_view.h"
 #include "node/task/scripts/script_cards.h"
 
-static const struct device *first_device(const struct tasks *all, uint64_t set)
-{
-    return &all->devices->device[1 + __builtin_ctzll(set)];
-}
-
 // The owner's jobs get all GPUs, whatever is lent. A failure of this process's own work on one doesn't end them.
 static struct job_gpus find_for_owner(const struct tasks *all)
 {
@@ -56,7 +51,7 @@ bool job_gpus_explain(const struct tasks *all, const struct job_gpus *gpus, uint
 {
     const uint64_t faulty = set & (gpus->withdrawn | (script_cards_with(all, GPU_REFUSAL_AMD_NODES) & ~gpus->usable));
     if (!faulty) return false;
-    const struct device *d = first_device(all, faulty);
+    const struct device *d = devices_first_gpu(all->devices, faulty);
     gpu_health_explain(d->name, d->health.fault ? d->health.fault : GPU_FAULT_LOST, why, TASK_WHY_SIZE);
     return true;
 }
@@ -67,7 +62,7 @@ static json_t *cards_json(const struct tasks *all, const struct sched_gpus *view
 {
     json_t *rows = json_array();
     for (; set; set &= set - 1) {
-        const struct device *d = first_device(all, set);
+        const struct device *d = devices_first_gpu(all->devices, set);
         json_t *row =
             json_pack("{s:s, s:o, s:s, s:I, s:I}", "device", d->name, "name", json_path(d->facts.name), "pci",
                       d->facts.pci, "memory_bytes", (json_int_t)d->facts.memory_bytes, "bit", (json_int_t)(set & -set));
@@ -103,7 +98,7 @@ json_t *job_gpus_describe(const struct tasks *all, uint64_t set)
     struct own_view view;
     size_t count = 0;
     for (; set; set &= set - 1) {
-        const struct device *d = first_device(all, set);
+        const struct device *d = devices_first_gpu(all->devices, set);
         const size_t used = strlen(addresses);
         snprintf(addresses + used, sizeof addresses - used, "%s%s", used ? "," : "",
                  d->facts.pci[0] ? d->facts.pci : "?");
