@@ -1,4 +1,4 @@
-// /metrics/mesh: health and load of all members (docs/reference/json.md, "metrics of the mesh"). A member that shows no
+// /metrics/mesh: health and load of all members (docs/reference/json.md, "metrics"). A member that shows no
 // load has no such series, rather than zeros.
 #include <jansson.h>
 #include <stdio.h>

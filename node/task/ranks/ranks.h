@@ -1,5 +1,5 @@
-// Jobs of ranks (`mycel torchrun`): their places on hosts, the workers that run them, and their way to the mesh. The
-// command leads the job (python/mycel/_ranks), and its peer is the leader of sched/gang.h. It needs no vote.
+// Jobs (`mycel job run` and `torchrun`): their places on hosts, the workers that run them, and their way to the mesh.
+// The supervisor leads the job (tools/job/supervisor.h), and its peer is the leader of sched/gang.h. It needs no vote.
 //
 //   command          its peer                       each candidate, also that peer itself
 //   ranks_survey -->          --RANKS_SURVEY-->     the owner's rules, cards, Python
