@@ -61,7 +61,8 @@ struct gpu_check *gpu_watch_prepare(const struct task *t, uint64_t gpus, enum gp
 {
     bool is_due = gpus && user != GPU_USER_PART;
     (void)gpu_watch_review_nodes(t->all);
-    for (uint64_t rest = gpus; rest; rest &= rest - 1) is_due |= is_due_for_part(t, devices_first_gpu(t->all->devices, rest));
+    for (uint64_t rest = gpus; rest; rest &= rest - 1)
+        is_due |= is_due_for_part(t, devices_first_gpu(t->all->devices, rest));
     struct gpu_check *c = is_due ? calloc(1, sizeof *c) : NULL;
     if (!c) return NULL;
     fill_check(t->all, gpus, c);

@@ -37,7 +37,8 @@ void ranks_history_begin(struct ranks *all, struct ranks_place *p, uint64_t card
     snprintf(line.name, sizeof line.name, "%.*s", HISTORY_NAME_SIZE - 1, name);
     text_mend(line.name);
     snprintf(line.title, sizeof line.title, "%s", r->title);
-    for (uint64_t rest = cards; rest; rest &= rest - 1) history_line_add_gpu(&line, devices_first_gpu(all->parts->devices, rest)->name);
+    for (uint64_t rest = cards; rest; rest &= rest - 1)
+        history_line_add_gpu(&line, devices_first_gpu(all->parts->devices, rest)->name);
     if (cards) gpu_readings_watch(all->parts->devices->readings);
     p->meter = (struct history_meter){history_log_add(&all->history, &line), cards, all->parts->rt->now_ms, 0, 0};
 }
