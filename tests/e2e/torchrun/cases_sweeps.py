@@ -116,7 +116,7 @@ def a_limit_reaches_children_in_other_groups(world: World) -> None:
     write(world, "save.py", """
         import os, pathlib, signal, sys
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-        print(sys.argv[1], "is up")
+        print(sys.argv[1] + " is up", flush=True)  # One write has its words, since three processes share the pipe.
         signal.sigwait([signal.SIGTERM])
         pathlib.Path(os.environ["MYCEL_WORKER"] + sys.argv[1]).write_text("saved")
         """)
