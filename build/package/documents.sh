@@ -5,7 +5,7 @@
 set -euo pipefail
 umask 022
 root=$(cd "$(dirname "$0")/../.." && pwd)
-what=(README.md CHANGELOG.md SECURITY.md CONTRIBUTING.md ARCHITECTURE.md LICENSE docs bench/methods examples tools/grafana.json tools/grafana-mesh.json)
+what=(README.md CHANGELOG.md SECURITY.md CONTRIBUTING.md ARCHITECTURE.md LICENSE docs bench/README.md bench/methods examples tools/grafana.json tools/grafana-mesh.json)
 cd "$root"
 files=$(git ls-files "${what[@]}" 2>/dev/null || true)
 [ -n "$files" ] || files=$(find "${what[@]}" -type f) # a source without git
