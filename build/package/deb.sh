@@ -46,6 +46,7 @@ put 644 "$here/mycel.slice" usr/lib/systemd/system/mycel.slice
 put 644 "$here/mycel-user.service" usr/lib/systemd/user/mycel.service
 put 644 "$here/sysusers.conf" usr/lib/sysusers.d/mycel.conf
 put 644 "$here/copyright" usr/share/doc/mycel/copyright
+put 644 "$here/lintian-overrides" usr/share/lintian/overrides/mycel
 "$here/documents.sh" "$tree/usr/share/doc/mycel"
 ln -s tools/grafana.json tools/grafana-mesh.json "$tree/usr/share/doc/mycel/"
 {
@@ -57,6 +58,8 @@ ln -s tools/grafana.json tools/grafana-mesh.json "$tree/usr/share/doc/mycel/"
 depends=$(python3 "$here/depends.py" "$binary")
 sed -e "s/@VERSION@/$version/" -e "s/@ARCH@/$arch/" -e "s/@DEPENDS@/$depends/" \
     -e "s/@SIZE@/$(du -sk --apparent-size "$tree/usr" | cut -f1)/" "$here/control.in" >"$tree/DEBIAN/control"
+echo "activate-noawait ldconfig" >"$tree/DEBIAN/triggers"
+echo "libmycel 1 mycel (>= $version)" >"$tree/DEBIAN/shlibs"
 for script in postinst prerm postrm; do install -m 755 "$here/$script" "$tree/DEBIAN/$script"; done
 (cd "$tree" && find usr -type f | sort | xargs md5sum) >"$tree/DEBIAN/md5sums"
 find "$tree" -print0 | xargs -0 touch -h -d "@$SOURCE_DATE_EPOCH"
