@@ -28,8 +28,10 @@ static pthread_mutex_t preparing = PTHREAD_MUTEX_INITIALIZER;
 
 static const struct task_input *find_sent_file(const struct compiling_task *t, const char *name)
 {
-    for (const struct task_input *input = t->inputs->sent; input < t->inputs->sent + t->inputs->sent_count; input++)
+    for (size_t i = 0; i < t->inputs->sent_count; i++) {
+        const struct task_input *input = &t->inputs->sent[i];
         if (!input->folder && strcmp(input->name, name) == 0) return input;
+    }
     return NULL;
 }
 
