@@ -1,4 +1,5 @@
 // Finds the user at the other end of a loopback connection, as the kernel knows it. Any thread.
+// It needs no sock_diag, which some kernels lack; a job's ports use that, since they ask for every connection.
 #ifndef NODE_LOOK_LOOPBACK_PEER_H
 #define NODE_LOOK_LOOPBACK_PEER_H
 

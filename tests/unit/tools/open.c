@@ -68,16 +68,14 @@ static void connections_have_owners(void **state)
     char table[] = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
                    "   0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000  1000        0 41 1\n"
                    "   1: 0100007F:9C40 0100007F:1F90 01 00000000:00000000 00:00000000 00000000  1001        0 42 1\n"
-                   "   2: 0100007F:9C41 0100007F:1F90 01 00000000:00000000 00:00000000 00000000     0        0 43 1\n";
+                   "   2: 0100007F:9C41 0100007F:1F90 01 00000000:00000000 00:00000000 00000000     0        0 43 1\n"
+                   "   3: 0100007F:9C43 0100007F:1F90 05 00000000:00000000 03:00001770 00000000     0        0 0 3\n";
     static const struct {
         uint16_t port;
         uid_t user;
         bool unknown, is;
-    } rows[] = {{0x9c40, 1001, false, true},
-                {0x9c40, 1000, true, false},
-                {0x9c41, 1000, false, true},
-                {0x9c42, 1000, false, false},
-                {0x9c42, 1000, true, true}};
+    } rows[] = {{0x9c40, 1001, false, true},  {0x9c40, 1000, true, false}, {0x9c41, 1000, false, true},
+                {0x9c42, 1000, false, false}, {0x9c42, 1000, true, true},  {0x9c43, 1000, true, false}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         FILE *file = fmemopen(table, sizeof table - 1, "r");
         assert_non_null(file);
