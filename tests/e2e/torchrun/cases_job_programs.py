@@ -77,9 +77,12 @@ def check_mpi(world: World, mpi: Mpi) -> None:
         build_mpi_program(lab, mpi)
         lab.start(shape, launcher, "./program", "turns", "200").ends(0, "RESULT 4 ranks, 0 stale")
         whole = (lab.project / "checkpoint").read_bytes()
-        job = lab.start(shape, launcher, "./program", "fail")
-        expect(job.process.wait(GUARD), job.text)
-        expect((lab.project / "checkpoint").read_bytes() == whole, f"the checkpoint is back, after:\n{job.text}")
+        # The launcher's own host sends no packet before it fails.
+        first_fails = '[ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" != 0 ] && exec sleep 4; echo half > checkpoint; exit 1'
+        for failing in (("./program", "fail"), ("sh", "-c", first_fails)):
+            job = lab.start(shape, launcher, *failing)
+            expect(job.process.wait(GUARD), job.text)
+            expect((lab.project / "checkpoint").read_bytes() == whole, f"the checkpoint is back, after:\n{job.text}")
 
 
 @case
