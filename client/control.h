@@ -15,8 +15,8 @@
 // binary stream: for each part, chunks of u32 little-endian length and bytes, ended by a chunk of length 0. The daemon
 // answers with JSON objects, one a line. Each one starts with "schema": 1, and the last one has "exit" (the command
 // line's exit status). A failure is {"schema":1,"exit":E,"error":NAME,"message":TEXT,"remedy":TEXT}. Closing the
-// connection cancels nothing: the client only detaches from its request. docs/reference/json.md lists each verb's
-// fields.
+// connection cancels nothing: the client only detaches from its request. docs/reference/json.md and
+// node/control/README.md list each verb's fields.
 //
 // The client functions block and belong to one thread.
 #ifndef CLIENT_CONTROL_H

@@ -150,7 +150,7 @@ int mycel_queue_wait(struct mycel_queue *q);  // until all operations have run
 // With MYCEL_AUDITS, call it before you trust the last values: it waits for the audit of the latest operations, if one
 // is due. FAULT: a value that you have read was wrong. Without audits it returns at once.
 int mycel_queue_finish_audits(struct mycel_queue *q);
-// Writes where the arrays lie as JSON, which is cut if it doesn't fit (docs/arrays.md); 16 KiB suffice.
+// Writes where the arrays lie as JSON, which is cut if it doesn't fit (docs/arrays.md); 128 KiB suffice.
 void mycel_queue_places(struct mycel_queue *q, char *json, size_t size);
 void mycel_queue_cancel(struct mycel_queue *q);  // queued operations fail with CANCELLED; safe in a signal handler
 void mycel_queue_close(struct mycel_queue *q);   // drops queued operations; its arrays can then only be closed
