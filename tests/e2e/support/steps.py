@@ -15,6 +15,7 @@ def run(world: World, peer: Peer, name: str, *others: Peer, status: int = 0, pac
     os.symlink(folders[0], world.path("site-packages"))  # only an installed package takes its libraries along
     shutil.copy(os.path.join(ROOT, "tests/e2e/python_steps", program), world.folder)
     env = environment(world, peer)
+    env.pop("OPENBLAS_CORETYPE", None)  # workers don't get it, and the programs compare their bits with the workers'
     path = [world.path("site-packages"), folders[1], os.path.join(ROOT, "examples", "steps"), env["PYTHONPATH"]]
     ran = subprocess.run([PYTHON, program, name, *(other.home for other in others)],
                          env={**env, "PYTHONPATH": ":".join(path), "MYCEL_PROGRAM": world.binary}, cwd=world.folder,
