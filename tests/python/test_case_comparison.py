@@ -10,7 +10,7 @@ from support import whole
 from support.tools import count as counted, unused
 def calls(): "Its text."; assert counted() == 1
 def uses_a_module(): whole.act()
-def starts(): run(HERE / "program.py")
+def starts(): run(HERE / "program.py", "train")
 def imports(): run("python", "-c", "import os, beside")
 def compiles(): build(HERE / "programs" / name)
 def reads(): read(os.path.join(ROOT, "tests", "fixtures", "tables", name))
@@ -27,6 +27,7 @@ def runs_a_script(): run(f"{ROOT}/tests/script")
     "tests/fixtures/other.csv": "1",
     "tests/script": "#!/bin/sh\ncat $root/docs/page.md\n",
     "docs/page.md": "1",
+    "train/README.md": "1",
 }
 
 
@@ -45,6 +46,7 @@ def runs_a_script(): run(f"{ROOT}/tests/script")
     ("tests/e2e/other/programs/a.cu", "1", "2", ""),
     ("tests/fixtures/tables/a.csv", "1", "2", "reads generated"),
     ("tests/fixtures/other.csv", "1", "2", ""),
+    ("train/README.md", "1", "2", ""),
     ("docs/page.md", "1", "2", "runs_a_script generated")])
 def test_an_edit_makes_only_its_users_differ(project, path, old, new, differing):
     for name, text in FILES.items():
