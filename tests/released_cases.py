@@ -193,6 +193,7 @@ def main() -> int:
     if not options.list and not os.environ.get("MYCEL_BUILT"):  # ./run-tests has built them
         subprocess.run(["./zig.sh", "build", "install", "fake", "hostile"], cwd=ROOT, check=True)
         os.environ["MYCEL_BUILT"] = "fake hostile"
+    os.environ.pop("OPENBLAS_CORETYPE", None)  # see tests/e2e/support/steps.py
     with tempfile.TemporaryDirectory(prefix="released-cases-", dir=ROOT / ".cache") as folder:
         os.chmod(folder, 0o755)  # root's sandboxes read it as nobody
         lay_out(pathlib.Path(folder), commit)
