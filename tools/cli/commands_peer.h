@@ -52,7 +52,7 @@
         {"lend-to", 0, FLAG_TEXT, "WHOM", "a member, or founder, sponsor; repeatable (all)", true},                 \
         {"lend-share", 0, FLAG_SHARE, "PERCENT", "share of limits for others' programs " USUAL(LEND_SHARE_PERCENT), \
          false},                                                                                                    \
-        {"lend-gpu", 0, FLAG_YES_NO, "[yes|no]", "let programs use the GPUs (docs/lending.md)", false},             \
+        {"lend-gpu", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use GPUs (docs/lending.md)", false},         \
         {"lend-folder", 0, FLAG_TEXT, "DIR[:rw]", "show a folder to others' programs; repeatable", true},           \
         {"lend-network", 0, FLAG_YES_NO, "[yes|no]", "let others' programs use the network", false},                \
         {"lend-display", 0, FLAG_YES_NO, "[yes|no]", "also lend a GPU that drives a display", false},               \
