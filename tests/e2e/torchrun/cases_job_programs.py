@@ -82,6 +82,7 @@ def check_mpi(world: World, mpi: Mpi) -> None:
         for failing in (("./program", "fail"), ("sh", "-c", first_fails)):
             job = lab.start(shape, launcher, *failing)
             expect(job.process.wait(GUARD), job.text)
+            expect("checkpoint" in job.text, f"the job names the file that it put back:\n{job.text}")
             expect((lab.project / "checkpoint").read_bytes() == whole, f"the checkpoint is back, after:\n{job.text}")
 
 
