@@ -193,7 +193,7 @@ pub const Context = struct {
     /// Links the programs into one executable (build/unit_tests.zig), and makes `step` run each.
     fn runTests(c: *Context, step: *std.Build.Step, module: layers.Module, programs: []const sources.Program) void {
         const b = c.b;
-        const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ module.name, "sim" }, module.sees }) catch @panic("OOM");
+        const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ module.name, "bench/sim" }, module.sees }) catch @panic("OOM");
         const root = c.moduleOf(.{ .name = b.fmt("tests/unit/{s}", .{module.name}), .sees = sees, .light = module.light });
         root.addIncludePath(b.path("tests"));
         unit_tests.addSources(b, root, programs, c.testFlags(module));
@@ -376,7 +376,7 @@ fn runStep(b: *std.Build, exe: *std.Build.Step.Compile, name: []const u8, about:
 /// tests/device: the kernel tests of tests/unit/llm/hip and the golden trajectory again, on a real GPU.
 fn deviceTests(c: *Context) *std.Build.Step.Compile {
     const b = c.b;
-    const view = layers.Module{ .name = "tests/device", .sees = &.{ "core", "hip", "hip/math", "train/update", "llm/hip", "llm/model" } };
+    const view = layers.Module{ .name = "tests/device", .sees = &.{ "core", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model" } };
     const root = c.moduleOf(view);
     device.addSources(b, root);
     c.linkWith(root, view.sees);
@@ -387,7 +387,7 @@ fn deviceTests(c: *Context) *std.Build.Step.Compile {
 /// bench/counts/gpu.c, run with the fake driver.
 fn gpuCounts(c: *Context) void {
     const b = c.b;
-    const view = layers.Module{ .name = "bench/counts", .sees = &.{ "core", "hip", "hip/math", "train/update", "llm/hip", "llm/model" } };
+    const view = layers.Module{ .name = "bench/counts", .sees = &.{ "core", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model" } };
     const root = c.moduleOf(view);
     root.addIncludePath(b.path("tests"));
     root.addCSourceFile(.{ .file = b.path("bench/counts/gpu.c"), .flags = c.flags() });
@@ -431,7 +431,7 @@ fn programOf(c: *Context, name: []const u8, main: layers.Module, strip: bool) *s
     return exe;
 }
 
-const runtime_main_sees = [_][]const u8{ "core", "client", "node", "tools", "sim/lab" };
+const runtime_main_sees = [_][]const u8{ "core", "client", "node", "tools", "tools/lab" };
 const main_sees = runtime_main_sees ++ [_][]const u8{"llm/tools"};
 const runtime_main = layers.Module{ .name = "tools/main/runtime", .sees = &runtime_main_sees };
 
@@ -450,5 +450,5 @@ pub fn mycel(c: *Context, strip: bool) *std.Build.Step.Compile {
 
 /// The simulator and the benchmarks: `mycel sim` and `mycel bench` become this program, which lies beside it.
 pub fn mycelBench(c: *Context, strip: bool) *std.Build.Step.Compile {
-    return programOf(c, "mycel-bench", .{ .name = "bench/main", .sees = &.{ "core", "sim/peers", "bench" } }, strip);
+    return programOf(c, "mycel-bench", .{ .name = "bench/main", .sees = &.{ "core", "bench/sim/peers", "bench" } }, strip);
 }

@@ -8,11 +8,11 @@
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
 #include "llm/hip/device.h"
-#include "train/line.h"
-#include "train/update/compress.h"
+#include "runs/train/line.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/ngram.h"
 #include "llm/model/outer.h"
-#include "train/update/schedule.h"
+#include "runs/train/update/schedule.h"
 #include "llm/model/trainer.h"
 
 enum { PEERS = 4, SEEDS_MAX = 3, HELD_OUT_WINDOWS = 1000, BASE_WINDOWS = 16 };

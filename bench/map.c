@@ -17,8 +17,8 @@
 
 #include <jansson.h>
 
-#include "atlas/dot.h"
-#include "atlas/json.h"
+#include "node/atlas/dot.h"
+#include "node/atlas/json.h"
 #include "bench/bench.h"
 #include "bench/map_made.h"
 #include "bench/map_marks.h"

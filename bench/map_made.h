@@ -3,7 +3,7 @@
 #ifndef BENCH_MAP_MADE_H
 #define BENCH_MAP_MADE_H
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 
 enum { MAP_MADE_LINKS = 6 };  // a peer's: half of them near
 

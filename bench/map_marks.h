@@ -3,7 +3,7 @@
 #ifndef BENCH_MAP_MARKS_H
 #define BENCH_MAP_MARKS_H
 
-#include "atlas/layout.h"
+#include "node/atlas/layout.h"
 
 struct map_mark {
     char name[ATLAS_LABEL_MAX + 1];

@@ -7,12 +7,12 @@
 #include "core/check.h"
 #include "gossip/reduce/sparse.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/line.h"
-#include "train/residuals.h"
-#include "train/update_code.h"
-#include "train/update/compress.h"
+#include "runs/train/line.h"
+#include "runs/train/residuals.h"
+#include "runs/train/update_code.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/outer.h"
-#include "train/update/schedule.h"
+#include "runs/train/update/schedule.h"
 #include "llm/model/trainer.h"
 
 enum { MEMBERS = 4, SMALL_ROUNDS = 32, HELD_OUT_WINDOWS = 500 };

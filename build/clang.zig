@@ -17,7 +17,7 @@ const counters = [_][]const u8{ "-fprofile-instr-generate", "-fcoverage-mapping"
 pub const Flavour = enum { asan, coverage };
 
 /// Coverage, which leads a fuzzer, is a call for each comparison. No fuzzer's way depends on these, where tests compute most.
-const without_coverage = [_][]const u8{ "llm/hip/cpu/", "sim/", "bench/", "tests/unit/", "tests/sanitized_program.c" };
+const without_coverage = [_][]const u8{ "llm/hip/cpu/", "bench/", "tests/unit/", "tests/sanitized_program.c" };
 
 /// Of wide kernels: the same sources are looked at whole as portable code, and UBSan takes minutes here.
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
@@ -123,7 +123,7 @@ pub fn tests(b: *std.Build, step: *std.Build.Step, flavour: Flavour, only: ?[]co
             if (!sources.chosen(b, only, m.name, test_program.name)) continue;
             if (!unit_tests.isInTiers(b, tiers, m.name, test_program.name)) continue;
             if (sources.leftOut(b, step, @tagName(flavour), m.name, test_program.name)) continue;
-            const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ m.name, "sim" }, m.sees }) catch @panic("OOM");
+            const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{ m.name, "bench/sim" }, m.sees }) catch @panic("OOM");
             const run = b.addSystemCommand(&.{ "tests/run-unit", @tagName(flavour), m.name, test_program.name });
             if (flavour == .coverage) { // whose report needs the programs
                 run.addFileArg(o.program(test_program.files, sees, &.{"-lcmocka"}));
@@ -150,11 +150,14 @@ pub fn wholeProgram(b: *std.Build, step: *std.Build.Step, flavour: Flavour, main
 /// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_task_x.c node/task.
 fn fuzzed(b: *std.Build, file: []const u8) ?layers.Module {
     var found: ?layers.Module = null;
+    var longest: usize = 0;
     for (layers.modules ++ layers.programs) |m| {
         const whole = std.mem.replaceOwned(u8, b.allocator, m.name, "/", "_") catch @panic("OOM");
         for ([_][]const u8{ std.fs.path.basename(m.name), whole }) |name| {
             if (!std.mem.startsWith(u8, file, b.fmt("{s}_", .{name}))) continue;
-            if (found == null or std.mem.eql(u8, name, whole)) found = m;
+            if (name.len <= longest) continue;
+            found = m;
+            longest = name.len;
         }
     }
     return found;

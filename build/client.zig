@@ -1,4 +1,4 @@
-//! libmycel: client/, arrays/ and toolkit/ with what they use of other modules, as a shared and a static library that need libc and libm alone. All functions but those
+//! libmycel: client/, hip/arrays/ and hip/toolkit/ with what they use of other modules, as a shared and a static library that need libc and libm alone. All functions but those
 //! of client/mycel.h get a prefix, so that they never meet a program's own names in the static one.
 //! Our own programs link the static one, too, so that each source is compiled once.
 const std = @import("std");
@@ -9,7 +9,7 @@ const system = @import("system.zig");
 const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
-const own_folders = [_][]const u8{ "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader", "arrays/queue", "toolkit" }; // beside client/
+const own_folders = [_][]const u8{ "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader", "hip/arrays/queue", "hip/toolkit" }; // beside client/
 const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/exchange_vectors.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
 const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/hit_program.c", "hip/user/launch.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c", "sched/spread_ranges.c" };
@@ -87,7 +87,7 @@ pub fn libraries(c: *build.Context, strip: bool) Libraries {
     const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
     const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
     // Zig would compile each source again for a shared library, so that one is linked from the static one.
-    const linked = c.moduleFor(layers.named("toolkit"), c.target);
+    const linked = c.moduleFor(layers.named("hip/toolkit"), c.target);
     linked.strip = strip;
     linked.linkLibrary(static);
     const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = linked });
@@ -123,13 +123,13 @@ fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.
         // Each source sees only the headers that its own module may include.
         const level = if (std.mem.eql(u8, module.name, "client")) "-Os" else "-O2";
         const own = std.mem.concat(b.allocator, []const u8, &.{ flags, &.{ level, "-I", sources.headersOf(b, module).cwd_relative } }) catch @panic("OOM");
-        // A program that links the static library takes whole objects. One that uses arrays needs nearly all of arrays/, so only those are joined.
-        if (sources.contains(&whole_modules, module.name)) sources.addModule(b, root, module, own, std.mem.startsWith(u8, module.name, "arrays/"));
+        // A program that links the static library takes whole objects. One that uses arrays needs nearly all of hip/arrays/, so only those are joined.
+        if (sources.contains(&whole_modules, module.name)) sources.addModule(b, root, module, own, std.mem.startsWith(u8, module.name, "hip/arrays/"));
         for (sources.plainFilesOf(b, module)) |file| {
             if (sources.contains(&single_files, file)) root.addCSourceFile(.{ .file = b.path(file), .flags = own });
         }
     }
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "toolkit/include" })), .flags = flags });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "hip/toolkit/include" })), .flags = flags });
     return root;
 }
 

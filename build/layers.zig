@@ -34,100 +34,108 @@ pub const modules = runtime ++ llm;
 /// The runtime, which sees nothing of llm/.
 pub const runtime = [_]Module{
     .{ .name = "core", .libs = &.{ "sodium", "jansson" } },
-    .{ .name = "sim", .sees = &.{"core"} }, // a simulated world: for the simulator and for tests, which all see it
+    .{ .name = "bench/sim", .sees = &.{"core"} }, // a simulated world: for the simulator and for tests, which all see it
     .{ .name = "gossip", .sees = &.{"core"}, .libs = &.{"m"} },
     .{ .name = "gossip/reduce", .parts = &.{"pipeline"}, .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
     .{ .name = "mesh", .parts = &.{ "bulk", "discovery", "identity", "relay" }, .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "zmq", "sodium", "msgpackc", "crypto", "pthread" } },
     .{ .name = "sched", .light = true, .sees = &.{"core"}, .libs = &.{"hwloc"} },
-    .{ .name = "store", .parts = &.{"keep"}, .sees = &.{"core"}, .libs = &.{"sodium"} },
-    .{ .name = "ledger", .sees = &.{"core"} },
-    .{ .name = "ledger/chain", .sees = &.{ "core", "ledger" } },
-    .{ .name = "ledger/record", .sees = &.{ "core", "mesh", "store", "ledger" }, .libs = &.{"sodium"} },
-    .{ .name = "sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
+    .{ .name = "mesh/store", .parts = &.{"keep"}, .sees = &.{"core"}, .libs = &.{"sodium"} },
+    .{ .name = "runs/ledger", .sees = &.{"core"} },
+    .{ .name = "runs/ledger/chain", .sees = &.{ "core", "runs/ledger" } },
+    .{ .name = "runs/ledger/record", .sees = &.{ "core", "mesh", "mesh/store", "runs/ledger" }, .libs = &.{"sodium"} },
+    .{ .name = "node/sandbox", .light = true, .threads = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .runner = true },
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
-    .{ .name = "folder", .parts = &.{ "client", "fuse", "server" }, .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread", "z" } }, // it opens libfuse3 at run time
-    .{ .name = "atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
+    .{ .name = "node/job/mount", .parts = &.{ "client", "fuse", "server" }, .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread", "z" } }, // it opens libfuse3 at run time
+    .{ .name = "node/atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
     .{ .name = "hip", .parts = &.{"gpu"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
-    .{ .name = "jobs", .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain" } },
-    .{ .name = "jobs/council", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
-    .{ .name = "jobs/task", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" } },
+    .{ .name = "runs", .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain" } },
+    .{ .name = "runs/council", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" } },
+    .{ .name = "runs/task", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" } },
     .{ .name = "hip/math", .libs = &.{"m"} },
-    // Training of any model: the arithmetic of updates, and the protocol of rounds (train/trainer.h).
-    .{ .name = "train/update", .sees = &.{ "core", "hip/math" }, .libs = &.{"m"} },
-    .{ .name = "train", .parts = &.{"program"}, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs", "train/update" }, .libs = &.{"m"} },
+    // Training of any model: the arithmetic of updates, and the protocol of rounds (runs/train/trainer.h).
+    .{ .name = "runs/train/update", .sees = &.{ "core", "hip/math" }, .libs = &.{"m"} },
+    .{ .name = "runs/train", .parts = &.{"program"}, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs", "runs/train/update" }, .libs = &.{"m"} },
     .{ .name = "sched/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched" } },
     // Users' own kernels.
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
     // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
-    .{ .name = "arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "arrays/queue", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/leader" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/queue", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader" }, .libs = &.{ "m", "pthread" } },
     // It has no sources. Its tests and fuzzers run these parts together.
-    .{ .name = "arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/keeper", "arrays/holder", "arrays/leader", "arrays/queue" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/keeper", "hip/arrays/holder", "hip/arrays/leader", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
     // The runtime and the libraries of programs that `mycel cc` builds. Only libmycel has them.
-    .{ .name = "toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/queue" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "jobs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "jobs" }, .libs = &.{"sodium"} },
+    .{ .name = "hip/toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "runs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" }, .libs = &.{"sodium"} },
     .{
         .name = "node",
         .light = true,
         .threads = true,
         .parts = &.{ "compute", "control", "doctor", "home", "look", "net", "overview", "store" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "sandbox" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "node/sandbox" },
         .libs = &.{ "zmq", "sodium", "hwloc", "jansson", "pthread", "zstd" },
         .page = true,
     },
     // The journals of all kinds of runs, their removal, and their credits.
-    .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "ledger/record", "jobs", "node" } },
+    .{ .name = "node/runs", .light = true, .threads = true, .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "runs", "node" } },
     // The kinds of work: none sees another (node/driver.h).
     .{
         .name = "node/task",
-        .parts = &.{ "film", "gpus", "kernel", "network", "ranks", "scripts", "total", "workers" },
+        .parts = &.{ "film", "gpus", "kernel", "scripts", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/keeper", "sandbox", "folder", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node", "node/runs", "node/job" },
+    },
+    // Users' jobs, in the workers of node/task.
+    .{
+        .name = "node/job",
+        .parts = &.{"network"},
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node/job/mount", "node", "node/runs", "node/task" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
         .name = "node/steps",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/task", "sched/steps", "hip/user", "hip/launcher", "sandbox", "node", "node/task", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "runs/task", "sched/steps", "hip/user", "hip/launcher", "node/sandbox", "node", "node/task", "node/runs" },
     },
     .{
         .name = "node/group",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "jobs", "jobs/group", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "runs/group", "node" },
     },
     // Messages between programs that use libmycel.
     .{
         .name = "node/apps",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "runs", "node" },
     },
     // What a peer learns about the others: their problems, load, hardware and logs.
     .{
         .name = "node/inspect",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "jobs", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "runs", "node" },
     },
     // Rotations of a cluster's file.
     .{
         .name = "node/cluster",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs", "node" },
     },
     .{
         .name = "node/council",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "jobs", "jobs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs", "runs/council", "node" },
     },
     .{
         .name = "tools",
@@ -135,11 +143,11 @@ pub const runtime = [_]Module{
         .threads = true,
         .toolkit = true,
         .parts = &.{ "cc", "cli", "cluster", "doctor", "job", "kernel", "look", "open", "record", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "atlas", "jobs", "jobs/task", "hip/user", "hip/launcher", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/queue", "sandbox", "folder", "node", "node/task", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "store", "ledger", "ledger/chain", "ledger/record", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "node/atlas", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/holder", "hip/arrays/queue", "node/sandbox", "node/job/mount", "node", "node/task", "node/job", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.
-    .{ .name = "sim/lab", .light = true, .sees = &.{ "core", "client", "node", "tools" }, .libs = &.{"jansson"} },
+    .{ .name = "tools/lab", .light = true, .sees = &.{ "core", "client", "node", "tools" }, .libs = &.{"jansson"} },
 };
 
 /// The language-model application.
@@ -148,21 +156,21 @@ pub const llm = [_]Module{
     .{
         .name = "llm/model", .threads = true,
         .parts = &.{ "answer", "files", "jinja", "text" },
-        .sees = &.{ "core", "hip", "hip/math", "train/update", "llm/hip" },
+        .sees = &.{ "core", "hip", "hip/math", "runs/train/update", "llm/hip" },
         .libs = &.{ "m", "jansson" },
     },
-    .{ .name = "llm/search", .sees = &.{ "core", "llm/model", "hip", "hip/math", "train/update", "llm/hip" }, .libs = &.{"stemmer"} }, // in users' documents
-    .{ .name = "llm/api", .light = true, .sees = &.{ "core", "llm/model", "hip", "hip/math", "train/update", "llm/hip" }, .libs = &.{ "m", "jansson" } },
+    .{ .name = "llm/search", .sees = &.{ "core", "llm/model", "hip", "hip/math", "runs/train/update", "llm/hip" }, .libs = &.{"stemmer"} }, // in users' documents
+    .{ .name = "llm/api", .light = true, .sees = &.{ "core", "llm/model", "hip", "hip/math", "runs/train/update", "llm/hip" }, .libs = &.{ "m", "jansson" } },
     .{
         .name = "llm/jobs/train",
-        .sees = &.{ "core", "gossip", "gossip/reduce", "ledger", "ledger/chain", "llm/model", "jobs", "train", "hip", "hip/math", "train/update", "llm/hip" },
+        .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "llm/model", "runs", "runs/train", "hip", "hip/math", "runs/train/update", "llm/hip" },
         .libs = &.{"m"},
     },
     .{ .name = "llm/jobs/serve", .light = true, .sees = &.{ "core", "gossip" }, .libs = &.{"m"} },
     .{
         .name = "llm/record",
         .threads = true,
-        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "store", "ledger", "ledger/chain", "ledger/record", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "jobs", "train", "llm/jobs/train", "jobs/task", "jobs/council" },
+        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "runs/council" },
         .libs = &.{ "sodium", "jansson" },
     },
     // What several kinds of work use, and then the kinds: none sees another (node/driver.h).
@@ -170,28 +178,28 @@ pub const llm = [_]Module{
         .name = "llm/node/models",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "jobs", "train", "llm/jobs/train", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "node", "node/runs" },
     },
     // Runs models for whoever asks.
     .{
         .name = "llm/node/inference",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "jobs", "train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "node/runs" },
     },
     // Texts of this machine from which models answer.
     .{
         .name = "llm/node/documents",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "node/runs" },
     },
     .{
         .name = "llm/node/train",
         .parts = &.{ "lesson", "program" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "train", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
         .libs = &.{"m"},
     },
     // Has node/task/scripts start the scripts of programs' runs.
@@ -199,27 +207,27 @@ pub const llm = [_]Module{
         .name = "llm/node/train/launch",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "hip/user", "hip/launcher", "hip/math", "train/update", "llm/hip", "llm/model", "jobs", "train", "llm/jobs/train", "jobs/task", "sandbox", "node", "node/runs", "llm/node/models", "node/task" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/user", "hip/launcher", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "node/sandbox", "node", "node/runs", "llm/node/models", "node/task" },
     },
     // Parts of tasks in which a model reads a file.
     .{
         .name = "llm/node/evaluate",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "jobs", "train", "llm/jobs/train", "jobs/task", "llm/jobs/serve", "sandbox", "node", "node/runs", "llm/node/models", "llm/node/inference", "node/task" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "runs/task", "llm/jobs/serve", "node/sandbox", "node", "node/runs", "llm/node/models", "llm/node/inference", "node/task" },
     },
     .{
         .name = "llm/node/serve",
         .parts = &.{ "http", "remote", "search", "upstream" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "jobs", "train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "llm/jobs/train", "llm/jobs/serve", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
     },
     .{
         .name = "llm/node/record",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "jobs", "train", "llm/jobs/train", "jobs/council", "llm/record", "node", "llm/node/models", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/council", "llm/record", "node", "llm/node/models", "node/runs" },
     },
     // The application's commands, and its table for the runtime (tools/application.h).
     .{
@@ -227,7 +235,7 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "data", "hub", "record", "serve", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "ledger/record", "atlas", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "llm/api", "jobs", "train", "llm/jobs/train", "llm/record", "sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "llm/record", "node/sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
         .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
     },
 };
@@ -250,11 +258,11 @@ pub fn isLlm(path: []const u8) bool {
 
 /// Folders inside `tools/` and `bench/` that link modules directly and are called by the command line.
 pub const programs = [_]Module{
-    .{ .name = "sim/peers", .light = true, .sees = &.{ "core", "sim", "gossip", "gossip/reduce", "store", "ledger", "ledger/chain", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "jobs", "train", "llm/jobs/train", "jobs/task", "sched/steps", "jobs/group", "jobs/council" } },
+    .{ .name = "bench/sim/peers", .light = true, .sees = &.{ "core", "bench/sim", "gossip", "gossip/reduce", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "sched/steps", "runs/group", "runs/council" } },
     .{
         .name = "bench",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "store", "ledger", "ledger/chain", "atlas", "hip", "hip/math", "train/update", "llm/hip", "llm/model", "jobs", "train", "llm/jobs/train", "jobs/task", "hip/user", "jobs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "hip/user", "runs/council", "node" },
         .libs = &.{ "jansson", "zmq" },
     },
 };

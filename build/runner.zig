@@ -1,4 +1,4 @@
-//! The first process of a reused sandbox (sandbox/runner/main.c): a program of its own, as bytes in an object.
+//! The first process of a reused sandbox (node/sandbox/runner/main.c): a program of its own, as bytes in an object.
 const std = @import("std");
 const system = @import("system.zig");
 
@@ -6,10 +6,10 @@ pub fn object(b: *std.Build, target: std.Build.ResolvedTarget) std.Build.LazyPat
     const root = b.createModule(.{ .target = target, .optimize = .ReleaseSmall, .link_libc = true, .strip = true });
     // Copies, so that a change of these files, and of no other, builds it again.
     const files = b.addWriteFiles();
-    _ = files.addCopyFile(b.path("sandbox/runner.h"), "sandbox/runner.h");
+    _ = files.addCopyFile(b.path("node/sandbox/runner.h"), "node/sandbox/runner.h");
     root.addIncludePath(files.getDirectory());
     inline for (.{ "main.c", "watchdog.c" }) |name| {
-        const file = files.addCopyFile(b.path("sandbox/runner/" ++ name), name);
+        const file = files.addCopyFile(b.path("node/sandbox/runner/" ++ name), name);
         root.addCSourceFile(.{ .file = file, .flags = &.{ "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror" } });
     }
     const program = b.addExecutable(.{ .name = "runner", .root_module = root });

@@ -1,9 +1,9 @@
-//! The files in the folders of toolkit/ as bytes in an object (tools/cc/headers.h): each one's path within toolkit/ and its text, both
+//! The files in the folders of hip/toolkit/ as bytes in an object (tools/cc/headers.h): each one's path within hip/toolkit/ and its text, both
 //! followed by a NUL. An empty path ends them.
 const std = @import("std");
 const sources = @import("sources.zig");
 
-const folder = "toolkit";
+const folder = "hip/toolkit";
 
 fn paths(b: *std.Build) []const []const u8 {
     const io = b.graph.io;

@@ -1,4 +1,4 @@
-// Compiling for queued launches (arrays/common/calls.h), by the program mycel in a child process. Any thread.
+// Compiling for queued launches (hip/arrays/common/calls.h), by the program mycel in a child process. Any thread.
 #ifndef CLIENT_KERNEL_COMPILE_H
 #define CLIENT_KERNEL_COMPILE_H
 

@@ -15,7 +15,7 @@ enum task_refusal {
     // ---- details may follow their words ----
     REFUSAL_SILENT,
     REFUSAL_CANT_FETCH,
-    REFUSAL_TOO_OLD,  // its program took an instruction for mycel (jobs/task/task.h) for the name of a program
+    REFUSAL_TOO_OLD,  // its program took an instruction for mycel (runs/task/task.h) for the name of a program
     REFUSAL_LACKS_PYTHON,
     REFUSAL_BROKEN_PYTHON,
     REFUSAL_TOTAL_TOO_LARGE,

@@ -1,5 +1,5 @@
-// Capacity of a holder of arrays (arrays/holder/holder.h): the bytes that its own parts of arrays may have. The holder
-// reports it when it starts, and its lender announces an upper bound before that. Pure; any thread.
+// Capacity of a holder of arrays (hip/arrays/holder/holder.h): the bytes that its own parts of arrays may have. The
+// holder reports it when it starts, and its lender announces an upper bound before that. Pure; any thread.
 #ifndef CORE_HOLDER_CAPACITY_H
 #define CORE_HOLDER_CAPACITY_H
 

@@ -1,6 +1,6 @@
-// Thread pool for fork-join jobs: the language model's kernels, and users' launches (arrays/cores/cores.h). The caller
-// is thread 0, and the others are its helpers. A thread that waits spins for a while and then sleeps, so an idle pool
-// costs nothing. One caller at a time.
+// Thread pool for fork-join jobs: the language model's kernels, and users' launches (hip/arrays/cores/cores.h). The
+// caller is thread 0, and the others are its helpers. A thread that waits spins for a while and then sleeps, so an idle
+// pool costs nothing. One caller at a time.
 //
 //   pool_run     every thread runs the job once, so the job may have barriers
 //   pool_offer   the helpers that arrive before pool_await run it, so one that wakes late delays nothing

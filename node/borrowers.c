@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/json_values.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "node/closed_lab.h"
 #include "node/control/digits.h"
 #include "node/doctor/checks.h"

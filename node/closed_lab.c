@@ -6,8 +6,8 @@
 
 #include "mesh/identity/identity.h"
 #include "node/home/self.h"
-#include "sandbox/sandbox.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/sandbox.h"
+#include "node/sandbox/unconfined.h"
 
 enum { MEMBERS_MAX = 256, PATH_SIZE = HOME_PATH_SIZE + 32 };
 

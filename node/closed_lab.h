@@ -1,5 +1,5 @@
 // Closed lab: the peers of `mycel.local`, and those of the tour of ./quickstart on a system that allows no
-// sandbox. They run each other's programs unconfined (sandbox/unconfined.h). That is safe because the secret key
+// sandbox. They run each other's programs unconfined (node/sandbox/unconfined.h). That is safe because the secret key
 // of every member lies in a home of this user: whoever can sign with one can run programs as this user already.
 //
 // 1. The members are the keys of LAB/1, LAB/2 .. at the peer's start, and the peer is one of them.
@@ -7,7 +7,7 @@
 // 3. It opens no invitation, admits nobody, and has links to these members only.
 // 4. It runs programs of these members only, whoever passes their task on.
 // 5. Nothing of this is stored: the next start is an ordinary one. No flag, setting or message closes a lab; only
-//    `lab unconfine` does, in a child of its own process (sim/lab/lab_verbs.c).
+//    `lab unconfine` does, in a child of its own process (tools/lab/lab_verbs.c).
 //
 // Main thread.
 #ifndef NODE_CLOSED_LAB_H

@@ -14,7 +14,7 @@
 #include "client/frame.h"
 #include "core/effect.h"
 #include "core/message.h"
-#include "jobs/job.h"
+#include "runs/job.h"
 #include "node/home/disk_space.h"
 
 struct atlas_snapshot;
@@ -162,7 +162,7 @@ struct driver {
     json_t *(*training)(void *own, struct session *s);
     // Adds what it knows of this peer's part in the training with that key. Every member may read it.
     void (*training_part)(void *own, const uint8_t *key, json_t *part);
-    // A page of the lines of this host's jobs (node/task/ranks/history.h). NULL: they can't be read.
+    // A page of the lines of this host's jobs (node/job/history.h). NULL: they can't be read.
     json_t *(*history)(void *own, uint64_t since_s, uint64_t position);
 };
 

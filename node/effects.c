@@ -81,7 +81,7 @@ static void perform_one(struct node *n, const struct effect *e, bool *failing)
         break;
     case EFFECT_WORK: drivers_work(&n->drivers, e->kind_of, e->payload); break;
     case EFFECT_KEEP: n->drivers.runs->keep(n->drivers.own_runs, (const void *)e->payload.data); break;
-    case EFFECT_CAST:  // performed inside jobs/peer.c
+    case EFFECT_CAST:  // performed inside runs/peer.c
     case EFFECT_PERSIST: break;
     }
 }

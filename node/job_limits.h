@@ -1,4 +1,4 @@
-// Reports about the limits of the table of jobs (jobs/peer_table.c): in the answer to a refused request, in `status`
+// Reports about the limits of the table of jobs (runs/peer_table.c): in the answer to a refused request, in `status`
 // and in `doctor`. Loop's thread.
 #ifndef NODE_JOB_LIMITS_H
 #define NODE_JOB_LIMITS_H

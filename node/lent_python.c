@@ -8,7 +8,7 @@
 #include "core/path.h"
 #include "core/text.h"
 #include "node/folder_glob.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 
 // The shown folders. A mere prefix may be ~/.local, whose `share` is private. Triton compiles against Python.h, and
 // conda keeps CUDA in `targets` and `nvvm`, and its compilers' files in the last three.

@@ -8,7 +8,7 @@
 #include "core/text.h"
 #include "node/home/home.h"
 #include "node/node.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 
 // Half of a sandbox's hidden paths are left for a lent Python.
 enum { FILES_MAX = SANDBOX_HIDDEN_MAX / 2 - 1, LIST_BYTES = FILES_MAX * PATH_MAX };

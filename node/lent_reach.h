@@ -1,11 +1,11 @@
 // Lent reach: the folders and the network that this peer's owner opens to programs (`--lend-folder`, `--lend-network`).
-// It is a copy of these options for other threads. sandbox/shown.h has the rules. Any thread.
+// It is a copy of these options for other threads. node/sandbox/shown.h has the rules. Any thread.
 //
 //   HOME/hidden   cluster files that this home has read or written, a path on each line: no program may see them
 #ifndef NODE_LENT_REACH_H
 #define NODE_LENT_REACH_H
 
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 struct node_options;
 

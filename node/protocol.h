@@ -1,4 +1,4 @@
-// The protocol's pure state machine (jobs/peer.h) and its outbox. After passing it an event, call protocol_perform,
+// The protocol's pure state machine (runs/peer.h) and its outbox. After passing it an event, call protocol_perform,
 // which performs the effects (node/effects.c). Loop's thread.
 #ifndef NODE_PROTOCOL_H
 #define NODE_PROTOCOL_H
@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "core/effect.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 
 enum { RUNS_MAX = 64, JOBS_MAX = 512 };  // as in peer_options
 

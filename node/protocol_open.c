@@ -1,4 +1,4 @@
-// Start of the protocol's state machine (jobs/peer.h): its options, the callbacks with which it asks the node, and what
+// Start of the protocol's state machine (runs/peer.h): its options, the callbacks with which it asks the node, and what
 // it restores from the home.
 #include <string.h>
 #include <unistd.h>

@@ -12,7 +12,7 @@
 #include "node/compute/wsl.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "sandbox/usage.h"
+#include "node/sandbox/usage.h"
 
 enum {
     WORKING_LOOK_MS = 1000,

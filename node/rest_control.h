@@ -6,7 +6,7 @@
 //
 // A resting peer computes only for its owner: it doesn't train in others' runs, runs no parts of their tasks and
 // computes no layers for their answers (devices.rests). It still votes, keeps its store and answers. The others know
-// that, and don't wait for its work (jobs/run_requests.h).
+// that, and don't wait for its work (runs/run_requests.h).
 //
 // Processor time: only computing gives way, by its throttle (node/compute/throttle.h). The peer's session and control
 // group keep their priority, since the loop must answer in time. A peer that gets little processor time says so
@@ -18,8 +18,8 @@
 
 #include <jansson.h>
 
-#include "jobs/job.h"
-#include "sandbox/idle.h"
+#include "runs/job.h"
+#include "node/sandbox/idle.h"
 #include "sched/rest.h"
 
 struct devices;

@@ -13,8 +13,8 @@
 //   2. a full disk is never LOST, nor is one with a bad sector: damaged data is repaired (keep/scrub.c);
 //   3. a peer whose disk is LOST ends without notice, as in a crash, which all others can handle: after a waiting time
 //      they replace its copies. Its votes are on the disk. If it returns with an older disk, or only with its key, it
-//      first asks the others for them (ledger/chain/recall.c). If it went on running, it could neither vote nor store
-//      anything, and every round would wait for it.
+//      first asks the others for them (runs/ledger/chain/recall.c). If it went on running, it could neither vote nor
+//      store anything, and every round would wait for it.
 #include "node/runtime.h"
 
 #include <stdlib.h>

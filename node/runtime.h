@@ -27,7 +27,7 @@ struct runtime {
     uint64_t leave_since_ms, leave_session;
     bool
         owes_chunks;  // members of a group may lack its last results, so an orderly stop waits (node/group/pipelines.h)
-    bool awaits_saves;  // Its jobs' lenders are saving through it, so an orderly stop waits (node/task/ranks/leader.c).
+    bool awaits_saves;  // Its jobs' lenders are saving through it, so an orderly stop waits (node/job/leader.c).
     struct {
         bool full;  // the disk refuses writes: this peer promises nothing until it accepts them again
         bool lost;  // the disk won't accept writes again: the peer ends

@@ -1,4 +1,4 @@
-// Vote handover before a peer stops or sleeps, so that runs go on without it (train/voters.h). It also
+// Vote handover before a peer stops or sleeps, so that runs go on without it (runs/train/voters.h). It also
 // announces to these runs whether the peer runs on battery, and its uptime. A handover takes VOTE_HANDOVER_LIMIT_MS at
 // most. Loop's thread.
 #ifndef NODE_VOTE_HANDOVER_H

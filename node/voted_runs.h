@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "jobs/job.h"
+#include "runs/job.h"
 
 struct runs;
 struct session;

@@ -36,7 +36,7 @@ GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 # One of each of the program's libraries. libfuse's needs a version of its interface, which our own header chooses.
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
-           "libstemmer.h", "microhttpd.h", "curl/curl.h", "folder/fuse/library.h")
+           "libstemmer.h", "microhttpd.h", "curl/curl.h", "node/job/mount/fuse/library.h")
 
 
 def _project() -> dict[str, Any]:
@@ -46,7 +46,7 @@ def _project() -> dict[str, Any]:
 
 
 def _compile(out: pathlib.Path) -> None:
-    sources = sorted(str(file) for folder in ("arrays/*", "client", "toolkit") for file in ROOT.glob(f"{folder}/*.c"))
+    sources = sorted(str(file) for folder in ("hip/arrays/*", "client", "hip/toolkit") for file in ROOT.glob(f"{folder}/*.c"))
     if not sources:
         raise SystemExit("mycel-mesh is built from the whole repository: clone it, and name the folder python in it")
     sources += [str(ROOT / file) for file in re.findall(r'"([\w/]+\.c)"', (ROOT / "build" / "client.zig").read_text(encoding="utf-8"))]

@@ -3,7 +3,7 @@
 //
 //   battery   the machine runs on battery: /sys/class/power_supply (the default rule)
 //   hours     the given time of the day
-//   used      a person is using it (sandbox/idle.h), or is logged in at a screen that is on: logind's files,
+//   used      a person is using it (node/sandbox/idle.h), or is logged in at a screen that is on: logind's files,
 //             /sys/class/drm
 //
 // With any rules the peer rests while its owner has paused it (`lend pause`) or lends nothing (`lend none`). Except

@@ -90,7 +90,7 @@ def file_names(path: str) -> set[str]:
 def folder_names(path: str) -> set[str]:
     """The paths of its folders. Nobody reads the broad ones whole, nor a package of the cases.
 
-    A README has none, or the verb `train` would name train/README.md.
+    A README has none, or the verb `train` would name runs/train/README.md.
     """
     if path.endswith("/README.md") or (path.startswith("tests/e2e/") and path.endswith(".py")):
         return set()

@@ -7,7 +7,7 @@
 #include <string.h>
 
 enum { THREADS = 128, BLOCKS = 48, COUNT = THREADS * BLOCKS, BINS = 32, WIDTH = 40, HEIGHT = 24, STEPS = 200 };
-enum { LARGE = 20000 };  // more elements than a launch's totals have (toolkit/host_launch.c)
+enum { LARGE = 20000 };  // more elements than a launch's totals have (hip/toolkit/host_launch.c)
 enum { FULL_BLOCKS = 5120 };  // more threads than an MI300X runs at once, with 2,048 on each of 304 multiprocessors
 enum { SLABS = 16, ARRAYS_MAX = SLABS + 16 };
 

@@ -10,15 +10,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "arrays/gpus/choice.h"
+#include "hip/arrays/gpus/choice.h"
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/foreign_cards.h"
 #include "hip/user/toolchain.h"
 #include "node/folder_glob.h"
 #include "node/lent_python.h"
-#include "sandbox/folder.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/shown.h"
 #include "tools/cli/client.h"
 #include "tools/cluster/program_archive.h"
 

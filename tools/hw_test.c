@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "arrays/gpus/choice.h"
+#include "hip/arrays/gpus/choice.h"
 #include "core/json_values.h"
 #include "node/clock.h"
 #include "node/compute/hw.h"
 #include "node/lending.h"
 #include "node/task/gpus/job_trial.h"
 #include "node/task/kernel/kernel_trial.h"
-#include "sandbox/apparmor.h"
+#include "node/sandbox/apparmor.h"
 #include "tools/cli/client.h"
 #include "tools/hw.h"
 #include "tools/hw_programs.h"

@@ -12,7 +12,7 @@
 #include "node/doctor/apparmor_cure.h"
 #include "node/lent_python.h"
 #include "node/task/scripts/script_command.h"
-#include "sandbox/apparmor.h"
+#include "node/sandbox/apparmor.h"
 #include "tools/cli/client.h"
 #include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"

@@ -25,7 +25,7 @@ from figures.common import open_world, print_head, print_row
 
 RUN = "banking"
 GUARD_S = 7200
-LENT_NICENESS = 14  # of a script that the mesh starts (sandbox/README.md)
+LENT_NICENESS = 14  # of a script that the mesh starts (node/sandbox/README.md)
 
 
 def lower_priority(process: int) -> None:

@@ -5,7 +5,7 @@
 
 #include "bench/bench.h"
 #include "core/error.h"
-#include "sim/peers/sim.h"
+#include "bench/sim/peers/sim.h"
 
 int main(int argc, char **argv)
 {

@@ -3,7 +3,7 @@ import pathlib
 import re
 
 MAX_CIRCLE = 3
-ROOMS = ("node/", "llm/node/", "llm/api/", "llm/record/", "sandbox/")  # where larger ones are findings
+ROOMS = ("node/", "llm/node/", "llm/api/", "llm/record/")  # where larger ones are findings
 
 
 def includes(root: pathlib.Path, names: list[str]) -> dict[str, set[str]]:

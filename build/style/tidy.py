@@ -23,8 +23,7 @@ import lint
 import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOLDERS = ("core", "arrays", "client", "gossip", "mesh", "sched", "store", "ledger", "hip", "jobs", "llm", "sandbox",
-           "folder", "node", "atlas", "sim", "toolkit", "tools", "train", "bench", "tests")
+FOLDERS = ("core", "client", "gossip", "mesh", "sched", "hip", "runs", "llm", "node", "tools", "bench", "tests")
 SOURCES = (".c", ".h", ".inc", ".cpp", ".py", ".sh", ".js", ".css", ".html", ".go", ".zig")
 FREE_OF_NAMES = ("CHANGELOG.md",)  # tells of what was
 FREE_OF_TERMS = (*FREE_OF_NAMES, "build/style/terms.md")
@@ -33,7 +32,9 @@ ONE_FILE = "llm/audit/audit.c"  # of any length: a stranger reads and compiles i
 MAX_FUNCTION = 70  # lines, from its name to its closing brace
 MAX_COLUMNS = 120
 INSTALLED = "client/mycel.h"  # other programs include it as mycel.h
-PURE = ("gossip/", "ledger/", "jobs/", "sched/steps/", "train/", "llm/jobs/")
+PURE = ("gossip/", "runs/", "sched/steps/", "llm/jobs/")
+MAY_EXIT = ("tools/", "node/", "llm/tools/", "llm/node/")
+NEVER_EXITS = ("node/atlas/", "node/job/mount/", "node/sandbox/")  # libraries within those
 FORBIDDEN_IN_PURE = {"clock_gettime", "gettimeofday", "time", "rand", "random", "getenv", "printf", "fprintf", "fopen", "socket",
                      "randombytes_buf", "random_bytes"}
 UNSAFE = {"gets", "strcpy", "strcat", "sprintf", "vsprintf", "strtok", "atoi", "atol", "atof"}
@@ -61,7 +62,8 @@ def files() -> list[pathlib.Path]:
 
 def is_c(path: pathlib.Path) -> bool:
     parts = path.relative_to(ROOT).parts
-    has_own_style = path.parent.name == "audit" or (parts[0] == "toolkit" and len(parts) > 2)  # the latter have the vendors' names, and C++
+    is_vendors = parts[:2] == ("hip", "toolkit") and len(parts) > 3  # these have the vendors' names, and C++
+    has_own_style = path.parent.name == "audit" or is_vendors
     return path.suffix in (".c", ".h", ".inc") and parts[0] in FOLDERS and not has_own_style
 
 
@@ -108,7 +110,7 @@ def check_c(name: str, text: str, say: Callable[[int, str], None]) -> None:
     if not name.startswith("tests/"):
         if "assert" in code:
             report(ASSERT, code, say, "assert vanishes in release builds: use check()")
-        if "exit" in calls and not name.startswith(("tools/", "node/", "llm/tools/", "llm/node/")):
+        if "exit" in calls and (name.startswith(NEVER_EXITS) or not name.startswith(MAY_EXIT)):
             forbidden["exit"] = "library code never exits: return an error"
     if name.startswith(PURE):
         forbidden |= {call: "pure code has no clock, randomness, threads or output: take it as an argument"

@@ -17,7 +17,7 @@ enum blob_kind {
         1,  // shard `shard` of slot `slot`'s vector; `attempt` is the one it was made for; level and group are 0
     BLOB_PARTIAL =
         2,  // the sum (level, group, shard) for an attempt's set; that of the last level is the result; slot is 0
-    // Of groups only (jobs/group/group_job.h):
+    // Of groups only (runs/group/group_job.h):
     BLOB_BEGIN,   // the beginning of an operation at slot `slot`
     BLOB_GRID,    // the joined beginnings of all
     BLOB_PART,    // piece `shard` of slot `slot`'s bytes; training runs request a closed round's update so

@@ -23,7 +23,7 @@ struct kernel_cpu {
 
 // A traced image calls it before each access to memory (race_detector.h); or NULL.
 extern _Thread_local void (*kernel_cpu_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);
-// A program's image calls it to add a number to a float or a double (arrays/cores/running_sums.h).
+// A program's image calls it to add a number to a float or a double (hip/arrays/cores/running_sums.h).
 extern _Thread_local void (*kernel_cpu_adder)(void *element, double x, uint32_t size, uint32_t block);
 
 // The targets that this CPU runs, as a mask; MYCEL_ISA sets a limit.

@@ -1,6 +1,6 @@
 // Replay program of a kernel with lists of hits or flags (hit_recorder.h). It has the atomics and stores that the
 // kernel's recorder leaves out, with all that the kernel computes from the atomics' old values. The compiler writes it
-// into a bundle, and a program's runtime runs it on the records (toolkit/hit_replay.h). Pure; any thread.
+// into a bundle, and a program's runtime runs it on the records (hip/toolkit/hit_replay.h). Pure; any thread.
 //
 //   image   u32 line | slice refusal | unless that has more than its NUL: u8 enum hit_trait | u32 deferred |
 //           u32 watched | 32 x (u64 begin | u64 end) | u16 registers | u16 steps | each step | slice recorder

@@ -4,7 +4,7 @@
 // The recorder is the kernel without the atomics and stores of its lists and flags. In their place it leaves records
 // in a total (device/hit_cells.inc), and takes an atomic's word as it was before the launch for the old value. The
 // program's runtime replays the records in the order of one core, and checks on the way that each thread has branched
-// as it would have there (toolkit/host_lists.c). The steps:
+// as it would have there (hip/toolkit/host_lists.c). The steps:
 //
 //   hit_recorder.c   lets Clang make one optimised function of the kernel's module, and a new module of that
 //   hit_analysis.h   proves the form, with hit_loops.h, or refuses the kernel

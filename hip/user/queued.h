@@ -1,5 +1,5 @@
-// Bundles for queued launches (arrays/common/calls.h). Such a launch is bound where no compiler is, so its bundle has
-// further images, which other readers ignore:
+// Bundles for queued launches (hip/arrays/common/calls.h). Such a launch is bound where no compiler is, so its bundle
+// has further images, which other readers ignore:
 //
 //   traced-x86-64, traced-neon   the image for the race detector (race_detector.h)
 //   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;
@@ -44,7 +44,7 @@ enum kernel_trait {           // only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_ROUNDS_SUMS = 8,  // only for programs with the runtime of 1.3
     KERNEL_TRAIT_READS_CLOCK = 16,
     KERNEL_TRAIT_ASSERTS = 32,   // it needs KERNEL_VALUE_TABLE
-    KERNEL_TRAIT_MAY_WAIT = 64,  // its blocks must take turns (arrays/cores/waiting_blocks.h)
+    KERNEL_TRAIT_MAY_WAIT = 64,  // its blocks must take turns (hip/arrays/cores/waiting_blocks.h)
     KERNEL_TRAIT_RUNNING_SUMS = 128,
     KERNEL_TRAIT_STORES_POINTERS = 256,
     KERNEL_TRAIT_TRANSLATES = 512,        // on GPUs, it knows arrays by the program's addresses (translation.h)

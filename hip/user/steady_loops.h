@@ -1,5 +1,5 @@
 // Proof that a waiting kernel (waiting.h) can't end by itself, from the module of the usage analysis. With it, a launch
-// whose polls keep their values is stuck, and not merely long (arrays/cores/poll_watch.h). Pure; any thread.
+// whose polls keep their values is stuck, and not merely long (hip/arrays/cores/poll_watch.h). Pure; any thread.
 //
 // A *pause* is an instruction at which another thread may get its turn: a poll, a volatile store, an atomic, a fence, a
 // barrier or a shuffle. A value is *steady* if it follows from polls and from values outside of the loops with pauses,

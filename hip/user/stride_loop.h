@@ -4,7 +4,7 @@
 //
 // It is *elastic* if the kernel does nothing outside of it, carries only `i` from one iteration to the next, and has no
 // other use for blockIdx and gridDim. Any number of blocks then runs the same iterations. A launch must still show that
-// these don't depend on each other through its arrays (arrays/queue/widening.h). Pure; any thread.
+// these don't depend on each other through its arrays (hip/arrays/queue/widening.h). Pure; any thread.
 #ifndef HIP_USER_STRIDE_LOOP_H
 #define HIP_USER_STRIDE_LOOP_H
 

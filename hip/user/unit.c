@@ -259,7 +259,8 @@ static const struct variable *variable_of(const struct unit *u, const struct mod
     return NULL;
 }
 
-// Appends the texture references that the kernel reaches (toolkit/include/mycel_texture_fetch.h). Returns the count.
+// Appends the texture references that the kernel reaches (hip/toolkit/include/mycel_texture_fetch.h). Returns the
+// count.
 static uint32_t add_references(struct unit *u, struct module_argument **all, uint32_t count)
 {
     struct module_argument *more = ir_allocate(&u->m, count + u->variable_count, sizeof *more);

@@ -1,5 +1,5 @@
 // Search for loops in which a thread may wait for another one, in the module of the usage analysis (usage.h). Such a
-// kernel's threads and blocks must take turns (arrays/cores/waiting_blocks.h). Pure; any thread.
+// kernel's threads and blocks must take turns (hip/arrays/cores/waiting_blocks.h). Pure; any thread.
 //
 // A *poll* is a volatile read, an atomic whose old value is used and that may leave its word as it is, a look at the
 // clock, or any read in a loop with a fence. A loop may wait if it can repeat a poll at the same address, unless it

@@ -9,8 +9,8 @@
 
 #include "core/bytes.h"
 #include "core/error.h"
-#include "train/update/hyper.h"
-#include "train/update/layout.h"
+#include "runs/train/update/hyper.h"
+#include "runs/train/update/layout.h"
 
 enum {
     CONFIG_NAME_SIZE = 32,               // with its final NUL
@@ -180,7 +180,7 @@ struct model_config {
     bool head_norms;  // norms of queries and keys, for each head (Qwen 3)
     struct adapter adapter;
     struct model_form form;
-    // Elements of a program's model (train/program/program.h), which is one tensor here and has no layers; else 0.
+    // Elements of a program's model (runs/train/program/program.h), which is one tensor here and has no layers; else 0.
     uint64_t flat;
 };
 

@@ -4,7 +4,7 @@
 #define LLM_MODEL_CONFIG_FIELDS_H
 
 #include "llm/model/config.h"
-#include "train/update/settings.h"
+#include "runs/train/update/settings.h"
 
 // For byte-level models, or for all others: the common fields, then the specific ones.
 struct fields fields_of_model(bool bytes);

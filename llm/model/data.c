@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 #include "core/wide.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 
 struct dataset data_split(const uint8_t *text, uint64_t size)
 {

@@ -5,7 +5,7 @@
 
 #include "llm/model/config.h"
 #include "llm/model/text_index.h"
-#include "train/update/epoch_order.h"
+#include "runs/train/update/epoch_order.h"
 
 // Size of a stored token: 1 byte for byte-level models; else 4 bytes, little-endian, whose highest bit marks a context
 // token, which isn't trained on.

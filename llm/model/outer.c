@@ -1,7 +1,7 @@
 #include "llm/model/outer.h"
 
 #include "core/check.h"
-#include "train/update/outer.h"
+#include "runs/train/update/outer.h"
 
 // The elements of one tensor within a range: its first and the one after its last.
 struct span {

@@ -1,4 +1,4 @@
-// The outer step (train/update/outer.h) over a model's tensors, on this thread or on a CPU device.
+// The outer step (runs/train/update/outer.h) over a model's tensors, on this thread or on a CPU device.
 // Any thread; two threads may work on ranges that don't overlap.
 #ifndef LLM_MODEL_OUTER_H
 #define LLM_MODEL_OUTER_H

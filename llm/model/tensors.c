@@ -8,7 +8,7 @@
 #include "core/check.h"
 #include "llm/hip/math.h"
 #include "llm/model/matrices.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "parameters are hashed as they lie in memory");
 

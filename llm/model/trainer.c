@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "train/update/compress.h"
-#include "train/update/schedule.h"
+#include "runs/train/update/compress.h"
+#include "runs/train/update/schedule.h"
 #include "llm/model/trainer_parts.h"
 
 // Parameters and residuals beyond this cannot be subtracted and scaled safely; training that gets here has diverged.

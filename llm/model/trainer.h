@@ -8,7 +8,7 @@
 
 #include "llm/hip/device.h"
 #include "llm/model/data.h"
-#include "train/update/epoch_order.h"
+#include "runs/train/update/epoch_order.h"
 #include "llm/model/inner_state.h"
 #include "llm/model/retention.h"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "core/json_values.h"
-#include "jobs/council/council.h"
-#include "ledger/record/folder.h"
+#include "runs/council/council.h"
+#include "runs/ledger/record/folder.h"
 
 // The proposal's effect on the run; NULL: it is about another run.
 static const char *act_on(const struct council_proposal *p, const struct run_spec *spec, const struct core_hash *run)

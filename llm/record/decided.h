@@ -6,7 +6,7 @@
 #ifndef LLM_RECORD_DECIDED_H
 #define LLM_RECORD_DECIDED_H
 
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "llm/record/story.h"
 
 // `bytes` is malloc'd; NULL and empty if no council decided on the run. `council` may be NULL. NO_MEMORY.

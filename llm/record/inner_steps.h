@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "train/manifest.h"
+#include "runs/train/manifest.h"
 #include "llm/model/trainer.h"
 
 struct inner_steps {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "train/update_code.h"
+#include "runs/train/update_code.h"
 
 static const char head[] = "mycel proof v1\n";
 enum { HEAD_SIZE = sizeof head - 1 };

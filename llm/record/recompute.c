@@ -6,9 +6,9 @@
 
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/pace.h"
+#include "runs/train/pace.h"
 #include "llm/model/files/base.h"
-#include "train/epochs.h"
+#include "runs/train/epochs.h"
 #include "llm/record/inner_steps.h"
 
 // Input and devices for computing a unit.

@@ -4,8 +4,8 @@
 #ifndef LLM_RECORD_RECOMPUTE_H
 #define LLM_RECORD_RECOMPUTE_H
 
-#include "ledger/record/folder.h"
-#include "train/update_code.h"
+#include "runs/ledger/record/folder.h"
+#include "runs/train/update_code.h"
 #include "llm/record/story.h"
 
 struct recomputed {

@@ -9,7 +9,7 @@
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/record/decided.h"
-#include "train/program/program_fields.h"
+#include "runs/train/program/program_fields.h"
 
 struct person {
     struct core_id id;

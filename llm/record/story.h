@@ -1,13 +1,13 @@
-// The meaning of a run's record (ledger/record/record.h): its entries are the run's description and every decided
+// The meaning of a run's record (runs/ledger/record/record.h): its entries are the run's description and every decided
 // value. story.c checks them and reports their content. One thread at a time.
 #ifndef LLM_RECORD_STORY_H
 #define LLM_RECORD_STORY_H
 
 #include <jansson.h>
 
-#include "ledger/record/record.h"
+#include "runs/ledger/record/record.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/history.h"
+#include "runs/train/history.h"
 
 // Checks all entries in order and reports them (docs/reference/json.md). VERIFY_FAILED, with the first error and its
 // height in `why`; NO_MEMORY.

@@ -5,7 +5,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "ledger/record/folder.h"
+#include "runs/ledger/record/folder.h"
 
 struct record_order {
     const char *folder;  // only for a proof: the record with its objects

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "node/control/counts_json.h"
 #include "node/net/network.h"
 

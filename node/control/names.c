@@ -7,7 +7,7 @@
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/control/names.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 
 const char *member_name(const struct peer *peer, const struct core_id *id, char out[64])
 {

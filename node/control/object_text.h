@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "store/keep/keep.h"
+#include "mesh/store/keep/keep.h"
 
 enum { QUOTED_MEMBER = 6 * 64 + 3 };  // a name of up to 63 bytes as a JSON string, each of them escaped
 

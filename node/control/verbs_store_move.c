@@ -1,7 +1,7 @@
 // The verbs store put and get: move a user's file into the mesh and out of it. The client sends the open file, which a
 // worker reads or writes with the client's rights.
 //
-//   put   reading (worker) -> named (store/keep/inventory.h) -> waits until it is kept, which happens even
+//   put   reading (worker) -> named (mesh/store/keep/inventory.h) -> waits until it is kept, which happens even
 //         without a client
 //   get   looks in this peer's store, and in the part left by an earlier try (worker) -> fetches the rest from other
 //         members

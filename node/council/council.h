@@ -1,11 +1,11 @@
-// This peer's part in the mesh's council (jobs/council): creates it if there is none, carries out decisions, and
+// This peer's part in the mesh's council (runs/council): creates it if there is none, carries out decisions, and
 // reports them. Loop's thread.
 #ifndef NODE_COUNCIL_COUNCIL_H
 #define NODE_COUNCIL_COUNCIL_H
 
 #include <jansson.h>
 
-#include "jobs/council/council.h"
+#include "runs/council/council.h"
 #include "mesh/identity/heirs.h"
 #include "mesh/identity/invitation.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "gossip/level.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "node/control/names.h"
 
 // Later levels have no effect on other members.

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "jobs/group/mask.h"
+#include "runs/group/mask.h"
 #include "mesh/identity/identity.h"
 
 enum { TILE = 1 << 13 };  // elements of several programs that are added while they are in the cache

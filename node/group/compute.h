@@ -5,7 +5,7 @@
 #define NODE_GROUP_COMPUTE_H
 
 #include "gossip/reduce/exchange.h"
-#include "jobs/group/group_job.h"
+#include "runs/group/group_job.h"
 #include "node/blobs.h"
 #include "node/compute/worker.h"
 
@@ -51,7 +51,7 @@ struct group_compute {
     uint32_t vector_count;
     // ---- for GROUP_PRIVATE ----
     const struct core_key *key;                   // this peer's
-    struct core_key mask_key;                     // .. and its key for this group (jobs/group/mask_keys.c)
+    struct core_key mask_key;                     // .. and its key for this group (runs/group/mask_keys.c)
     struct group_partner partners[REDUCE_SLOTS];  // the other members
     uint32_t partner_count;
     uint64_t *masked;        // takes the vectors' place

@@ -435,7 +435,7 @@ static void answer_openings(struct groups *all, struct group *g, const struct jo
     }
 }
 
-// The job was forgotten, since it couldn't go on (jobs/peer_forget.c).
+// The job was forgotten, since it couldn't go on (runs/peer_forget.c).
 static void end_without_job(struct groups *all, struct group *g)
 {
     for (uint32_t i = g->count; i-- > 0;)

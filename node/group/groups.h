@@ -1,4 +1,4 @@
-// This peer's part in groups: programs that sum vectors and exchange bytes with programs elsewhere (jobs/group). It
+// This peer's part in groups: programs that sum vectors and exchange bytes with programs elsewhere (runs/group). It
 // tells the groups' state machines what the programs want, computes on their vectors, and gives them the results.
 // Loop's thread, but for compute.h.
 //
@@ -13,7 +13,7 @@
 #define NODE_GROUP_GROUPS_H
 
 #include "client/frame.h"
-#include "jobs/group/group_job.h"
+#include "runs/group/group_job.h"
 #include "node/group/compute.h"
 #include "node/group/turns.h"
 

@@ -1,5 +1,5 @@
 // Detection of copied or restored homes. Such a peer may have lost votes that it signed after the copy was made, so in
-// a run that it decides alone it asks all others first (ledger/chain/recall.c).
+// a run that it decides alone it asks all others first (runs/ledger/chain/recall.c).
 //
 // HOME/made contains the time of its own creation, according to the file system. Copying creates new files, so in a
 // copy the two differ. This can't detect a restored snapshot of a whole disk, and some file systems don't record the

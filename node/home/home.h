@@ -24,10 +24,10 @@
 //   HOME/network          the same for values without a flag: bulk port, a pause, the line's speed
 //                         (node/home/settings.c)
 //   HOME/log, log.1       output of a detached peer, and the log before (node/home/log_file.h)
-//   HOME/job-logs/ID      the records of jobs (node/task/ranks/records.h)
+//   HOME/job-logs/ID      the records of jobs (node/job/records.h)
 //   HOME/job-ssh/NAME     links to those, by the names that ssh knows (tools/job/ssh.c)
 //   HOME/shell-history    of the shells in jobs, a file for each project (python/mycel/_ranks/_access/_history.py)
-//   HOME/job-history/     in a cluster, the jobs that have run here (node/task/ranks/history_log.h)
+//   HOME/job-history/     in a cluster, the jobs that have run here (node/job/history_log.h)
 //   HOME/rates            measured rates of the devices: JSON (node/compute/rates.h)
 //   HOME/models/NAME      a pretrained model, by its name (llm/node/models/models.h)
 //   HOME/serve            the served models, and the API's address (llm/node/serve/serving.h)

@@ -1,7 +1,7 @@
 #include "node/home/run_journal.h"
 
 #include "core/signed.h"
-#include "jobs/job.h"
+#include "runs/job.h"
 #include "node/home/old_decisions.h"
 
 enum { TRIM_FROM_BYTES = 1 << 20, TRIES = 8 };

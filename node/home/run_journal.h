@@ -1,4 +1,4 @@
-// Shortens a run's journal (its records: jobs/job.h). Decisions before the last base move to the old decisions
+// Shortens a run's journal (its records: runs/job.h). Decisions before the last base move to the old decisions
 // (old_decisions.h), other records before it are deleted, and so are votes for decided heights and statements that
 // later ones replace. The owner of the run's journal calls this.
 #ifndef NODE_HOME_RUN_JOURNAL_H

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "atlas/bundles.h"
-#include "atlas/draw.h"
+#include "node/atlas/bundles.h"
+#include "node/atlas/draw.h"
 #include "core/bytes.h"
 #include "node/look/map.h"
 

@@ -22,7 +22,7 @@
 
 #include <jansson.h>
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 
 struct map_runs;
 

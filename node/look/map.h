@@ -1,5 +1,5 @@
 // Map of the whole mesh: `map` asks every member for its links (LINKS_ASK), collects the answers, and returns a
-// snapshot (atlas/snapshot.h). Members that don't answer within a second are included and marked. Loop's thread.
+// snapshot (node/atlas/snapshot.h). Members that don't answer within a second are included and marked. Loop's thread.
 //
 //   verb_map --> ASK to at most MAP_ASKS_MAX at a time, linked members first --told | MAP_ANSWER_MS--> the next
 //            --all asked, or MAP_MS are over--> for one total, its tree (node/look/map_total.h)
@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 #include "core/message.h"
 
 struct session;

@@ -7,7 +7,7 @@
 #ifndef NODE_LOOK_MAP_ANSWER_H
 #define NODE_LOOK_MAP_ANSWER_H
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 #include "core/message.h"
 #include "node/look/map_exchanges.h"
 

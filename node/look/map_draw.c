@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "atlas/json.h"
+#include "node/atlas/json.h"
 #include "node/compute/worker.h"
 #include "node/look/http_layout.h"
 #include "node/look/map.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 
 struct map_runs;
 struct worker;

@@ -7,7 +7,7 @@
 #ifndef NODE_LOOK_MAP_EXCHANGES_H
 #define NODE_LOOK_MAP_EXCHANGES_H
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 #include "core/bytes.h"
 
 enum { MAP_EXCHANGE_SIZE = ATLAS_LOOP_SIZE + CORE_ID_SIZE + 8, MAP_EXCHANGES_MAX = 160 };

@@ -3,7 +3,7 @@
 #ifndef NODE_LOOK_MAP_HARDWARE_H
 #define NODE_LOOK_MAP_HARDWARE_H
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 
 struct control_server;
 struct map_hardware;

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "atlas/total.h"
+#include "node/atlas/total.h"
 #include "core/check.h"
 #include "core/json_values.h"
 #include "gossip/reduce/aggregate_text.h"
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "node/control/names.h"
 #include "node/look/member_account.h"
 #include "node/look/member_poll.h"

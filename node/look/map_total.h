@@ -2,7 +2,7 @@
 // thread.
 //
 //   the work's driver names the contributors and their parts --> each is asked for its account (member_account.h)
-//   --all have answered, or PATIENCE_MS are over--> the tree as JSON (atlas/total.h)
+//   --all have answered, or PATIENCE_MS are over--> the tree as JSON (node/atlas/total.h)
 //
 // Invariants
 //   1. The members and their parts don't depend on who answers.

@@ -2,7 +2,7 @@
 #ifndef NODE_NET_OUTDATED_MEMBERS_H
 #define NODE_NET_OUTDATED_MEMBERS_H
 
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "node/net/reachability.h"
 
 // As far as this peer knows. The member is reachable if this peer has dialled it beyond a router, or if all members are

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "jobs/peer.h"
+#include "runs/peer.h"
 
 enum { MARK_MS = 30000 };
 

@@ -13,7 +13,7 @@
 #include "node/driver.h"
 #include "node/home/journal.h"
 #include "node/home/run_journal.h"
-#include "jobs/job.h"
+#include "runs/job.h"
 
 enum {
     NOTE_VERSION = 1,

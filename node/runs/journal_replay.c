@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "jobs/job.h"
+#include "runs/job.h"
 #include "node/runs/run_folders.h"
 #include "node/runtime.h"
 

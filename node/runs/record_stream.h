@@ -3,7 +3,7 @@
 #ifndef NODE_RUNS_RECORD_STREAM_H
 #define NODE_RUNS_RECORD_STREAM_H
 
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 #include "node/control/file_stream.h"
 
 struct record_stream {

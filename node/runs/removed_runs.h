@@ -1,8 +1,8 @@
 // Removal of jobs from this peer: of runs that the user removes, and of the jobs that the protocol calls spare
-// (jobs/peer_forget.c). The order survives a crash at any point: the job's credits are saved, its tombstone is made
+// (runs/peer_forget.c). The order survives a crash at any point: the job's credits are saved, its tombstone is made
 // durable, the protocol forgets it, and its folder is deleted, at the latest at the next start. Loop's thread.
 //
-//   HOME/runs/forgotten   a journal of tombstones (jobs/tombstones.h); when it is long, the whole set replaces it
+//   HOME/runs/forgotten   a journal of tombstones (runs/tombstones.h); when it is long, the whole set replaces it
 //   HOME/runs/removed     ids that version 1.0 and earlier have removed, 32 bytes each; only read
 #ifndef NODE_RUNS_REMOVED_RUNS_H
 #define NODE_RUNS_REMOVED_RUNS_H

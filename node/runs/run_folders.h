@@ -30,7 +30,7 @@ struct run_folder_hooks {
     bool (*restore_resting)(void *own, const struct core_hash *run);  // true: it rests, and its journal isn't read
     void (*restored)(void *own, const struct core_hash *run, uint32_t records);
     void (*all_restored)(void *own);
-    // ---- records; `payload` as in jobs/job.h ----
+    // ---- records; `payload` as in runs/job.h ----
     enum core_err (*wake)(void *own, const struct core_hash *run);  // it rests, and a record is about to be written
     enum core_err (*described)(void *own, const struct core_hash *run, struct slice payload);  // written, or restored
     void (*decided)(void *own, const struct core_hash *run, struct slice payload);             // written

@@ -26,7 +26,7 @@
 #include "node/task/offered_files.h"
 #include "node/task/placeholders.h"
 #include "node/task/workers/warm_worker.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum {
     RESULT_MOST = 256 << 20,  // bytes of output and files, which travel in memory

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/task/shell_script.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum { HEADING_SIZE = 1024 };
 

@@ -9,10 +9,10 @@
 #define NODE_STEPS_COMMAND_ORDER_H
 
 #include "gossip/reduce/aggregate.h"
-#include "jobs/task/tail.h"
+#include "runs/task/tail.h"
 
 enum { COMMAND_SENT_MAX = 63 };  // the offers are a step's 64th input
-enum command_sent_form { COMMAND_SENT_FILE, COMMAND_SENT_PROGRAM, COMMAND_SENT_FOLDER };  // a folder: sandbox/pack.h
+enum command_sent_form { COMMAND_SENT_FILE, COMMAND_SENT_PROGRAM, COMMAND_SENT_FOLDER };  // folder: node/sandbox/pack.h
 
 struct command_order {
     struct slice words;  // each ends with a zero byte

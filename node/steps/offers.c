@@ -22,7 +22,7 @@
 #include "node/steps/stepping.h"
 #include "node/task/offered_files.h"
 #include "node/task/tasks.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/unconfined.h"
 
 enum { ABOUT_MAX = 4 << 20, FILE_NAME = 64, TRIAL_MS = 10000, FILES_FOR_OTHERS = 1024 };
 

@@ -14,7 +14,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
-#include "store/files.h"
+#include "mesh/store/files.h"
 
 enum { LENT_KEPT = 16 << 20 };
 

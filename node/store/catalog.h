@@ -11,7 +11,7 @@
 #include "core/hash.h"
 #include "core/sign.h"
 #include "node/home/home.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 // Format of a file: where the parts of its object lie. `shape` is the one given to catalog_add. Any thread.
 struct catalog_format {

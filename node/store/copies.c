@@ -1,4 +1,4 @@
-// Carries out copies and removals that store/keep requests.
+// Carries out copies and removals that mesh/store/keep requests.
 //
 //   a copy      fetched (node/store/transfers.h) -> arrived -> marked and synced by `files` -> announced, durable
 //   a removal   announced, durable -> removed by `files`
@@ -6,7 +6,7 @@
 //
 // Copies that arrive during a sync wait for the next one, which covers all of them.
 //
-// An object may be put again while its earlier copy expires. Its writer holds it (store/holds.h) until its name is
+// An object may be put again while its earlier copy expires. Its writer holds it (mesh/store/holds.h) until its name is
 // durable, and a held object is neither announced as dropped nor removed. Removals and releases pass the same two
 // queues in order, so a removal that began before the put still finds the hold.
 #include <stdlib.h>
@@ -16,8 +16,8 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
-#include "store/holds.h"
-#include "store/object.h"
+#include "mesh/store/holds.h"
+#include "mesh/store/object.h"
 
 enum { LEARN_AT_ONCE = 64 };
 

@@ -5,7 +5,7 @@
 #define NODE_STORE_HOST_FILES_H
 
 #include "core/hash.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 // Advertises an object. `store`: absolute path of the folder with the object's file.
 void host_files_tell(const struct core_hash *root, const char *store);

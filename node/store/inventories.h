@@ -1,6 +1,6 @@
-// Inventories of all members (store/keep/inventory.h) on this peer's disk: a file of signed batches for each member. So
-// members that missed some batches can get them, and a restarted peer has its state. A batch arrives as a broadcast, or
-// in answer to a list of known batches. Accepted batches are passed to store/keep. Loop's thread.
+// Inventories of all members (mesh/store/keep/inventory.h) on this peer's disk: a file of signed batches for each
+// member. So members that missed some batches can get them, and a restarted peer has its state. A batch arrives as a
+// broadcast, or in answer to a list of known batches. Accepted batches are passed to mesh/store/keep. Loop's thread.
 //
 //   HOME/store/shelves/ID   batches of one epoch, one after the other
 //   HOME/store/absent       for each absent member: id | u64 ms for which this peer has run without seeing it
@@ -19,8 +19,8 @@
 
 #include "core/message.h"
 #include "node/home/home.h"
-#include "store/keep/keep.h"
-#include "store/keep/table.h"
+#include "mesh/store/keep/keep.h"
+#include "mesh/store/keep/table.h"
 
 enum {
     INVENTORIES_MAX = 20000,          // maximum number of members whose inventories are stored, ..

@@ -1,6 +1,6 @@
-// Keeper: this peer's part in storing the mesh's objects. It passes the live members and all inventories to store/keep,
-// performs the copies and removals that store/keep requests, and announces objects on this peer once they are durable.
-// Loop's thread, except for jobs on `files`.
+// Keeper: this peer's part in storing the mesh's objects. It passes the live members and all inventories to
+// mesh/store/keep, performs the copies and removals that mesh/store/keep requests, and announces objects on this peer
+// once they are durable. Loop's thread, except for jobs on `files`.
 //
 //   record   queued -> signed and appended by `files`, durable -> accepted here and broadcast
 //

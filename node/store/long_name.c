@@ -8,7 +8,7 @@
 #include "core/text.h"
 #include "core/unicode.h"
 #include "core/utf8.h"
-#include "store/keep/inventory.h"
+#include "mesh/store/keep/inventory.h"
 
 _Static_assert((int)LONG_NAME_MOST == (int)INVENTORY_NAME_MAX, "what fits a message");
 enum { MARK = 1 + 8, ENDING_PARTS = 2, ENDING_PART = 9, JOINER = 0x200d, KOREAN_VOWELS = 0x1160, KOREAN_END = 0x1200 };

@@ -8,7 +8,7 @@
 #include "core/file.h"
 #include "node/store/long_name.h"
 #include "node/store/shared_files.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 uint64_t long_object_more(const char *name)
 {

@@ -3,7 +3,7 @@
 #define NODE_STORE_LONG_OBJECT_H
 
 #include "node/store/shared_store.h"
-#include "store/files.h"
+#include "mesh/store/files.h"
 
 // Copies a regular file's bytes, with the name before them, into an unnamed file of the store, which the caller closes.
 // VERIFY_FAILED: it changed meanwhile; INTERRUPTED, NO_SPACE, IO.

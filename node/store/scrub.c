@@ -9,7 +9,7 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 enum { CHUNKS_A_SECOND = 16 };
 

@@ -12,7 +12,7 @@
 #include "core/file.h"
 #include "core/hash_many.h"
 #include "node/store/host_files.h"
-#include "store/holds.h"
+#include "mesh/store/holds.h"
 
 enum { PIPE_MS = 60000, PARTS = 2 /* of an object that is put */ };
 

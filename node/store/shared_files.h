@@ -10,14 +10,14 @@
 
 #include "core/bytes.h"
 #include "node/store/shared_store.h"
-#include "store/files.h"
+#include "mesh/store/files.h"
 
 // Makes an object with one part from an open file; the object is kept (object_keep) and durable. Small files are stored
 // as chunks, like other data. The caller closes `fd`; `progress` may be NULL. UNSUPPORTED: not a regular file;
 // VERIFY_FAILED: it changed while it was read; INTERRUPTED, TOO_LARGE, NO_SPACE, IO.
 //
-// The object is held (store/holds.h) whenever `root` is written, which may be before an error. So zero it first, and
-// pass it to keeper_release in any case.
+// The object is held (mesh/store/holds.h) whenever `root` is written, which may be before an error. So zero it first,
+// and pass it to keeper_release in any case.
 CORE_MUST_USE enum core_err shared_store_put_file(struct shared_store *s, int fd, struct file_progress *progress,
                                                   struct core_hash *root);
 // The same, but a small object is durable only after shared_store_sync, so that several of them need one sync.

@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 #include "core/hash_many.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 enum core_err shared_store_sync(struct shared_store *s)
 {

@@ -1,6 +1,6 @@
-// The store of chunks and objects (store/), as the loop and workers use it, and functions that read whole objects. Hold
-// the mutex when you call store/ directly. The functions here lock it themselves, and release it in between, so that
-// other threads can use the store. Any thread.
+// The store of chunks and objects (mesh/store/), as the loop and workers use it, and functions that read whole objects.
+// Hold the mutex when you call mesh/store/ directly. The functions here lock it themselves, and release it in between,
+// so that other threads can use the store. Any thread.
 #ifndef NODE_STORE_SHARED_STORE_H
 #define NODE_STORE_SHARED_STORE_H
 
@@ -11,8 +11,8 @@
 #include "core/error.h"
 #include "core/hash.h"
 #include "node/home/home.h"
-#include "store/chunks.h"
-#include "store/seen.h"
+#include "mesh/store/chunks.h"
+#include "mesh/store/seen.h"
 
 struct object_index;
 

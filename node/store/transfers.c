@@ -16,7 +16,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
-#include "store/files.h"
+#include "mesh/store/files.h"
 
 // TOGETHER: as many chunks as AVX2 hashes at once. TIMEOUT_MS: a chunk may take long on a busy line, and sending it
 // twice would make that worse.

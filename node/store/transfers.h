@@ -1,5 +1,5 @@
-// Transfers of objects from other members, each driven by a store/fetch machine: datasets, parameters and inner states
-// go into the store, and objects that a person requested go into their file. Loop's thread.
+// Transfers of objects from other members, each driven by a mesh/store/fetch machine: datasets, parameters and inner
+// states go into the store, and objects that a person requested go into their file. Loop's thread.
 //
 //   a chunk     arrives -> waits a moment for more, since hashing several together takes little more time than one ->
 //               hashed by the worker `sums` -> written by `files`, while the next ones are hashed -> checked by the
@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/fetch.h"
+#include "mesh/store/fetch.h"
 
 struct buffer;
 

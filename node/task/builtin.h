@@ -1,10 +1,10 @@
-// Built-in parts (jobs/task/builtin.h), which need no sandbox. Files are hashed by a worker. Parts in which a model
+// Built-in parts (runs/task/builtin.h), which need no sandbox. Files are hashed by a worker. Parts in which a model
 // reads a file are a kind that the application registers. Results are reported at once. Loop's thread, except where
 // noted.
 #ifndef NODE_TASK_BUILTIN_H
 #define NODE_TASK_BUILTIN_H
 
-#include "jobs/task/builtin.h"
+#include "runs/task/builtin.h"
 
 struct model_sent;
 struct session;

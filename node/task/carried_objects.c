@@ -21,7 +21,7 @@ struct carried_batch {
     } results[BATCH_RESULTS];
 };
 
-// The object has one part of one chunk (store/object.h).
+// The object has one part of one chunk (mesh/store/object.h).
 struct core_hash carried_object_root(struct slice carried)
 {
     const struct core_hash chunk = hash_leaf(carried.data, carried.size);

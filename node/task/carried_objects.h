@@ -1,4 +1,4 @@
-// Objects for the small results that reports carry (jobs/task/result.h). A client may fetch any result's `object` from
+// Objects for the small results that reports carry (runs/task/result.h). A client may fetch any result's `object` from
 // the store, so this peer puts such results there before it tells a client of them. Loop's thread.
 #ifndef NODE_TASK_CARRIED_OBJECTS_H
 #define NODE_TASK_CARRIED_OBJECTS_H

@@ -12,8 +12,8 @@
 #include "core/file.h"
 #include "hip/user/cache.h"
 #include "node/task/kernel/kernel_command.h"
-#include "sandbox/folder.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/unconfined.h"
 
 // These settings are only for the compiler driver, and so aren't variables of the part.
 static const char driver_script[] = "#!/bin/sh\n"
@@ -145,7 +145,7 @@ enum core_err task_compiler_lend(struct part_compiler *c, const struct compiling
     const enum core_err err = prepare_folders(t, tools, order->cancelled);
     pthread_mutex_unlock(&preparing);
     if (err) return err;
-    // Without a sandbox, a variable's path below /tmp would be taken for the part's own (sandbox/unconfined.h).
+    // Without a sandbox, a variable's path below /tmp would be taken for the part's own (node/sandbox/unconfined.h).
     const char *seen = unconfined_is_on() ? "/task/../../tools" : SANDBOX_TOOLS;
     snprintf(c->program, sizeof c->program, "MYCEL_PROGRAM=%s/mycel", seen);
     snprintf(c->libraries, sizeof c->libraries, "LD_LIBRARY_PATH=%s/lib", seen);

@@ -7,7 +7,7 @@
 //
 // Invariants
 //   1. A cache holds code, so it serves only tasks with the same owner and the same compiler. HASH is made of both.
-//   2. This process follows no link in a cache: it only renames, measures and removes it (sandbox/folder.h).
+//   2. This process follows no link in a cache: it only renames, measures and removes it (node/sandbox/folder.h).
 #ifndef NODE_TASK_COMPILER_H
 #define NODE_TASK_COMPILER_H
 
@@ -16,7 +16,7 @@
 #include "core/sign.h"
 #include "node/home/home.h"
 #include "node/task/inputs.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 // Names of sent files. The compiler is Zig's program; or empty, and then the worker needs a Clang under /usr.
 #define TASK_COMPILER_FILE ".mycel-compiler"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/check.h"
-#include "jobs/task/result.h"
+#include "runs/task/result.h"
 
 struct counting {
     struct credits *credits;
@@ -34,7 +34,7 @@ static void shut(void *own)
     free(own);
 }
 
-// As in jobs/task/counting.c: the first result of a copy counts, unless its worker has another copy of that part.
+// As in runs/task/counting.c: the first result of a copy counts, unless its worker has another copy of that part.
 static bool counts(struct counting *r, const struct task_part_result *result)
 {
     const uint32_t p = result->part;

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "core/bytes.h"
-#include "jobs/task/work.h"
+#include "runs/task/work.h"
 #include "node/control/names.h"
 #include "node/doctor/checks.h"
 #include "node/task/credits.h"

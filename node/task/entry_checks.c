@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/text.h"
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 

@@ -12,10 +12,10 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_files.h"
 #include "node/store/transfers.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/unpacked_folders.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum { WAIT_NS = 200000000, CLAIMS = 16, SWEEP_MS = 60000, DISK_LEAST = 1 << 30 };
 

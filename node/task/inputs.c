@@ -6,8 +6,8 @@
 
 #include "core/check.h"
 #include "core/signed.h"
-#include "jobs/task/task.h"
-#include "sandbox/pack.h"
+#include "runs/task/task.h"
+#include "node/sandbox/pack.h"
 
 enum { VERSION = 1, ENTRY_SIZE = 1 + 8 + 4, ROOM_LEAST = 16 };
 enum { KIND_FILE, KIND_PROGRAM, KIND_FOLDER, KIND_IN_PLACE };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "gossip/key_map.h"
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
 #include "node/store/keeper.h"

@@ -12,7 +12,7 @@
 #include <fcntl.h>
 
 #include "core/bytes.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum { BLOCK = 512, PIECE = 1 << 20, WAIT_MS = 2 };
 

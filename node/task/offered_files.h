@@ -14,7 +14,7 @@
 #include <limits.h>
 
 #include "core/hash.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 enum { OFFERED_FILES_MAX = 4096 };  // folders count, too
 

@@ -1,6 +1,6 @@
 #include "node/task/output_pieces.h"
 
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 
 static const uint64_t NUMBER_MAX = UINT64_C(1) << 52;  // sums of two stay whole numbers in JSON
 

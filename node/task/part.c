@@ -13,7 +13,7 @@
 #include "core/check.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"

@@ -8,9 +8,9 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 
-enum { HEAD_START_MS = 2500 };  // several times what an idle member needs to steal a part (jobs/task/owners.c)
+enum { HEAD_START_MS = 2500 };  // several times what an idle member needs to steal a part (runs/task/owners.c)
 
 // ---- sets ----
 

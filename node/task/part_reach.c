@@ -15,10 +15,10 @@
 #include "node/runtime.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
-#include "sandbox/holder.h"
-#include "sandbox/network.h"
-#include "sandbox/shown.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/holder.h"
+#include "node/sandbox/network.h"
+#include "node/sandbox/shown.h"
+#include "node/sandbox/unconfined.h"
 
 enum { LOOK_MS = 5000, DESERTED_MS = 5000 };
 
@@ -394,7 +394,7 @@ static void list_needed(const struct task_reach *needs, struct sandbox_reach *ou
         out->folders[out->folder_count++] = (struct sandbox_folder){.path = f.path, .writable = f.writable};
 }
 
-// A sandbox gets no later mounts (sandbox/mounts.h). An automounter mounts a folder that is open, and keeps it.
+// A sandbox gets no later mounts (node/sandbox/mounts.h). An automounter mounts a folder that is open, and keeps it.
 static void hold_folders(struct program_reach *r, const struct task_reach *needs)
 {
     struct task_folder folder;

@@ -5,7 +5,7 @@
 //   left       names of files that can't be included, for the user; only if there are some
 //
 // In a reduced task, a part that has a value (part_value.h) has no object. Neither has one that succeeds without
-// output and files, unless members of 1.1 take part, or one whose report carries these bytes (jobs/task/result.h).
+// output and files, unless members of 1.1 take part, or one whose report carries these bytes (runs/task/result.h).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -21,12 +21,12 @@
 #include "node/home/self.h"
 #include "node/store/shared_files.h"
 #include "node/task/tasks.h"
-#include "sandbox/folder.h"
-#include "sandbox/links.h"
-#include "sandbox/pack.h"
-#include "sandbox/unconfined.h"
-#include "sandbox/usage.h"
-#include "store/files.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/links.h"
+#include "node/sandbox/pack.h"
+#include "node/sandbox/unconfined.h"
+#include "node/sandbox/usage.h"
+#include "mesh/store/files.h"
 
 enum {
     CODE_NO_VALUE = 65,  // EX_DATAERR

@@ -18,7 +18,7 @@
 #include "node/task/reach.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
-#include "sandbox/holder.h"
+#include "node/sandbox/holder.h"
 
 enum { PROCESSES = 512, REUSE_MS = 500 };
 enum { OTHER_FILES = 1024 };  // open files for all but the slots

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 
 enum { HEAD_SIZE = 4 * 4 };
 

@@ -15,7 +15,7 @@
 #ifndef NODE_TASK_PLACEHOLDERS_H
 #define NODE_TASK_PLACEHOLDERS_H
 
-#include "jobs/task/tail.h"
+#include "runs/task/tail.h"
 #include "node/task/part_table.h"
 
 enum { COMMAND_WORDS_MAX = 255, COMMAND_BYTES = 100 * 1024 };

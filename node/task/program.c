@@ -15,7 +15,7 @@
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
-#include "sandbox/holder.h"
+#include "node/sandbox/holder.h"
 
 static enum core_err hide_files(struct sandbox_reach *reach, const glob_t *files)
 {

@@ -4,7 +4,7 @@
 
 #include <glob.h>
 
-#include "sandbox/reused.h"
+#include "node/sandbox/reused.h"
 
 struct lent_reach;
 struct part_reach;

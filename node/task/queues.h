@@ -1,4 +1,4 @@
-// This peer's job queues (jobs/task/queue.h): the choice of a queue for a single job, orders, and the end of a queue
+// This peer's job queues (runs/task/queue.h): the choice of a queue for a single job, orders, and the end of a queue
 // that is no longer needed. Loop's thread.
 #ifndef NODE_TASK_QUEUES_H
 #define NODE_TASK_QUEUES_H

@@ -10,7 +10,7 @@
 #ifndef NODE_TASK_REACH_H
 #define NODE_TASK_REACH_H
 
-#include "jobs/task/work.h"
+#include "runs/task/work.h"
 #include "node/lent_reach.h"
 #include "node/task/reach_order.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/path.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 
 static struct slice copy_into(void *to, struct slice from)
 {

@@ -1,4 +1,4 @@
-// A reach (jobs/task/reach.h) with its own memory, and as a client orders it. Loop's thread.
+// A reach (runs/task/reach.h) with its own memory, and as a client orders it. Loop's thread.
 #ifndef NODE_TASK_REACH_ORDER_H
 #define NODE_TASK_REACH_ORDER_H
 
@@ -6,7 +6,7 @@
 
 #include "core/hash.h"
 #include "core/sign.h"
-#include "jobs/task/reach.h"
+#include "runs/task/reach.h"
 
 // Values of variables: 32 bytes of salt, then each value and a zero byte, in the order of the names.
 enum { VARIABLES_SALT = 32, VARIABLES_BYTES = VARIABLES_SALT + 32768 };

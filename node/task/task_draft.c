@@ -12,7 +12,7 @@
 #include "node/task/queues.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
-#include "store/holds.h"
+#include "mesh/store/holds.h"
 
 enum { DESCRIPTION_ROOM = 16 * 1024 };
 

@@ -1,9 +1,9 @@
 // Draft of a task on the peer that creates it: its inputs are stored on a worker's thread, then the loop starts it.
-// The draft holds these objects (store/holds.h) until it is started, joined or forgotten.
+// The draft holds these objects (mesh/store/holds.h) until it is started, joined or forgotten.
 #ifndef NODE_TASK_TASK_DRAFT_H
 #define NODE_TASK_TASK_DRAFT_H
 
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/task/task_order.h"
 
 struct task_draft {

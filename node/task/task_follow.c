@@ -12,7 +12,7 @@
 #include "node/task/carried_objects.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/live_output.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"

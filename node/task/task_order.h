@@ -1,9 +1,9 @@
-// A client's order for a task: a program's words, or built-in code (jobs/task/builtin.h) requested as if it were a
+// A client's order for a task: a program's words, or built-in code (runs/task/builtin.h) requested as if it were a
 // program: `mycel hash {}`, `mycel evaluate MODEL {}`. Loop's thread, except where noted.
 #ifndef NODE_TASK_TASK_ORDER_H
 #define NODE_TASK_TASK_ORDER_H
 
-#include "jobs/task/builtin.h"
+#include "runs/task/builtin.h"
 #include "node/task/inputs.h"
 
 struct session;

@@ -1,6 +1,6 @@
 #include "node/task/task_ref.h"
 
-#include "jobs/peer.h"
+#include "runs/peer.h"
 
 void task_ref_of_job(const struct job *job, struct task_ref *ref)
 {

@@ -1,10 +1,10 @@
-// References to tasks as users see them: a task with a chain of its own, or an entry of a queue (jobs/task/queue.h).
+// References to tasks as users see them: a task with a chain of its own, or an entry of a queue (runs/task/queue.h).
 // A reference is valid until the protocol's next event, and points into itself, so don't copy one. Loop's thread.
 #ifndef NODE_TASK_TASK_REF_H
 #define NODE_TASK_TASK_REF_H
 
-#include "jobs/task/queue.h"
-#include "jobs/task/verdicts.h"
+#include "runs/task/queue.h"
+#include "runs/task/verdicts.h"
 
 struct peer;
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "jobs/task/spans.h"
+#include "runs/task/spans.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
@@ -12,8 +12,8 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/verbs_task.h"
-#include "sandbox/holder.h"
-#include "sandbox/usage.h"
+#include "node/sandbox/holder.h"
+#include "node/sandbox/usage.h"
 
 enum {
     HOSTS_MAX = 256,

@@ -47,7 +47,7 @@ static void who_lends_too_little(const struct tasks *all, const struct task_ref 
     text_mend(out);
 }
 
-// An older mycel takes words before the program, which are instructions for mycel (jobs/task/task.h), for the program
+// An older mycel takes words before the program, which are instructions for mycel (runs/task/task.h), for the program
 // itself.
 static bool are_older(const struct task_ref *ref)
 {

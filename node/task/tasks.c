@@ -14,7 +14,7 @@
 
 #include "core/check.h"
 #include "core/nice.h"
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/store/keeper.h"
@@ -25,7 +25,7 @@
 #include "node/task/kernel/kernel_slots.h"
 #include "node/task/offered_files.h"
 #include "node/task/reach.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "node/store/shared_store.h"
 #include "client/refusal.h"
 

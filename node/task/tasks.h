@@ -1,4 +1,4 @@
-// This peer's part in tasks (jobs/task): what its owner lends to them, the running programs, and the task's data that
+// This peer's part in tasks (runs/task): what its owner lends to them, the running programs, and the task's data that
 // the mesh keeps. Each program runs in a sandbox (sandbox.h) on its own thread; its input comes from the store, and its
 // output goes there. Built-in parts need neither (builtin.c). Loop's thread, except for jobs on threads.
 //
@@ -13,7 +13,7 @@
 
 #include <sys/stat.h>
 
-#include "jobs/task/task_job.h"
+#include "runs/task/task_job.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
 #include "node/lent_reach.h"
@@ -24,9 +24,9 @@
 #include "node/task/total/part_value.h"
 #include "node/task/slot_scheduler.h"
 #include "node/task/workers/warm.h"
-#include "sandbox/held_gpus.h"
-#include "sandbox/idle.h"
-#include "sandbox/reused.h"
+#include "node/sandbox/held_gpus.h"
+#include "node/sandbox/idle.h"
+#include "node/sandbox/reused.h"
 #include "sched/parts.h"
 
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
@@ -88,7 +88,7 @@ struct task_part {
     struct sandbox_limits limits;
     struct sandbox_end end;
     struct task_usage usage;  // its start is set on the loop, the rest on its thread
-    struct core_hash object;  // of its result; the part holds it (store/holds.h)
+    struct core_hash object;  // of its result; the part holds it (mesh/store/holds.h)
     uint64_t size;
     struct kernel_batch *batch;  // of a kernel, in place of `value`; else NULL
     uint32_t may_carry;          // bytes: an output that fits becomes no object, ..
@@ -116,7 +116,7 @@ struct task {
     struct task_kernel *kernel;     // kernel_slots.h; NULL: it is none, or nothing was lent to it
     struct warm_task *warm;         // its parts are warm workers (warm.h), and it has no job; else NULL
     struct offered_files *offered;  // that its workers see (offered_files.h), and may run for; else NULL
-    int lease;                      // its timer (sandbox/lease.h), from its first running part on; 0: none
+    int lease;                      // its timer (node/sandbox/lease.h), from its first running part on; 0: none
     bool asked;                     // the task has asked how much this peer lends
     bool is_deferred;               // admission.c
     uint64_t wants_gpu_ms;          // since when a part has waited for a GPU (part_gpus.h); 0: none does
@@ -220,7 +220,7 @@ struct tasks {
 void tasks_open(struct tasks *all);
 void tasks_stop(struct tasks *all);   // ends its threads and their programs; call it before the inbox is emptied
 void tasks_close(struct tasks *all);  // call it after that
-void tasks_work(struct tasks *all, uint32_t kind, struct slice payload);  // EFFECT_WORK of jobs/task
+void tasks_work(struct tasks *all, uint32_t kind, struct slice payload);  // EFFECT_WORK of runs/task
 void tasks_tick(struct tasks *all);
 uint64_t tasks_next_ms(const struct tasks *all);
 void tasks_second(struct tasks *all);

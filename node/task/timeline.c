@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/json_values.h"
-#include "jobs/task/spans.h"
+#include "runs/task/spans.h"
 #include "node/clock.h"
 #include "node/control/names.h"
 #include "node/runtime.h"

@@ -10,9 +10,9 @@
 #include "node/runtime.h"
 #include "node/task/tasks.h"
 #include "node/open_files.h"
-#include "sandbox/apparmor.h"
-#include "sandbox/folder.h"
-#include "sandbox/holder.h"
+#include "node/sandbox/apparmor.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/holder.h"
 
 // A holder can be asked often. Without one, each test starts a process from this one, which may be large.
 enum { AGAIN_MS = 300000, HOLDER_AGAIN_MS = 10000 };

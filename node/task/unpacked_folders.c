@@ -10,7 +10,7 @@
 
 #include "core/bytes.h"
 #include "node/task/compiler.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 
 enum { PATH_ROOM = 4096, UNUSED_S = 3600 };
 

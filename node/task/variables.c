@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "mesh/identity/sealed_box.h"
 #include "node/borrowers.h"
 #include "node/home/self.h"

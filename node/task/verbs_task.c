@@ -13,7 +13,7 @@
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/unconfined.h"
 #include "node/home/self.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/lost_inputs.h"

@@ -1,4 +1,4 @@
-// Reports of a task's verdicts (jobs/task/verdicts.h): to clients as JSON (docs/reference/json.md), and into this
+// Reports of a task's verdicts (runs/task/verdicts.h): to clients as JSON (docs/reference/json.md), and into this
 // peer's standings. Loop's thread.
 #ifndef NODE_TASK_VERDICT_REPORT_H
 #define NODE_TASK_VERDICT_REPORT_H

@@ -2,7 +2,7 @@
 // and the parts that their task stops.
 #include <stdatomic.h>
 
-#include "jobs/task/queue.h"
+#include "runs/task/queue.h"
 #include "node/borrowers.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"
@@ -11,7 +11,7 @@
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
-#include "sandbox/lease.h"
+#include "node/sandbox/lease.h"
 
 enum { DRAIN_MS = 30000 };  // a drain ends by itself when nobody asks for it any more
 

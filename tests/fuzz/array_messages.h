@@ -1,8 +1,8 @@
-// Messages of arrays (arrays/common/messages.h) that a fuzzer's input chooses, and then may spoil.
+// Messages of arrays (hip/arrays/common/messages.h) that a fuzzer's input chooses, and then may spoil.
 #ifndef TESTS_FUZZ_ARRAY_MESSAGES_H
 #define TESTS_FUZZ_ARRAY_MESSAGES_H
 
-#include "arrays/common/messages.h"
+#include "hip/arrays/common/messages.h"
 #include "fuzz/input.h"
 
 // Adds a message to a stream that is read. Each field is near one of the `usual` numbers.

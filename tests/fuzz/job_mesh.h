@@ -10,7 +10,7 @@
 #include "core/check.h"
 #include "fuzz/any_signature.h"
 #include "fuzz/input.h"
-#include "jobs/job.h"
+#include "runs/job.h"
 
 enum { MEMBERS = 4, LETTERS = 2048, DELIVERIES = 600, IDLE_TICKS = 60, LIE_ROOM = 1 << 20 };
 

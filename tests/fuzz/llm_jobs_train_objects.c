@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "train/cut.h"
-#include "train/residuals.h"
-#include "jobs/statement.h"
-#include "ledger/chain/evidence.h"
+#include "runs/train/cut.h"
+#include "runs/train/residuals.h"
+#include "runs/statement.h"
+#include "runs/ledger/chain/evidence.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -4,8 +4,8 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/runs.h"
-#include "train/work.h"
+#include "runs/train/runs.h"
+#include "runs/train/work.h"
 
 enum { MEMBERS = 3, STEPS = 200 };
 

@@ -5,10 +5,10 @@
 
 #include "core/check.h"
 #include "fuzz/input.h"
-#include "train/program/program_deal.h"
-#include "train/program/program_sum.h"
-#include "train/trainer.h"
-#include "train/update_code.h"
+#include "runs/train/program/program_deal.h"
+#include "runs/train/program/program_sum.h"
+#include "runs/train/trainer.h"
+#include "runs/train/update_code.h"
 #include "llm/node/train/program/order.h"
 
 enum { ELEMENTS_MOST = 2048, BYTES_MOST = 512 };

@@ -1,7 +1,7 @@
 // Any bytes as a member's account of its contribution, and as the tree in a saved snapshot.
 #include <stdlib.h>
 
-#include "atlas/boxes.h"
+#include "node/atlas/boxes.h"
 #include "core/check.h"
 #include "fuzz/input.h"
 #include "gossip/reduce/aggregate.h"

@@ -6,7 +6,7 @@
 #include "input.h"
 #include "node/task/inputs.h"
 #include "node/task/reach_order.h"
-#include "sandbox/holder.h"
+#include "node/sandbox/holder.h"
 
 static void try_reach(struct reader *in)
 {

@@ -40,9 +40,9 @@ struct cc_source {
     char clangs_name[17];                    // its hash of the identity; "" for a Clang that has none
     bool was_respelled, has_texture_references, has_auto_parameters, has_late_templates;
     bool hides_assembly;    // from the device's pass, which has refused some
-    bool calls_openmp;      // so its object needs the adapter (toolkit/openmp), and libgomp
+    bool calls_openmp;      // so its object needs the adapter (hip/toolkit/openmp), and libgomp
     bool lacks_directives;  // of OpenMP, so the host's pass needs no -fopenmp
-    bool limits_teams;      // its object gives the program's teams one thread (toolkit/openmp/mycel_serial.h)
+    bool limits_teams;      // its object gives the program's teams one thread (hip/toolkit/openmp/mycel_serial.h)
     bool needs_others;      // its kernels use another file's functions or variables
 };
 

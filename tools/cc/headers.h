@@ -1,5 +1,5 @@
-// Text files of the toolkit: the folders of toolkit/ that build/toolkit.zig puts into this program. The headers that
-// `kernel run` needs, too, are in hip/user/headers.h.
+// Text files of the toolkit: the folders of hip/toolkit/ that build/toolkit.zig puts into this program. The headers
+// that `kernel run` needs, too, are in hip/user/headers.h.
 #ifndef TOOLS_CC_HEADERS_H
 #define TOOLS_CC_HEADERS_H
 

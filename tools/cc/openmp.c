@@ -1,5 +1,6 @@
-// Fallbacks for -fopenmp. The host's code gets real threads from Clang's code and our adapter (toolkit/openmp). A file
-// that Clang refuses with OpenMP, or that needs a call which the adapter lacks, is compiled without its directives.
+// Fallbacks for -fopenmp. The host's code gets real threads from Clang's code and our adapter (hip/toolkit/openmp). A
+// file that Clang refuses with OpenMP, or that needs a call which the adapter lacks, is compiled without its
+// directives.
 #include <string.h>
 
 #include "tools/cc/cc.h"

@@ -6,7 +6,7 @@
 //
 // A C or C++ file without kernels has only the first and the last.
 //
-// A file that doesn't compile gets a second attempt, with the names of toolkit/include/mycel_extra and with the
+// A file that doesn't compile gets a second attempt, with the names of hip/toolkit/include/mycel_extra and with the
 // vendors' folders last. So a file that brings its own definitions or headers never meets ours.
 #include "tools/cc/cc.h"
 

@@ -7,9 +7,9 @@
 
 #include "core/sign.h"
 #include "client/home_path.h"
-#include "folder/programs.h"
+#include "node/job/mount/programs.h"
 #include "hip/gpu/gpu_probe.h"
-#include "node/task/ranks/mounts.h"
+#include "node/job/mounts.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/cli/help.h"

@@ -29,7 +29,7 @@ CORE_MUST_USE enum core_err call_apply_conf(struct call *call);
 void call_set_home(struct call *call, const char *path);
 
 // Parses the command line and runs the verb; returns the exit status. `lab` runs the verbs of `mycel lab`, whose module
-// (sim/lab) stands above this one.
+// (tools/lab) stands above this one.
 int tools_main(int argc, char **argv, int (*lab)(struct call *call));
 
 #endif

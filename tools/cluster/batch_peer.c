@@ -16,7 +16,7 @@
 #include "node/clock.h"
 #include "node/home/settings.h"
 #include "node/lent_reach.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/commands.h"
 

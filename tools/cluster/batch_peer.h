@@ -7,7 +7,7 @@
 #include <sys/types.h>
 
 #include "client/mycel.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 #include "tools/cluster/batch.h"
 #include "tools/cluster/file.h"
 
@@ -43,7 +43,7 @@ uint16_t batch_free_port(void);
 
 // Makes the folder, and its "home" the call's home.
 int batch_peer_open(struct batch_peer *p, struct call *call, const struct batch *job);
-// Lends the folder to tasks: writable, else read-only, else not, as the rules of sandbox/shown.h allow.
+// Lends the folder to tasks: writable, else read-only, else not, as the rules of node/sandbox/shown.h allow.
 void batch_peer_show(struct batch_peer *p, const char *folder);
 // Founds a mesh for this job, and forgets its founder.
 int batch_peer_found(const struct batch_peer *p, struct cluster_file *file);

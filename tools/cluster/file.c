@@ -13,7 +13,7 @@
 #include "mesh/identity/identity.h"
 #include "node/lent_reach.h"
 #include "node/machine.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/cli/output_path.h"

@@ -15,7 +15,7 @@
 #include "client/mycel.h"
 #include "core/hash.h"
 #include "core/library.h"
-#include "folder/programs.h"
+#include "node/job/mount/programs.h"
 #include "node/folder_glob.h"
 #include "tools/doctor/tar.h"
 

@@ -7,7 +7,7 @@
 
 #include "node/clock.h"
 #include "node/home/home.h"
-#include "sandbox/apparmor.h"
+#include "node/sandbox/apparmor.h"
 #include "tools/cli/client.h"
 #include "tools/lend.h"
 

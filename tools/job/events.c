@@ -9,7 +9,7 @@
 
 #include "core/json_values.h"
 #include "node/clock.h"
-#include "node/task/ranks/records.h"
+#include "node/job/records.h"
 
 #define EVENTS "events"
 

@@ -1,4 +1,4 @@
-// The events in a job's record (node/task/ranks/records.h): JSON lines that its supervisor only appends. Each has the
+// The events in a job's record (node/job/records.h): JSON lines that its supervisor only appends. Each has the
 // format's version `v`, the `time` and the `event`; docs/reference/json.md has their further fields. A reader skips
 // lines that a crash has torn, and those of another version. One thread.
 #ifndef TOOLS_JOB_EVENTS_H

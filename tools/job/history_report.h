@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "node/task/ranks/history_line.h"
+#include "node/job/history_line.h"
 
 enum { HISTORY_SPANS_PER_PERIOD = 500 };  // A time line merges spans that are shorter than this part of it.
 

@@ -3,7 +3,7 @@
 #ifndef TOOLS_JOB_LOOKUP_H
 #define TOOLS_JOB_LOOKUP_H
 
-#include "node/task/ranks/records.h"
+#include "node/job/records.h"
 #include "tools/cli/client.h"
 #include "tools/job/sweep_ledger.h"
 

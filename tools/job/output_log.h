@@ -1,4 +1,4 @@
-// A job's output in its record (node/task/ranks/records.h), in numbered segments. The first segment and the last three
+// A job's output in its record (node/job/records.h), in numbered segments. The first segment and the last three
 // are kept. Output that the disk refuses is dropped, and the log says so once the disk has room again. One thread.
 #ifndef TOOLS_JOB_OUTPUT_LOG_H
 #define TOOLS_JOB_OUTPUT_LOG_H

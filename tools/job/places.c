@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "node/clock.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/job/line.h"
 

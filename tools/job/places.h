@@ -1,5 +1,5 @@
 // A job's places, which this machine's peer keeps for as long as a session of ranks_place is open
-// (node/task/ranks/queue.h). One thread.
+// (node/job/queue.h). One thread.
 //
 // A session is either an attempt's, or stands in for a job that waits. Each new one replaces the one before, which
 // stays open until the peer has answered, so that no other job slips in between.

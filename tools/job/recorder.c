@@ -12,7 +12,7 @@
 #include "core/file.h"
 #include "core/json_values.h"
 #include "node/clock.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/job/events.h"
 

@@ -1,9 +1,9 @@
-// The writer of a job's record (node/task/ranks/records.h). No failure here ends a job. One thread.
+// The writer of a job's record (node/job/records.h). No failure here ends a job. One thread.
 #ifndef TOOLS_JOB_RECORDER_H
 #define TOOLS_JOB_RECORDER_H
 
 #include "node/overview/curves.h"
-#include "node/task/ranks/records.h"
+#include "node/job/records.h"
 #include "tools/job/output_log.h"
 #include "tools/text/text_buffer.h"
 

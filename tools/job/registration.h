@@ -1,4 +1,4 @@
-// The supervisor's entry in its peer's registry (node/task/ranks/registry.h), which it renews after that peer's
+// The supervisor's entry in its peer's registry (node/job/registry.h), which it renews after that peer's
 // restarts. One thread.
 #ifndef TOOLS_JOB_REGISTRATION_H
 #define TOOLS_JOB_REGISTRATION_H

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "folder/memory.h"
-#include "folder/snapshot.h"
+#include "node/job/mount/memory.h"
+#include "node/job/mount/snapshot.h"
 #include "tools/cli/client.h"
 #include "tools/cli/output.h"
 

@@ -1,4 +1,4 @@
-// A job's code in `job ls ID`: its commit, and the files that differ from its snapshot (folder/snapshot.h).
+// A job's code in `job ls ID`: its commit, and the files that differ from its snapshot (node/job/mount/snapshot.h).
 #ifndef TOOLS_JOB_SNAPSHOT_H
 #define TOOLS_JOB_SNAPSHOT_H
 

@@ -17,7 +17,7 @@
 #include <jansson.h>
 #include <limits.h>
 
-#include "node/task/ranks/records.h"
+#include "node/job/records.h"
 #include "tools/cli/call.h"
 
 #define STREAM_SOCKET "streams"  // in the record

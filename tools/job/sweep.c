@@ -12,7 +12,7 @@
 #include "node/clock.h"
 #include "node/task/placeholders.h"
 #include "node/task/shell_script.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/task/task_resume.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "node/task/ranks/records.h"
+#include "node/job/records.h"
 #include "tools/cli/client.h"
 #include "tools/job/events.h"
 #include "tools/job/machine.h"

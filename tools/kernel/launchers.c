@@ -23,7 +23,7 @@
 #include "core/file.h"
 #include "hip/user/guards.h"
 #include "gossip/reduce/aggregate.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 
 enum { PATH_SIZE = 4096, LOOK_MS = 200, PIPE_BYTES = 1 << 20, ORDER_MS = 500 };

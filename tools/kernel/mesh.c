@@ -16,7 +16,7 @@
 #include "hip/user/cpu_image.h"
 #include "hip/user/guards.h"
 #include "hip/user/printed.h"
-#include "jobs/task/verdicts.h"
+#include "runs/task/verdicts.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"

@@ -1,5 +1,5 @@
 // Commands for libmycel and Python: `kernel compile` makes bundles for queues (client/kernel_compile.h), and `kernel
-// describe` prints a signature. A peer starts `kernel holder` in its sandbox (arrays/holder/holder.h).
+// describe` prints a signature. A peer starts `kernel holder` in its sandbox (hip/arrays/holder/holder.h).
 #include "hip/user/queued.h"
 
 #include <fcntl.h>
@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "arrays/common/operation.h"
-#include "arrays/gpus/choice.h"
-#include "arrays/holder/holder.h"
+#include "hip/arrays/common/operation.h"
+#include "hip/arrays/gpus/choice.h"
+#include "hip/arrays/holder/holder.h"
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
 #include "hip/user/cache.h"

@@ -11,7 +11,7 @@
 #include "hip/user/includes.h"
 #include "hip/user/module.h"
 #include "hip/user/source.h"
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 
 struct snapshot {
     struct kernel_sources *sources;

@@ -1,10 +1,10 @@
 // map: a picture of the mesh, from the daemon or from a saved snapshot; the same snapshot gives the same bytes.
 #include <string.h>
 
-#include "atlas/dot.h"
-#include "atlas/json.h"
-#include "atlas/svg.h"
-#include "atlas/text.h"
+#include "node/atlas/dot.h"
+#include "node/atlas/json.h"
+#include "node/atlas/svg.h"
+#include "node/atlas/text.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/look/picture.h"

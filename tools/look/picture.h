@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "atlas/json.h"
+#include "node/atlas/json.h"
 #include "core/error.h"
 #include "tools/cli/call.h"
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "atlas/json.h"
-#include "atlas/matrix.h"
+#include "node/atlas/json.h"
+#include "node/atlas/matrix.h"
 #include "core/defaults.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"

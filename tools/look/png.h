@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "atlas/draw.h"
+#include "node/atlas/draw.h"
 
 enum { PNG_WHY_SIZE = 200 };
 

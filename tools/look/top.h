@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 #include "tools/cli/call.h"
 #include "tools/cli/output.h"
 

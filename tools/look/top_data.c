@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "atlas/snapshot.h"
+#include "node/atlas/snapshot.h"
 #include "tools/cli/client.h"
 #include "tools/look/top.h"
 

@@ -1,9 +1,9 @@
 // trace: time line of one round of a run, from the daemon or from a saved file. The first line of its text names the
 // peer that slows the round down.
-#include "atlas/trace_json.h"
-#include "atlas/trace_perfetto.h"
-#include "atlas/trace_svg.h"
-#include "atlas/trace_text.h"
+#include "node/atlas/trace_json.h"
+#include "node/atlas/trace_perfetto.h"
+#include "node/atlas/trace_svg.h"
+#include "node/atlas/trace_text.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/look/picture.h"

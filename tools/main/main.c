@@ -1,5 +1,5 @@
 // The program: the runtime with the language-model application.
-#include "sim/lab/verbs.h"
+#include "tools/lab/verbs.h"
 #include "tools/cli/call.h"
 #include "llm/tools/llm.h"
 

@@ -10,7 +10,7 @@
 
 #include "core/file.h"
 #include "node/clock.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/output_path.h"
 #include "tools/store/piped.h"

@@ -1,4 +1,4 @@
-// Draft of a record: a hidden folder that collects its files (ledger/record/folder.h), and becomes the record or a
+// Draft of a record: a hidden folder that collects its files (runs/ledger/record/folder.h), and becomes the record or a
 // change of it when all are there. Functions that return an exit status have printed the error if it isn't 0. One
 // thread.
 //
@@ -14,7 +14,7 @@
 #include <jansson.h>
 #include <limits.h>
 
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 #include "tools/cli/call.h"
 
 struct record_draft {

@@ -2,7 +2,7 @@
 #ifndef TOOLS_RECORD_KERNEL_CONTENTS_H
 #define TOOLS_RECORD_KERNEL_CONTENTS_H
 
-#include "ledger/record/folder.h"
+#include "runs/ledger/record/folder.h"
 #include "node/task/kernel/kernel_log.h"
 #include "node/task/kernel/kernel_recipe.h"
 

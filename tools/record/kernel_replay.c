@@ -10,7 +10,7 @@
 #include "core/check.h"
 #include "hip/user/guards.h"
 #include "hip/user/results.h"
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 #include "tools/cli/client.h"
 
 enum {

@@ -3,7 +3,7 @@
 #ifndef TOOLS_RECORD_KERNEL_VERIFY_H
 #define TOOLS_RECORD_KERNEL_VERIFY_H
 
-#include "ledger/record/folder.h"
+#include "runs/ledger/record/folder.h"
 #include "tools/cli/call.h"
 
 int kernel_record_verify(struct call *call, struct record_folder *f, json_t *witnesses);  // the list is for --json

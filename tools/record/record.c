@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "jobs/description.h"
+#include "runs/description.h"
 #include "node/task/kernel/kernel_log.h"
 #include "tools/application.h"
 #include "tools/cli/client.h"

@@ -15,7 +15,7 @@
 #include "core/file.h"
 #include "hip/user/cpu_image.h"
 #include "hip/user/toolchain.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 

@@ -3,14 +3,14 @@
 // or run outside of them. A child process runs each, so that several can run at once. One thread.
 //
 //   TOP/all/sent   program/ (node/task/kernel/kernel_command.h), recipe, source/, and the launcher's files
-//   TOP/all/N      the folder of slot N (sandbox/sandbox.h)
+//   TOP/all/N      the folder of slot N (node/sandbox/sandbox.h)
 #ifndef TOOLS_RECORD_REPLAY_SANDBOX_H
 #define TOOLS_RECORD_REPLAY_SANDBOX_H
 
 #include <sys/types.h>
 
 #include "node/task/kernel/kernel_command.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 #include "tools/cli/call.h"
 #include "tools/record/kernel_contents.h"
 

@@ -1,5 +1,5 @@
 // Witnesses of a record at the command line: the flag --witness, and the requests for their cosignatures
-// (ledger/record/checkpoint.h). No other host is asked, and no redirect is followed. Functions that return an exit
+// (runs/ledger/record/checkpoint.h). No other host is asked, and no redirect is followed. Functions that return an exit
 // status have printed the error if it isn't 0. One thread.
 #ifndef TOOLS_RECORD_WITNESSES_H
 #define TOOLS_RECORD_WITNESSES_H

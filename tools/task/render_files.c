@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "node/task/film/render_places.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/input.h"
 #include "tools/text/unpack.h"
 #include "tools/task/render_list.h"

@@ -12,7 +12,7 @@ enum {
     MAP_TURNS = 20,
     MAP_QUIET = 12,     // of them, where all have answered
     MAP_OTHERS = 4,     // where Blenders are lent, and none fits
-    MAP_SEEKING = 720,  // while a member searches for its Blender, which may take minutes (sandbox/sandbox.c)
+    MAP_SEEKING = 720,  // while a member searches for its Blender, which may take minutes (node/sandbox/sandbox.c)
     QUIET_US = 500000,
     NAME_SIZE = 64
 };

@@ -1,8 +1,8 @@
-// task hold: the process that runs programs for a peer without permission to create namespaces (sandbox/holder.h).
+// task hold: the process that runs programs for a peer without permission to create namespaces (node/sandbox/holder.h).
 #include <pwd.h>
 
 #include "node/notify.h"
-#include "sandbox/holder.h"
+#include "node/sandbox/holder.h"
 #include "tools/cli/verbs.h"
 
 static void say_ready(void)

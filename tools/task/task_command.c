@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "gossip/level.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/task/placeholders.h"
 #include "node/task/shell_script.h"
 #include "tools/cli/client.h"

@@ -3,7 +3,7 @@
 #ifndef TOOLS_TASK_TASK_COMMAND_H
 #define TOOLS_TASK_TASK_COMMAND_H
 
-#include "jobs/task/tail.h"
+#include "runs/task/tail.h"
 #include "tools/task/task_parts.h"
 
 struct task_command {

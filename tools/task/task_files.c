@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "jobs/task/task.h"
-#include "sandbox/pack.h"
+#include "runs/task/task.h"
+#include "node/sandbox/pack.h"
 #include "tools/store/secrets.h"
 
 // Adds the files that it names: one that is called so, whatever pattern that may be, or all that fit.

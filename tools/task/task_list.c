@@ -8,7 +8,7 @@
 
 #include "core/check.h"
 #include "core/text.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/task/inputs.h"
 #include "tools/text/utf16.h"
 

@@ -12,7 +12,7 @@
 #include "core/path.h"
 #include "node/task/placeholders.h"
 #include "node/task/shell_script.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 #include "tools/cli/client.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "tools/task/task_files.h"
 
 enum { SOURCES_MAX = 16 };

@@ -8,9 +8,9 @@
 #include "core/check.h"
 #include "core/file.h"
 #include "core/path.h"
-#include "jobs/task/reach.h"
+#include "runs/task/reach.h"
 #include "node/task/inputs.h"
-#include "sandbox/shown.h"
+#include "node/sandbox/shown.h"
 #include "tools/task/task_stream.h"
 
 struct folders {

@@ -1,4 +1,4 @@
-// The flags of `task run` for a part's reach (jobs/task/reach.h): --folder, --network, --env and --workdir.
+// The flags of `task run` for a part's reach (runs/task/reach.h): --folder, --network, --env and --workdir.
 #ifndef TOOLS_TASK_TASK_REACH_H
 #define TOOLS_TASK_TASK_REACH_H
 

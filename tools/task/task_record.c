@@ -12,8 +12,8 @@
 
 #include "core/check.h"
 #include "core/file.h"
-#include "jobs/task/task.h"
-#include "sandbox/folder.h"
+#include "runs/task/task.h"
+#include "node/sandbox/folder.h"
 
 enum {
     ID_DIGITS = 2 * CORE_HASH_SIZE,

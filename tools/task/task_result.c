@@ -12,9 +12,9 @@
 
 #include "core/file.h"
 #include "core/utf8.h"
-#include "jobs/task/tail.h"
-#include "sandbox/folder.h"
-#include "sandbox/pack.h"
+#include "runs/task/tail.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/pack.h"
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"
 

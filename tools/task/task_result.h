@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "jobs/task/tail.h"
+#include "runs/task/tail.h"
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
 #include "tools/task/task_printer.h"

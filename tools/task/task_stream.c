@@ -9,7 +9,7 @@
 
 #include "core/file.h"
 #include "node/task/inputs.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
 #include "tools/store/secrets.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "core/check.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/task/placeholders.h"
 #include "tools/text/cells.h"
 #include "tools/text/western.h"

@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "core/sign.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "tools/cli/verbs.h"
 #include "tools/task/input_watch.h"
 #include "tools/task/task_audits.h"

@@ -344,8 +344,8 @@ MYCEL_MARK void mycel_mark_step() { mycel_keep_step(); }
 
 #ifdef MYCEL_POLLS
 // A poll that repeats its thread's last one at that address is idle. A thread with many of them lets the block's others
-// run, and with twice as many ends the block's turn (arrays/cores/waiting_blocks.h). Until then, all keep their usual
-// order.
+// run, and with twice as many ends the block's turn (hip/arrays/cores/waiting_blocks.h). Until then, all keep their
+// usual order.
 enum { MYCEL_IDLE = 256, MYCEL_PATIENT = 4096 * MYCEL_IDLE, MYCEL_IMPATIENT = 16 * MYCEL_IDLE, MYCEL_SEEN = 2048 };
 extern "C" void mycel_trace(const void *at, uint64_t size, unsigned kind);
 static mycel_block_turn *mycel_this_turn;

@@ -39,7 +39,7 @@ MYCEL_INLINE unsigned mycel_block_width()
 MYCEL_INLINE unsigned mycel_grid_row(unsigned row)
 {
 #if defined(MYCEL_CUDA_GRID) && defined(MYCEL_LANES)
-    __builtin_assume(row < 65535);  // toolkit/host_launch.c refuses more, so an int made of it isn't negative
+    __builtin_assume(row < 65535);  // hip/toolkit/host_launch.c refuses more, so an int made of it isn't negative
 #endif
     return row;
 }
@@ -108,7 +108,7 @@ MYCEL_LINK void mycel_link_assert(unsigned number)
 MYCEL_LINK void mycel_link_add(mycel_fsum *sum, double x) { mycel_add(sum, x); }
 MYCEL_LINK void mycel_link_hit(mycel_hits *hits, uint64_t value) { mycel_hit(hits, value); }
 
-// ---- atomics. On a CPU they are plain changes, of an array or a core's copy (arrays/cores/engine_atomics.c) ----
+// ---- atomics. On a CPU they are plain changes, of an array or a core's copy (hip/arrays/cores/engine_atomics.c) ----
 
 // With MYCEL_LOCKS, the engine may ask for locked instructions instead.
 #if defined(MYCEL_LOCKS) && !defined(MYCEL_GPU) && !defined(MYCEL_USAGE) && !defined(MYCEL_TRACES_THREADS)

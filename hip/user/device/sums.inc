@@ -1,6 +1,6 @@
-// Running sums on a GPU, with the bits of arrays/cores/running_sums.h: an element always has its exact total, rounded.
-// The rest lies in its entry, which the address table finds. A total is two doubles while these are exact, and beyond
-// that a magnitude in fixed point, with the sign of its rounded value.
+// Running sums on a GPU, with the bits of hip/arrays/cores/running_sums.h: an element always has its exact total,
+// rounded. The rest lies in its entry, which the address table finds. A total is two doubles while these are exact, and
+// beyond that a magnitude in fixed point, with the sign of its rounded value.
 //
 // Invariants
 //   1. An entry counts only while it has the stamp, and its element has its rounded total. So a store begins a new sum.

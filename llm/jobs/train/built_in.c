@@ -1,10 +1,10 @@
-// The built-in trainer's table (train/trainer.h), with its updates and its dealing. All members take the same steps,
-// and a faster one reads more windows in each (train/pace.h).
+// The built-in trainer's table (runs/train/trainer.h), with its updates and its dealing. All members take the same
+// steps, and a faster one reads more windows in each (runs/train/pace.h).
 #include "llm/jobs/train/built_in.h"
 
 #include "llm/model/tensors.h"
-#include "train/epochs.h"
-#include "train/update/schedule.h"
+#include "runs/train/epochs.h"
+#include "runs/train/update/schedule.h"
 
 // ---- updates: the model's tensors alone, at the manifest's scales ----
 

@@ -1,9 +1,9 @@
-// Functions of the built-in trainer, for its table in built_in.c. train/trainer.h describes each.
+// Functions of the built-in trainer, for its table in built_in.c. runs/train/trainer.h describes each.
 #ifndef LLM_JOBS_TRAIN_BUILT_IN_H
 #define LLM_JOBS_TRAIN_BUILT_IN_H
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/trainer.h"
+#include "runs/train/trainer.h"
 
 // ---- model_spec.c ----
 void built_in_write_field(struct writer *w, const struct run_spec *spec, enum run_field field);

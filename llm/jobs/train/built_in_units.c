@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "llm/jobs/train/built_in.h"
-#include "train/epochs.h"
-#include "train/run_parts.h"
+#include "runs/train/epochs.h"
+#include "runs/train/run_parts.h"
 
 static void ask_train(struct run *r, struct round *round, struct outbox *out)
 {

@@ -1,11 +1,11 @@
-// The application's part of a run's description (train/run_spec.h): the model, and its retention. In a run of programs,
-// the model is one flat tensor. Pure; any thread.
+// The application's part of a run's description (runs/train/run_spec.h): the model, and its retention. In a run of
+// programs, the model is one flat tensor. Pure; any thread.
 #ifndef LLM_JOBS_TRAIN_MODEL_SPEC_H
 #define LLM_JOBS_TRAIN_MODEL_SPEC_H
 
 #include "llm/model/config.h"
 #include "llm/model/retention.h"
-#include "train/run_spec.h"
+#include "runs/train/run_spec.h"
 
 struct model_spec {
     struct model_config model;

@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 #include "llm/model/places.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 #include "llm/model/tensors.h"
 
 // Far below all logits, and still a number at the coldest temperature.

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "llm/model/data.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 #include "llm/model/text/documents.h"
 
 enum {

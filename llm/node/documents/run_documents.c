@@ -10,7 +10,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
 #include "node/store/transfers.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 enum { FILES_MOST = 2 << 20, RETRY_MS = 60000 };
 

@@ -1,4 +1,4 @@
-// Parts in which a model reads a file (jobs/task/builtin.h), on one of this peer's devices, after the owner's own work.
+// Parts in which a model reads a file (runs/task/builtin.h), on one of this peer's devices, after the owner's own work.
 // Nothing is stored for them, except for vectors, which are stored like a program's output.
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
-#include "jobs/task/builtin.h"
+#include "runs/task/builtin.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/node/models/base_models.h"
 #include "node/compute/devices.h"

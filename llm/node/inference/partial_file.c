@@ -10,7 +10,7 @@
 #include "llm/model/files/base.h"
 #include "llm/model/files/tensor_names.h"
 #include "node/store/shared_store.h"
-#include "store/files.h"
+#include "mesh/store/files.h"
 
 enum {
     HEAD = 4,  // maximum number of chunks with the file's head

@@ -9,7 +9,7 @@
 #define LLM_NODE_INFERENCE_PARTIAL_FILE_H
 
 #include "node/store/transfers.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 struct model_base;
 

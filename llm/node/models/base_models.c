@@ -9,7 +9,7 @@
 #include "llm/model/tensors.h"
 #include "llm/model/text/tokenizer.h"
 #include "node/store/shared_files.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 void base_models_open(struct base_models *all, struct shared_store *store)
 {

@@ -4,7 +4,7 @@
 #ifndef LLM_NODE_MODELS_BEST_ROUND_H
 #define LLM_NODE_MODELS_BEST_ROUND_H
 
-#include "train/runs.h"
+#include "runs/train/runs.h"
 #include "node/home/home.h"
 
 struct best_round {

@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-#include "jobs/peer.h"
+#include "runs/peer.h"
 #include "llm/node/models/runs.h"
 
 enum {

@@ -1,7 +1,7 @@
 // Objects that a job wants the mesh to keep (core/effect.h, EFFECT_KEEP). They are in this peer's inventory under the
-// run's name: the data while the run goes on, the result until it is removed here. store/keep decides which members
-// keep copies, as for all objects. If this peer is one of them, a worker copies the object from the run's folder into
-// the store.
+// run's name: the data while the run goes on, the result until it is removed here. mesh/store/keep decides which
+// members keep copies, as for all objects. If this peer is one of them, a worker copies the object from the run's
+// folder into the store.
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@
 #include "node/runtime.h"
 #include "node/store/catalog.h"
 #include "node/store/shared_store.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 #include "llm/node/models/tensor_files.h"
 
 enum { SHORT_ID = 8 };

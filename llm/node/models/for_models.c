@@ -9,7 +9,7 @@
 #include "llm/node/models/runs.h"
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 static bool is_named(const struct models *all, struct slice name, const struct core_hash *root)
 {

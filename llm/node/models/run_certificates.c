@@ -1,9 +1,9 @@
 #include "llm/node/models/run_certificates.h"
 
 #include "core/signed.h"
-#include "train/cut.h"
-#include "train/manifest.h"
-#include "ledger/consensus.h"
+#include "runs/train/cut.h"
+#include "runs/train/manifest.h"
+#include "runs/ledger/consensus.h"
 #include "mesh/identity/certificate.h"
 #include "node/home/journal.h"
 

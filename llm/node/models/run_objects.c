@@ -5,7 +5,7 @@
 #include "llm/node/models/finished_runs.h"
 #include "llm/node/models/models.h"
 #include "node/runtime.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 // Does a run use this text, or train this model?
 static bool is_used(const struct runs *runs, const struct core_hash *object)

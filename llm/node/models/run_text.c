@@ -7,7 +7,7 @@
 
 #include "core/check.h"
 #include "node/store/shared_files.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 struct text_held {
     _Atomic uint32_t references;

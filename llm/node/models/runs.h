@@ -8,9 +8,9 @@
 
 #include <jansson.h>
 
-#include "train/runs.h"
+#include "runs/train/runs.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/work.h"
+#include "runs/train/work.h"
 #include "llm/model/data.h"
 #include "llm/model/ngram.h"
 #include "llm/node/models/best_round.h"

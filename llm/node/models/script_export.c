@@ -10,7 +10,7 @@
 #include "llm/node/models/run_names.h"
 #include "node/control/control_server.h"
 #include "node/runtime.h"
-#include "train/program/program_update.h"
+#include "runs/train/program/program_update.h"
 
 enum { NAMES_BYTES_MOST = 16 << 20, HEADER_ALIGN = 8, WRITE_BYTES = 1 << 20 };
 

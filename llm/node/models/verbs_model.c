@@ -24,7 +24,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_files.h"
 #include "node/parts.h"
-#include "store/holds.h"
+#include "mesh/store/holds.h"
 
 enum { TELL_MS = 500 };
 

@@ -4,7 +4,7 @@
 #define LLM_NODE_RECORD_DECISIONS_H
 
 #include "node/home/home.h"
-#include "ledger/record/record.h"
+#include "runs/ledger/record/record.h"
 
 struct record_decisions {
     uint8_t *map;

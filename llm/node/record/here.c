@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/update_code.h"
+#include "runs/train/update_code.h"
 #include "node/store/shared_files.h"
 
 struct search {

@@ -5,7 +5,7 @@
 
 #include "node/store/shared_store.h"
 #include "llm/node/models/snapshot.h"
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 #include "llm/record/story.h"
 
 enum record_object_kind { RECORD_PARAMS, RECORD_UPDATE, RECORD_RESIDUAL, RECORD_STORED };

@@ -8,7 +8,7 @@
 #include "llm/node/models/finished_runs.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "ledger/record/folder.h"
+#include "runs/ledger/record/folder.h"
 
 enum { SAVE_TILES = 16, TILES_LIMIT = 1 << 30 };
 

@@ -1,4 +1,4 @@
-// A run's log of decisions for the page's server, as the files of an exported record (ledger/record/tlog.h):
+// A run's log of decisions for the page's server, as the files of an exported record (runs/ledger/record/tlog.h):
 // checkpoint, checkpoint.vkey and tiles, made on request. For the run requested last, memory has a hash for each full
 // tile, and the hashes of the entries in the last tile. The former are also in the run's folder (`tiles`), so a long
 // log is read only once. A request reads at most LOG_STEP entries; for a log without recent requests, the first answers
@@ -7,7 +7,7 @@
 #define LLM_NODE_RECORD_HTTP_LOG_H
 
 #include "core/hash.h"
-#include "ledger/record/tlog.h"
+#include "runs/ledger/record/tlog.h"
 
 struct runs;
 

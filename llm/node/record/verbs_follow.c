@@ -13,7 +13,7 @@
 #include "node/clock.h"
 #include "node/parts.h"
 #include "node/runtime.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 // Beside its parameters, a round takes an index, and entries and signatures for each member.
 enum { INDEX_BYTES_A_TENSOR = 8 + CORE_HASH_SIZE, LOG_BYTES_A_MEMBER = 600, LOG_BYTES = 800 };

@@ -1,14 +1,14 @@
 // The verbs record_show and record_export: report a run's decisions, or write them as a folder that anybody can check
-// (ledger/record/folder.h). The loop passes on what it has; a worker reads, checks and writes. The client sends the end
-// of a pipe and writes the files itself (node/control/file_stream.h).
+// (runs/ledger/record/folder.h). The loop passes on what it has; a worker reads, checks and writes. The client sends
+// the end of a pipe and writes the files itself (node/control/file_stream.h).
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "core/check.h"
 #include "gossip/gossip.h"
-#include "jobs/council/council.h"
-#include "train/runs.h"
+#include "runs/council/council.h"
+#include "runs/train/runs.h"
 #include "mesh/identity/identity.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"

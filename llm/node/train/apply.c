@@ -7,8 +7,8 @@
 #include "core/check.h"
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
-#include "train/program/program_update.h"
-#include "train/update/compress.h"
+#include "runs/train/program/program_update.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/outer.h"
 #include "node/blobs.h"
 #include "node/compute/devices.h"
@@ -17,7 +17,7 @@
 #include "node/runtime.h"
 #include "llm/node/train/work.h"
 #include "llm/node/models/model_kernels.h"
-#include "train/update_code.h"
+#include "runs/train/update_code.h"
 
 struct apply_job {
     struct device_job device_job;

@@ -9,7 +9,7 @@
 #include "core/check.h"
 #include "core/wide.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/audit.h"
+#include "runs/train/audit.h"
 #include "llm/model/tensors.h"
 
 // Results of the run's audits, as in the run itself.

@@ -1,5 +1,5 @@
 // Driver for training runs.
-#include "train/run.h"
+#include "runs/train/run.h"
 #include "llm/node/models/script_export.h"
 #include "node/driver.h"
 #include "llm/node/models/runs.h"

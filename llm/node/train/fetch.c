@@ -18,7 +18,7 @@
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
 #include "llm/node/train/work.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 #include "llm/node/models/tensor_files.h"
 
 struct fetch_job {

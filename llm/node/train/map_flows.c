@@ -6,8 +6,8 @@
 
 #include "gossip/reduce/sum.h"
 #include "gossip/reduce/tree.h"
-#include "train/line.h"
-#include "train/runs.h"
+#include "runs/train/line.h"
+#include "runs/train/runs.h"
 #include "node/control/control_server.h"
 #include "llm/node/models/run_names.h"
 #include "node/look/map.h"

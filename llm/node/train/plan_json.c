@@ -1,9 +1,9 @@
 #include "llm/node/train/plan_json.h"
 
 #include "core/json_values.h"
-#include "jobs/peer.h"
-#include "train/line.h"
-#include "train/wire_limit.h"
+#include "runs/peer.h"
+#include "runs/train/line.h"
+#include "runs/train/wire_limit.h"
 #include "llm/model/subspace.h"
 #include "llm/model/trainer.h"
 #include "node/control/names.h"

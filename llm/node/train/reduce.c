@@ -10,7 +10,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "llm/node/train/work.h"
-#include "train/trainer.h"
+#include "runs/train/trainer.h"
 
 struct reduce_job {
     struct worker_job job;

@@ -6,8 +6,8 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/epochs.h"
-#include "train/line.h"
+#include "runs/train/epochs.h"
+#include "runs/train/line.h"
 #include "node/compute/devices.h"
 #include "llm/node/train/train_data.h"
 #include "node/runtime.h"
@@ -16,7 +16,7 @@
 #include "node/store/transfers.h"
 #include "llm/node/train/inner_steps.h"
 #include "llm/node/train/residual_fetch.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
 

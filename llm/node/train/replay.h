@@ -9,7 +9,7 @@
 #ifndef LLM_NODE_TRAIN_REPLAY_H
 #define LLM_NODE_TRAIN_REPLAY_H
 
-#include "train/update_code.h"
+#include "runs/train/update_code.h"
 #include "llm/node/train/held_out.h"
 #include "node/parts.h"
 

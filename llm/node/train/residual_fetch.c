@@ -6,7 +6,7 @@
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 enum { POLL_US = 5000 };
 

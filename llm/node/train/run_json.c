@@ -6,7 +6,7 @@
 
 #include "core/json_values.h"
 #include "llm/hip/device.h"
-#include "train/cut.h"
+#include "runs/train/cut.h"
 #include "llm/node/train/missed_json.h"
 #include "node/clock.h"
 #include "node/control/names.h"

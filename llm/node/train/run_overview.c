@@ -14,8 +14,8 @@
 #include "node/control/control_server.h"
 #include "node/overview/absence.h"
 #include "node/overview/overview.h"
-#include "train/program/program_fields.h"
-#include "train/trainer.h"
+#include "runs/train/program/program_fields.h"
+#include "runs/train/trainer.h"
 
 enum { PACE_ROUNDS = 5 };
 

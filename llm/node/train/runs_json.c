@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/cut.h"
+#include "runs/train/cut.h"
 #include "llm/node/train/run_json.h"
 #include "llm/node/train/run_overview.h"
 #include "llm/node/models/finished_runs.h"

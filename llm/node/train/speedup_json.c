@@ -1,8 +1,8 @@
 #include "llm/node/train/speedup_json.h"
 
 #include "core/json_values.h"
-#include "train/program/program_fields.h"
-#include "train/speedup.h"
+#include "runs/train/program/program_fields.h"
+#include "runs/train/speedup.h"
 #include "node/control/names.h"
 
 enum { MEASURED_LEAST = 2, MEASURED_MOST = 4, SPEEDS_MOST = 16 };  // rounds

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "atlas/trace_json.h"
+#include "node/atlas/trace_json.h"
 #include "core/check.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"

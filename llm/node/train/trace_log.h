@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "atlas/trace_spans.h"
+#include "node/atlas/trace_spans.h"
 
 enum { TRACE_ROUNDS = 8, TRACE_WAITS_MAX = 64 };
 

@@ -6,7 +6,7 @@
 
 #include "core/defaults.h"
 #include "gossip/level.h"
-#include "train/wire_limit.h"
+#include "runs/train/wire_limit.h"
 #include "llm/hip/device.h"
 #include "node/compute/devices.h"
 #include "llm/node/models/model_choice.h"

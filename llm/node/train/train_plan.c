@@ -5,8 +5,8 @@
 #include "core/defaults.h"
 #include "llm/hip/device.h"
 #include "llm/jobs/train/budget.h"
-#include "train/line.h"
-#include "train/update/schedule.h"
+#include "runs/train/line.h"
+#include "runs/train/update/schedule.h"
 #include "llm/node/train/lesson/lesson_length.h"
 #include "llm/node/train/train_data.h"
 

@@ -40,7 +40,7 @@ struct train_plan {
     bool packs;         // conversations are packed (llm/model/text/row_packer.h), except in a lesson without epochs
     uint32_t seed_off;  // set of enum seed_off
     uint32_t level;     // that all members know
-    bool follows_line;  // its rounds' steps follow the members' bandwidth (train/line.h)
+    bool follows_line;  // its rounds' steps follow the members' bandwidth (runs/train/line.h)
     struct lesson_given given;
     // ---- if there is no such run ----
     const char *why, *remedy;

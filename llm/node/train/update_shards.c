@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/residuals.h"
+#include "runs/train/residuals.h"
 #include "llm/node/models/snapshot.h"
 #include "llm/node/models/tensor_files.h"
 #include "node/home/self.h"

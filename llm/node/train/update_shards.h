@@ -3,7 +3,7 @@
 #ifndef LLM_NODE_TRAIN_UPDATE_SHARDS_H
 #define LLM_NODE_TRAIN_UPDATE_SHARDS_H
 
-#include "train/update_code.h"
+#include "runs/train/update_code.h"
 #include "node/blobs.h"
 #include "node/parts.h"
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "core/json_values.h"
-#include "train/cut.h"
-#include "train/pace.h"
+#include "runs/train/cut.h"
+#include "runs/train/pace.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "llm/node/models/run_names.h"

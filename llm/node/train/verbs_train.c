@@ -12,8 +12,8 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "train/line.h"
-#include "train/update/compress.h"
+#include "runs/train/line.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/outer.h"
 #include "llm/model/text/documents.h"
 #include "llm/node/models/base_models.h"

@@ -4,7 +4,7 @@
 
 #include "core/json_values.h"
 #include "llm/hip/device.h"
-#include "train/cut.h"
+#include "runs/train/cut.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "llm/node/models/run_names.h"

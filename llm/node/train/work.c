@@ -9,7 +9,7 @@ void work_start(struct work_parts *p, uint32_t kind, struct slice payload)
 {
     runtime_on_loop(p->rt);
     check(payload.data);
-    // The outbox aligns payloads to 16 bytes. Each payload is the struct that train/work.h defines for its
+    // The outbox aligns payloads to 16 bytes. Each payload is the struct that runs/train/work.h defines for its
     // kind.
     const void *args = payload.data;
     const struct core_hash *id = kind == WORK_REDUCE  ? &((const struct work_reduce *)args)->key.run

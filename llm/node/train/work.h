@@ -1,9 +1,9 @@
-// Executes a run's work requests (EFFECT_WORK, train/work.h). The loop starts the work; a device's thread or a
+// Executes a run's work requests (EFFECT_WORK, runs/train/work.h). The loop starts the work; a device's thread or a
 // worker runs it, and the loop gets the result. Loop's thread.
 #ifndef LLM_NODE_TRAIN_WORK_H
 #define LLM_NODE_TRAIN_WORK_H
 
-#include "train/work.h"
+#include "runs/train/work.h"
 #include "llm/node/train/held_out.h"
 #include "node/parts.h"
 

@@ -19,7 +19,7 @@
 
 #include "llm/tools/record/export.h"
 #include "llm/tools/record/rounds.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/record/verdict.h"
 

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "train/cut.h"
-#include "train/manifest.h"
+#include "runs/train/cut.h"
+#include "runs/train/manifest.h"
 #include "llm/model/tensors.h"
 #include "tools/cli/client.h"
 #include "tools/cli/input.h"

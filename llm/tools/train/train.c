@@ -11,7 +11,7 @@
 #include "llm/model/config.h"
 #include "llm/model/files/pointer.h"
 #include "llm/model/text/documents.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "llm/tools/data/data.h"
 #include "tools/text/utf16.h"
 #include "tools/cli/input.h"

@@ -1,10 +1,10 @@
 "use strict";
-// The map as the daemon laid it out (node/look/http_layout.c), drawn in the order of atlas/draw.c: by SVG, or, above
+// The map as the daemon laid it out (node/look/http_layout.c), drawn in the order of node/atlas/draw.c: by SVG, or, above
 // SVG_PEERS, on a canvas. Texts come from strangers: they become text nodes or pixels, never markup.
 const SVG_PEERS = 300;
-const MARGIN = 24, SITE_LINKS = 4, SITE_RELAYED = 12;  // with more peers a site shows none of its own (atlas/layout.h)
+const MARGIN = 24, SITE_LINKS = 4, SITE_RELAYED = 12;  // with more peers a site shows none of its own (node/atlas/layout.h)
 
-// 1 at rest, half a pixel more for each doubling above 1 KiB/s; weaker where links would cover too much (atlas/draw.c).
+// 1 at rest, half a pixel more for each doubling above 1 KiB/s; weaker where links would cover too much (node/atlas/draw.c).
 function linkWidth(bytes, ink) {
   let width = 1;
   for (; bytes > 1024 && width < 9; bytes /= 2) width += 0.5;

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "sandbox/folder.h"
-#include "sandbox/pack.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/pack.h"
+#include "node/sandbox/sandbox.h"
 
 static const char list_devices[] =
     "import bpy\n"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "node/task/film/render_places.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum { FILE_WORD = 4, LEAST_WORDS = 19, LAST_WORDS = 3 };  // VERSION CUT {}
 

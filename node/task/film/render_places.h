@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 enum { RENDER_PLACES_MAX = 64 };
 

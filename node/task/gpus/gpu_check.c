@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "node/task/gpus/probe_process.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/unconfined.h"
 
 void gpu_check_add(struct gpu_check *c, const char *name, const struct hip_facts *facts, uint32_t device)
 {

@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 
 #include "hip/gpu/gpu_probe.h"
-#include "sandbox/reach.h"
+#include "node/sandbox/reach.h"
 
 struct gpu_subject {
     char name[16], pci[16];

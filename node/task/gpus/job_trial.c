@@ -13,7 +13,7 @@
 #include "core/json_values.h"
 #include "hip/foreign_cards.h"
 #include "node/task/gpus/gpu_check.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 
 enum { TRIAL_S = 3 * GPU_PROBE_LIMIT_S, TOP_SIZE = 1024 };
 

@@ -4,7 +4,7 @@
 #define NODE_TASK_GPUS_OWN_VIEW_H
 
 #include "node/task/scripts/script_command.h"
-#include "sandbox/gpu_nodes.h"
+#include "node/sandbox/gpu_nodes.h"
 
 struct own_view {
     char other_nodes[GPU_NODES_MAX][GPU_NODE_SIZE];  // within /dev

@@ -19,8 +19,8 @@
 #include "node/task/gpus/render_nodes.h"
 #include "node/task/kernel/kernel_command.h"
 #include "node/task/program.h"
-#include "sandbox/bwrap.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/bwrap.h"
+#include "node/sandbox/folder.h"
 
 enum { LOOK_MS = 5, KILL_MS = 2000, PROGRAM_FD = 3 };
 #define PROGRAM_PATH "/proc/self/fd/3"  // An upgrade may have replaced this program's file.

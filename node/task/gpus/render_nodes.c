@@ -6,7 +6,7 @@
 #include "hip/facts.h"
 #include "hip/gpu/gpu_system.h"
 #include "hip/gpu/gpu_visible.h"
-#include "sandbox/gpu_nodes.h"
+#include "node/sandbox/gpu_nodes.h"
 
 // An entry that doesn't fit becomes "?", which stands for all device files.
 static void append_address(char *list, size_t size, const char *pci)

@@ -3,7 +3,7 @@
 #ifndef NODE_TASK_GPUS_RENDER_NODES_H
 #define NODE_TASK_GPUS_RENDER_NODES_H
 
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 enum { RENDER_NODES_SETTING = 256 };
 

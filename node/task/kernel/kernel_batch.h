@@ -1,4 +1,4 @@
-// A batch of a kernel's parts on one slot (jobs/task/pace.c). To this peer it is one `struct task_part`, whose number
+// A batch of a kernel's parts on one slot (runs/task/pace.c). To this peer it is one `struct task_part`, whose number
 // is the first part's.
 //
 //   RUNNING   a launcher loads the plan, and then runs the parts: two calls. It ends early at a fault or a time limit.

@@ -12,8 +12,8 @@
 #include "core/check.h"
 #include "core/file.h"
 #include "hip/launcher/libraries.h"
-#include "sandbox/folder.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/sandbox.h"
 
 // The launchers of a task start at the same time, and share their folders.
 static pthread_mutex_t filling = PTHREAD_MUTEX_INITIALIZER;

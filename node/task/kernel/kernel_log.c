@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "ledger/record/tlog.h"
+#include "runs/ledger/record/tlog.h"
 
 enum { ENTRY_SOURCE = 1, ENTRY_REPORT = 2, SOURCE_SIZE = 1 + 2 * CORE_HASH_SIZE, MARKS_MAX = TASK_REPORT_RESULTS / 8 };
 

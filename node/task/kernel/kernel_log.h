@@ -1,9 +1,9 @@
-// Log of a kernel's record (ledger/record/record.h): the task, its source, and the signed result of each part. The
+// Log of a kernel's record (runs/ledger/record/record.h): the task, its source, and the signed result of each part. The
 // task's maker signs the checkpoint. Pure; any thread.
 //
 //   entry 0   the task's description
 //   entry 1   u8 1 | hash of the recipe's object (kernel_recipe.h) | the hash of the results, as the command printed it
-//   others    u8 2 | a worker's signed report (jobs/task/result.h) | a bit for each of its results, the lowest first
+//   others    u8 2 | a worker's signed report (runs/task/result.h) | a bit for each of its results, the lowest first
 //
 // A report may hold results that were repeated or outvoted. The bits mark those that stand.
 //
@@ -14,8 +14,8 @@
 #ifndef NODE_TASK_KERNEL_KERNEL_LOG_H
 #define NODE_TASK_KERNEL_KERNEL_LOG_H
 
-#include "jobs/task/result.h"
-#include "ledger/record/record.h"
+#include "runs/task/result.h"
+#include "runs/ledger/record/record.h"
 #include "node/task/kernel/kernel_task.h"
 
 struct kernel_log_part {

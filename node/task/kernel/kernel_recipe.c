@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "core/signed.h"
-#include "sandbox/pack.h"
+#include "node/sandbox/pack.h"
 
 enum { VERSION = 1 };
 

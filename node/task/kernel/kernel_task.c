@@ -7,7 +7,7 @@
 #include "core/signed.h"
 #include "core/text.h"
 #include "hip/user/results.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 
 enum { KEY_SIZE = 1 + 4 + CORE_HASH_SIZE };
 

@@ -18,8 +18,8 @@
 #include "hip/user/cpu_image.h"
 #include "node/task/gpus/render_nodes.h"
 #include "node/task/kernel/kernel_command.h"
-#include "sandbox/folder.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/sandbox.h"
 
 enum { BLOCK = 64, THREADS = 4 * BLOCK, TRIAL_S = 120, TOP_SIZE = 1024, PATH_SIZE = TOP_SIZE + 64 };
 

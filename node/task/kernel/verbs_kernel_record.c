@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "gossip/gossip.h"
-#include "jobs/task/verdicts.h"
+#include "runs/task/verdicts.h"
 #include "mesh/identity/identity.h"
 #include "node/home/self.h"
 #include "node/runs/record_stream.h"

@@ -12,7 +12,7 @@
 #include "hip/gpu/gpu_system.h"
 #include "hip/gpu/gpu_visible.h"
 #include "node/folder_glob.h"
-#include "sandbox/etc.h"
+#include "node/sandbox/etc.h"
 
 // The condition makes the build know that this file depends on it.
 #if __has_include("script_prelude.sh")

@@ -8,7 +8,7 @@
 #include "core/text.h"
 #include "gossip/gossip.h"
 #include "gossip/level.h"
-#include "jobs/description.h"
+#include "runs/description.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/net/network.h"

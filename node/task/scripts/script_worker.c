@@ -19,9 +19,9 @@
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
 #include "node/task/workers/warm_reach.h"
-#include "sandbox/fuse_mounts.h"
-#include "sandbox/gpu_nodes.h"
-#include "sandbox/unconfined.h"
+#include "node/sandbox/fuse_mounts.h"
+#include "node/sandbox/gpu_nodes.h"
+#include "node/sandbox/unconfined.h"
 
 enum { REFUSED_MS = 30000, ANSWER_MAX = 4 * SCRIPT_TEXT };
 // The words of a worker, before its folders. The first is NAMED_PYTHON until the worker's thread has looked it up.

@@ -1,4 +1,4 @@
-// Large totals of reduced tasks on this peer's disk, where it is one of their keepers (jobs/task/total.c):
+// Large totals of reduced tasks on this peer's disk, where it is one of their keepers (runs/task/total.c):
 //
 //   HOME/runs/RUN/total-HASH   an aggregate, named by the first digits of its hash: the decided one, and the next
 #include <dirent.h>

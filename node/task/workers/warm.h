@@ -38,12 +38,12 @@
 
 #include "core/message.h"
 #include "core/standings.h"
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/compute/worker.h"
 #include "node/home/home.h"
 #include "node/task/workers/warm_pace.h"
 #include "node/task/workers/warm_stream.h"
-#include "sandbox/sandbox.h"
+#include "node/sandbox/sandbox.h"
 
 struct program_order;
 struct session;
@@ -87,8 +87,8 @@ enum warm_state {
     WARM_CLOSED,     // by the program
 };
 
-// By the words of its order (core/warm_frames.h, node/task/ranks/ranks.h). The last two have routes, as has a network
-// channel (node/task/network/job_network.h), which nobody orders.
+// By the words of its order (core/warm_frames.h, node/job/ranks.h). The last two have routes, as has a network
+// channel (node/job/network/job_network.h), which nobody orders.
 enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_NETWORK, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
 
 // The task of all workers of one key, connection and order.
@@ -160,11 +160,11 @@ struct warm_channel {
     char idle_capacity[24];                  // at the lender: a holder's, in decimal; empty for an asker before 1.6
     struct warm_routes *routes;              // NULL: no roster has come
     struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
-    // ---- the lender's, for a job's mounted folders (node/task/ranks/mounts.h) ----
+    // ---- the lender's, for a job's mounted folders (node/job/mounts.h) ----
     char *mounts;                  // a worker's mount points; NULL: none
     int mount_pipes[2];            // from and to its client, until its folder channel takes them; -1: none
     struct warm_channel *partner;  // a worker's folder channel, and the reverse; NULL once they end
-    // ---- the lender's, for a job's network (node/task/network/job_network.h) ----
+    // ---- the lender's, for a job's network (node/job/network/job_network.h) ----
     bool wants_network;
     uint32_t job_address;          // a worker's; 0: it has no network
     struct warm_channel *network;  // a worker's network channel, and the reverse; NULL once they end

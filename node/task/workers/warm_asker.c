@@ -12,7 +12,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_calls.h"
 #include "node/task/workers/warm_keeper.h"

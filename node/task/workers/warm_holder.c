@@ -1,7 +1,7 @@
-// Holders of arrays (arrays/holder/holder.h) as warm workers of a member's program. The lender starts its own mycel, as
-// for a launcher, with all processors that are free. A second word of the order asks for a GPU: "gpu", or "all" if the
-// cores will do otherwise. A loop gets one holder for each usable GPU, and these divide the processors and the memory;
-// a caller of release 1.3 gets one with all of both. Everything else is as for any worker (warm.h).
+// Holders of arrays (hip/arrays/holder/holder.h) as warm workers of a member's program. The lender starts its own
+// mycel, as for a launcher, with all processors that are free. A second word of the order asks for a GPU: "gpu", or
+// "all" if the cores will do otherwise. A loop gets one holder for each usable GPU, and these divide the processors and
+// the memory; a caller of release 1.3 gets one with all of both. Everything else is as for any worker (warm.h).
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -16,7 +16,7 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_launcher.h"
 #include "node/task/kernel/kernel_slots.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 
 #define HAS_WORDS(program, words) ((program).size == sizeof(words) && memcmp((program).data, words, sizeof(words)) == 0)
 #define IS_HOLDER(program, word) \

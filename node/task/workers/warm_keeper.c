@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#include "arrays/keeper/keeper_files.h"
+#include "hip/arrays/keeper/keeper_files.h"
 #include "client/refusal.h"
 #include "node/clock.h"
 #include "node/control/names.h"
@@ -19,8 +19,8 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
-#include "sandbox/folder.h"
-#include "sandbox/usage.h"
+#include "node/sandbox/folder.h"
+#include "node/sandbox/usage.h"
 
 #define KEEPERS_FOLDER "checkpoints"
 

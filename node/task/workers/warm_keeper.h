@@ -1,5 +1,5 @@
-// Keepers of checkpoints (arrays/keeper/keeper_files.h) as warm workers. A keeper is a thread of the lender behind a
-// socket: it needs no slot or turn, is never frozen, and never ends as idle. Its folder outlives its channel and the
+// Keepers of checkpoints (hip/arrays/keeper/keeper_files.h) as warm workers. A keeper is a thread of the lender behind
+// a socket: it needs no slot or turn, is never frozen, and never ends as idle. Its folder outlives its channel and the
 // peer.
 //
 //   HOME/checkpoints/OWNER-HASH   the folder of one loop; the hash is that of the owner's key and its connection

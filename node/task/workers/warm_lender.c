@@ -14,7 +14,7 @@
 #include "node/task/card_holders.h"
 #include "node/task/offered_files.h"
 #include "node/task/part_gpus.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_keeper.h"

@@ -1,4 +1,4 @@
-// A worker's reach (jobs/task/reach.h), which stands before its program's words, from level 26 on:
+// A worker's reach (runs/task/reach.h), which stands before its program's words, from level 26 on:
 //
 //   mycel:reach   {"folders": ["/data", "/results:rw"], "network": true, "env": {"A": "b"}, "gpu_folders": 1}   WORDS
 //

@@ -259,7 +259,7 @@ enum core_err warm_routes_message(struct tasks *all, const struct core_id *from,
 
 // ---- sending ----
 
-// The job's pins dial its hosts (node/task/ranks/pins.c).
+// The job's pins dial its hosts (node/job/pins.c).
 static enum core_err carry_lossy(struct links *links, const struct core_id *to, const struct message *m)
 {
     struct link_stats link;

@@ -21,7 +21,7 @@
 //   4. Routed bytes are no calls, take nothing of the channel's window, and never travel to the program.
 //   5. A worker isn't read while WARM_KEPT_MAX bytes of its frames are kept. No timer delays any other frame.
 //
-// The routes of a job's network (node/task/network/job_network.h) are *lossy*. Their roster is the job's hosts, their
+// The routes of a job's network (node/job/network/job_network.h) are *lossy*. Their roster is the job's hosts, their
 // messages count from WARM_SERIAL_LOSSY on, and only lossy routes take these. Invariants 2 and 4 hold, and
 //   6. A lossy route never breaks. It keeps up to WARM_LOSSY_BYTES while its link is full or down, and drops the rest.
 //      A receiver drops what exceeds as many unread bytes. Its worker is always read.

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 
 #include "node/runtime.h"
-#include "node/task/ranks/mounts.h"
+#include "node/job/mounts.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_worker.h"
 

@@ -9,7 +9,7 @@
 
 #include "core/check.h"
 #include "node/runtime.h"
-#include "node/task/ranks/ranks.h"
+#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 
 enum { WORDS_MAX = 256, ANSWER_KEPT = 1 << 20 };  // a larger buffer is freed after its answer

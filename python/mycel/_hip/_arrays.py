@@ -1,4 +1,4 @@
-"""Arrays that kernels change (docs/arrays.md), by the library's queues (arrays/common/calls.h)."""
+"""Arrays that kernels change (docs/arrays.md), by the library's queues (hip/arrays/common/calls.h)."""
 import atexit
 import contextlib
 import ctypes

@@ -1,6 +1,6 @@
 """Conversion of a kernel's arguments whose bytes depend on the parameter's type: tuples or lists of numbers, and memoryviews.
 
-A parameter is a dict, as mycel_code_describe has it (arrays/queue/named.c)."""
+A parameter is a dict, as mycel_code_describe has it (hip/arrays/queue/named.c)."""
 import itertools
 import logging
 import numbers

@@ -3,7 +3,7 @@
     supervisor (tools/job) --> the command (_command) <--a line--> an agent on each host (_agent) <--> its ranks (_rank)
 
 The supervisor leads the job from the starter's machine, and starts the *command* anew for each plan and attempt. A
-lender's agent is a warm worker (node/task/ranks/ranks.h). Collectives don't pass through this package: each rank has
+lender's agent is a warm worker (node/job/ranks.h). Collectives don't pass through this package: each rank has
 its own connections to its peer (mycel/torch/_backend). Read _command, _attempt, _node and _agent first, in that order.
 A *card* is a GPU.
 

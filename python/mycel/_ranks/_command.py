@@ -214,7 +214,7 @@ def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
 
 def main(words: list[str]) -> int:
     """`words` are the supervisor's descriptor, the home, "job" or "torchrun", and its words. Returns the status."""
-    with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (sandbox/usage.h)
+    with contextlib.suppress(OSError):  # peers don't take mycel's descendants for their owner's load (node/sandbox/usage.h)
         pathlib.Path("/proc/self/comm").write_text("mycel")
     _recorder.connect(int(words[0]))
     try:

@@ -19,7 +19,7 @@ from mycel._ranks._wording import MAX_NAMED, list_some
 
 CHANGED = "changed"  # in a record, as in tools/job/snapshot.c
 WORKING_FOLDER = "folder"  # beside a frozen job's manifest
-THAWED = "thawed"  # beside a manifest, as in folder/snapshot.h
+THAWED = "thawed"  # beside a manifest, as in node/job/mount/snapshot.h
 MAX_NAMED_FILES = 100
 MAX_VISITED = 1000  # files of a sent folder, which may be a data set
 MAX_WALKED, MAX_WALKED_TO_FREEZE = 20_000, 2_000_000  # names in the project

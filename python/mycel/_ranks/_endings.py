@@ -1,4 +1,4 @@
-"""The command's side of network drops (node/task/ranks/pins.c), and of the halt before a stop (_halt.py)."""
+"""The command's side of network drops (node/job/pins.c), and of the halt before a stop (_halt.py)."""
 import asyncio
 import contextlib
 import time

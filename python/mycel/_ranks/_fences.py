@@ -1,4 +1,4 @@
-"""Fences of the mounted folders (folder/fence.h). After one, all hosts see the files that this host has closed."""
+"""Fences of the mounted folders (node/job/mount/fence.h). After one, all hosts see the files that this host has closed."""
 import os
 import socket
 

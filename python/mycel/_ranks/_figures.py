@@ -1,4 +1,4 @@
-"""A job's figures for the overview of trainings (node/task/ranks/figures.c), from its ranks' reports. Pure.
+"""A job's figures for the overview of trainings (node/job/figures.c), from its ranks' reports. Pure.
 
 A rank *computes* while its GPU is busy, or none of its collectives is open. The rank that spends the least of its other
 time in collectives waits for no other one, so that time counts as *sending* for all, and the rest of a rank's as

@@ -1,6 +1,6 @@
 """The GPUs that a plan may count on: without withdrawn ones, and without a processor's graphics unless it needs that.
 
-The peers' side is node/task/ranks/job_gpus.h.
+The peers' side is node/job/job_gpus.h.
 """
 import heapq
 from collections.abc import Iterator

@@ -1,7 +1,7 @@
 """A job's files in a lender's sandbox. The *mirror* has each under its absolute path at the starter.
 
 The folder `kept` has a hard link to each received file, and the peer gives it to the same member's next job
-(node/task/ranks/kept_files.c). So a second start, or a restart, gets only the files that have changed.
+(node/job/kept_files.c). So a second start, or a restart, gets only the files that have changed.
 """
 import contextlib
 import dataclasses

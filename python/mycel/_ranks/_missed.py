@@ -1,4 +1,4 @@
-"""A lender's log of the paths in the home that its job has looked for in vain (sandbox/home_overlay.h)."""
+"""A lender's log of the paths in the home that its job has looked for in vain (node/sandbox/home_overlay.h)."""
 import contextlib
 import os
 

@@ -1,4 +1,4 @@
-"""Notices of the mounted folders' server (folder/wire.h), and their texts for the user."""
+"""Notices of the mounted folders' server (node/job/mount/wire.h), and their texts for the user."""
 import enum
 import errno
 import os

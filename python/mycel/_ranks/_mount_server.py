@@ -1,4 +1,4 @@
-"""The server of an attempt's mounted folders (folder/server/program.c), a child of the command."""
+"""The server of an attempt's mounted folders (node/job/mount/server/program.c), a child of the command."""
 import asyncio
 import collections
 import errno

@@ -22,11 +22,11 @@ from mycel._ranks._wording import MAX_NAMED, counted, list_some
 from mycel._scripts._launch import amount, say
 from mycel._workers._world import is_within
 
-WORKER_WORD = "mycel-ranks"  # as in node/task/ranks/ranks.h
+WORKER_WORD = "mycel-ranks"  # as in node/job/ranks.h
 MOUNTED_WORKER_WORD, FOLDER_WORD = "mycel-mounted-ranks", "mycel-folder"  # as in mounts.h beside it
-NETWORKED_WORKER_WORD = "mycel-networked-ranks"  # as in node/task/network/job_network.h
+NETWORKED_WORKER_WORD = "mycel-networked-ranks"  # as in node/job/network/job_network.h
 ANY_PYTHON = "-"
-WATCHED_MARK = "?"  # as in sandbox/fuse_mounts.h
+WATCHED_MARK = "?"  # as in node/sandbox/fuse_mounts.h
 LOOK_SECONDS, MAX_LOOK_SECONDS = 2, 60  # between two searches for strays
 LOOK_SHARE = 0.05  # of the time, which these may take
 

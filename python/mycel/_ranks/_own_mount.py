@@ -1,4 +1,4 @@
-"""The mounts of a frozen job on the starter's own machine (node/task/ranks/mount_own.c)."""
+"""The mounts of a frozen job on the starter's own machine (node/job/mount_own.c)."""
 import contextlib
 import functools
 import os

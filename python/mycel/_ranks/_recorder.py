@@ -17,7 +17,7 @@ from mycel._ranks._arguments import Options
 from mycel._ranks._findings import Findings
 
 MAX_CAUSE, MAX_COMMAND = 2000, 20000  # characters
-MAX_TITLE_BYTES = 95  # as in node/task/ranks/ranks.h
+MAX_TITLE_BYTES = 95  # as in node/job/ranks.h
 READ_BYTES = 1 << 16
 INTERPRETER = re.compile(r"python[\d.]*|(ba|z)?sh|torchrun|accelerate|deepspeed|uv")
 Message = dict[str, Any]

@@ -1,4 +1,4 @@
-"""Restored paths: those that a failed attempt's unfinished files have left again (folder/server/restored.c).
+"""Restored paths: those that a failed attempt's unfinished files have left again (node/job/mount/server/restored.c).
 
 A restart that appends to such a file continues an older run's rows, or none, and its own earlier rows are in the kept
 folder. The mounts' server sees a lender do that. This machine's ranks write straight to the disk, so only the file's

@@ -1,4 +1,4 @@
-"""A job's processors, memory and time on a host. The peers' side is node/task/ranks/size.c."""
+"""A job's processors, memory and time on a host. The peers' side is node/job/size.c."""
 from mycel._ranks._arguments import Options
 from mycel._ranks._survey import LEVEL_1_8, Host
 from mycel._ranks._wording import counted

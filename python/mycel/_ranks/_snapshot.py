@@ -1,4 +1,4 @@
-"""Snapshots of a job's code and settings, in its record. folder/snapshot.h has their format.
+"""Snapshots of a job's code and settings, in its record. node/job/mount/snapshot.h has their format.
 
 Invariants
   1. A manifest appears whole, and after its copies. Until then, a shared lock keeps them from being removed as unused.

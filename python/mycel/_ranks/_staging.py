@@ -1,4 +1,4 @@
-"""Recovery of staging folders (folder/server/staging.c) whose server has died, as by SIGKILL or with its machine.
+"""Recovery of staging folders (node/job/mount/server/staging.c) whose server has died, as by SIGKILL or with its machine.
 
 Such a hidden folder holds unfinished files, and the versions that they have replaced. It becomes part of its job's kept
 folder by one rename.
@@ -14,7 +14,7 @@ from mycel._ranks._console import plain
 from mycel._ranks._paths import name_kept_folder, shorten
 from mycel._scripts._launch import say
 
-NAME = re.compile(r"\.mycel-draft-(?P<job>[0-9a-f]{8})(\.\d+)?")  # as STAGING_PREFIX in folder/server/state.h
+NAME = re.compile(r"\.mycel-draft-(?P<job>[0-9a-f]{8})(\.\d+)?")  # as STAGING_PREFIX in node/job/mount/server/state.h
 LOCK_NAME = ".gitignore"
 
 

@@ -24,7 +24,7 @@ from mycel._shipping import _reach
 
 LEVEL = 30  # of members that run ranks (gossip/level.h)
 LEVEL_1_7, LEVEL_1_8 = 31, 32
-MAX_WORD_BYTES = 7000  # of a worker's reach and mounts; all its words have 8192 (jobs/task/task.h)
+MAX_WORD_BYTES = 7000  # of a worker's reach and mounts; all its words have 8192 (runs/task/task.h)
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
 STARTING_SECONDS, RETRY_SECONDS = 30, 0.1

@@ -30,7 +30,7 @@ from mycel._workers._world import is_within
 
 PROGRAMS = "the programs in your home's folders of PATH"
 HEAD_BYTES = 1024
-REFUSED_PATH_BYTES = 60  # that a lender's refusal shows (sandbox/fuse_mounts.c)
+REFUSED_PATH_BYTES = 60  # that a lender's refusal shows (node/sandbox/fuse_mounts.c)
 MAX_HOPS = 40  # of a chain of links, as in Linux
 SHEBANG = re.compile(rb"#!\s*(/\S+)")
 SHELL_TRAMPOLINE = re.compile(rb"""'''exec' ['"]?(/[^'"\n]+?)['"]? "\$0""")  # pip's and uv's, for a long path

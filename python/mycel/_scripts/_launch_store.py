@@ -42,7 +42,7 @@ def _write(pipe: int, sources: list[Source | None]) -> None:
 
 
 def put_folder(mesh: "Mesh", files: Mapping[pathlib.Path, Source]) -> str:
-    """Stores the files as one stream (sandbox/pack.h), and returns its hash. A model may be too large for a copy in /tmp."""
+    """Stores the files as one stream (node/sandbox/pack.h), and returns its hash. A model may be too large for a copy in /tmp."""
     entries: dict[bytes, Source | None] = {bytes(folder): None for place in files for folder in place.parents[:-1]}
     entries |= {bytes(place): source for place, source in files.items()}
     listed = {name: _kind_and_size(entries[name]) for name in sorted(entries)}

@@ -30,7 +30,7 @@ _RUN_DEFAULTS = {"rules": OLD_RULES, "visit_every": 0}  # a peer of 1.5 lacks th
 
 @dataclasses.dataclass
 class Order:
-    """The description of a new run (train/program/program.h)."""
+    """The description of a new run (runs/train/program/program.h)."""
 
     name: str
     model: str  # for display

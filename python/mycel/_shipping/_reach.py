@@ -1,4 +1,4 @@
-"""The caller's side of a call's world (mycel/_workers/_world.py): the arguments `folders`, `env` and `network` as a member's reach (jobs/task/reach.h),
+"""The caller's side of a call's world (mycel/_workers/_world.py): the arguments `folders`, `env` and `network` as a member's reach (runs/task/reach.h),
 and the verdict on uses that a worker's watch reports (mycel/_workers/_watch.py). A call *depends* on this machine if it uses what only this one has."""
 import contextlib
 import json
@@ -19,7 +19,7 @@ Folders = str | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 Env = str | Iterable[str] | Mapping[str, str] | None
 LEVEL = 26  # of members whose workers take a reach (gossip/level.h)
 WORD = "mycel:reach"  # as in node/task/workers/warm_reach.h
-FOLDERS_MOST, VARIABLES_MOST, NAMES_BYTES, FOLDERS_BYTES = 32, 64, 1536, 3072  # as in jobs/task/reach.h
+FOLDERS_MOST, VARIABLES_MOST, NAMES_BYTES, FOLDERS_BYTES = 32, 64, 1536, 3072  # as in runs/task/reach.h
 REACH_BYTES = 6000  # a worker's words have 8192, with the program that starts it
 SPARED_BYTES = 48  # of these words for each member in `spared`, at most
 ROUNDS_MOST = 3  # for which a step starts anew since its uses were harmless

@@ -35,7 +35,7 @@ class World(NamedTuple):
     draws: str = ""  # NOISE or PARAMETERS, if the script says what its random numbers are (mycel/_workers/_streams.py)
 
     def has_reach(self) -> bool:
-        """Whether a member must lend more than a sandbox (jobs/task/reach.h)."""
+        """Whether a member must lend more than a sandbox (runs/task/reach.h)."""
         return not self.own and bool(self.folders or self.env or self.network)
 
     def has_side_effects(self) -> bool:

@@ -10,7 +10,7 @@ from support.kernels.arrays import CACHE, build_plate, prepare, run
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
-COVERS = ("arrays", "node/task/workers/warm_holder.c", "python/mycel/_hip/_arrays.py")
+COVERS = ("hip/arrays", "node/task/workers/warm_holder.c", "python/mycel/_hip/_arrays.py")
 LOOP = '''import json, sys
 import mycel, numpy as np
 on = mycel.connect() if sys.argv[1] == "mesh" else mycel

@@ -8,7 +8,7 @@ from support.kernels.fake_gpus import emulated
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
-COVERS = ("arrays/gpus/devices.c", "arrays/gpus/devices_launch.c", "arrays/gpus/gpu.c", "arrays/gpus/places.c", "arrays/gpus/places_room.c", "hip/launcher/gpu_session.c")
+COVERS = ("hip/arrays/gpus/devices.c", "hip/arrays/gpus/devices_launch.c", "hip/arrays/gpus/gpu.c", "hip/arrays/gpus/places.c", "hip/arrays/gpus/places_room.c", "hip/launcher/gpu_session.c")
 MAIN_CASES = ()
 CARD = 4 << 20
 

@@ -12,7 +12,7 @@ from support.kernels.fake_gpus import FAKE, fake
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
-COVERS = ("arrays", "sched/spread.c", "node/task/workers", "examples/kernels/large_plate.cu")
+COVERS = ("hip/arrays", "sched/spread.c", "node/task/workers", "examples/kernels/large_plate.cu")
 MAIN_CASES = ("members_pool_their_memory",)
 GATE_CASES = ("arrays_are_larger_than_any_member",)
 LONG_CASES = ("the_search_for_races_fits_a_full_holder",)

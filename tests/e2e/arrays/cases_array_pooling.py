@@ -7,7 +7,7 @@ from support.kernels.arrays import WITH_PLACES, places_in
 from support.kernels.cc import start
 from support.tasks import lenders
 
-COVERS = ("arrays/cores/fibers.c", "arrays/holder", "arrays/leader", "toolkit/blas_products.c", "bench/pooling")
+COVERS = ("hip/arrays/cores/fibers.c", "hip/arrays/holder", "hip/arrays/leader", "hip/toolkit/blas_products.c", "bench/pooling")
 MAIN_CASES = ()
 LONG_CASES = ("all_forms_of_pooled_work_move_what_mpi_does",)
 SOURCES = os.path.join(ROOT, "tests/e2e/cc/programs")

@@ -9,7 +9,7 @@ from support.kernels.arrays import prepare, run
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
-COVERS = ("arrays", "arrays/common", "arrays/cores", "arrays/gpus", "arrays/holder", "arrays/keeper", "arrays/leader", "arrays/queue",
+COVERS = ("hip/arrays", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/holder", "hip/arrays/keeper", "hip/arrays/leader", "hip/arrays/queue",
           "python/mycel/_hip/_arrays.py", "python/mycel/_hip/_array_launch.py", "python/mycel/_hip/_slices.py", "python/mycel/_hip/_conversions.py",
           "hip/user/queued.c", "hip/user/race_detector.c", "node/task/workers/warm_holder.c")
 MAIN_CASES = ("arrays_outlive_a_holder",)

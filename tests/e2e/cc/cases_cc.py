@@ -8,8 +8,8 @@ from harness import Skipped, World, case, equal, expect
 from support.kernels.cc import start
 from support.tasks import lenders
 
-COVERS = ("tools/cc", "toolkit", "toolkit/host.c", "toolkit/host_launch.c", "hip/user/printed.c",
-          "toolkit/host_units.c",
+COVERS = ("tools/cc", "hip/toolkit", "hip/toolkit/host.c", "hip/toolkit/host_launch.c", "hip/user/printed.c",
+          "hip/toolkit/host_units.c",
           "hip/user/unit.c", "hip/user/lanes_bounds.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
 
 

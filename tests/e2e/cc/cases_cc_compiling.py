@@ -12,8 +12,8 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c", "hip/user/cache.c",
-          "hip/user/dependencies.c", "arrays/queue/bundles.c")
+COVERS = ("hip/toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c", "hip/user/cache.c",
+          "hip/user/dependencies.c", "hip/arrays/queue/bundles.c")
 MAIN_CASES = ()
 GATE_CASES = ("kernels_are_compiled_side_by_side",)
 

@@ -4,7 +4,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import fake
 from support.tasks import lenders
 
-COVERS = ("toolkit/include/mycel_cub_device.h",)
+COVERS = ("hip/toolkit/include/mycel_cub_device.h",)
 MAIN_CASES = ()
 
 START = r"""#include <cub/cub.cuh>

@@ -7,7 +7,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("toolkit", "arrays", "tests/programs")
+COVERS = ("hip/toolkit", "hip/arrays", "tests/programs")
 MAIN_CASES = ()
 LONG_CASES = ("ten_thousand_generated_programs_agree",)
 

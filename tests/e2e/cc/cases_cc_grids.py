@@ -7,8 +7,8 @@ from support.kernels.cc import build, start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/lockstep.c", "hip/user/marks.c", "hip/user/stride_loop.c", "arrays/queue/widening.c",
-          "arrays/cores/trial.c", "arrays/cores/trial_cache.c", "arrays/queue/bundles.c")
+COVERS = ("hip/user/lockstep.c", "hip/user/marks.c", "hip/user/stride_loop.c", "hip/arrays/queue/widening.c",
+          "hip/arrays/cores/trial.c", "hip/arrays/cores/trial_cache.c", "hip/arrays/queue/bundles.c")
 MAIN_CASES = ()
 LONG_CASES = ("many_generated_warps_keep_step",)
 

@@ -7,8 +7,8 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("arrays/cores/running_sums.c", "toolkit/library.c", "toolkit/blas.c", "toolkit/blas_products.c", "toolkit/blas_vectors.c", "toolkit/blas_kernels.inc",
-          "toolkit/generators.c", "toolkit/twister.c", "toolkit/generators_kernels.inc", "toolkit/include")
+COVERS = ("hip/arrays/cores/running_sums.c", "hip/toolkit/library.c", "hip/toolkit/blas.c", "hip/toolkit/blas_products.c", "hip/toolkit/blas_vectors.c", "hip/toolkit/blas_kernels.inc",
+          "hip/toolkit/generators.c", "hip/toolkit/twister.c", "hip/toolkit/generators_kernels.inc", "hip/toolkit/include")
 MAIN_CASES = ()
 
 GENERATORS = r"""

@@ -5,7 +5,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("toolkit", "arrays/queue/queue_arrays.c")
+COVERS = ("hip/toolkit", "hip/arrays/queue/queue_arrays.c")
 MAIN_CASES = ()
 
 

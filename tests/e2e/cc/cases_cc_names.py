@@ -9,7 +9,7 @@ from support.kernels.cc import start, toolkit
 from support.kernels.fake_gpus import fake
 from support.tasks import lenders
 
-COVERS = ("toolkit/include", "toolkit/fallback", "tools/cc/vendor.c", "tools/cc/dependencies.c", "tools/cc/source.c")
+COVERS = ("hip/toolkit/include", "hip/toolkit/fallback", "tools/cc/vendor.c", "tools/cc/dependencies.c", "tools/cc/source.c")
 MAIN_CASES = ()
 LONG_CASES = ("all_pairs_of_headers_compile", "special_functions_agree_at_many_points")
 PROGRAMS = os.path.join(ROOT, "tests/e2e/cc/names")

@@ -4,7 +4,7 @@ import re
 from harness import World, case, expect
 from support.kernels.cc import start, toolkit
 
-COVERS = ("toolkit/include", "toolkit/fallback")
+COVERS = ("hip/toolkit/include", "hip/toolkit/fallback")
 MAIN_CASES = ()
 COMPILERS = ("g++", "clang++")
 BLAS, RUNTIME, HIP = "#include <cublas_v2.h>\n", "#include <cuda_runtime.h>\n", "#include <hip/hip_runtime_api.h>\n"

@@ -15,9 +15,9 @@ from support.kernels.launches import gpu_lender
 from support.releases import as_released
 from support.tasks import lenders
 
-COVERS = ("arrays/leader/ranges.c", "arrays/leader/tallies.c", "arrays/common/tally.c", "arrays/gpus/gpu_tallies.c",
-          "arrays/holder/holding_tallies.c", "arrays/queue/progress.c", "hip/user/bins.c", "sched/spread_ranges.c",
-          "toolkit/host_exposure.c", "arrays/queue/staying.c")
+COVERS = ("hip/arrays/leader/ranges.c", "hip/arrays/leader/tallies.c", "hip/arrays/common/tally.c", "hip/arrays/gpus/gpu_tallies.c",
+          "hip/arrays/holder/holding_tallies.c", "hip/arrays/queue/progress.c", "hip/user/bins.c", "sched/spread_ranges.c",
+          "hip/toolkit/host_exposure.c", "hip/arrays/queue/staying.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member", "tallies_have_one_result_everywhere")
 RELEASES_NEEDED = {"a_holder_of_1_7_takes_ranges_but_no_tallies": "1.7"}

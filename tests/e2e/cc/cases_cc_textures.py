@@ -6,7 +6,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import fake
 from support.tasks import lenders
 
-COVERS = ("toolkit",)
+COVERS = ("hip/toolkit",)
 MAIN_CASES = ()
 
 # Texel (x, y) of the image of 4 x 3 is 10 * y + x + 1. A C file makes its objects.

@@ -9,7 +9,7 @@ from support.kernels.cc import start, toolkit
 from support.kernels.fake_gpus import fake
 from support.tasks import lenders
 
-COVERS = ("tools/cc", "toolkit")
+COVERS = ("tools/cc", "hip/toolkit")
 MAIN_CASES = ()
 GATE_CASES = ("cmake_builds_a_cuda_project",)
 

@@ -9,7 +9,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("client/profiler.c", "toolkit/host_titles.c", "python/mycel/_hip/_profiler.py")
+COVERS = ("client/profiler.c", "hip/toolkit/host_titles.c", "python/mycel/_hip/_profiler.py")
 
 PROGRAM = r"""#include <stdio.h>
 #include <unistd.h>

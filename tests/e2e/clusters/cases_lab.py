@@ -10,7 +10,7 @@ from support.fresh_system import need_sandbox
 from support.network.ssh_hosts import USER, Hosts, must, ssh_hosts
 from support.pages import blocks, compare
 
-COVERS = ("tools/cluster", "node/inspect", "node/task", "sandbox")
+COVERS = ("tools/cluster", "node/inspect", "node/task", "node/sandbox")
 MAIN_CASES = ()
 LONG_CASES = ("a_labs_job_survives_a_killed_and_a_broken_host", "a_host_that_loses_packets_is_named")
 FILES = 200

@@ -11,7 +11,7 @@ from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, unti
 from support.apps import start
 from support.reach_world import ready
 
-COVERS = ("jobs/task", "node/task", "node/steps")
+COVERS = ("runs/task", "node/task", "node/steps")
 LONG_CASES = ("all_512_slots_run_parts", "python_uses_more_than_64_slots", "a_kernel_uses_more_than_64_slots")
 
 

@@ -14,7 +14,7 @@ from support.network.ssh_hosts import Hosts, must, ssh_hosts
 from support.rank_jobs import Job, rows, stand_in
 from support.releases import as_released
 
-COVERS = ("tools/cluster", "node/task/ranks")
+COVERS = ("tools/cluster", "node/job")
 MAIN_CASES = ("a_personal_peer_lends_nothing_and_may_be_off",)
 RELEASES_NEEDED = {"a_cluster_of_1_6_is_upgraded_for_jobs": "1.6"}
 

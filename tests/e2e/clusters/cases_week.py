@@ -7,7 +7,7 @@ from support.gpu_hosts import GIB
 from support.network.gpu_lab import PEOPLE, GpuLab, gpu_lab
 from support.views.browser import Browser
 
-COVERS = ("tools/cluster", "node/task/ranks", "node/inspect", "python/mycel/_ranks", "docs/cluster.md")
+COVERS = ("tools/cluster", "node/job", "node/inspect", "python/mycel/_ranks", "docs/cluster.md")
 MAIN_CASES = ()
 RANKS = 4
 PRIMES_BELOW_100_000 = 9592

@@ -7,7 +7,7 @@ import sys
 from harness import GUARD, ROOT, case, equal, expect, until
 from support.tasks import lenders
 
-COVERS = ("bench", "sim", "sim/peers")
+COVERS = ("bench", "bench/sim", "bench/sim/peers")
 MAIN_CASES = ("bench_says_what_it_cannot",)
 LONG_CASES = ("bench_of_tasks_leads_with_printed_lines",)
 

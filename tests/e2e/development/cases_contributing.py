@@ -29,7 +29,7 @@ def quick_finds_fitting_cases(world: World) -> None:
     world.file("tests/e2e/area/cases_a.py", one.format('COVERS = ("jobs",)', "a"))
     world.file("tests/e2e/area/cases_b.py", one.format("", "b"))
     blamed = [line.split(":")[0] for line in run(sys.executable, world.path("tests/quick.py"), "check").good(1).out.splitlines()]
-    names = ("tests/e2e/area/cases_a.py", "tests/e2e/area/cases_b.py", "jobs/", "jobs/task/")
+    names = ("tests/e2e/area/cases_a.py", "tests/e2e/area/cases_b.py", "jobs/", "runs/task/")
     equal([name in blamed for name in names], [False, True] * 2, blamed)
     edited = run(sys.executable, world.path("tests/quick.py"), "changed", names[0]).good().out
     equal(edited.split(), ["a"], "the cases of a new file")

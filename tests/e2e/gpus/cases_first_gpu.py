@@ -15,7 +15,7 @@ from support.doctor import troubles
 from support.kernels.fake_gpus import FAKE, TEST_GUARD, fake
 from support.kernels.launches import check, failure, mix
 
-COVERS = ("hip/gpu", "llm/hip/gpu", "hip/launcher", "node/task", "sandbox", "tools/kernel", "tools/hw_test.c", "tests/fake", "examples/colab.ipynb")
+COVERS = ("hip/gpu", "llm/hip/gpu", "hip/launcher", "node/task", "node/sandbox", "tools/kernel", "tools/hw_test.c", "tests/fake", "examples/colab.ipynb")
 MAIN_CASES = ("the_launcher_gets_the_peers_libraries", "a_kernel_runs_on_ones_own_gpu")
 
 

@@ -16,7 +16,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import TEST_GUARD, emulated
 from support.releases import PRINTED, PROGRAMS
 
-COVERS = ("arrays/gpus/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
+COVERS = ("hip/arrays/gpus/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
           "tools/hw_loop.c", "tools/hw_program.inc", "tools/hw_test.c")
 COMPILING = re.compile(rb"mycel: compiling .*\n")
 CACHE = {"XDG_CACHE_HOME": os.path.join(ROOT, "zig-out", "tests", "kernel-cache")}

@@ -9,7 +9,7 @@ from support.kernels.arrays import traced
 from support.kernels.cc import build, start
 from support.kernels.fake_gpus import emulated, phases
 
-COVERS = ("hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "arrays/queue/evacuation.c")
+COVERS = ("hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/arrays/queue/evacuation.c")
 VENDORS = ("CUDA", "HIP")
 
 FORKS = '''import multiprocessing, mycel

@@ -8,7 +8,7 @@ from support.kernels.fake_gpus import TEST_GUARD
 from support.rank_jobs import hand_over
 from support.workstation import Workstation
 
-COVERS = ("hip/gpu", "node/task/gpus", "sandbox", "tests/fake/modules")
+COVERS = ("hip/gpu", "node/task/gpus", "node/sandbox", "tests/fake/modules")
 MAIN_CASES = ()
 GATE_CASES = ("real_rocr_starts_with_one_of_two_gpus",)
 ONE_GPU = "status 0, buses [1]"

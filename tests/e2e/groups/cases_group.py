@@ -6,7 +6,7 @@ import time
 from harness import case, equal, expect, until
 from support.groups import Program, all_ask, mesh_of, opened, same
 
-COVERS = ("gossip/reduce", "jobs/group", "node/group", "client")
+COVERS = ("gossip/reduce", "runs/group", "node/group", "client")
 MAIN_CASES = ("group_sums", "group_goes_on_without_a_program")
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from harness import World, case, equal, expect, until
 from support.groups import Program, all_ask, mesh_of, opened, same
 
-COVERS = ("gossip/reduce", "jobs/group", "node/group")
+COVERS = ("gossip/reduce", "runs/group", "node/group")
 MAIN_CASES = ("group_rounds_exact_sums_once",)
 FORMATS = {"f16": ("H", 10, 5), "bf16": ("H", 7, 8), "f32": ("I", 23, 8), "f64": ("Q", 52, 11)}  # bits of fraction and exponent
 NAN, CHECKED = 4, 8

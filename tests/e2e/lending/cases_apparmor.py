@@ -8,7 +8,7 @@ from harness import GUARD, ROOT, Skipped, World, case, equal, expect, system_has
 from support.doctor import named
 from support.rank_jobs import Job, stand_in
 
-COVERS = ("sandbox/apparmor.c", "tools/lend.c", "quickstart")
+COVERS = ("node/sandbox/apparmor.c", "tools/lend.c", "quickstart")
 MAIN_CASES = ()
 DENIED = '#!/bin/sh\necho "bwrap: loopback: Failed RTM_NEWADDR: Operation not permitted" >&2; exit 1\n'
 WITH_STAND_IN = """#!/bin/sh

@@ -8,7 +8,7 @@ import tempfile
 from harness import Peer, World, case, equal, expect, free_port, next_line, until
 from support.closed_lab import lending_lab, on_system
 
-COVERS = ("node/closed_lab.c", "sandbox", "sim/lab")
+COVERS = ("node/closed_lab.c", "node/sandbox", "tools/lab")
 
 
 def has_no_sandbox(peer: Peer) -> bool:

@@ -9,7 +9,7 @@ from harness import GUARD, Peer, Skipped, World, case, equal, expect, until
 from support.reach_world import give, on_disk, ready
 from support.tasks import make, part
 
-COVERS = ("sandbox",)
+COVERS = ("node/sandbox",)
 MAIN_CASES = ("a_lent_folder_below_tmp_stays", "later_mounts_stay_outside")
 
 

@@ -10,7 +10,7 @@ from lending import reach_network
 from support.reach_world import give, on_disk, own_tun, ready
 from support.tasks import make, part
 
-COVERS = ("sandbox", "node/task", "node/lent_reach.c", "tools/task/task_reach.c", "tools/cluster")
+COVERS = ("node/sandbox", "node/task", "node/lent_reach.c", "tools/task/task_reach.c", "tools/cluster")
 MAIN_CASES = ("parts_reach_lent_folders", "variables_stay_secret", "the_network_leads_past_its_host")
 LONG_CASES = ("a_changed_input_fails_its_part",)  # 5 s pass before the members come back
 

@@ -6,7 +6,7 @@ from harness import Peer, World, case, equal, expect, until
 from support import rank_jobs
 from support.kernels.fake_gpus import FAKE, fake
 
-COVERS = ("tools/lend.c", "node/compute/gpu_refusal.c", "node/task/scripts/script_cards.c", "node/task/ranks/offer.c")
+COVERS = ("tools/lend.c", "node/compute/gpu_refusal.c", "node/task/scripts/script_cards.c", "node/job/offer.c")
 MAIN_CASES = ()
 DISPLAY = "it drives a display (mycel lend --lend-display)"
 LEFT_OUT = "--gpus leaves it out"

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import GUARD, SHARED, World, case, equal, expect, tiny_run, until, wait_for_round
 
-COVERS = ("gossip", "sim/lab")
+COVERS = ("gossip", "tools/lab")
 SHARES_A_MESH = True
 MAIN_CASES = ()
 DISK = ("runs", "record", "store", "members", "deaths", "incarnation")  # what a new disk under an old key lacks

@@ -4,7 +4,7 @@ import time
 
 from harness import case, equal, expect, until
 
-COVERS = ("store",)
+COVERS = ("mesh/store",)
 MAIN_CASES = ()
 PEERS = 4
 MEGABYTES = 96 if os.environ.get("MYCEL_FULL") else 24

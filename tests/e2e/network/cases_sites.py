@@ -5,7 +5,7 @@ from harness import World, case, equal, expect, until
 from support.network.homes import internet
 from support.network.two_sites import Team, TwoSites
 
-COVERS = ("gossip/site.c", "jobs/group/gather.c")
+COVERS = ("gossip/site.c", "runs/group/gather.c")
 MAIN_CASES = ()
 LONG_CASES = ("a_running_group_takes_up_found_sites",)
 SIZE = 1_000_000

@@ -172,7 +172,7 @@ def bulk_without_measure(world):
                              "--detach")["run"]
     wait_for_round(mesh.peers, run, 3, guard=120)
     mesh.rss = [mesh.status(p)["process"]["rss_bytes"] for p in mesh.peers]
-    with open(data, "rb") as file:  # a chunk of it by its name (store/chunks.h)
+    with open(data, "rb") as file:  # a chunk of it by its name (mesh/store/chunks.h)
         chunk = hashlib.blake2b(b"\0" + file.read(1 << 20), digest_size=32).hexdigest()
     deaf = mesh.start("deaf", home=members[2], victim=2, about=run, count=20000, seconds=5 * GUARD)  # it doesn't hear that its link ended
     processes = [mesh.start("hog", home=members[0], about=chunk, count=3000, seconds=8),

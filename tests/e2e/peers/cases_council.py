@@ -8,7 +8,7 @@ from support.records import flip, sum_anew, verify
 from support.releases import as_released
 from support.store import objects, stored
 
-COVERS = ("jobs/council", "node/council")
+COVERS = ("runs/council", "node/council")
 
 
 @case

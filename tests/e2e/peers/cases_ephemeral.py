@@ -6,7 +6,7 @@ import signal
 from harness import Peer, World, case, equal, expect, free_port, tiny_run, until, wait_for_round
 from support.releases import as_released
 
-COVERS = ("gossip", "store/keep", "node/store", "node/control", "llm/node/record", "train/voters.c")
+COVERS = ("gossip", "mesh/store/keep", "node/store", "node/control", "llm/node/record", "runs/train/voters.c")
 MAIN_CASES = ("ephemeral_members_vanish",)
 LONG_CASES = ("released_peer_among_ephemeral_ones",)
 

@@ -4,7 +4,7 @@ import socket
 
 from harness import World, await_lending, case, equal, expect, free_port, next_line, until
 
-COVERS = ("node/home/rename.c", "tools/look/logs.c", "tools/cluster/ls.c", "tools/lend.c", "tools/cli/args.c", "sim/lab")
+COVERS = ("node/home/rename.c", "tools/look/logs.c", "tools/cluster/ls.c", "tools/lend.c", "tools/cli/args.c", "tools/lab")
 MAIN_CASES = ("a_renamed_peer_keeps_its_permissions",)
 
 

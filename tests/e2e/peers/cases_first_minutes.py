@@ -6,7 +6,7 @@ import shutil
 
 from harness import ROOT, Peer, World, await_lending, case, equal, expect, free_port, sentences, until
 
-COVERS = ("sim/lab", "node/inspect", "tools/cli")
+COVERS = ("tools/lab", "node/inspect", "tools/cli")
 MAIN_CASES = ("lab_shows_its_load", "suggestions_do_what_was_typed")
 
 

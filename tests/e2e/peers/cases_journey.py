@@ -4,7 +4,7 @@ import signal
 
 from harness import GUARD, ROOT, case, equal, expect, hashes, tiny_run, trained_by_all, until
 
-COVERS = ("core", "gossip", "node", "tools", "sim/lab", "docs/reference/commands.md", "tests/e2e")
+COVERS = ("core", "gossip", "node", "tools", "tools/lab", "docs/reference/commands.md", "tests/e2e")
 MAIN_CASES = ("first_day", "by_hand", "tables_for_people", "reference_is_current", "killed_peer_is_seen_and_returns")
 
 

@@ -8,7 +8,7 @@ from harness import GUARD, Peer, World, case, equal, expect, next_line, tiny_run
 from support.apps import start
 from support.groups import mesh_of
 
-COVERS = ("jobs", "jobs/group", "jobs/task")
+COVERS = ("runs", "runs/group", "runs/task")
 MAIN_CASES = ()
 GROUPS, TASKS = (1400, 600) if os.environ.get("MYCEL_FULL") else (300, 180)
 ENDED_MOST = 256 + 48  # docs/limits.md

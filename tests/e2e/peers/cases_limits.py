@@ -12,7 +12,7 @@ from harness import Peer, Skipped, World, case, equal, expect, until
 from support.apps import answer
 from support.store import chunk_files, noise, objects
 
-COVERS = ("store", "node")
+COVERS = ("mesh/store", "node")
 
 
 def limits_reached(peer: Peer) -> str:

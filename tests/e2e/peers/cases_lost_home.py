@@ -5,7 +5,7 @@ import shutil
 from harness import Peer, World, case, equal, expect, until
 from support.store import noise, objects, stored
 
-COVERS = ("store",)
+COVERS = ("mesh/store",)
 MAIN_CASES = ()
 IDENTITY = ("key", "charter", "certificate", "settings", "members")
 

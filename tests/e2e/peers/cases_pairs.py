@@ -8,7 +8,7 @@ from harness import case, equal, expect, tiny_run, until, wait_for_round
 from peers.logind import Logind
 from support.releases import as_released
 
-COVERS = ("train", "llm/jobs/train",)
+COVERS = ("runs/train", "llm/jobs/train",)
 LONG_CASES = ("a_pair_with_a_released_peer_waits_for_both",)
 
 

@@ -18,7 +18,7 @@ from harness import (GUARD, Failed, Skipped, case, dying_disk, equal, expect, fr
                      tiny_run, until)
 from support.store import chunk_files, noise, objects, stored
 
-COVERS = ("store",)
+COVERS = ("mesh/store",)
 FULL = bool(os.environ.get("MYCEL_FULL"))
 KILLS = 200 if FULL else 6
 
@@ -65,7 +65,7 @@ def store_keeps_what_it_is_given(world):
     first.run("store", "get", "folder", "-o", world.path("cut"))
     expect(same_files(world.path("folder"), world.path("cut")), "half a folder")
     rest = list(peers.values())
-    if FULL:  # 15 s are waited for a peer that is gone; mycel sim store and tests/unit/store/keep.c know more of it
+    if FULL:  # 15 s are waited for a peer that is gone; mycel sim store and tests/unit/mesh/store/keep.c know more of it
         holder = next(name for name in put["on"] if name != "p1")
         rest.remove(peers[holder])
         peers[holder].kill()

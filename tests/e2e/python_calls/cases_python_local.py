@@ -12,7 +12,7 @@ from support.apps import environment
 from support.fresh_system import without_sandbox
 from support.python_calls import CLOUDPICKLE, need_cloudpickle
 
-COVERS = ("python", "sim/lab")
+COVERS = ("python", "tools/lab")
 WAITS = """
 import mycel, os, sys, time
 with mycel.local(2) as mesh:

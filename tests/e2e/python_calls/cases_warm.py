@@ -17,7 +17,7 @@ from support.apps import environment, start
 from support.attacks import Mesh
 from support.tasks import lenders
 
-COVERS = ("python", "node/task", "sandbox")
+COVERS = ("python", "node/task", "node/sandbox")
 MAIN_CASES = ("calls_begin_in_child_processes", "workers_reduce_as_tasks_do")
 GATE_CASES = ("workers_stay_warm",)
 LONG_CASES = ("a_busy_worker_takes_turns", "older_members_share_a_map_with_workers")

@@ -10,7 +10,7 @@ from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, t
 from support.apps import environment
 from support.script_runs import StandIn, check_results, counted, report
 
-COVERS = ("train", "llm/node/train", "python")
+COVERS = ("runs/train", "llm/node/train", "python")
 MAIN_CASES = ()
 GATE_CASES = ("programs_train_one_model",)
 ROWS, BATCH, EPOCHS = 4003, 4, 2  # the stand-in's defaults

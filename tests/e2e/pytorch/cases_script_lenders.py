@@ -17,7 +17,7 @@ from support.kernels.launches import gpu_lender
 from support.pytorch import FOLDER
 from support.script_runs import LENDS
 
-COVERS = ("node/task", "node/lent_python.c", "node/compute", "hip/foreign_cards.c", "sandbox", "python",
+COVERS = ("node/task", "node/lent_python.c", "node/compute", "hip/foreign_cards.c", "node/sandbox", "python",
           "tools/lend.c", "tools/hw_programs.c")
 CARD = ("--lend-gpu", "--lend-display", "--rest", "never")
 PYTHON = os.path.realpath(sys.executable)

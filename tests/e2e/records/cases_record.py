@@ -12,7 +12,7 @@ from support.llm.tiny_model import tiny_gguf
 from support.records import credits_agree, files, flip, log_by_http, sum_anew, verify
 from support.views.live_page import get
 
-COVERS = ("llm/record", "ledger/record", "llm/node/record", "llm/tools/record", "tools/record")
+COVERS = ("llm/record", "runs/ledger/record", "llm/node/record", "llm/tools/record", "tools/record")
 MAIN_CASES = ("a_record_is_checked_by_strangers", "credits_are_counted_the_same_by_strangers")
 FLIPS = 400 if os.environ.get("MYCEL_FULL") else 40
 

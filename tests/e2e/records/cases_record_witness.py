@@ -19,7 +19,7 @@ from harness import (GUARD, ROOT, Peer, Result, Skipped, World, c_compiler, case
                      wait_for_round)
 from support.records import change_state, ended, endless_run, follow, recorded_round, sum_anew, verify
 
-COVERS = ("tools/record", "ledger/record", "llm/tools/record", "llm/audit", "tools/cli/curl.c")
+COVERS = ("tools/record", "runs/ledger/record", "llm/tools/record", "llm/audit", "tools/cli/curl.c")
 MAIN_CASES = ()
 PROGRAMS = os.path.join(ROOT, ".cache", "witness")  # build/setup.sh
 

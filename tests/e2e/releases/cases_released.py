@@ -16,7 +16,7 @@ def named(name: str, versions: Iterable[str]) -> list[str]:
     return [f"{name}_{version.replace('.', '_')}" for version in versions]
 
 
-COVERS = ("ledger", "store", "hip", "llm/model", "jobs", "node", "tests/fixtures/homes")
+COVERS = ("runs/ledger", "mesh/store", "hip", "llm/model", "runs", "node", "tests/fixtures/homes")
 WITH_KEPT_ARRAYS = list(RELEASES)[list(RELEASES).index("1.2"):]
 MAIN_CASES = tuple(named("released_homes_open", [FIRST, LAST]))
 GATE_CASES = (*named("released_homes_open", list(RELEASES)[1:-1]), *named("released_runs_again", [LAST]),

@@ -11,7 +11,7 @@ from support.mounts import allow_mounts
 from support.rank_jobs import Job, await_mesh, hand_over, lends, rows, script, stand_in, write
 from support.releases import as_released
 
-COVERS = ("node/task/ranks", "python/mycel/_ranks", "tools/job")
+COVERS = ("node/job", "python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
 GATE_CASES = ("jobs_of_1_7_wait_through_the_upgrade", "jobs_cross_to_1_7_and_back")
 RELEASES_NEEDED = {"a_member_of_1_6_lends_to_todays_ranks": "1.6", "todays_member_lends_to_ranks_of_1_6": "1.6",

@@ -13,7 +13,7 @@ from support.kernels.cc import start, toolkit
 from support.releases import PRINTED, PROGRAMS
 from support.tasks import lenders
 
-COVERS = ("python", "tools/task", "tools/kernel", "hip/user", "arrays", "tests/everyday", "tests/fixtures/programs")
+COVERS = ("python", "tools/task", "tools/kernel", "hip/user", "hip/arrays", "tests/everyday", "tests/fixtures/programs")
 MAIN_CASES = ()
 GATE_CASES = ("a_program_built_by_1_7_runs",)
 

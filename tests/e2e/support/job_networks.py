@@ -16,7 +16,7 @@ from support.reach_world import own_tun
 
 NAMES = ("anna", "ben", "cleo")
 ADDRESSES = ("198.19.253.1", "198.19.253.2", "198.19.253.3")
-PROGRAM = pathlib.Path(__file__).parents[1] / "torchrun/network_program.py"
+PROGRAM = pathlib.Path(__file__).parents[1] / "jobs/network_program.py"
 # A peer whose variable NO_TUN is set has no device.
 TUN = f'if [ -z "$NO_TUN" ]; then {own_tun()}; else mount -t tmpfs none /dev/net; fi'
 

@@ -8,7 +8,7 @@ from support.kernels.audits import OVER, WORK, last_json, once_faulty_works, wit
 from support.kernels.launches import check, mix
 from support.tasks import lenders, shared_folder
 
-COVERS = ("jobs/task", "node/task", "tools/kernel", "tools/task", "core/standings.c", "node/home/standings_file.c")
+COVERS = ("runs/task", "node/task", "tools/kernel", "tools/task", "core/standings.c", "node/home/standings_file.c")
 MAIN_CASES = ("an_audited_kernel_names_its_wrong_member",)
 SLOWLY = "sleep 0.1; echo {}"
 

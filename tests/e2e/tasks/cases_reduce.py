@@ -12,7 +12,7 @@ from support.apps import environment
 from support.interpreter import PYTHON
 from support.tasks import lenders, objects
 
-COVERS = ("jobs/task", "node/task", "tools/task", "python/mycel/_shards/_reduce.py", "python/mycel/_workers/_labels.py")
+COVERS = ("runs/task", "node/task", "tools/task", "python/mycel/_shards/_reduce.py", "python/mycel/_workers/_labels.py")
 
 # Words as `tr -cs` finds them.
 COUNT = """LC_ALL=C tr -cs A-Za-z '\\n' < "$0" | awk 'NF { n[$0]++ } END { printf "{"; for (w in n) printf "%s\\"%s\\": %d", c++ ? "," : "", w, n[w]; print "}" }'"""

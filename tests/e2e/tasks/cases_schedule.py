@@ -10,7 +10,7 @@ import tempfile
 from harness import GUARD, Peer, World, case, equal, expect, until
 from support.tasks import lenders
 
-COVERS = ("jobs/task", "node/task", "sandbox")
+COVERS = ("runs/task", "node/task", "node/sandbox")
 MAIN_CASES = ("long_parts_begin_at_once_and_are_drained",)
 LONG_CASES = ("a_stopped_peers_part_ends_before_its_successor",)  # leases last 30 s
 WAITS = 'trap "exit 0" USR1; sleep 600 & wait'

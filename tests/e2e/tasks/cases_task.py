@@ -14,7 +14,7 @@ from harness import (GUARD, Skipped, await_lending, case, equal, expect, next_li
                      tiny_run, until, wait_for_round)
 from support.tasks import came, lenders, objects
 
-COVERS = ("jobs/task", "node/task", "sandbox")
+COVERS = ("runs/task", "node/task", "node/sandbox")
 LONG_CASES = ("task_needs_a_lender",)  # 5 s pass before a wait is told
 HOSTILE = "\x1b[31m\u202e\nhealthy<img>"
 SUM = "sha256sum < {} > {}.sum; echo of {}"

@@ -10,7 +10,7 @@ from support.kernels.fake_gpus import fake
 from support.reach_world import on_disk
 from support.tasks import alone, lenders, runs, shared_folder, submit
 
-COVERS = ("node/task", "sandbox", "tools/task", "sched")
+COVERS = ("node/task", "node/sandbox", "tools/task", "sched")
 LONG_CASES = ("mpirun_runs_in_a_part", "sanitized_programs_run_in_a_part", "jobs_outlive_the_login_node")
 
 POOL = """

@@ -15,7 +15,7 @@ from support.processes import below
 from support.reach_world import USER, give, on_disk
 from support.tasks import alone, lenders, runs, shared_folder, submit
 
-COVERS = ("jobs/task", "node/task", "tools/task", "examples/snakemake")
+COVERS = ("runs/task", "node/task", "tools/task", "examples/snakemake")
 LONG_CASES = ("five_thousand_single_jobs", "hundreds_of_separate_tasks_recover", "snakemake_makes_the_same_files")
 
 SNAKEFILE = """

@@ -8,7 +8,7 @@ from harness import GUARD, Peer, World, case, equal, expect, until
 from support.closed_lab import lending_lab, on_system
 from support.tasks import came, last_task, lenders, state_of
 
-COVERS = ("tools/task", "node/task", "sandbox")
+COVERS = ("tools/task", "node/task", "node/sandbox")
 MAIN_CASES = ("unprinted_output_stays", "changed_inputs_come_back")
 LINES = 500000  # 3.4 MB, more than a task's record keeps
 

@@ -29,7 +29,7 @@ from support.views.browser import Browser, find
 from support.views.open_page import opened, room
 from support.views.terminal import Terminal
 
-COVERS = ("node/task/ranks", "python/mycel/_ranks", "sched/gang.c", "node/control/job_scope.c", "tools/job")
+COVERS = ("node/job", "python/mycel/_ranks", "sched/gang.c", "node/control/job_scope.c", "tools/job")
 GATE_CASES = ("a_rank_reaches_only_its_job",)
 WAITS = 'print("rank", rank, "is up"); signal.pause()'
 

@@ -11,7 +11,7 @@ from harness import GUARD, World, case, equal, expect, until
 from support.doctor import small_disk
 from support.rank_jobs import Job, await_mesh, hand_over, lends, mesh, script, stand_in, write
 
-COVERS = ("node/task/ranks", "python/mycel/_ranks")
+COVERS = ("node/job", "python/mycel/_ranks")
 MAIN_CASES = ()
 GATE_CASES = ("output_is_as_a_shared_disk",)
 

@@ -7,7 +7,7 @@ from harness import World, case, equal, expect, until
 from support.network.homes import internet
 from support.rank_jobs import EXAMPLE, Job, await_mesh, copy, lends, losses, mesh, mesh_on_hosts, real_torch, write
 
-COVERS = ("node/task/ranks", "python/mycel/_ranks", "python/mycel/torch/_backend", "examples/ranks")
+COVERS = ("node/job", "python/mycel/_ranks", "python/mycel/torch/_backend", "examples/ranks")
 MAIN_CASES = ()
 GATE_CASES = ("two_hosts_train_as_torchrun_does",)
 LONG_CASES = ("four_ranks_have_the_same_bits_anywhere", "a_slow_job_names_its_cause")

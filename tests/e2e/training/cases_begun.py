@@ -4,7 +4,7 @@ import json
 from harness import TINY_MODEL, case, equal, expect, hashes, next_line, sentences, tiny_run, until, wait_for_round
 from support.llm.training import add_model, teach
 
-COVERS = ("train", "llm/jobs/train", "llm/node/train")
+COVERS = ("runs/train", "llm/jobs/train", "llm/node/train")
 MAIN_CASES = ("runs_have_names", "a_run_goes_on_from_another")
 
 

@@ -10,7 +10,7 @@ from support.llm.retention import prepare
 from support.llm.training import add_model, train
 from support.records import build_audit
 
-COVERS = ("llm/model", "llm/node/train", "train", "llm/jobs/train")
+COVERS = ("llm/model", "llm/node/train", "runs/train", "llm/jobs/train")
 MAIN_CASES = ()
 BYTES = "layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 3\n"
 

@@ -9,7 +9,7 @@ from harness import (Skipped, case, equal, expect, free_port, hashes, next_line,
                      wait_for_round)
 from support.llm.tiny_model import tiny_gguf
 
-COVERS = ("ledger", "ledger/chain", "jobs", "train", "llm/jobs/train")
+COVERS = ("runs/ledger", "runs/ledger/chain", "runs", "runs/train", "llm/jobs/train")
 MAIN_CASES = ("whole_mesh_restarts", "fifth_peer_joins_the_run")
 
 

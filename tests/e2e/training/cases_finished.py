@@ -3,7 +3,7 @@ import os
 
 from harness import case, equal, expect, sentences, size_of, until, TINY_MODEL
 
-COVERS = ("jobs", "node/runs", "llm/node/models")
+COVERS = ("runs", "node/runs", "llm/node/models")
 RUNS = 7
 IN_A_ROW = 300 if os.environ.get("MYCEL_FULL") else 48
 AT_HAND = 17  # of many finished runs so many keep all that they had (llm/node/models/finished_runs.h)

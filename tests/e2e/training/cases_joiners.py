@@ -5,7 +5,7 @@ from harness import Peer, World, case, equal, expect, free_port, next_line, sent
 from support.llm.slow_lines import await_round_of, start_last, start_without_last
 from support.script_runs import StandIn
 
-COVERS = ("train", "llm/jobs/train", "llm/node/train", "llm/node/models/run_states.c")
+COVERS = ("runs/train", "llm/jobs/train", "llm/node/train", "llm/node/models/run_states.c")
 MAIN_CASES = ()
 MODEL = "layers = 3\nwidth = 128\nheads = 2\ninner = 352\ncontext = 8\nbatch = 1\n"  # a state has 5 MB, and a round's sums 1.3 MB
 

@@ -5,7 +5,7 @@ from harness import Peer, World, case, equal, expect, free_port, hashes, size_of
 from support.records import credits_agree, log_by_http
 from support.releases import as_released
 
-COVERS = ("ledger/chain", "train", "llm/jobs/train")
+COVERS = ("runs/ledger/chain", "runs/train", "llm/jobs/train")
 MAIN_CASES = ()
 LONG_CASES = ("a_released_member_comes_back_after_long",)
 MISSED = 150  # rounds: some blocks of old decisions

@@ -9,7 +9,7 @@ from support.llm.slow_lines import RATE, slow_down
 from support.llm.training import add_model
 from support.records import build_audit
 
-COVERS = ("train", "llm/jobs/train", "gossip/reduce", "llm/node/train")
+COVERS = ("runs/train", "llm/jobs/train", "gossip/reduce", "llm/node/train")
 MAIN_CASES = ()
 
 

@@ -8,7 +8,7 @@ from support.llm.slow_lines import slow_down
 from support.records import build_audit
 from support.script_runs import StandIn, check_results
 
-COVERS = ("train", "llm/jobs/train", "gossip/reduce", "llm/node/train", "llm/record", "llm/audit")
+COVERS = ("runs/train", "llm/jobs/train", "gossip/reduce", "llm/node/train", "llm/record", "llm/audit")
 MAIN_CASES = ()
 MODEL = "name = wide\nlayers = 1\nwidth = 112\nheads = 4\ninner = 200\ncontext = 8\nbatch = 1\n"  # 146,384 parameters; its norms have padding
 ROUND_BYTES = 3 * 12 * 8  # of text that three members read

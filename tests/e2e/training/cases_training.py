@@ -7,7 +7,7 @@ from harness import (GUARD, Skipped, case, equal, expect, free_port, hashes, nex
                      trained_by_all, until, wait_for_round)
 from support.records import credits_agree
 
-COVERS = ("train", "train/update", "hip/math", "llm/jobs/train", "llm/node/train", "gossip/reduce", "hip")
+COVERS = ("runs/train", "runs/train/update", "hip/math", "llm/jobs/train", "llm/node/train", "gossip/reduce", "hip")
 MAIN_CASES = ("four_peers_train", "a_wrong_update_is_named")
 
 

@@ -13,7 +13,7 @@ from support.kernels.fake_gpus import FAKE, fake
 from support.kernels.launches import OVER, TABLE, check, expected, failure, gpu_lender, has_launcher, mix
 from support.tasks import lenders, objects
 
-COVERS = ("hip/launcher", "node/task", "jobs/task", "tools/kernel", "tests/fake", "client/kernel.c", "python/mycel/_hip/_kernels.py")
+COVERS = ("hip/launcher", "node/task", "runs/task", "tools/kernel", "tests/fake", "client/kernel.c", "python/mycel/_hip/_kernels.py")
 MAIN_CASES = ("a_kernel_has_one_result_on_cpus_and_gpus",)
 LONG_CASES = ("published_results_with_one_and_five_peers", "examples_on_both_vendors", "a_gpu_that_hangs_is_given_up", "kernel_check_runs_on_this_machines_gpus")
 

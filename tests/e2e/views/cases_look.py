@@ -14,7 +14,7 @@ import xml.dom.minidom
 from harness import case, equal, expect, tiny_run, until, wait_for_round
 from support.views.terminal import Terminal
 
-COVERS = ("atlas", "tools/look")
+COVERS = ("node/atlas", "tools/look")
 MAIN_CASES = ("map_of_a_mesh", "top_once")
 
 

@@ -9,7 +9,7 @@ from support.tasks import lenders
 from support.views.browser import Browser, find
 from support.views.open_page import accessible, opened, quiet, room
 
-COVERS = ("tools/open", "node/task/timeline.c", "node/steps/loops.c", "jobs/task/spans.c")
+COVERS = ("tools/open", "node/task/timeline.c", "node/steps/loops.c", "runs/task/spans.c")
 MAIN_CASES = ()
 MARKUP = "<img src=x onerror=document.title=1>"
 PART = f'if [ $0 = 3 ]; then echo "{MARKUP}" >&2; exit 9; fi; [ $0 = 6 ] && sleep 600; echo $0'

@@ -12,7 +12,7 @@ from support.views.browser import Browser, find
 from support.views.open_page import accessible, opened, quiet, room
 from support.views.terminal import Terminal
 
-COVERS = ("node/overview", "llm/node/train/run_overview.c", "node/task/ranks", "node/task/scripts", "tools/look",
+COVERS = ("node/overview", "llm/node/train/run_overview.c", "node/job", "node/task/scripts", "tools/look",
           "tools/open", "python/mycel/_ranks")
 MAIN_CASES = ()
 MARKUP = "<img src=x onerror=document.title=1>"

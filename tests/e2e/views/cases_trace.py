@@ -11,7 +11,7 @@ import xml.dom.minidom
 
 from harness import GUARD, ROOT, Failed, Skipped, case, equal, expect, tiny_run, trained_by_all, until
 
-COVERS = ("atlas", "tools/look")
+COVERS = ("node/atlas", "tools/look")
 STEPS = 300  # inner steps of a round: some tenths of a second
 
 

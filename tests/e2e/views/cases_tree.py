@@ -7,7 +7,7 @@ from typing import Any
 from harness import GUARD, ROOT, Peer, World, await_lending, case, equal, expect, next_line, until
 from support.apps import environment
 
-COVERS = ("atlas", "node/look", "node/task/total", "node/steps/loops.c", "node/steps/step_accounts.c", "node/net/sum_traffic.c")
+COVERS = ("node/atlas", "node/look", "node/task/total", "node/steps/loops.c", "node/steps/step_accounts.c", "node/net/sum_traffic.c")
 MAIN_CASES = ("tree_has_every_worker",)
 Json = dict[str, Any]
 

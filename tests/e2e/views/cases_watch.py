@@ -13,7 +13,7 @@ from support.kernels.fake_gpus import fake
 from support.views.live_page import SAMPLE, TOLD, get, look
 from support.views.terminal import Terminal
 
-COVERS = ("atlas", "tools/look", "node/look", "tools/grafana-mesh.json")
+COVERS = ("node/atlas", "tools/look", "node/look", "tools/grafana-mesh.json")
 MAIN_CASES = ("members_in_top_and_tables",)
 
 

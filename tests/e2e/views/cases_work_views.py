@@ -7,7 +7,7 @@ from harness import Peer, World, await_lending, before_libc, case, equal, expect
 from support.tasks import submit
 from support.views.terminal import Terminal
 
-COVERS = ("tools/look", "node/look/work_list.c", "node/task/task_rows.c", "tools/task/task_record.c", "atlas/sum_tree.c")
+COVERS = ("tools/look", "node/look/work_list.c", "node/task/task_rows.c", "tools/task/task_record.c", "node/atlas/sum_tree.c")
 NO_SEARCH = """#include <dlfcn.h>
 #include <string.h>
 #include <unistd.h>

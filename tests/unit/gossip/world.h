@@ -1,5 +1,5 @@
-// Gossip's peers in a simulated world (sim/world.h) whose network delays, reorders, drops and parts. Links behave like
-// TCP's: a killed process closes them, a stopped one or a partition leaves them silent. One seed, one history.
+// Gossip's peers in a simulated world (bench/sim/world.h) whose network delays, reorders, drops and parts. Links behave
+// like TCP's: a killed process closes them, a stopped one or a partition leaves them silent. One seed, one history.
 #ifndef TESTS_UNIT_GOSSIP_WORLD_H
 #define TESTS_UNIT_GOSSIP_WORLD_H
 
@@ -11,7 +11,7 @@
 #include "core/check.h"
 #include "gossip/gossip.h"
 #include "gossip/pool.h"
-#include "sim/world.h"
+#include "bench/sim/world.h"
 
 enum { WORLD_PEERS = 256, WORLD_CASTS = 256 };
 

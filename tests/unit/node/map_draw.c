@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "atlas/json.h"
+#include "node/atlas/json.h"
 #include "node/compute/worker.h"
 #include "node/look/map.h"
 #include "node/look/map_draw.h"

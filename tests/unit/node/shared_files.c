@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "test_folder.h"
-#include "store/holds.h"
+#include "mesh/store/holds.h"
 #include "unit_test.h"
 #include "node/store/host_files.h"
-#include "unit/store/whole.h"
+#include "unit/mesh/store/whole.h"
 
 enum { SIZE = 6 * STORE_CHUNK_SIZE + 99, SMALL = 5000 };
 

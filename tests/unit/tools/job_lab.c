@@ -140,7 +140,7 @@ static void deliver_letters(void)
     world.letter_count = 0;
 }
 
-// ---- peers, as node/task/ranks/leader.c ----
+// ---- peers, as node/job/leader.c ----
 
 static void ask(struct job *j)
 {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/task/render_list.h"
 
 static char top[] = "/tmp/mycel-list-XXXXXX";

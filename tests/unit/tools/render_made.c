@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/task/render_made.h"
 
 enum { ROOM = 256, FILES = 8 };

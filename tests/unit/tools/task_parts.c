@@ -7,7 +7,7 @@
 
 #include "unit_test.h"
 
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/task/task_parts.h"
 
 static char top[64];  // TOP/here is the current folder

@@ -10,7 +10,7 @@
 
 #include "unit_test.h"
 
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 #include "tools/task/task_result.h"
 
 // What the file system of both folders can't do.

@@ -1,5 +1,5 @@
 // The runtime alone (-Dllm=false): the command line, and the peer that it starts.
-#include "sim/lab/verbs.h"
+#include "tools/lab/verbs.h"
 #include "tools/cli/call.h"
 
 int main(int argc, char **argv)

@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "train/program/program_deal.h"
+#include "runs/train/program/program_deal.h"
 #include "llm/node/models/run_names.h"
 #include "llm/node/train/program/exchange.h"
 #include "llm/node/train/program/order.h"

@@ -14,7 +14,7 @@
 //
 // {"curves": ..} (node/overview/curves.h) is allowed at any time, if the run came with `takes_curves`.
 // "next" is allowed at any time, and drops the program's unit. The run's unit stays open meanwhile, also without any
-// program, until it is delivered, replaced, or hurried with `may_be_empty` (train/program/program_units.h).
+// program, until it is delivered, replaced, or hurried with `may_be_empty` (runs/train/program/program_units.h).
 //
 // Invariants
 //   1. A run has at most one channel on a peer. One that a user has started displaces one that the peer has.

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "train/program/program_fields.h"
-#include "train/program/program_update.h"
+#include "runs/train/program/program_fields.h"
+#include "runs/train/program/program_update.h"
 #include "node/runtime.h"
 
 // There is room for all rows of an epoch, but only the pages that are written take memory.

@@ -1,5 +1,5 @@
 // The memory that a peer shares with a training program, and the jobs that fill and read it on the I/O thread. It holds
-// a state (train/program/program_update.h), and from `rows_at` on a unit's rows as u32. Loop's thread.
+// a state (runs/train/program/program_update.h), and from `rows_at` on a unit's rows as u32. Loop's thread.
 #ifndef LLM_NODE_TRAIN_PROGRAM_EXCHANGE_H
 #define LLM_NODE_TRAIN_PROGRAM_EXCHANGE_H
 

@@ -8,7 +8,7 @@
 #include "core/json_values.h"
 #include "core/text.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/program/program_fields.h"
+#include "runs/train/program/program_fields.h"
 
 // 0 for anything but a whole number of 32 bits.
 static uint32_t count_of(const json_t *value)

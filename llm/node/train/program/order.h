@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "train/manifest.h"
+#include "runs/train/manifest.h"
 
 // Reads the request of program_start into a zeroed description. Returns what is wrong; NULL: nothing.
 const char *program_order_read(const json_t *request, struct run_spec *spec);

@@ -8,7 +8,7 @@
 #include "llm/node/train/program/verbs.h"
 #include "node/control/control_server.h"
 #include "node/runtime.h"
-#include "train/program/program_update.h"
+#include "runs/train/program/program_update.h"
 
 struct reading {
     struct worker_job job;

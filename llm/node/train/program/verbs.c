@@ -11,7 +11,7 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "train/program/program_update.h"
+#include "runs/train/program/program_update.h"
 #include "llm/model/outer.h"
 #include "llm/node/models/run_names.h"
 #include "llm/node/models/runs.h"

@@ -1,6 +1,6 @@
 """Jobs with `--per`: their hosts share a private network, and their programs run without our hooks (docs/network.md).
 
-Packets never pass through this package (node/task/network/job_network.h). It gives programs what they expect of a
+Packets never pass through this package (node/job/network/job_network.h). It gives programs what they expect of a
 cluster beside packets: names, variables, a hostfile and an `ssh`.
 
     the attempt --join_network--> each agent: /etc/hosts, the variables, and for --per job the server of `ssh`

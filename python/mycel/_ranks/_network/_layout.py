@@ -3,8 +3,8 @@ import collections
 import re
 from typing import NamedTuple
 
-DEVICE, ADDRESS_PREFIX = "job0", "198.19.253."  # as in sandbox/job_device.h
-NAME_DIGITS = 8  # as in node/task/ranks/worker.c
+DEVICE, ADDRESS_PREFIX = "job0", "198.19.253."  # as in node/sandbox/job_device.h
+NAME_DIGITS = 8  # as in node/job/worker.c
 HOSTS_FILE = "/etc/hosts"  # A sandbox has a copy of its own.
 MASTER_PORT = 29500  # PyTorch's default
 DNS_LABEL = re.compile(r"(?!localhost$|mycel-)[a-z][a-z0-9-]{0,62}", re.IGNORECASE)

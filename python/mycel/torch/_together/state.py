@@ -23,7 +23,7 @@ from mycel._scripts._training import TENSORS_MOST
 from .messages import refusal
 from .spellings import is_derived_buffer
 
-CHANGE_MOST = 127 * 2**20  # the peer drops a larger change (train/program/program_update.c)
+CHANGE_MOST = 127 * 2**20  # the peer drops a larger change (runs/train/program/program_update.c)
 # A byte of a buffer costs about as much traffic as a parameter.
 VECTOR_BYTES_MOST = 1 << 20  # of one buffer with at most one dimension
 MATRIX_BYTES_MOST = 1 << 16  # of all other buffers together

@@ -43,7 +43,7 @@ def start(world: World, *words: str, status: int = 0, **env: str) -> subprocess.
     ran = subprocess.run(words, capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
     equal(ran.returncode, status, f"exit status of {words} ({ran.stdout} {ran.stderr[-1500:]})")
     ran.stderr = re.sub(r"(?m)^mycel: the arrays wait: .*\n", "", ran.stderr)  # on a busy machine, holders start late
-    # This warning goes by the clock, too. tests/unit/arrays/scale.c checks it in virtual time.
+    # This warning goes by the clock, too. tests/unit/hip/arrays/scale.c checks it in virtual time.
     ran.stderr = re.sub(r"(?m)^mycel: warning: kernel .* mostly waits for other members' bytes: .*\n", "", ran.stderr)
     return ran
 

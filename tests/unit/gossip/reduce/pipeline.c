@@ -7,7 +7,7 @@
 
 #include "gossip/reduce/exchange.h"
 #include "gossip/reduce/pipeline/pipeline.h"
-#include "sim/world.h"
+#include "bench/sim/world.h"
 
 enum { CHUNKS = 40, EVENTS_MAX = 2000000, NOBODY = PIPELINE_MEMBERS_MAX };
 

@@ -7,7 +7,7 @@
 
 #include "unit_test.h"
 #include "core/check.h"
-#include "sim/world.h"
+#include "bench/sim/world.h"
 
 enum { PEERS = 20, ELEMENTS = 1000, BLOBS = 4096, STEP_MS = 20, LIMIT_MS = 120000 };
 

@@ -11,7 +11,7 @@
 #include "llm/hip/device.h"
 #include "llm/hip/math.h"
 #include "llm/model/model.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 #include "llm/model/tensors.h"
 #include "llm/model/views.h"
 #include "unit/llm/model/tiny_bytes.h"

@@ -1,5 +1,5 @@
 // Scales of updates, the outer step, the schedule and n-grams, against naive twins in double and by hand.
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 #include "llm/model/ngram.h"
 #include "llm/model/outer.h"
-#include "train/update/schedule.h"
+#include "runs/train/update/schedule.h"
 
 static void scales_cover_twice_the_last_maximum(void **state)
 {

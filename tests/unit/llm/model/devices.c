@@ -9,7 +9,7 @@
 #include "fake/fake.h"
 #include "llm/hip/device.h"
 #include "llm/model/tensors.h"
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/trainer.h"
 
 enum { TEXT = 3000, STEPS = 2 };

@@ -14,7 +14,7 @@
 #include "core/philox.h"
 #include "fake/fake.h"
 #include "llm/hip/device.h"
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/outer.h"
 #include "llm/model/trainer.h"
 

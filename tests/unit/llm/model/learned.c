@@ -7,7 +7,7 @@
 #include "core/check.h"
 #include "core/philox.h"
 #include "llm/model/data.h"
-#include "train/update/streams.h"
+#include "runs/train/update/streams.h"
 
 enum { TOKENS = 5 * TEXT_INDEX_BLOCK + 77, CONTEXT = 16, BATCH = 200, EVERY = 1500, ANSWER = 3 };
 

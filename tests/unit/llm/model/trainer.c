@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "llm/hip/device.h"
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/model.h"
 #include "llm/model/outer.h"
 #include "unit/llm/model/tiny_bytes.h"

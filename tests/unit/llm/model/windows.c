@@ -3,7 +3,7 @@
 
 #include "unit_test.h"
 #include "llm/hip/device.h"
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/tensors.h"
 #include "llm/model/trainer.h"
 #include "unit/llm/model/tiny_bytes.h"

@@ -13,7 +13,7 @@
 #include "llm/model/tensors.h"
 #include "llm/record/proof.h"
 #include "llm/record/verify.h"
-#include "ledger/record/write.h"
+#include "runs/ledger/record/write.h"
 
 enum { MEMBERS = 2, ROUNDS = 2, HEIGHTS = 2 * ROUNDS, FILES_MAX = 32, PATH_ROOM = 256 };
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "jobs/task/task.h"
+#include "runs/task/task.h"
 #include "node/steps/command_order.h"
 #include "node/steps/offer_list.h"
 #include "unit_test.h"

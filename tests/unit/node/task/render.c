@@ -8,7 +8,7 @@
 
 #include "node/task/film/blender.h"
 #include "node/task/film/render_places.h"
-#include "sandbox/folder.h"
+#include "node/sandbox/folder.h"
 
 static uint8_t bytes[8192];
 

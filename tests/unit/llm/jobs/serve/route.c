@@ -8,7 +8,7 @@
 #include "unit_test.h"
 #include "core/philox.h"
 #include "llm/jobs/serve/pass.h"
-#include "sim/timeline.h"
+#include "bench/sim/timeline.h"
 
 enum {
     PEERS = 7,

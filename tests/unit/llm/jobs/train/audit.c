@@ -1,6 +1,6 @@
 // Audits by decided cuts alone: every kind of wrong unit and of wrong auditor is found and named, as often as the
 // formula says, and nobody honest leaves, whoever is silent or lies below a quorum.
-#include "train/audit.h"
+#include "runs/train/audit.h"
 
 #include "unit_test.h"
 

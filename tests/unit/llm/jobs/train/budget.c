@@ -3,7 +3,7 @@
 
 #include "unit_test.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/measure_limit.h"
+#include "runs/train/measure_limit.h"
 
 // By another way than the plan's: each round's work counted, in windows that are read.
 static double part_of_looks(const struct run_spec *s, const struct budget *b)

@@ -1,10 +1,10 @@
 // Epochs: each window is read once an epoch, whatever the members do.
-#include "train/epochs.h"
+#include "runs/train/epochs.h"
 
 #include <string.h>
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/pace.h"
+#include "runs/train/pace.h"
 #include "llm/model/data.h"
 #include "unit_test.h"
 

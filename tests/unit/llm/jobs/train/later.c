@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "gossip/level.h"
-#include "jobs/description.h"
+#include "runs/description.h"
 #include "llm/jobs/train/model_spec.h"
 
 static struct peer *peer;

@@ -1,10 +1,10 @@
 // Steps of a round by bandwidth: expected values are worked out by hand from docs/specs/run-format.md.
-#include "train/line.h"
+#include "runs/train/line.h"
 
 #include "unit_test.h"
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/speedup.h"
+#include "runs/train/speedup.h"
 
 enum { HOMES = 4, ELEMENTS = 2442240 };    // an adapter of SmolLM2-135M
 enum { HOME_LINE = 2500, STEP_MS = 128 };  // 20 Mbit/s; 128 tokens at 500 GFLOP/s

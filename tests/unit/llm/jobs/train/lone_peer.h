@@ -2,8 +2,8 @@
 #ifndef TESTS_UNIT_LLM_JOBS_TRAIN_LONE_PEER_H
 #define TESTS_UNIT_LLM_JOBS_TRAIN_LONE_PEER_H
 
-#include "train/runs.h"
-#include "train/work.h"
+#include "runs/train/runs.h"
+#include "runs/train/work.h"
 
 #include "unit_test.h"
 

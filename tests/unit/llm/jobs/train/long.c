@@ -2,7 +2,7 @@
 // more of the journal than after a short one. 3,000 rounds; a million with MYCEL_FULL=1.
 #include "unit/llm/jobs/train/lone_peer.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/cut.h"
+#include "runs/train/cut.h"
 
 #include <malloc.h>
 #include <stdio.h>

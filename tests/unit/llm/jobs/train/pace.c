@@ -1,5 +1,5 @@
 // How many windows a step each trainer gets: by what the last cut's commits say of their time, within bounds.
-#include "train/pace.h"
+#include "runs/train/pace.h"
 
 #include "unit_test.h"
 #include "llm/jobs/train/model_spec.h"

@@ -1,9 +1,9 @@
 // One peer driven by hand: what is durable before what is sent, what it says while it waits, how it comes back. Many
-// peers together are the simulator's (tests/unit/sim/peers).
+// peers together are the simulator's (tests/unit/bench/sim/peers).
 #include "unit/llm/jobs/train/lone_peer.h"
-#include "jobs/peer_parts.h"
+#include "runs/peer_parts.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/cut.h"
+#include "runs/train/cut.h"
 
 #include <stdlib.h>
 #include <string.h>

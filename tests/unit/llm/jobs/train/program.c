@@ -1,5 +1,5 @@
 // Runs of programs: their description, their shares, and their updates beside plain arithmetic.
-#include "train/program/program.h"
+#include "runs/train/program/program.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -7,11 +7,11 @@
 
 #include "unit_test.h"
 #include "core/philox.h"
-#include "train/epochs.h"
-#include "train/program/program_deal.h"
-#include "train/program/program_sum.h"
-#include "train/trainer.h"
-#include "train/update_code.h"
+#include "runs/train/epochs.h"
+#include "runs/train/program/program_deal.h"
+#include "runs/train/program/program_sum.h"
+#include "runs/train/trainer.h"
+#include "runs/train/update_code.h"
 
 enum { FIRST = 1000, SECOND = 3, NUMBERS = FIRST + SECOND, BUFFERS = 256, ELEMENTS = 192 + BUFFERS + 1024 + 64 };
 

@@ -1,13 +1,13 @@
 // The chain of a trainer's residuals, and their scales.
-#include "train/residuals.h"
+#include "runs/train/residuals.h"
 
 #include "unit_test.h"
 
 #include <string.h>
 
 #include "gossip/reduce/sparse.h"
-#include "train/program/program_update.h"
-#include "train/update_code.h"
+#include "runs/train/program/program_update.h"
+#include "runs/train/update_code.h"
 
 static struct core_key key;
 static struct residuals chain;

@@ -5,8 +5,8 @@
 
 #include "unit_test.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/cut.h"
-#include "ledger/chain/evidence.h"
+#include "runs/train/cut.h"
+#include "runs/ledger/chain/evidence.h"
 #include "llm/model/tensors.h"
 
 static struct core_key key_of(uint8_t n)

@@ -1,5 +1,5 @@
 // Who votes in a run whose members come and go: how it is written, and where it may stand.
-#include "train/voters.h"
+#include "runs/train/voters.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // The size limit of a run with several members.
-#include "train/wire_limit.h"
+#include "runs/train/wire_limit.h"
 
 #include "unit_test.h"
 #include "gossip/reduce/sum.h"

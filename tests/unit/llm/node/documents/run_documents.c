@@ -13,7 +13,7 @@
 
 #include "llm/node/documents/text_set.h"
 #include "node/store/shared_store.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 
 static const char documents[] = "mycldocs\1\5\0\0\0Hens.\3\0\0\0\0\1\4\0\0\0Cows\3\0\0\0\0";
 enum { SIZE = sizeof documents - 1, FIRST = 8 + 10 + 5 };

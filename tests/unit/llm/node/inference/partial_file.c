@@ -11,7 +11,7 @@
 #include "llm/model/files/base.h"
 #include "node/store/shared_store.h"
 #include "unit/llm/model/tiny.h"
-#include "unit/store/whole.h"
+#include "unit/mesh/store/whole.h"
 
 enum { LAYERS = 8 };
 

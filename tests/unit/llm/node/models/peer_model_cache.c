@@ -8,7 +8,7 @@
 #include "llm/node/models/runs.h"
 #include "node/runtime.h"
 #include "node/store/shared_store.h"
-#include "store/object.h"
+#include "mesh/store/object.h"
 #include "test_folder.h"
 #include "unit_test.h"
 

@@ -9,8 +9,8 @@
 #include "unit_test.h"
 #include "core/file.h"
 #include "node/store/shared_files.h"
-#include "store/object.h"
-#include "unit/store/whole.h"
+#include "mesh/store/object.h"
+#include "unit/mesh/store/whole.h"
 
 // Chunks that are cut within the text, at its parts' ends.
 enum {

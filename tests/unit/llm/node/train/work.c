@@ -8,7 +8,7 @@
 #include "unit_test.h"
 
 #include "llm/jobs/train/model_spec.h"
-#include "train/update/compress.h"
+#include "runs/train/update/compress.h"
 #include "llm/model/outer.h"
 #include "node/compute/devices.h"
 #include "node/node.h"

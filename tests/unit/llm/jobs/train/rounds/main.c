@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "llm/model/config.h"
-#include "train/history.h"
+#include "runs/train/history.h"
 
 static void an_owner_killed_in_its_sum_costs_no_contribution(void **state)
 {

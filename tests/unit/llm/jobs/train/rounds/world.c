@@ -6,9 +6,9 @@
 #include "gossip/level.h"
 #include "gossip/reduce/sum.h"
 #include "llm/jobs/train/model_spec.h"
-#include "train/commit.h"
-#include "train/cut.h"
-#include "train/work.h"
+#include "runs/train/commit.h"
+#include "runs/train/cut.h"
+#include "runs/train/work.h"
 
 struct world world;
 struct more more;

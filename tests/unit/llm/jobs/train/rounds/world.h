@@ -3,8 +3,8 @@
 #define TESTS_UNIT_LLM_JOBS_TRAIN_ROUNDS_WORLD_H
 
 #include "unit_test.h"
-#include "train/runs.h"
-#include "sim/world.h"
+#include "runs/train/runs.h"
+#include "bench/sim/world.h"
 
 enum { PEERS_MAX = 5, ELEMENTS = 1280, BLOBS = 4096, LINK_MS = 1, REDUCE_MS = 40 };
 

@@ -1,0 +1,18 @@
+// Cache of passed trials (trial.h), so that a program needn't repeat the same search in each run. For each image and
+// size of blocks, the cache of kernels (hip/user/cache.h) has the last first launch in which nothing was found.
+// The engine's thread.
+#ifndef HIP_ARRAYS_CORES_TRIAL_CACHE_H
+#define HIP_ARRAYS_CORES_TRIAL_CACHE_H
+
+#include "hip/arrays/common/operation.h"
+
+struct trial_entry {
+    struct core_hash kernel;  // its traced image and block
+    struct core_hash launch;  // its grid and numbers, and each array's size and a sample of its bytes
+};
+
+bool trial_cache_describe(const struct array_operation *op, struct trial_entry *entry);  // false: it isn't cached
+bool trial_cache_has(const struct trial_entry *entry);
+void trial_cache_add(const struct trial_entry *entry);
+
+#endif

@@ -1,0 +1,216 @@
+#include "hip/arrays/gpus/gpu.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE])
+{
+    char device[sizeof g->name + sizeof LAUNCHER_SHORT];  // one's own GPU may drive a screen
+    if (!g->gaps && !(g->gaps = malloc((size_t)2 * ARRAY_GPU_CHECKED * ARRAY_FORGIVEN))) {
+        snprintf(why, LAUNCHER_WHY_SIZE, "can't be opened: out of memory");
+        return false;
+    }
+    if (!g->session.vendor) {
+        snprintf(device, sizeof device, "%s%s", g->name, g->is_lent ? "" : LAUNCHER_SHORT);
+        if (!gpu_session_open(&g->session, device, g->pci, why)) return false;
+        gpu_session_find_granule(&g->session);
+        g->session.stage.least = ARRAY_GPU_STAGED;
+        g->memory = gpu_session_memory_left(&g->session);
+    }
+    return gpu_session_select(&g->session) || gpu_session_fail(&g->session, "has failed", why);
+}
+
+void array_gpu_close(struct array_gpu *g)
+{
+    if (g->session.vendor && gpu_session_select(&g->session)) {
+        gpu_session_free(&g->session, g->scratch);
+        array_gpu_free_sums(g);
+        if (g->read_stage) GPU_CALL(&g->session, host_free, g->read_stage);
+        for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++)
+            if (g->events[k]) GPU_CALL(&g->session, event_close, g->events[k]);
+    }
+    gpu_session_close(&g->session);
+    free(g->staged);
+    free(g->gaps);
+}
+
+bool array_gpu_has_flight(const struct array_gpu *g)
+{
+    return g->flight.launches.count || g->flight.others.count;
+}
+
+// ---- copies: gap, bytes, gap ----
+
+uint64_t array_gpu_gap_size(const struct mycel_array *a)
+{
+    return a->memory.forgives ? ARRAY_FORGIVEN : ARRAY_GPU_GAP;
+}
+
+uint8_t *array_gpu_gap(const struct array_gpu_copy *copy, bool is_behind)
+{
+    return is_behind ? copy->bytes + copy->array->memory.size : copy->bytes - array_gpu_gap_size(copy->array);
+}
+
+void array_gpu_fill_gaps(struct array_gpu *g, const struct array_gpu_copy *copy)
+{
+    for (int side = 0; side < 2; side++)
+        GPU_CALL(&g->session, set, array_gpu_gap(copy, side), copy->pattern, array_gpu_gap_size(copy->array),
+                 g->session.streams[0]);
+}
+
+// The copy is aligned as the array is.
+static uint64_t offset_of_bytes(const struct mycel_array *a)
+{
+    return array_gpu_gap_size(a) + a->address % ARRAY_GPU_ALIGNMENT;
+}
+
+uint64_t array_gpu_whole_size(const struct mycel_array *a)
+{
+    return a->memory.size + 2 * array_gpu_gap_size(a) + ARRAY_GPU_ALIGNMENT;
+}
+
+struct kernel_range array_gpu_granules(const struct array_gpu *g, const struct mycel_array *a, struct kernel_range r)
+{
+    const uint64_t offset = offset_of_bytes(a), granule = g->session.granule;
+    return (struct kernel_range){(offset + r.begin) / granule, (offset + r.end + granule - 1) / granule};
+}
+
+struct kernel_range array_gpu_front_granules(const struct array_gpu *g, const struct mycel_array *a)
+{
+    return (struct kernel_range){0, array_gpu_granules(g, a, (struct kernel_range){0}).end};
+}
+
+struct kernel_range array_gpu_rear_granules(const struct array_gpu *g, const struct mycel_array *a)
+{
+    return array_gpu_granules(g, a, (struct kernel_range){a->memory.size, a->memory.size + array_gpu_gap_size(a)});
+}
+
+struct kernel_range array_gpu_bytes(const struct array_gpu *g, const struct mycel_array *a,
+                                    struct kernel_range granules)
+{
+    const uint64_t offset = offset_of_bytes(a), granule = g->session.granule;
+    return (struct kernel_range){MIN(MAX(granules.begin * granule, offset) - offset, a->memory.size),
+                                 MIN(MAX(granules.end * granule, offset) - offset, a->memory.size)};
+}
+
+static bool use_granules(const struct array_gpu *g, struct array_gpu_copy *copy, struct kernel_range granules)
+{
+    bool has_all = true;
+    for (uint64_t k = granules.begin; k < granules.end; k++) {
+        if (copy->turns[k]) copy->turns[k] = g->turn;
+        has_all &= copy->turns[k] != 0;
+    }
+    return has_all;
+}
+
+bool array_gpu_use(const struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy,
+                   struct kernel_range r)
+{
+    copy->turn = g->turn;
+    if (!copy->turns) return copy->bytes;
+    copy->turns[0] = g->turn;
+    (void)use_granules(g, copy, array_gpu_rear_granules(g, a));
+    return r.begin == r.end || use_granules(g, copy, array_gpu_granules(g, a, r));
+}
+
+bool array_gpu_map(struct array_gpu *g, struct array_gpu_copy *copy, struct kernel_range granules)
+{
+    for (uint64_t k = granules.begin; k < granules.end; k++) {
+        if (copy->turns[k]) continue;
+        if (!g->session.can_map || !gpu_session_map(&g->session, copy->block.at + k * g->session.granule)) return false;
+        copy->turns[k] = g->turn;
+        g->held += g->session.granule;
+    }
+    return true;
+}
+
+void array_gpu_unmap(struct array_gpu *g, struct array_gpu_copy *copy, struct kernel_range granules)
+{
+    for (uint64_t k = granules.begin; k < granules.end; k++) {
+        if (!copy->turns[k]) continue;
+        gpu_session_unmap(&g->session, copy->block.at + k * g->session.granule);
+        copy->turns[k] = 0;
+        g->held -= g->session.granule;
+    }
+}
+
+void array_gpu_free(struct array_gpu *g, struct array_gpu_copy *copy)
+{
+    if (copy->block.at && copy->turns) {
+        array_gpu_unmap(g, copy, (struct kernel_range){0, copy->block.size / g->session.granule});
+        gpu_session_unreserve(&g->session, copy->block);
+    } else if (copy->block.at) {
+        gpu_session_free(&g->session, copy->block);
+        g->held -= copy->block.size;
+    }
+    free(copy->turns);
+    *copy = (struct array_gpu_copy){0};
+}
+
+static bool allocate_sparse(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)
+{
+    const struct kernel_range rear = array_gpu_rear_granules(g, a);
+    if ((copy->turns = calloc(rear.end, sizeof *copy->turns))) copy->block = gpu_session_reserve(&g->session, rear.end);
+    return copy->block.at && array_gpu_map(g, copy, array_gpu_front_granules(g, a)) && array_gpu_map(g, copy, rear);
+}
+
+static bool allocate_whole(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)
+{
+    copy->block = gpu_session_allocate(&g->session, array_gpu_whole_size(a));
+    if (copy->block.at) g->held += copy->block.size;
+    return copy->block.at;
+}
+
+bool array_gpu_allocate(struct array_gpu *g, const struct mycel_array *a, bool is_sparse, struct array_gpu_copy *copy)
+{
+    if (!(is_sparse ? allocate_sparse(g, a, copy) : allocate_whole(g, a, copy))) {
+        array_gpu_free(g, copy);
+        return false;
+    }
+    copy->bytes = copy->block.at + offset_of_bytes(a);
+    copy->turn = g->turn;
+    copy->array = a;
+    copy->pattern = ARRAY_GPU_PATTERN;
+    array_gpu_fill_gaps(g, copy);
+    return true;
+}
+
+// ---- what launches need beside them ----
+
+bool array_gpu_has_room(const struct array_gpu *g, struct array_gpu_room room)
+{
+    return room.scratch <= g->scratch.size && room.sums <= g->sums.size;
+}
+
+void array_gpu_free_sums(struct array_gpu *g)
+{
+    gpu_session_free(&g->session, g->sums);
+    g->held -= g->sums.size;
+    g->sums = (struct gpu_block){0};
+}
+
+static bool reserve_scratch(struct array_gpu *g, uint64_t size)
+{
+    gpu_session_free(&g->session, g->scratch);
+    free(g->staged);
+    g->staged = malloc(2 * size);
+    g->uploaded = g->staged ? g->staged + size : NULL;
+    g->uploaded_size = 0;
+    g->scratch = g->staged ? gpu_session_allocate(&g->session, size) : (struct gpu_block){0};
+    if (!g->scratch.at) g->scratch.size = 0;
+    return g->scratch.at;
+}
+
+bool array_gpu_reserve(struct array_gpu *g, struct array_gpu_room room)
+{
+    if (room.scratch > g->scratch.size && !reserve_scratch(g, room.scratch)) return false;
+    if (room.sums <= g->sums.size) return true;
+    array_gpu_free_sums(g);
+    const struct gpu_block sums = gpu_session_allocate(&g->session, room.sums);
+    if (sums.at) {
+        g->sums = sums;
+        g->held += sums.size;
+    }
+    return sums.at;
+}

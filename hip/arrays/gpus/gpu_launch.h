@@ -1,0 +1,91 @@
+// Launches on one GPU (gpu.h). They are queued on its stream, and are *in flight* until it is *settled*: that waits
+// once, checks the gaps that they may have written, and reads their events. So a warm launch is one call of the driver.
+//
+//   a share    measure -> the caller makes room -> queue, or run in slices and settle
+//
+// Invariants
+//   1. While operations are in flight, they and their kernels stay alive, and the GPU gives up no memory.
+//   2. A launch is queued without a wait only if it fits its kernel's window, which events measure.
+//   3. A copy's gaps change their pattern only while no launch in flight may have written them.
+#ifndef HIP_ARRAYS_GPUS_GPU_LAUNCH_H
+#define HIP_ARRAYS_GPUS_GPU_LAUNCH_H
+
+#include "hip/arrays/cores/cores.h"
+#include "hip/arrays/gpus/gpu.h"
+
+// A kernel on the GPU. Starts zeroed.
+struct array_gpu_module {
+    struct gpu_module image;
+    uint32_t shared_bytes;
+    double block_us;  // as last measured
+    bool is_timed;    // a launch in flight is
+};
+
+// An array that an operation uses.
+struct array_reached {
+    struct mycel_array *array;
+    struct kernel_range summed;  // around the elements with running sums
+    bool may_read_outside, may_write_outside;
+    struct array_gpu_copy *copy;  // once the GPU has room
+};
+
+struct array_gpu_failure {
+    int err;                           // FAULT or CANCELLED; else 0
+    const struct array_operation *op;  // the first one that may be its cause
+    bool is_assertion;
+    char why[ARRAY_WHY_SIZE];
+};
+
+struct array_gpu_share {
+    struct array_gpu *gpu;
+    struct array_gpu_module *module;
+    const struct array_operation *op;
+    const struct kernel_launch *launch;
+    struct array_reached *reached;  // each array once, and the operands' first. None is empty
+    uint32_t reached_count, reached_room;
+    uint32_t nulls;  // a bit for each operand that it may use, but that is null or empty
+    uint32_t first, count;
+    struct array_cores *cores;  // their interruption ends it after a time slice
+    // ---- by array_gpu_measure ----
+    struct array_gpu_room room;
+    uint64_t begins[KERNEL_PARAMETERS_MAX];  // of operands in the scratch, or 0
+    uint32_t slice_most;                     // blocks
+    // ---- answers ----
+    uint64_t took_ns;  // of a queued one: as expected
+    struct array_gpu_failure failure;
+};
+
+// ---- gpu_operands.c ----
+// Of a selected GPU. False, with `why`.
+bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, const struct mycel_code *code,
+                           char why[LAUNCHER_WHY_SIZE]);
+void array_gpu_measure(struct array_gpu_share *s);
+// Queues the upload of its scratch, unless the GPU has these bytes.
+struct kernel_call array_gpu_upload_operands(const struct array_gpu_share *s);
+uint64_t array_gpu_size_in_scratch(const struct array_gpu_share *s, uint32_t operand);
+// The entries of an array's running sums, after the share has run.
+struct array_gpu_sums {
+    struct kernel_range bytes;  // of the array that have entries
+    const uint8_t *entries;     // on the GPU
+    uint64_t scale, stamp;
+};
+struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a);
+
+// ---- gpu_tallies.c ----
+// As tally_collect, with a selected GPU. The operand's bytes must be at home. The session has the GPU's failure.
+bool array_gpu_collect_tally(const struct array_gpu_share *s, uint32_t operand, struct writer *list);
+
+// ---- gpu_launch.c; all but the last two take a selected GPU ----
+bool array_gpu_is_busy(const struct array_gpu *g);  // it should be settled before it gets more
+void array_gpu_note_operation(struct array_gpu *g, const struct array_operation *op);  // a transfer is in flight
+// `ms` gets the time, by array_clock_ns, at which the GPU has ended all earlier work. It is set by settling.
+void array_gpu_mark(struct array_gpu *g, const struct array_operation *op, double *ms);
+// Queues a READ of bytes that the copy has; settling delivers them. False: they don't fit this flight.
+bool array_gpu_queue_read(struct array_gpu *g, const struct array_operation *op, const struct array_gpu_copy *copy);
+bool array_gpu_can_queue(const struct array_gpu_share *s);  // one without totals
+void array_gpu_queue(struct array_gpu_share *s);
+// With nothing in flight. Its totals then lie in the GPU's `staged`, at their `begins`.
+void array_gpu_run(struct array_gpu_share *s);
+void array_gpu_settle(struct array_gpu *g, struct array_gpu_failure *failure);
+
+#endif

@@ -1,0 +1,192 @@
+// What a launch has on a GPU beside its arrays (gpu_launch.h):
+//
+//   the scratch   address table | gap | operand | gap | operand .. gap. These are totals, structs and constants
+//   the sums      locks | entries of arrays | entries of shared memory (hip/user/address_table.h)
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "hip/arrays/gpus/gpu_launch.h"
+#include "hip/user/address_table.h"
+#include "hip/user/queued.h"
+
+enum {
+    SHARED_SUMS_MOST = 256 << 20,
+    SHARED_SUMS_PART = 16,  // of the GPU's memory
+    LOCKS_SIZE = KERNEL_SUM_LOCKS * sizeof(uint32_t),
+    ELEMENT_MOST = sizeof(double),
+};
+#define STAMP_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, const struct mycel_code *code,
+                           char why[LAUNCHER_WHY_SIZE])
+{
+    int bytes = 0;
+    if (!gpu_module_open(&g->session, &m->image, &code->bundle, why)) return false;
+    if (!g->is_lent) gpu_module_step_by_waves(&g->session, &m->image);
+    if (code->traits & KERNEL_TRAIT_SUMS_SHARED &&
+        GPU_CALL(&g->session, function_attribute, &bytes, DRIVER_SHARED_BYTES, m->image.function)) {
+        m->image.function = NULL;
+        return gpu_session_fail(&g->session, "can't describe the kernel", why);
+    }
+    m->shared_bytes = roundup((uint32_t)bytes, ELEMENT_MOST);
+    return true;
+}
+
+// ---- sizes ----
+
+static bool has_rows(const struct array_gpu_share *s)
+{
+    return s->op->code->traits & (KERNEL_TRAIT_TRANSLATES | KERNEL_TRAIT_RUNNING_SUMS);
+}
+
+static uint64_t scale_of(const struct array_gpu_share *s)
+{
+    return s->op->code->traits & KERNEL_TRAIT_SUMS_DOUBLES ? KERNEL_SUM_DOUBLE_SCALE : KERNEL_SUM_FLOAT_SCALE;
+}
+
+uint64_t array_gpu_size_in_scratch(const struct array_gpu_share *s, uint32_t operand)
+{
+    const struct array_operation *op = s->op;
+    if (op->operands[operand].kind >= MYCEL_VALUE_SUM) return kernel_buffer_size(s->launch, operand, 0);
+    const bool is_copied = op->operands[operand].kind == MYCEL_VALUE_BYTES;
+    return is_copied ? array_copied_size(&op->code->bundle.signature.parameters[operand]) : 0;
+}
+
+static uint64_t measure_scratch(struct array_gpu_share *s)
+{
+    const uint64_t rows = has_rows(s) ? MAX(s->reached_count, 1) : 0;
+    const uint64_t table = sizeof(struct kernel_table) + rows * sizeof(struct kernel_table_row);
+    const uint64_t first = roundup(table, ARRAY_GPU_ALIGNMENT) + ARRAY_GPU_GAP;
+    uint64_t all = first;
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        const uint64_t size = array_gpu_size_in_scratch(s, i);
+        s->begins[i] = size ? all : 0;
+        if (size) all += roundup(size + ARRAY_GPU_GAP, ARRAY_GPU_ALIGNMENT);
+    }
+    if (all > first) return all;
+    if (rows) return table;
+    return s->op->code->traits & KERNEL_TRAIT_ASSERTS ? sizeof(uint64_t) : 0;
+}
+
+static uint64_t entries_size(const struct array_gpu_share *s, const struct array_reached *r)
+{
+    return (r->summed.end - r->summed.begin) * scale_of(s);
+}
+
+void array_gpu_measure(struct array_gpu_share *s)
+{
+    const uint64_t of_block = s->module->shared_bytes * scale_of(s);
+    const uint64_t of_slice = MIN(SHARED_SUMS_MOST, s->gpu->memory / SHARED_SUMS_PART);
+    s->slice_most = of_block ? (uint32_t)MIN(MAX(of_slice / of_block, 1), s->count) : s->count;
+    s->room = (struct array_gpu_room){measure_scratch(s), 0};
+    if (!(s->op->code->traits & KERNEL_TRAIT_RUNNING_SUMS)) return;
+    s->room.sums = LOCKS_SIZE + s->slice_most * of_block;
+    for (uint32_t k = 0; k < s->reached_count; k++) s->room.sums += entries_size(s, &s->reached[k]);
+}
+
+// ---- the address table ----
+
+// The address of its first byte, as the kernel knows it.
+static uint64_t known_address(const struct array_gpu_share *s, const struct array_reached *r)
+{
+    const struct mycel_array *a = r->array;
+    if (!(s->op->code->traits & KERNEL_TRAIT_TRANSLATES)) return (uintptr_t)r->copy->bytes;
+    return a->view.size ? a->view.address + a->view.size - a->memory.size : a->address;
+}
+
+static struct kernel_table_row row_of(const struct array_gpu_share *s, const struct array_reached *r, uint64_t entries)
+{
+    const struct mycel_array *a = r->array;
+    const uint64_t known = known_address(s, r), end = known + a->memory.size;
+    const uint64_t begin = a->view.size ? end - a->view.size : known;
+    const bool has_slack = s->op->code->traits & KERNEL_TRAIT_TRANSLATES && !a->view.is_bare;
+    const uint64_t slack = has_slack ? array_memory_slack(begin) : 0;
+    return (struct kernel_table_row){.low = begin - slack,
+                                     .high = end + MAX(slack, 1),
+                                     .shift = (uintptr_t)r->copy->bytes - known,
+                                     .begin = begin,
+                                     .end = end,
+                                     .sums =
+                                         r->summed.end ? entries + (begin - known - r->summed.begin) * scale_of(s) : 0};
+}
+
+static int compare_rows(const void *first, const void *second)
+{
+    const struct kernel_table_row *a = first, *b = second;
+    return (a->begin > b->begin) - (a->begin < b->begin);
+}
+
+static void write_table(const struct array_gpu_share *s, struct kernel_table *table)
+{
+    struct array_gpu *g = s->gpu;
+    struct kernel_table_row *rows = (struct kernel_table_row *)(table + 1);
+    uint64_t entries = (uintptr_t)g->sums.at + LOCKS_SIZE;
+    *rows = (struct kernel_table_row){0};
+    for (uint32_t k = 0; k < s->reached_count; entries += entries_size(s, &s->reached[k++]))
+        rows[k] = row_of(s, &s->reached[k], entries);
+    qsort(rows, s->reached_count, sizeof *rows, compare_rows);
+    for (struct kernel_table_row *r = rows; r + 1 < rows + s->reached_count; r++) {
+        const uint64_t middle = r[1].begin - (r[1].begin - r->end) / 2;
+        r->high = MIN(r->high, middle);
+        r[1].low = MAX(r[1].low, middle);
+    }
+    *table = (struct kernel_table){.row_count = s->reached_count};
+    if (!s->room.sums) return;
+    table->locks = (uintptr_t)g->sums.at;
+    table->scale = scale_of(s);
+    // Nothing clears the entries, so a stamp must be unlike all their old words, also with a block's number added.
+    table->stamp = ++g->stamps * STAMP_FACTOR;
+    table->shared_sums = entries;
+    table->shared_bytes = s->module->shared_bytes;
+    table->shared_blocks = s->slice_most;
+}
+
+struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a)
+{
+    struct array_gpu_sums sums = {.scale = scale_of(s), .stamp = s->gpu->stamps * STAMP_FACTOR};
+    uint64_t offset = LOCKS_SIZE;
+    for (uint32_t k = 0; s->room.sums && k < s->reached_count; offset += entries_size(s, &s->reached[k++])) {
+        if (s->reached[k].array != a) continue;
+        sums.bytes = s->reached[k].summed;
+        sums.entries = s->gpu->sums.at + offset;
+    }
+    return sums;
+}
+
+// ---- uploading ----
+
+// An empty array's own address is no memory of the GPU, so that each access faults.
+static uint64_t address_of_operand(const struct array_gpu_share *s, const struct array_operand *o)
+{
+    if (!o->array->memory.size) return o->array->address;
+    const struct array_reached *r = s->reached;
+    while (r->array != o->array) r++;
+    return known_address(s, r) + o->number;
+}
+
+struct kernel_call array_gpu_upload_operands(const struct array_gpu_share *s)
+{
+    struct array_gpu *g = s->gpu;
+    uint64_t addresses[KERNEL_PARAMETERS_MAX] = {0};
+    const uint64_t size = s->room.scratch, kept = sizeof(uint64_t);  // a launch in flight may have failed an assert
+    if (size) memset(g->staged, ARRAY_GPU_PATTERN, size);
+    if (has_rows(s)) write_table(s, (struct kernel_table *)(void *)g->staged);
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        const struct array_operand *o = &s->op->operands[i];
+        if (o->array) addresses[i] = address_of_operand(s, o);
+        if (!s->begins[i]) continue;
+        addresses[i] = (uintptr_t)g->scratch.at + s->begins[i];
+        if (o->kind == MYCEL_VALUE_BYTES)
+            memcpy(g->staged + s->begins[i], o->data, array_gpu_size_in_scratch(s, i));
+        else
+            kernel_buffer_reset(s->launch, i, 0, g->staged + s->begins[i]);
+    }
+    if (size > kept && (size > g->uploaded_size || memcmp(g->staged + kept, g->uploaded + kept, size - kept) != 0)) {
+        gpu_session_upload(&g->session, g->scratch.at + kept, g->staged + kept, size - kept);
+        memcpy(g->uploaded, g->staged, g->uploaded_size = s->op->has_totals ? 0 : size);
+    }
+    struct kernel_call call = array_launch_call(s->op, s->launch, s->first, addresses, g->scratch.at);
+    if (has_rows(s)) call.values[KERNEL_VALUE_TABLE] = (uintptr_t)g->scratch.at;
+    return call;
+}

@@ -1,0 +1,181 @@
+#include "hip/arrays/gpus/places.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/profiler.h"
+#include "core/check.h"
+
+static struct kernel_range whole(const struct mycel_array *a)
+{
+    return (struct kernel_range){0, a->memory.size};
+}
+
+static int change(struct array_places *p, struct mycel_array *a, struct kernel_range r, uint32_t kept, uint32_t added)
+{
+    pthread_mutex_lock(&p->mirrors);
+    const bool has_changed = !a->record || mirror_change(&a->record->mirror, r, kept, added);
+    pthread_mutex_unlock(&p->mirrors);
+    if (!has_changed) snprintf(p->why, sizeof p->why, "out of memory");
+    return has_changed ? MYCEL_OK : MYCEL_NO_MEMORY;
+}
+
+static void lose_gpu(struct array_places *p, uint32_t gpu)
+{
+    p->lost |= 1u << gpu;
+    for (struct array_record *r = p->records; r; r = r->next) {
+        const int err = change(p, r->array, whole(r->array), ~(1u << gpu), 0);
+        check(!err);
+        array_gpu_free(&p->gpus[gpu], &r->copies[gpu]);
+    }
+}
+
+bool array_places_select(struct array_places *p, uint32_t gpu)
+{
+    char why[LAUNCHER_WHY_SIZE];
+    if (p->lost >> gpu & 1) return false;
+    if (array_gpu_select(&p->gpus[gpu], why)) return true;
+    snprintf(p->why, sizeof p->why, "%s %s", p->gpus[gpu].name, why);
+    lose_gpu(p, gpu);
+    return false;
+}
+
+static void set_record(struct array_places *p, struct mycel_array *a, struct array_record *r)
+{
+    pthread_mutex_lock(&p->mirrors);
+    a->record = r;
+    pthread_mutex_unlock(&p->mirrors);
+}
+
+bool array_places_record(struct array_places *p, struct mycel_array *a, bool is_blank)
+{
+    if (a->record) return true;
+    struct array_record *r = calloc(1, sizeof *r);
+    if (!r || !mirror_open(&r->mirror, a->memory.size, 1u << PLACE_HOME | (uint32_t)is_blank << PLACE_BLANK)) {
+        free(r);
+        return false;
+    }
+    r->array = array_hold(a);
+    if ((r->next = p->records)) r->next->previous = r;
+    p->records = r;
+    set_record(p, a, r);
+    return true;
+}
+
+struct mirror_segment array_places_first(const struct mycel_array *a, struct kernel_range r)
+{
+    return a->record ? mirror_first(&a->record->mirror, r) : (struct mirror_segment){r.end, 1u << PLACE_HOME};
+}
+
+bool array_places_are_home(struct array_places *p, const struct mycel_array *a, struct kernel_range r, bool alone)
+{
+    const uint32_t asked = alone ? UINT32_MAX : 1u << PLACE_HOME;
+    pthread_mutex_lock(&p->mirrors);
+    while (r.begin < r.end) {
+        const struct mirror_segment s = array_places_first(a, r);
+        if ((s.places & asked) != 1u << PLACE_HOME) break;
+        r.begin = s.end;
+    }
+    pthread_mutex_unlock(&p->mirrors);
+    return r.begin >= r.end;
+}
+
+int array_places_note_write(struct array_places *p, uint32_t place, struct mycel_array *a, struct kernel_range r)
+{
+    return change(p, a, r, 0, 1u << place);
+}
+
+// Between the home and a GPU. False: that has failed.
+static bool move(struct array_places *p, uint32_t gpu, bool to_gpu, const struct mycel_array *a, struct kernel_range r)
+{
+    struct gpu_session *session = &p->gpus[gpu].session;
+    if (!array_places_select(p, gpu)) return false;
+    uint8_t *home = a->memory.bytes + r.begin, *copy = a->record->copies[gpu].bytes + r.begin;
+    p->moved += r.end - r.begin;
+    mycel_profiler_add_traffic(PROFILER_BUS, r.end - r.begin, 0);
+    if (to_gpu)
+        gpu_session_upload(session, copy, home, r.end - r.begin);
+    else
+        GPU_CALL(session, download, home, copy, r.end - r.begin, session->streams[0]);
+    return (to_gpu ? !session->error : gpu_session_wait(session)) || array_places_select(p, gpu);
+}
+
+int array_places_bring(struct array_places *p, uint32_t place, struct mycel_array *a, struct kernel_range r)
+{
+    int err = MYCEL_OK;
+    while (r.begin < r.end && !err) {
+        const struct mirror_segment s = array_places_first(a, r);
+        const struct kernel_range piece = {r.begin, s.end};
+        if (s.places >> place & 1) {
+            r.begin = s.end;
+        } else if (s.places >> PLACE_HOME & 1) {
+            const bool has_arrived = s.places >> PLACE_BLANK & 1 || move(p, place, true, a, piece);
+            err = has_arrived ? change(p, a, piece, UINT32_MAX, 1u << place) : MYCEL_FAULT;
+        } else if (s.places) {
+            if (move(p, (uint32_t)__builtin_ctz(s.places), false, a, piece))
+                err = change(p, a, piece, UINT32_MAX, 1u << PLACE_HOME);
+        } else if (driver_has_ended()) {
+            snprintf(p->why, sizeof p->why, "an array's bytes were lost when the GPU's driver shut down at exit");
+            err = MYCEL_FAULT;
+        } else {
+            snprintf(p->why, sizeof p->why, "an array's bytes were lost when %s failed; write them again",
+                     p->gpus[__builtin_ctz(p->lost)].name);
+            err = MYCEL_FAULT;
+        }
+    }
+    return err;
+}
+
+int array_places_withdraw(struct array_places *p, uint32_t gpu, struct mycel_array *a, struct kernel_range r)
+{
+    int err = MYCEL_OK;
+    for (struct kernel_range left = r; left.begin < left.end && !err;) {
+        const struct mirror_segment s = array_places_first(a, left);
+        if (s.places == 1u << gpu) err = array_places_bring(p, PLACE_HOME, a, (struct kernel_range){left.begin, s.end});
+        left.begin = s.end;
+    }
+    return err ? err : change(p, a, r, ~(1u << gpu), 0);
+}
+
+uint64_t array_places_bytes(const struct array_places *p, uint32_t place)
+{
+    uint64_t bytes = 0;
+    for (const struct array_record *r = p->records; r; r = r->next)
+        for (uint32_t k = 0; k < r->mirror.count; k++)
+            if (r->mirror.of[k].places >> place & 1) bytes += r->mirror.of[k].end - (k ? r->mirror.of[k - 1].end : 0);
+    return bytes;
+}
+
+void array_places_forget(struct array_places *p, struct mycel_array *a)
+{
+    struct array_record *r = a->record;
+    if (!r) return;
+    for (uint32_t gpu = 0; gpu < p->count; gpu++)
+        if (r->copies[gpu].bytes && array_places_select(p, gpu)) array_gpu_free(&p->gpus[gpu], &r->copies[gpu]);
+    set_record(p, a, NULL);
+    if (r->is_wanted) p->wanted -= array_gpu_whole_size(a);
+    *(r->previous ? &r->previous->next : &p->records) = r->next;
+    if (r->next) r->next->previous = r->previous;
+    mirror_close(&r->mirror);
+    free(r);
+    array_release(a);
+}
+
+void array_places_leave_gpus(struct array_places *p, uint64_t budget)
+{
+    for (const struct array_record *r = p->records; r; r = r->next) {
+        const struct kernel_range all = whole(r->array);
+        if (all.end > budget || array_places_are_home(p, r->array, all, false)) continue;
+        if (!array_places_bring(p, PLACE_HOME, r->array, all)) budget -= all.end;
+    }
+    for (uint32_t gpu = 0; gpu < p->count; gpu++) {
+        p->gpus[gpu].session.error = DRIVER_ENDED;  // its memory goes with the process
+        lose_gpu(p, gpu);
+    }
+}
+
+void array_places_close(struct array_places *p)
+{
+    while (p->records) array_places_forget(p, p->records->array);
+    for (uint32_t gpu = 0; gpu < p->count; gpu++) array_gpu_close(&p->gpus[gpu]);
+}

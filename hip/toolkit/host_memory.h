@@ -1,0 +1,66 @@
+// Allocations of a whole program. A block is one allocation, or a slab of many small ones. Device memory is an array.
+// Pinned, registered and managed memory are shared: the host has a view of them, and kernels reach them through an
+// array (host_shared.c). Each function is called with the lock of host.h.
+#ifndef HIP_TOOLKIT_HOST_MEMORY_H
+#define HIP_TOOLKIT_HOST_MEMORY_H
+
+#include "hip/arrays/common/memory.h"
+#include "hip/toolkit/host.h"
+
+enum { HOST_ALIGNMENT = 256 };  // as both vendors promise
+
+struct host_block {
+    struct host_block *next, *previous;
+    enum mycel_host_memory kind;
+    uint8_t *bytes;  // the program's pointer
+    size_t size;
+    unsigned flags;
+    const struct host_unit *variable_of;  // NULL: it is no __managed__ variable
+    struct mycel_array *array;            // of shared memory: NULL until a kernel may reach it
+    struct host_slab *slab;               // NULL: it is one allocation
+    // ---- of shared memory ----
+    struct array_memory view;
+    uint32_t listed;               // 1 more than its index among the blocks that kernels may reach; 0: it isn't there
+    uint32_t lead;                 // bytes of `array` in front of the block's
+    uint8_t *twin;                 // if `array` is a mirror: the bytes on which it and the view last agreed
+    struct mycel_array *in_place;  // beside a mirror: the view as an array, for the cores; or NULL
+    struct {                       // around the bytes for which queued copies are due, ..
+        const uint8_t *begin, *end;
+        uint64_t settlements;  // .. unless the host's have grown since
+    } due;
+    bool is_watched;  // by written_pages.h
+};
+
+struct host_allocation {
+    struct host_block *block;  // NULL: there is none
+    uint8_t *bytes;
+    size_t size;
+    unsigned flags;
+};
+
+// ---- host_memory.c ----
+
+struct host_block *host_find_block(uint64_t address);  // that contains the address, or else ends at it; or NULL
+struct host_allocation host_find_allocation(uint64_t address);  // in the same way
+bool host_has_shared_memory(void);
+int host_allocate(struct host *h, enum mycel_host_memory kind, size_t bytes, unsigned flags, void **at);
+// `kinds` has a bit for each enum mycel_host_memory that the caller may free.
+int host_free(struct host *h, void *at, unsigned kinds);
+int host_allocate_variable(struct host *h, const struct host_unit *u, size_t bytes, void **at);  // never in a slab
+void host_free_variables(const struct host_unit *u);  // no queued operation may use them
+void host_free_all(void);                             // but pinned memory and variables, which only lose their arrays
+
+// ---- host_shared.c ----
+
+int host_share(struct host_block *b);     // a new block of shared memory
+void host_unshare(struct host_block *b);  // closes its arrays; no queued operation may use them
+const struct host_block *host_find_shared(const struct mycel_array *a);  // whose array it is; NULL: none
+// Bytes that go to the device may have pointers, by which kernels then reach pinned memory.
+void host_note_pointers(struct host *h, const void *bytes, size_t size);
+// A queued copy will write these bytes of the view; the other one settles if the host mustn't use them yet.
+void host_expect_bytes(struct host *h, struct host_block *b, const uint8_t *bytes, size_t size);
+int host_await_bytes(struct host *h, const struct host_block *b, const uint8_t *bytes, size_t size);
+// Waits, and shows the host what kernels have written to shared memory. It does nothing unless `is_unsettled`.
+int host_settle(struct host *h);
+
+#endif

@@ -1,0 +1,18 @@
+// The callers of FUSE's operations, as /proc describes them. The kernel names only a caller's thread.
+#ifndef NODE_JOB_MOUNT_FUSE_CALLERS_H
+#define NODE_JOB_MOUNT_FUSE_CALLERS_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+struct folder_caller {
+    pid_t thread;
+    uint32_t process;
+};
+
+// Returns the thread's process; 0: it is unknown. `last` starts zeroed, and saves the look for a repeated thread.
+uint32_t folder_process_of(struct folder_caller *last, pid_t thread);
+// Returns the signal that is ending the thread's process; 0: none. A dying process waits for the flushes of its files.
+int folder_end_signal_of(pid_t thread);
+
+#endif

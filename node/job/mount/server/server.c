@@ -1,0 +1,319 @@
+// Hosts, the dispatch of their requests, and fences (server.h).
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/inotify.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "core/check.h"
+#include "node/job/mount/server/state.h"
+
+enum {
+    BACKLOG_BYTES = 8 << 20,  // of unsent replies, above which a host's requests wait
+    UNSENT_MAX = 1 << 30,     // updates for a host that reads nothing
+    AWAIT_MS = 5000,          // The starter's rank may in turn be waiting for the host's.
+    HOST_WAITS_MAX = 4096,
+    HOST_NOTES_MAX = 1000,
+    ANSWERS_LATER = -1,
+};
+
+// A fence, or an AWAIT.
+struct folder_wait {
+    struct folder_host *host;  // NULL: a rank of this machine
+    uint64_t tag;
+    uint64_t serial, hosts;    // A fence waits until these hosts have acknowledged that change.
+    uint64_t epoch, until_ms;  // An AWAIT waits for the end of that epoch, at most so long.
+    TAILQ_ENTRY(folder_wait) link;
+};
+
+void folder_server_tell(struct folder_server *s, const struct folder_host *host, enum folder_notice notice,
+                        const char *path, const char *second, int error)
+{
+    s->options.notify(s->options.context, notice, (uint32_t)host->number, path, second, error);
+}
+
+void folder_server_note(struct folder_server *s, struct folder_host *host, enum folder_notice notice, const char *path,
+                        int detail)
+{
+    if (host->notes == HOST_NOTES_MAX) return;
+    host->notes++;
+    folder_server_tell(s, host, notice, path, NULL, detail);
+}
+
+void folder_server_fail(struct folder_server *s, const struct folder_host *host, enum folder_notice notice,
+                        const char *path, int error)
+{
+    if (!s->has_failed) folder_server_tell(s, host, notice, path, NULL, error);
+    s->has_failed = true;
+}
+
+// ---- waits ----
+
+static struct folder_wait *add_wait(struct folder_server *s, struct folder_host *host, uint64_t tag)
+{
+    struct folder_wait *wait = folder_allocate(sizeof *wait);
+    *wait = (struct folder_wait){.host = host, .tag = tag};
+    TAILQ_INSERT_TAIL(&s->waits, wait, link);
+    if (host && ++host->waits > HOST_WAITS_MAX) folder_server_fail(s, host, NOTICE_BAD_REQUEST, "", EMFILE);
+    return wait;
+}
+
+static void begin_fence(struct folder_server *s, struct folder_host *asker, uint64_t tag)
+{
+    struct folder_wait *wait = add_wait(s, asker, tag);
+    wait->serial = s->serial;
+    for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        if (host->is_dropped || host->acknowledged >= host->told) continue;
+        folder_stream_send(&host->stream, &(struct folder_message){.type = FOLDER_SYNC, .id = s->serial});
+        wait->hosts |= folder_host_bit(host);
+    }
+}
+
+static bool is_over(const struct folder_server *s, const struct folder_wait *wait)
+{
+    for (const struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (wait->hosts & folder_host_bit(host) && !host->is_dropped && host->acknowledged < wait->serial) return false;
+    return s->now_ms >= wait->until_ms || s->epoch.number > wait->epoch;
+}
+
+static void end_waits(struct folder_server *s)
+{
+    for (struct folder_wait *wait = TAILQ_FIRST(&s->waits), *next; wait && !s->has_failed; wait = next) {
+        next = TAILQ_NEXT(wait, link);
+        if (!is_over(s, wait)) continue;
+        if (wait->host) {
+            wait->host->waits--;
+            folder_stream_send(&wait->host->stream, &(struct folder_message){.type = FOLDER_REPLY, .tag = wait->tag});
+        } else {
+            s->options.pass_fence(s->options.context, wait->tag);
+        }
+        TAILQ_REMOVE(&s->waits, wait, link);
+        free(wait);
+    }
+}
+
+void folder_server_fence(struct folder_server *s, enum folder_fence fence, uint32_t local_rank, uint64_t tag)
+{
+    folder_changes_take(s);
+    if (folder_epoch_count(&s->epoch, fence, local_rank)) {
+        s->epoch_began_ns[1] = s->epoch_began_ns[0];
+        s->epoch_began_ns[0] = folder_disk_time_ns();
+    }
+    begin_fence(s, NULL, tag);
+    end_waits(s);
+}
+
+// ---- requests ----
+
+static int serve_fence(struct folder_server *s, struct folder_request *r)
+{
+    begin_fence(s, r->host, r->message->tag);
+    return ANSWERS_LATER;
+}
+
+// A draft that came before the starter's version would be overwritten by it, and nobody could compare the two.
+static int serve_await(struct folder_server *s, struct folder_request *r)
+{
+    if (!s->options.own_ranks) return 0;
+    struct folder_wait *wait = add_wait(s, r->host, r->message->tag);
+    wait->epoch = r->message->epoch;
+    wait->until_ms = s->now_ms + AWAIT_MS;
+    return ANSWERS_LATER;
+}
+
+static int serve_note(struct folder_server *s, struct folder_request *r)
+{
+    const struct folder_message *m = r->message;
+    if (m->mode >= NOTICE_SECRET || m->flags >= REFUSED_COUNT) return EINVAL;
+    folder_server_note(s, r->host, (enum folder_notice)m->mode, r->path, (int)m->flags);
+    return 0;
+}
+
+enum {
+    NEEDS_HANDLE = 1,
+    NEEDS_SPOT = 2,
+    GIVES_ENTRY = 4,
+    // The client moves its own nodes at the reply, as its kernel does. Earlier updates would take them away.
+    REPLIES_FIRST = 8,
+};
+
+static const struct {
+    int (*serve)(struct folder_server *s, struct folder_request *r);  // NULL: the traits do all
+    unsigned traits;
+} kinds[FOLDER_TYPE_COUNT] = {
+    [FOLDER_LIST] = {folder_serve_list, 0},
+    [FOLDER_STAT] = {NULL, NEEDS_SPOT | GIVES_ENTRY},
+    [FOLDER_OPEN] = {folder_serve_open, NEEDS_SPOT | GIVES_ENTRY},
+    [FOLDER_READ] = {folder_serve_read, 0},
+    [FOLDER_WRITE] = {folder_serve_write, NEEDS_HANDLE},
+    [FOLDER_FSYNC] = {folder_serve_fsync, 0},
+    [FOLDER_CLOSE] = {folder_serve_close, NEEDS_HANDLE},
+    [FOLDER_SET] = {folder_serve_set, 0},
+    [FOLDER_MAKE] = {folder_serve_make, NEEDS_SPOT | GIVES_ENTRY},
+    [FOLDER_REMOVE] = {folder_serve_remove, REPLIES_FIRST},
+    [FOLDER_RENAME] = {folder_serve_rename, REPLIES_FIRST},
+    [FOLDER_SHOW] = {folder_serve_show, NEEDS_HANDLE | NEEDS_SPOT},
+    [FOLDER_PUBLISH] = {folder_serve_publish, NEEDS_HANDLE | GIVES_ENTRY},
+    [FOLDER_LOCK] = {folder_serve_lock, NEEDS_HANDLE},
+    [FOLDER_UNLOCK] = {folder_serve_unlock, NEEDS_HANDLE},
+    [FOLDER_SPACE] = {folder_serve_space, 0},
+    [FOLDER_AWAIT] = {serve_await, 0},
+    [FOLDER_FENCE] = {serve_fence, 0},
+    [FOLDER_NOTE] = {serve_note, NEEDS_SPOT},
+    [FOLDER_LINK] = {folder_serve_link, NEEDS_SPOT | GIVES_ENTRY},
+    [FOLDER_SETTLE] = {folder_serve_settle, 0},
+};
+
+static void send_reply(struct folder_server *s, struct folder_request *r, unsigned traits)
+{
+    struct writer entry = {0};
+    if (!(traits & REPLIES_FIRST)) folder_changes_take(s);
+    // The changes may have dropped the spot's watch.
+    if (!r->reply.error && traits & GIVES_ENTRY) r->reply.error = (uint32_t)folder_spot_open(s, r->path, &r->spot);
+    if (!r->reply.error && traits & GIVES_ENTRY) {
+        folder_entry_describe(s, r->host, &r->spot, 0, &entry);
+        r->reply.data = (struct slice){entry.data, entry.size};
+    }
+    if (!s->has_failed) folder_stream_send(&r->host->stream, &r->reply);
+    free(entry.data);
+    if (!(traits & REPLIES_FIRST)) return;
+    folder_changes_take(s);
+    // A draft has hidden the path's updates from its host.
+    if (r->handle && !folder_spot_open(s, r->path, &r->spot)) folder_update_send(s, r->host, &r->spot, 0);
+}
+
+static void serve_request(struct folder_server *s, struct folder_host *host, const struct folder_message *m)
+{
+    const unsigned traits = kinds[m->type].traits;
+    struct folder_request r = {.host = host, .message = m, .spot.folder = -1};
+    r.reply = (struct folder_message){.type = FOLDER_REPLY, .tag = m->tag};
+    r.handle = folder_tree_find(&host->handles_by_number, &m->handle, folder_compare_numbers);
+    snprintf(r.path, sizeof r.path, "%s", r.handle && m->type != FOLDER_OPEN ? r.handle->path : m->path);
+    folder_changes_take(s);
+    s->request = &r;
+    int error = traits & NEEDS_HANDLE && !r.handle ? EBADF : 0;
+    if (!error && traits & NEEDS_SPOT) error = folder_spot_open(s, r.path, &r.spot);
+    if (!error && kinds[m->type].serve) error = kinds[m->type].serve(s, &r);
+    if (s->options.trace) s->options.trace(s->options.context, (uint32_t)host->number, m, r.path, MAX(error, 0));
+    if (error != ANSWERS_LATER) {
+        r.reply.error = (uint32_t)error;
+        send_reply(s, &r, traits);
+    }
+    const bool takes_lock = m->type == FOLDER_LOCK || (m->type == FOLDER_OPEN && m->flags & OPEN_EXCLUSIVE);
+    if (takes_lock && !error) host->known = s->serial;
+    s->request = NULL;
+    if (r.spot.folder >= 0) close(r.spot.folder);
+}
+
+bool folder_server_takes_requests(const struct folder_stream *host)
+{
+    return folder_stream_unsent(host).size < BACKLOG_BYTES;
+}
+
+static void serve_host(struct folder_server *s, struct folder_host *host)
+{
+    struct folder_message m;
+    while (!s->has_failed && folder_server_takes_requests(&host->stream)) {
+        const enum core_err err = folder_stream_next(&host->stream, &m);
+        if (err == CORE_ERR_WOULD_BLOCK) return;
+        if (err || (m.type > FOLDER_ACK && m.type < FOLDER_LINK))
+            folder_server_fail(s, host, NOTICE_BAD_REQUEST, "", EPROTO);
+        else if (m.type == FOLDER_ACK)
+            host->acknowledged = m.id;
+        else
+            serve_request(s, host, &m);
+    }
+    if (folder_stream_unsent(&host->stream).size > UNSENT_MAX)
+        folder_server_fail(s, host, NOTICE_BAD_REQUEST, "", ENOBUFS);
+}
+
+bool folder_server_run(struct folder_server *s, uint64_t now_ms)
+{
+    s->now_ms = now_ms;
+    folder_changes_take(s);
+    for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (!host->is_dropped) serve_host(s, host);
+    end_waits(s);
+    return !s->has_failed;
+}
+
+// ---- its life ----
+
+struct folder_server *folder_server_open(const struct folder_server_options *options)
+{
+    check(options->own_ranks <= FOLDER_RANKS_MAX);
+    const int events = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    if (events < 0) return NULL;
+    struct folder_server *s = folder_allocate(sizeof *s);
+    s->options = *options;
+    s->events = events;
+    s->base = open(options->base, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    s->serial = 1;
+    s->epoch.ranks = options->own_ranks;
+    s->epoch_began_ns[0] = s->epoch_began_ns[1] = folder_disk_time_ns();
+    TAILQ_INIT(&s->waits);
+    TAILQ_INIT(&s->watches);
+    STAILQ_INIT(&s->rules);
+    folder_access_hide_places(s);
+    return s;
+}
+
+int folder_server_events(const struct folder_server *s)
+{
+    return s->events;
+}
+
+struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks)
+{
+    struct writer mounts = {0};
+    const uint32_t flags = HELLO_LEVEL_32 | (s->options.is_alone ? HELLO_ALONE : 0);
+    check(s->host_count < FOLDER_HOSTS_MAX && folder_name_is_valid(name));
+    struct folder_host *host = &s->hosts[s->host_count];
+    *host = (struct folder_host){.number = (int)s->host_count++, .name = folder_copy_text(name)};
+    TAILQ_INIT(&host->provisionals);
+    for (const struct folder_rule *rule = STAILQ_FIRST(&s->rules); rule; rule = STAILQ_NEXT(rule, link)) {
+        struct folder_entry entry;
+        if (!rule->is_mount) continue;
+        if (folder_entry_stat(-1, rule->path, &entry) || !S_ISDIR(entry.mode))
+            folder_server_fail(s, host, NOTICE_NOT_LISTED, rule->path, ENOTDIR);
+        if (rule->access != RULE_WRITE && !folder_host_is_own(s, host)) entry.flags |= ENTRY_READ_ONLY;
+        folder_entry_write(&mounts, &entry);
+    }
+    folder_stream_send(&host->stream,
+                       &(struct folder_message){
+                           .type = FOLDER_HELLO, .flags = flags, .size = ranks, .data = {mounts.data, mounts.size}});
+    free(mounts.data);
+    return &host->stream;
+}
+
+void folder_server_drop_host(struct folder_server *s, uint32_t number)
+{
+    struct folder_host *host = &s->hosts[number];
+    host->is_dropped = true;
+    folder_changes_take(s);
+    for (struct folder_handle *h; (h = LIST_FIRST(&host->handles));) folder_handle_close(s, h);
+    folder_provisionals_end(s, host, false);
+    folder_stream_free(&host->stream);
+}
+
+void folder_server_close(struct folder_server *s)
+{
+    for (uint32_t i = 0; i < s->host_count; i++) folder_server_drop_host(s, i);
+    check(LIST_EMPTY(&s->drafts));
+    folder_stages_close(s);
+    folder_roots_close(s);
+    for (uint32_t i = 0; i < s->host_count; i++) free(s->hosts[i].name);
+    for (struct folder_wait *wait = TAILQ_FIRST(&s->waits), *next; wait; wait = next) {
+        next = TAILQ_NEXT(wait, link);
+        free(wait);
+    }
+    folder_watches_drop(s, "/");
+    folder_access_close(s);
+    folder_restored_free(s);
+    folder_frozen_close(s);
+    if (s->base >= 0) close(s->base);
+    close(s->events);
+    free(s);
+}

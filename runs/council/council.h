@@ -1,0 +1,53 @@
+// The mesh's council: members propose and vote, and a majority decides for all. A kind of job with one chain for the
+// whole mesh and without work. Its design is at the top of council.c. Pure; one thread.
+#ifndef RUNS_COUNCIL_COUNCIL_H
+#define RUNS_COUNCIL_COUNCIL_H
+
+#include "runs/council/speech.h"
+#include "runs/peer.h"
+
+extern const struct job_kind council_kind;
+
+enum council_outcome {
+    COUNCIL_OPEN,
+    COUNCIL_ADOPTED,
+    COUNCIL_REFUSED,  // it closed without a majority of yes votes
+    COUNCIL_VOID,     // adopted, but the name was taken meanwhile, or no founder signs the decision any more
+};
+
+// An opened proposal, as this peer knows it.
+struct council_item {
+    struct core_hash id;  // hash of its statement
+    struct core_id author;
+    struct council_proposal what;  // views that live as long as the job
+    uint64_t opened, closed;       // heights; 0: not closed
+    uint64_t closes_ms;            // Unix time
+    enum council_outcome outcome;
+    uint32_t count;  // number of members that may vote
+    struct core_id voters[LEDGER_MEMBERS_MAX];
+    uint64_t yes, no;  // sets of voters: as heard so far, final once it is closed
+    uint64_t said_ms[LEDGER_MEMBERS_MAX];
+    struct slice votes[LEDGER_MEMBERS_MAX];  // malloc'd statements, while it is open
+    struct slice statement;                  // malloc'd
+    // malloc'd: the body of a COUNCIL_SIGNS statement for this peer, once it has arrived
+    struct slice paper;
+};
+
+// The council in force: the latest turn that has decided anything, else the first turn. NULL: there is none yet.
+const struct job *council_of(const struct peer *peer);
+// The index-th proposal, oldest first; NULL: there are fewer. `job` is of council_kind.
+const struct council_item *council_at(const struct job *job, uint32_t index);
+// The first returns the proposal that freed an adopted name again, the second the one that a name refers to at present.
+// NULL: none.
+const struct council_item *council_dropped(const struct job *job, const struct council_item *adopted);
+const struct council_item *council_named(const struct job *job, struct slice name);
+// Does this founder, or with NULL any founder, sign decisions about members (COUNCIL_TRUST)?
+bool council_trusted(const struct job *job, const struct core_id *founder);
+// The turn of the council that this job is (speech.h).
+uint32_t council_turn(const struct job *job);
+// Number of proposals that wait to be opened.
+uint32_t council_waiting(const struct job *job);
+// The limit of waiting proposals that another one of this author would exceed; 0: there is room.
+uint32_t council_waiting_limit(const struct job *job, const struct core_id *author);
+
+#endif

@@ -1,0 +1,117 @@
+// Encoding of the council's statements (runs/statement.h) and decisions. docs/specs/run-format.md has the tables.
+// Pure; any thread.
+#ifndef RUNS_COUNCIL_SPEECH_H
+#define RUNS_COUNCIL_SPEECH_H
+
+#include "runs/description.h"
+#include "runs/statement.h"
+#include "runs/ledger/vote.h"
+
+enum {
+    COUNCIL_KIND_NUMBER = 5,  // in runs/description.h
+    COUNCIL_LEVEL = 4,        // of gossip/level.h
+    COUNCIL_FOUNDERS_MAX = 16,
+    COUNCIL_NAME_MAX = 64,
+    COUNCIL_STAY_MAX = 96,
+    COUNCIL_VALUE_LIMIT = 16 * 1024,
+};
+
+// ---- description: a function of the mesh, so that all first proposers create the same council ----
+
+struct council_spec {
+    struct core_hash mesh;
+    enum ledger_fault_model model;
+    uint32_t turn;  // counts from 1; founders begin a later turn where the present one is stuck for good
+    uint32_t founder_count;
+    struct core_id founders[COUNCIL_FOUNDERS_MAX];  // the first voters
+};
+
+void council_describe(struct writer *w, const struct council_spec *spec, struct core_hash *run);
+CORE_MUST_USE enum core_err council_described(struct slice bytes, struct council_spec *spec, struct core_hash *run);
+
+// ---- statements ----
+
+enum council_statement {
+    COUNCIL_PROPOSES = 1,
+    COUNCIL_VOTES = 2,
+    COUNCIL_SIGNS = 3,  // a document that a founder or an heir signed because of a decision, for the member concerned
+};
+
+enum council_act {
+    COUNCIL_START = 1,  // starts a run, given by its description
+    COUNCIL_END = 2,    // ends a run, given by its id
+    COUNCIL_ADOPT = 3,  // gives an object of the store a name of the mesh
+    // a founder starts or stops signing the council's decisions about members: takes effect without a vote
+    COUNCIL_TRUST = 4,
+    COUNCIL_SHUT = 5,    // excludes a member
+    COUNCIL_ADMIT = 6,   // admits a newcomer: the proposal's author gets an invitation
+    COUNCIL_ROLE = 7,    // a member becomes a sponsor
+    COUNCIL_CHANGE = 8,  // changes a run's settings: it goes on as another run, whose description names the old one
+    COUNCIL_TAKE = 9,    // a sponsor loses that role
+    COUNCIL_DROP = 10,   // frees a name of the mesh
+};
+
+struct council_proposal {
+    enum council_act act;
+    uint64_t lasts_ms, made_ms;  // how long voting is open; Unix time of the proposal
+    struct core_hash object;     // END, CHANGE: the run; ADOPT: the object
+    uint64_t size;               // ADOPT: size in bytes, ..
+    uint8_t what;                // .. and enum inventory_what of the store
+    struct slice name;           // ADOPT, DROP: the name; ADMIT: name of the newcomer, for the voters
+    struct slice description;    // START, CHANGE
+    struct core_id member;       // SHUT, ROLE, TAKE
+    struct slice stay;           // TAKE: ids of the members that it has invited and that stay
+    bool on;                     // TRUST: starts or stops; ADMIT: as a sponsor
+};
+
+// Does it need a founder's signature?
+static inline bool council_is_about_members(enum council_act act)
+{
+    return act == COUNCIL_SHUT || act == COUNCIL_ADMIT || act == COUNCIL_ROLE || act == COUNCIL_TAKE;
+}
+
+enum { COUNCIL_LASTS_MIN_MS = 1000 };
+#define COUNCIL_LASTS_MAX_MS (UINT64_C(30) * 86400 * 1000)
+
+// Writes the body of a COUNCIL_PROPOSES statement.
+void council_proposal_write(struct writer *w, const struct council_proposal *p);
+// MALFORMED: no honest member would propose this.
+CORE_MUST_USE enum core_err council_proposal_read(struct slice body, struct council_proposal *p);
+
+// The body of a COUNCIL_VOTES statement; its place is the height at which the proposal was opened. Only a member's
+// latest vote counts.
+struct council_vote {
+    bool yes;
+    uint64_t said_ms;  // Unix time
+};
+void council_vote_write(struct writer *w, const struct council_vote *v);
+CORE_MUST_USE enum core_err council_vote_read(struct slice body, struct council_vote *v);
+
+// The body of a COUNCIL_SIGNS statement is a certificate (ROLE, TAKE), or an invitation that only the proposal's author
+// can read (ADMIT). Its place is the height at which the proposal was opened.
+
+// ---- decided values ----
+
+enum council_value_kind {
+    COUNCIL_SEATS = 1,  // voters from the next height on
+    COUNCIL_OPENS = 2,  // a proposal, and the end of its voting time
+    COUNCIL_CLOSES = 3,
+};
+
+struct council_value {
+    enum council_value_kind kind;
+    uint64_t height;
+    uint32_t count;                            // number of seats (SEATS) or votes (CLOSES)
+    struct core_id seats[LEDGER_MEMBERS_MAX];  // SEATS: ascending
+    struct slice statement;                    // OPENS: the author's statement
+    uint64_t closes_ms;                        // OPENS
+    uint64_t opened;                           // CLOSES: height at which the proposal was opened
+    bool late;                                 // CLOSES: the voting time is over
+    struct slice votes[LEDGER_MEMBERS_MAX];    // CLOSES: statements, ascending by author
+};
+
+void council_value_write(struct writer *w, const struct council_value *v);
+// Checks the form only, not the statements. False: it isn't a value.
+bool council_value_read(struct slice bytes, struct council_value *v);
+
+#endif

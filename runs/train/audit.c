@@ -1,0 +1,398 @@
+#include "runs/train/audit.h"
+
+#include <string.h>
+
+#include "core/check.h"
+#include "core/signed.h"
+
+#define SLOT(n) (UINT64_C(1) << (n))
+
+static struct core_hash hash_of(const char *domain, const void *a, size_t a_size, const void *b, size_t b_size)
+{
+    struct hash_state s;
+    hash_begin(&s);
+    hash_add(&s, domain, strlen(domain) + 1);
+    hash_add(&s, a, a_size);
+    hash_add(&s, b, b_size);
+    return hash_end(&s);
+}
+
+// ---- secrets ----
+
+static struct core_hash before(const struct core_hash *secret)
+{
+    return hash_of("mycel audit secret", secret->bytes, sizeof secret->bytes, NULL, 0);
+}
+
+struct core_hash audit_secret(const struct core_key *key, const struct core_hash *run, uint64_t round)
+{
+    uint8_t chain[CORE_HASH_SIZE + 8];
+    struct writer w = writer_over(chain, sizeof chain);
+    write_hash(&w, run);
+    write_u64(&w, round / AUDIT_CHAIN);
+    struct core_hash secret = hash_of("mycel audit seed", key->secret, sizeof key->secret, chain, w.size);
+    for (uint64_t i = round % AUDIT_CHAIN; i < AUDIT_CHAIN; i++) secret = before(&secret);
+    return secret;
+}
+
+bool audit_secret_holds(const struct core_hash *known, uint64_t known_round, const struct core_hash *secret,
+                        uint64_t round)
+{
+    if (round / AUDIT_CHAIN != known_round / AUDIT_CHAIN) return true;
+    if (round < known_round) return false;
+    struct core_hash at = *secret;
+    for (uint64_t i = round; i > known_round; i--) at = before(&at);
+    return hash_equal(&at, known);
+}
+
+bool audit_drawn(const struct core_hash *secret, const struct core_hash *cut, uint64_t slots, uint32_t own,
+                 uint32_t rate, uint32_t *slot)
+{
+    const uint64_t others = slots & ~SLOT(own);
+    const uint32_t count = (uint32_t)__builtin_popcountll(others);
+    const struct core_hash drawn =
+        hash_of("mycel audit draw", secret->bytes, sizeof secret->bytes, cut->bytes, sizeof cut->bytes);
+    struct reader r = reader_over(drawn.bytes, sizeof drawn.bytes);
+    const uint64_t whether = read_u64(&r), which = read_u64(&r);
+    if (!count || whether % RUN_AUDIT_UNIT >= rate) return false;
+    uint64_t left = others;
+    for (uint64_t skip = which % count; skip > 0; skip--) left &= left - 1;
+    *slot = (uint32_t)__builtin_ctzll(left);
+    return true;
+}
+
+// ---- verdict on one unit ----
+
+void audit_begin(struct audit_case *c, uint32_t trainer, const struct core_hash *committed, uint64_t members,
+                 uint32_t quorum)
+{
+    *c = (struct audit_case){.trainer = trainer, .quorum = quorum, .members = members, .claimed = SLOT(trainer)};
+    c->claims[trainer] = *committed;
+}
+
+static uint64_t who_claims(const struct audit_case *c, const struct core_hash *claim)
+{
+    uint64_t who = 0;
+    for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++)
+        if (c->claimed & SLOT(i) && hash_equal(&c->claims[i], claim)) who |= SLOT(i);
+    return who;
+}
+
+// The slots of a quorum with the same claim; 0: there is none.
+static uint64_t agreed(const struct audit_case *c)
+{
+    for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
+        const uint64_t same = c->claimed & SLOT(i) ? who_claims(c, &c->claims[i]) : 0;
+        if ((uint32_t)__builtin_popcountll(same) >= c->quorum) return same;
+    }
+    return 0;
+}
+
+void audit_say(struct audit_case *c, uint32_t slot, const struct core_hash *claim)
+{
+    if (c->claimed & SLOT(slot) || !(c->members & SLOT(slot))) return;
+    c->claimed |= SLOT(slot);
+    c->claims[slot] = *claim;
+    const uint64_t same = c->verdict == AUDIT_OPEN ? agreed(c) : 0;
+    if (same) c->verdict = same & SLOT(c->trainer) ? AUDIT_RIGHT : AUDIT_WRONG;
+}
+
+void audit_end(struct audit_case *c)
+{
+    if (c->verdict == AUDIT_OPEN) c->verdict = AUDIT_DISPUTED;
+}
+
+uint64_t audit_leavers(const struct audit_case *c)
+{
+    return c->verdict == AUDIT_RIGHT || c->verdict == AUDIT_WRONG ? c->claimed & ~agreed(c) : 0;
+}
+
+// ---- audits of a run ----
+
+void audits_open(struct audits *a, const struct run_spec *spec)
+{
+    memset(a, 0, sizeof *a);
+    a->rate = spec->audit_rate;
+    a->model = spec->fault_model;
+    a->covers_shards = spec->may_be_sparse;
+}
+
+const struct audited_round *audits_round(const struct audits *a, uint64_t round)
+{
+    const struct audited_round *e = &a->rounds[round % (AUDIT_LATE + 2)];
+    return e->here && e->round == round ? e : NULL;
+}
+
+const struct audited_round *audits_round_of(const struct audits *a, const struct audit_unit *unit)
+{
+    return unit->late > AUDIT_LATE ? NULL : audits_round(a, a->round - 1 - unit->late);
+}
+
+static struct audited_round *present(struct audits *a)
+{
+    return &a->rounds[a->round % (AUDIT_LATE + 2)];
+}
+
+// Members already found wrong needn't be found again.
+static void forget_found(struct audits *a)
+{
+    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) {
+        struct audited_round *e = &a->rounds[i];
+        for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
+            if (e->trained & SLOT(slot) && audits_found(a, &e->ids[slot])) e->trained &= ~SLOT(slot);
+    }
+}
+
+void audits_enter(struct audits *a, const struct manifest *m)
+{
+    if (!a->rate) return;
+    forget_found(a);
+    a->round = m->round;
+    const struct audited_round *last = audits_round(a, m->round - 1);
+    struct audited_round *now = present(a);
+    *now = (struct audited_round){.here = true, .round = m->round, .cut = m->cut, .drawable = last ? last->trained : 0};
+    for (uint32_t i = 0; i < m->member_count; i++) {
+        const uint32_t slot = m->members[i].slot;
+        now->members |= SLOT(slot);
+        now->ids[slot] = m->members[i].id;
+        // A member that wasn't in the last cut may never have had the input of its units.
+        if (!m->members[i].fresh) now->able |= SLOT(slot);
+        const bool spoke = !hash_is_zero(&a->shown[slot].secret) && id_equal(&a->shown[slot].id, &now->ids[slot]);
+        if (!spoke) now->first |= SLOT(slot);
+    }
+    a->judging = a->withheld = false;
+    a->found_count = 0;
+}
+
+bool audits_found(const struct audits *a, const struct core_id *id)
+{
+    for (uint32_t i = 0; i < a->found_count; i++)
+        if (id_equal(&a->found[i], id)) return true;
+    return false;
+}
+
+bool audits_unit_is_wrong(const struct audits *a)
+{
+    return a->judged.verdict == AUDIT_WRONG || a->judged_digest.verdict == AUDIT_WRONG;
+}
+
+bool audits_remove(const struct audits *a, const struct core_id *id)
+{
+    return audits_found(a, id) || (a->withheld && id_equal(&a->withholder, id));
+}
+
+static struct core_hash digest_of(const struct audits *a, const struct commit *c)
+{
+    return a->covers_shards ? commit_digest(c) : (struct core_hash){0};
+}
+
+static bool confirms(const struct audited_round *e, uint32_t slot, const struct core_hash *claim,
+                     const struct core_hash *digest)
+{
+    return hash_equal(claim, &e->claims[slot]) && hash_equal(digest, &e->digests[slot]);
+}
+
+// A commit's claim about a unit; false: the auditor passed. A trainer's commit has the hash of the trace, an audit the
+// trace itself.
+static bool claim_of(const struct commit *c, struct core_hash *claim)
+{
+    uint8_t bytes[8 + 2 * CORE_HASH_SIZE];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    const bool audit = commit_is_audit(c);
+    const struct core_hash trace = audit ? hash_bytes(c->state_out.bytes, sizeof c->state_out.bytes) : c->state_out;
+    write_f64(&w, c->loss);
+    write_hash(&w, &c->update_root);
+    write_hash(&w, &trace);
+    *claim = hash_of("mycel audit claim", bytes, w.size, NULL, 0);
+    return !audit || !hash_is_zero(&c->state_out);
+}
+
+static bool same_unit(const struct audit_unit *a, const struct audit_unit *b)
+{
+    return a->slot == b->slot && a->late == b->late;
+}
+
+// Does a slot refer to the same member in the round `e` and in the present one?
+static bool was_member(const struct audits *a, const struct audited_round *e, uint32_t slot)
+{
+    const struct audited_round *now = audits_round(a, a->round);
+    return e->members & SLOT(slot) && id_equal(&e->ids[slot], &now->ids[slot]);
+}
+
+static void say_all(struct audits *a)
+{
+    const struct audit_reports *h = &a->reports;
+    const struct audited_round *e = audits_round_of(a, &a->judged_unit);
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) {
+        if (!(h->auditors & SLOT(slot)) || !same_unit(&h->units[slot], &a->judged_unit) || !was_member(a, e, slot))
+            continue;
+        audit_say(&a->judged, slot, &h->claims[slot]);
+        if (a->covers_shards && hash_is_zero(&h->digests[slot]))
+            a->unserved |= SLOT(slot);
+        else
+            audit_say(&a->judged_digest, slot, &h->digests[slot]);
+    }
+}
+
+static bool is_withheld(const struct audits *a)
+{
+    const struct audit_case *c = &a->judged_digest;
+    const uint64_t unconfirmed = (a->unserved | c->claimed) & ~who_claims(c, &c->claims[c->trainer]);
+    return a->unserved & ~c->claimed && a->judged.verdict != AUDIT_WRONG &&
+           (uint32_t)__builtin_popcountll(unconfirmed) >= c->quorum && c->verdict == AUDIT_OPEN;
+}
+
+// Does the member's claim differ from that of the unit's trainer?
+static bool accuses(const struct audits *a, uint32_t slot)
+{
+    const struct audit_reports *h = &a->reports;
+    if (!(h->auditors & SLOT(slot))) return false;
+    const struct audited_round *e = audits_round_of(a, &h->units[slot]);
+    return was_member(a, e, slot) && !confirms(e, h->units[slot].slot, &h->claims[slot], &h->digests[slot]);
+}
+
+static void conclude(struct audits *a)
+{
+    const uint64_t leavers = audit_leavers(&a->judged) | audit_leavers(&a->judged_digest);
+    const struct audited_round *e = audits_round_of(a, &a->judged_unit);
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
+        if (leavers & SLOT(slot) && !audits_found(a, &e->ids[slot]) && a->found_count < RUN_MEMBERS_MAX)
+            a->found[a->found_count++] = e->ids[slot];
+}
+
+// Judges the first accused unit.
+static void judge_first(struct audits *a)
+{
+    uint32_t slot = 0;
+    while (slot < RUN_MEMBERS_MAX && !accuses(a, slot)) slot++;
+    if (slot == RUN_MEMBERS_MAX) return;
+    const struct audit_unit unit = a->judged_unit = a->reports.units[slot];
+    const struct audited_round *e = audits_round_of(a, &unit);
+    const uint32_t members = (uint32_t)__builtin_popcountll(e->members);
+    audit_begin(&a->judged, unit.slot, &e->claims[unit.slot], e->members, ledger_quorum(a->model, members));
+    audit_begin(&a->judged_digest, unit.slot, &e->digests[unit.slot], e->members, a->judged.quorum);
+    a->unserved = 0;
+    say_all(a);
+    a->judging = a->judged.verdict == AUDIT_OPEN || a->judged_digest.verdict == AUDIT_OPEN;
+    conclude(a);
+}
+
+// Settles the audits of a first cut. An accusation against a member that isn't judged now may be repeated.
+static void settle(struct audits *a)
+{
+    struct audited_round *now = present(a);
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) {
+        const struct audit_unit *unit = &a->reports.units[slot];
+        if (!(a->reports.auditors & SLOT(slot)) || (accuses(a, slot) && !same_unit(unit, &a->judged_unit))) continue;
+        now->settled |= SLOT(slot);
+        now->late[slot] = unit->late;
+    }
+}
+
+static void judge(struct audits *a)
+{
+    if (a->judging) {
+        say_all(a);
+        audit_end(&a->judged);
+        a->judging = false;
+        a->withheld = is_withheld(a);
+        a->withholder = audits_round_of(a, &a->judged_unit)->ids[a->judged_unit.slot];
+        conclude(a);
+    } else {
+        judge_first(a);
+        settle(a);
+    }
+}
+
+// ---- which commits must be audits ----
+
+bool audits_due(const struct audits *a, const struct manifest *m, uint32_t attempt, uint32_t slot,
+                const struct core_hash *secret, struct audit_unit *unit)
+{
+    if (a->judging) {
+        *unit = a->judged_unit;
+        return true;
+    }
+    unit->late = 0;
+    if (!a->rate || attempt || !m->round) return false;
+    const struct audited_round *now = audits_round(a, m->round);
+    const uint32_t rate = now->first & SLOT(slot) ? RUN_AUDIT_UNIT : now->able & SLOT(slot) ? a->rate : 0;
+    return audit_drawn(secret, &now->cut, now->drawable, slot, rate, &unit->slot);
+}
+
+// Has a cut settled the audit that the member on `slot` had to do for that round?
+static bool settled(const struct audits *a, uint64_t round, uint32_t slot)
+{
+    for (uint64_t later = round; later < a->round; later++) {
+        const struct audited_round *e = audits_round(a, later);
+        if (e && e->settled & SLOT(slot) && later - e->late[slot] == round) return true;
+    }
+    return false;
+}
+
+// Is it a valid late audit? Its author had to audit this unit in an earlier round, it contradicts the trainer's claim,
+// and no cut has settled it yet.
+static bool came_late(const struct audits *a, const struct commit *c, const struct audit_unit *unit)
+{
+    struct core_hash claim, secret = c->state_in;
+    uint32_t drawn_unit;
+    const uint64_t drawn = a->round - unit->late;
+    const struct audited_round *e = audits_round_of(a, unit), *draw = audits_round(a, drawn);
+    if (c->attempt || !unit->late || !e || !draw || drawn / AUDIT_CHAIN != a->round / AUDIT_CHAIN) return false;
+    if (!(draw->able & SLOT(c->slot)) || !was_member(a, draw, c->slot) || settled(a, drawn, c->slot)) return false;
+    for (uint32_t i = 0; i < unit->late; i++) secret = before(&secret);
+    const struct core_hash digest = digest_of(a, c);
+    const bool was_due =
+        audit_drawn(&secret, &draw->cut, draw->drawable, c->slot, a->rate, &drawn_unit) && drawn_unit == unit->slot;
+    return was_due && e->trained & SLOT(unit->slot) && claim_of(c, &claim) && !confirms(e, unit->slot, &claim, &digest);
+}
+
+// May the author announce this audit in this round?
+static bool may_audit(const struct audits *a, const struct manifest *m, const struct commit *c, struct audit_unit *unit)
+{
+    struct audit_unit due;
+    const struct core_hash digest = commit_digest(c);
+    if (!commit_audited(c, unit) || !(a->covers_shards || hash_is_zero(&digest))) return false;
+    return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? same_unit(unit, &due) : came_late(a, c, unit);
+}
+
+bool audits_allow(const struct audits *a, const struct manifest *m, const struct commit *c)
+{
+    struct audit_unit unit;
+    const bool known = !hash_is_zero(&a->shown[c->slot].secret) && id_equal(&a->shown[c->slot].id, &c->trainer);
+    if (known && !audit_secret_holds(&a->shown[c->slot].secret, a->shown[c->slot].round, &c->state_in, c->round))
+        return false;
+    return commit_is_audit(c) ? may_audit(a, m, c, &unit) : !audits_due(a, m, c->attempt, c->slot, &c->state_in, &unit);
+}
+
+uint64_t audits_cut(struct audits *a, const struct manifest *m, const struct cut *cut)
+{
+    if (!a->rate) return cut->slots;
+    struct audit_reports *h = &a->reports;
+    struct audited_round *now = present(a);
+    const bool judging = a->judging;
+    memset(h, 0, sizeof *h);
+    now->trained = 0;
+    for (uint32_t i = 0; i < cut->count; i++) {
+        struct commit c;
+        struct core_hash claim;
+        const enum core_err err = commit_read(cut->commits[i], &c);
+        check(!err);  // cut_decode has checked it
+        const bool says = claim_of(&c, &claim);
+        if (!commit_is_audit(&c)) {
+            now->trained |= SLOT(c.slot);
+            now->claims[c.slot] = claim;
+            now->digests[c.slot] = digest_of(a, &c);
+        } else if (says && may_audit(a, m, &c, &h->units[c.slot])) {
+            h->auditors |= SLOT(c.slot);
+            h->claims[c.slot] = claim;
+            h->digests[c.slot] = digest_of(a, &c);
+        }
+        a->shown[c.slot].id = c.trainer;
+        a->shown[c.slot].round = c.round;
+        a->shown[c.slot].secret = c.state_in;
+    }
+    judge(a);
+    if (judging || a->judging) now->trained = 0;
+    return now->trained;
+}

@@ -1,0 +1,1 @@
+"""Cases about the mounted folders of jobs."""
