@@ -18,7 +18,7 @@ enum cast_topic {
     TOPIC_MEMBER = 1,      // a member's record (gossip/members)
     TOPIC_SUSPICION = 2,   // accusations of one member (gossip/monitor)
     TOPIC_REVOCATION = 3,  // mesh/certificate
-    TOPIC_RUN = 4,         // a training run's description, for members of level 0 too
+    TOPIC_RUN = 4,         // a training run's description in the form of 0.1
     TOPIC_ENTER = 5,       // a peer asks to train, or says it leaves (runs/run_requests)
     TOPIC_COMMIT = 6,      // a member's statement to its training run: a commit
     // 7 and 8 are retired: don't reuse them
@@ -33,10 +33,9 @@ enum cast_topic {
     TOPIC_FORGET = 17,      // notices that take departed members off the lists (gossip/forget)
     TOPIC_HEALTH = 18,      // a member's problems (node/inspect/report)
     TOPIC_JOB_BOARD = 19,   // in a cluster, the jobs of ranks that a member has started (node/job/board.h)
+    TOPIC_OTHER_RELEASE = 20,  // the id of a member that answers in another wire version (gossip/gossip_release.c)
     TOPIC_COUNT
 };
-// Topics from TOPIC_LEVEL_1 on are sent only to members of level 1 and above (gossip/level.h).
-enum { TOPIC_LEVEL_1 = TOPIC_JOB, TOPIC_MAX = UINT16_MAX };
 
 enum effect_kind {
     EFFECT_SEND,     // send `message` to peer `to`; without a link, dial it first

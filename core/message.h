@@ -10,7 +10,9 @@
 #include "core/message.def"
 #include "core/sign.h"
 
-enum { MESSAGE_VERSION = 2 };
+// The wire version, in each message's head. Peers link only if theirs are equal, so a release raises it for any change
+// of a message or of its rules. Releases 0.1 to 1.8 have version 2.
+enum { MESSAGE_VERSION = 3 };
 
 // Control and bulk messages have separate channels, so that a large state never delays a heartbeat.
 enum message_channel { CHANNEL_CONTROL, CHANNEL_BULK, CHANNEL_COUNT };

@@ -4,7 +4,6 @@
 
 #include "core/check.h"
 #include "gossip/broadcast_parts.h"
-#include "gossip/level.h"
 
 enum {
     ANNOUNCE_MS = 100,  // announcements are gathered so long
@@ -54,20 +53,6 @@ bool broadcast_is_flooded(uint64_t topic)
     return topic == TOPIC_SUSPICION;
 }
 
-bool broadcast_takes(const struct link *link, const struct cast_entry *e)
-{
-    return link->level >= e->level;
-}
-
-static uint32_t level_of(const struct broadcast *b, const struct cast_entry *e)
-{
-    const struct gossip_callbacks *c = &b->options->callbacks;
-    const uint32_t topic = level_of_topic(e->topic);
-    if (!c->payload_level || e->topic >= TOPIC_COUNT) return topic;
-    const uint32_t payload = c->payload_level(c->context, (enum cast_topic)e->topic, e->payload);
-    return payload > topic ? payload : topic;
-}
-
 // Others repair members' news (gossip/members).
 bool broadcast_is_repaired(const struct cast_entry *e)
 {
@@ -99,14 +84,12 @@ static void push(struct broadcast *b, const struct cast_entry *e, const struct c
 static void forward_cast(struct broadcast *b, struct cast_entry *entry, const struct core_id *from, uint64_t now_ms,
                          struct outbox *out)
 {
-    entry->level = level_of(b, entry);
     struct cast_entry *kept = cast_store_keep(&b->store, entry);
     const bool large = broadcast_is_large(entry->payload.size);
     bool lazy = false;
     for (uint32_t i = 0; i < b->links->count; i++) {
         const struct link *link = &b->links->items[i];
         if (!link->neighbor || (from && id_equal(&link->id, from)) || (link->cast_bit & entry->has)) continue;
-        if (!broadcast_takes(link, entry)) continue;
         if (large && kept)
             broadcast_announce_large(kept, &link->id, out);
         else if (!large && (!link->lazy || broadcast_is_flooded(entry->topic)))
@@ -184,7 +167,7 @@ enum broadcast_verdict broadcast_look(struct broadcast *b, const struct core_id 
         handle_duplicate(b, link, seen, cast, now_ms, out);
         return BROADCAST_KNOWN;
     }
-    if (cast->topic == 0 || cast->topic > TOPIC_MAX) return BROADCAST_MALFORMED;
+    if (cast->topic == 0 || cast->topic >= TOPIC_COUNT) return BROADCAST_MALFORMED;
     const struct core_hash id = cast_id_of(cast);
     if (!hash_equal(&id, &cast->id)) return BROADCAST_MALFORMED;
     const struct broadcast_missing *row = broadcast_missing_find(b, key);
@@ -287,7 +270,7 @@ static enum core_err graft_received(struct broadcast *b, struct link *link, cons
     bool large = false;
     for (size_t at = 0; at < ids.size; at += CAST_KEY_SIZE) {
         struct cast_entry *e = cast_store_find(&b->store, cast_key(ids.data + at));
-        if (!e || !broadcast_takes(link, e) || (large && broadcast_is_large(e->payload.size)))
+        if (!e || (large && broadcast_is_large(e->payload.size)))
             continue;  // one large answer a call (gossip/gossip.h)
         large |= broadcast_is_large(e->payload.size);
         const uint64_t cost = e->payload.size + CORE_ID_SIZE;

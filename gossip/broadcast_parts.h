@@ -13,8 +13,6 @@ enum {
 struct link *broadcast_link_of_bit(struct broadcast *b, uint32_t bit);
 bool broadcast_is_large(size_t size);
 bool broadcast_is_flooded(uint64_t topic);
-bool broadcast_takes(const struct link *link,
-                     const struct cast_entry *e);  // the peer's program is new enough for the broadcast
 bool broadcast_is_repaired(const struct cast_entry *e);
 
 // ---- broadcast_edges.c: which neighbours are eager ----

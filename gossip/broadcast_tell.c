@@ -91,7 +91,7 @@ void broadcast_tell_recent(struct broadcast *b, const struct link *link, uint64_
         struct cast_entry *e = cast_store_at(&b->store, number);
         const uint64_t age_ms = now_ms - e->at_ms;
         if (age_ms > age_max_ms) break;
-        if (age_ms < age_min_ms || !broadcast_is_repaired(e) || !broadcast_takes(link, e) ||
+        if (age_ms < age_min_ms || !broadcast_is_repaired(e) ||
             !is_worth_telling(e, link->cast_bit))
             continue;
         told++;
@@ -116,7 +116,6 @@ void broadcast_announce(struct broadcast *b, struct outbox *out)
         for (uint64_t number = from; number < b->store.next; number++) {
             struct cast_entry *e = cast_store_at(&b->store, number);
             if (((e->has | e->sent) & link->cast_bit) || broadcast_is_large(e->payload.size)) continue;
-            if (!broadcast_takes(link, e)) continue;
             have_add(&list, e);
             e->sent |= link->cast_bit;
             link->nearer = 0;  // it is no nearer: this peer had it first

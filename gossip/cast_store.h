@@ -29,7 +29,6 @@ struct cast_entry {
     struct core_hash id;
     struct core_id origin;
     uint32_t topic;
-    uint32_t level;  // lowest level of a program that may be sent it (gossip/level.h)
     uint32_t hops;   // from the origin to this peer
     uint64_t repeat;
     uint64_t at_ms;             // time of arrival

@@ -64,7 +64,6 @@ enum core_err gossip_open(struct gossip **out, const struct gossip_options *opti
     g->options = *options;
     struct gossip_options *o = &g->options;
     options_fill(o);
-    check(o->levels_behind <= LEVEL_NOW);
     const struct core_id *self = &o->key.id;
     enum core_err err = link_table_open(&g->links, o->active_size + LINKS_BESIDE);
     if (!err) err = members_open(&g->members, o, &g->links, &g->counts, now_ms);
@@ -77,7 +76,7 @@ enum core_err gossip_open(struct gossip **out, const struct gossip_options *opti
     monitor_open(&g->monitor, o, &g->links, &g->members, &g->coordinates, &g->counts, now_ms);
     coordinates_open(&g->coordinates, o->seed);
     newcomers_open(&g->newcomers);
-    const bool finds = o->finds_site && !o->site.size && LEVEL_NOW - o->levels_behind >= LEVEL_1_1;
+    const bool finds = o->finds_site && !o->site.size;
     site_finder_open(&g->finder, finds, o, &g->links, &g->members, &g->coordinates, now_ms);
     g->rng = rng_from(o->seed, 0x676f7373);
     g->digest_ms = now_ms + rng_below(&g->rng, YOUNG_MS);
@@ -91,7 +90,7 @@ enum core_err gossip_open(struct gossip **out, const struct gossip_options *opti
     const uint32_t random = ((uint32_t)rng_u64(&g->rng) & ~bits) | (o->helper ? LEVEL_BIT_HELPER : 0) |
                             (o->ephemeral ? LEVEL_BIT_EPHEMERAL : 0) | (o->dormant ? LEVEL_BIT_DORMANT : 0) |
                             (o->personal ? LEVEL_BIT_PERSONAL : 0);
-    g->self.session = level_session(self, level_with_line(random, o->line), LEVEL_NOW - o->levels_behind);
+    g->self.session = level_session(self, level_with_line(random, o->line), LEVEL_NOW);
     g->self.site = keep(g->site, o->site);
     g->self.name = keep(g->name, o->name);
     g->self.addresses = keep(g->addresses, o->addresses);
@@ -165,8 +164,10 @@ void gossip_link_up(struct gossip *g, const struct core_id *peer, uint64_t now_m
     if (was_neighbor) g->view.changed = true;
     monitor_heard(&g->monitor, link, now_ms);
     struct member *member = members_find(&g->members, peer);
-    if (member) member->heard_ms = now_ms;
-    if (member) link->level = level_of_session(peer, member->record->session);
+    if (member) {
+        member->heard_ms = now_ms;
+        member->other_release = false;
+    }
     // The other peer knows older members, or finds them by comparing roots.
     if (!member || now_ms - g->spoken_ms < SPOKEN_MS)
         sync_entry_send(members_find(&g->members, &g->self.id), peer, out);
@@ -409,7 +410,7 @@ uint64_t gossip_next_ms(const struct gossip *g)
 enum core_err gossip_cast(struct gossip *g, enum cast_topic topic, struct slice payload, uint64_t now_ms,
                           struct outbox *out)
 {
-    check(topic > 0 && topic <= TOPIC_MAX && topic != TOPIC_MEMBER && topic != TOPIC_SUSPICION &&
+    check(topic > 0 && topic < TOPIC_COUNT && topic != TOPIC_MEMBER && topic != TOPIC_SUSPICION &&
           topic != TOPIC_NEWCOMERS);
     return gossip_own_cast(g, topic, payload, now_ms, out);
 }
@@ -442,39 +443,36 @@ enum core_err gossip_addresses_set(struct gossip *g, struct slice addresses, uin
     return CORE_ERR_OK;
 }
 
-// Sets a bit in this peer's session, if its program has that level.
-static void set_session_bit(struct gossip *g, uint32_t bit, bool on, uint32_t since, uint64_t now_ms,
-                            struct outbox *out)
+static void set_session_bit(struct gossip *g, uint32_t bit, bool on, uint64_t now_ms, struct outbox *out)
 {
-    const uint32_t random = (uint32_t)(g->self.session >> 32), level = LEVEL_NOW - g->options.levels_behind;
-    if (level < since || on == ((random & bit) != 0)) return;
-    g->self.session = level_session(&g->self.id, random ^ bit, level);
+    const uint32_t random = (uint32_t)(g->self.session >> 32);
+    if (on == ((random & bit) != 0)) return;
+    g->self.session = level_session(&g->self.id, random ^ bit, LEVEL_NOW);
     gossip_self_renew(g, now_ms, out);
 }
 
 void gossip_hidden_set(struct gossip *g, bool hidden, uint64_t now_ms, struct outbox *out)
 {
-    set_session_bit(g, LEVEL_BIT_HIDDEN, hidden, LEVEL_HIDDEN, now_ms, out);
+    set_session_bit(g, LEVEL_BIT_HIDDEN, hidden, now_ms, out);
 }
 
 void gossip_stopped_set(struct gossip *g, bool stopped, uint64_t now_ms, struct outbox *out)
 {
     const uint64_t before = g->self.session;
-    set_session_bit(g, LEVEL_BIT_STOPPED, stopped, LEVEL_STOPS, now_ms, out);
+    set_session_bit(g, LEVEL_BIT_STOPPED, stopped, now_ms, out);
     if (stopped && g->self.session != before) send_last_record(g, out);
 }
 
 void gossip_dormant_set(struct gossip *g, bool dormant, uint64_t now_ms, struct outbox *out)
 {
-    set_session_bit(g, LEVEL_BIT_DORMANT, dormant, LEVEL_1_7, now_ms, out);
+    set_session_bit(g, LEVEL_BIT_DORMANT, dormant, now_ms, out);
 }
 
 void gossip_line_set(struct gossip *g, uint32_t class, uint64_t now_ms, struct outbox *out)
 {
-    const uint32_t random = (uint32_t)(g->self.session >> 32), level = LEVEL_NOW - g->options.levels_behind,
-                   told = level_line(&g->self.id, g->self.session);
-    if (level < LEVEL_LINES || !class || (told && class <= 2 * told && told <= 2 * class)) return;
-    g->self.session = level_session(&g->self.id, level_with_line(random, class), level);
+    const uint32_t random = (uint32_t)(g->self.session >> 32), told = level_line(&g->self.id, g->self.session);
+    if (!class || (told && class <= 2 * told && told <= 2 * class)) return;
+    g->self.session = level_session(&g->self.id, level_with_line(random, class), LEVEL_NOW);
     gossip_self_renew(g, now_ms, out);
 }
 

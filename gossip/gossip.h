@@ -7,7 +7,7 @@
 //                   peer is authenticated, or gossip_dial_failed
 //   EFFECT_HANGUP   the view doesn't need this link. Once it has been idle for a while, and unless the peer is a
 //                   neighbour again (gossip_member.neighbor), close it and call gossip_link_down
-//   EFFECT_DELIVER  a broadcast from another peer (never TOPIC_MEMBER, _SUSPICION, _NEWCOMERS or _FORGET)
+//   EFFECT_DELIVER  a broadcast from another peer (never of gossip's own topics, such as TOPIC_MEMBER)
 //   EFFECT_MEMBER   the result of gossip_member_find for this member changed (state, record or link)
 //
 // The caller's duties. Call gossip_link_up only for authenticated members: only they count as alive. Pass every PING,
@@ -52,6 +52,7 @@ enum {
     GOSSIP_PAYLOAD_MAX = 4 << 20,  // bytes of a cast
     GOSSIP_PUSH_MAX = 16384,       // bytes of a pushed cast; larger casts are announced and pulled
     GOSSIP_ENTRY_MAX = 2560,       // bytes of a saved entry
+    GOSSIP_OTHER_RELEASE_MS = 900000,  // for so long after its last answer, a member counts as running another release
 };
 
 enum gossip_state { GOSSIP_ALIVE, GOSSIP_SUSPECT, GOSSIP_DEAD, GOSSIP_LEFT };
@@ -62,9 +63,6 @@ struct gossip_callbacks {
     bool (*certificate_valid)(void *context, const struct core_id *id, struct slice name, struct slice certificate);
     // True if a broadcast may be stored and forwarded (its signature verifies). NULL: all may.
     bool (*payload_valid)(void *context, const struct core_id *origin, enum cast_topic topic, struct slice payload);
-    // Lowest level of a program that can read the payload (gossip/level.h). Members below it aren't sent the payload,
-    // since they would take it for forged. NULL: the topic alone decides.
-    uint32_t (*payload_level)(void *context, enum cast_topic topic, struct slice payload);
     // True if the member is reached without a router, or heard on this peer's LAN. NULL: none is.
     bool (*on_lan)(void *context, const struct core_id *id);
     // False if the certificate admits only an ephemeral member: other records are refused. NULL: all may last.
@@ -114,7 +112,6 @@ struct gossip_options {
     uint32_t probe_ms;         // 700    wait for other peers' answers about a suspected neighbour
     uint32_t refute_ms;        // 1000   time that a suspect has to refute before it is declared dead
     uint32_t ephemeral_ms;     // 600000 time after which an ephemeral member that has gone is forgotten
-    uint32_t levels_behind;    // 0      tests: behaves like a program that many levels older (gossip/level.h)
 };
 
 struct gossip_member {
@@ -130,13 +127,15 @@ struct gossip_member {
     bool stopped;     // it announced its stop (gossip_stopped_set)
     bool dormant;     // it needs no share of its host (gossip_dormant_set)
     bool site_found;  // its site isn't one that its owner named
+    bool other_release;  // it runs, but with another wire version, so `state` is or becomes GOSSIP_DEAD
+    uint64_t other_release_ms;  // its last answer in another wire version, from which deadlines count; 0: none
     uint32_t line;    // class of its line (gossip/level.h); 0: unknown
     uint64_t incarnation;
     uint64_t seq;
     uint64_t heard_ms;  // last message from it over a link; 0: never
     uint64_t since_ms;  // last change of `state`
     uint64_t rtt_us;    // moving average, measured over its link; 0: unknown
-    uint32_t level;     // its program's level (gossip/level.h)
+    uint32_t level;     // of its program, by its newest record; only for people (gossip/level.h)
     struct core_hash host;
     bool located;                          // it has announced its coordinates:
     struct coordinates_point coordinates;  // coordinates_distance_us between two members predicts their round trip
@@ -189,6 +188,8 @@ void gossip_link_up(struct gossip *g, const struct core_id *peer, uint64_t now_m
 void gossip_link_down(struct gossip *g, const struct core_id *peer, uint64_t now_ms, struct outbox *out);
 // A dial failed, whether gossip or another module had asked for it.
 void gossip_dial_failed(struct gossip *g, const struct core_id *peer, uint64_t now_ms, struct outbox *out);
+// The member has proved its key, and then spoken another wire version (gossip/gossip_release.c).
+void gossip_other_release(struct gossip *g, const struct core_id *id, uint64_t now_ms, struct outbox *out);
 // A gossip message from an authenticated peer. False if the type isn't one of gossip's. A malformed body is counted in
 // `refused`; `err` is then CORE_ERR_MALFORMED (or BAD_SIGNATURE), to be counted against the sender.
 bool gossip_message(struct gossip *g, const struct core_id *from, const struct message *m, uint64_t now_ms,

@@ -1,7 +1,6 @@
 // Forgetting members, by the rules of gossip/forget.h.
 #include "core/check.h"
 #include "gossip/gossip_parts.h"
-#include "gossip/level.h"
 #include "gossip/sync.h"
 
 enum { REPEAT_MS = 10000 };  // between two broadcasts of missed notices
@@ -57,7 +56,7 @@ enum core_err gossip_notices_put(struct gossip *g, struct slice notices, struct 
     if (notices.size % FORGET_NOTICE_SIZE || notices.size > GOSSIP_PUSH_MAX) return CORE_ERR_MALFORMED;
     for (const uint8_t *at = notices.data; at < notices.data + notices.size; at += FORGET_NOTICE_SIZE) {
         struct forget_notice notice;
-        // The sender may know a later version, or a sponsor that this peer doesn't know yet.
+        // The sender may know a sponsor that this peer doesn't know yet.
         if (!forget_notice_read(at, &notice) || !speaks_for_all(g, &notice.signer)) continue;
         if (!forget_notice_signed(at)) return CORE_ERR_BAD_SIGNATURE;
         apply(g, at, &notice, out);
@@ -76,10 +75,9 @@ void gossip_forgotten_offered(struct gossip *g, const struct core_id *from, cons
         sync_entry_send(&(struct member){.record = record, .accusations = {&accusation}}, from, out);
         return;
     }
-    const struct link *link = link_table_find(&g->links, from);
     const uint8_t *bytes = forget_list_covers(&g->members.forgotten, &record->id, record->incarnation);
     struct forget_notice notice;
-    if (bytes && link && link->level >= LEVEL_1_1 && missed->capacity - missed->size >= FORGET_NOTICE_SIZE &&
+    if (bytes && missed->capacity - missed->size >= FORGET_NOTICE_SIZE &&
         forget_notice_read(bytes, &notice) && speaks_for_all(g, &notice.signer))
         write_bytes(missed, bytes, FORGET_NOTICE_SIZE);
 }

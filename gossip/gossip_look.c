@@ -31,7 +31,9 @@ static void describe(const struct gossip *g, const struct member *member, struct
                                   .personal = level_personal(&r->id, r->session),
                                   .dormant = level_dormant(&r->id, r->session),
                                   .ephemeral = level_ephemeral(&r->id, r->session),
-                                  .stopped = level_stopped(&r->id, r->session),
+                                  .stopped = !member->other_release && level_stopped(&r->id, r->session),
+.other_release = member->other_release,
+.other_release_ms = members_other_release_ms(member),
                                   .line = level_line(&r->id, r->session),
                                   .dialable = r->addresses.size > 0 && !level_hidden(&r->id, r->session)};
     out->self = id_equal(&r->id, &g->self.id);

@@ -5,8 +5,6 @@
 #include "gossip/sync.h"
 
 enum {
-    UNKNOWN_RATE = 64 << 10,  // limit for broadcasts of unknown topics from one neighbour, in bytes a second
-    UNKNOWN_BURST = 4 << 20,
     APPS_RATE = 128 << 10,
     APPS_BURST = 1 << 20,
     TOLD_MS = 1000,       // how often a linked peer that is believed dead is told so, for it to refute
@@ -45,7 +43,6 @@ void gossip_change_follow(struct gossip *g, const struct members_change *change,
     const struct member *member = members_find(&g->members, &change->id);
     const enum gossip_state state = members_state(member);
     struct link *link = link_table_find(&g->links, &change->id);
-    if (link) link->level = level_of_session(&change->id, member->record->session);
     if (link && member->accusations[0]) gossip_tell_the_dead(g, link, now_ms, out);
     // A member that was heard a moment ago will refute: it stays a neighbour until it is silent here, too.
     const bool fresh = link && state == GOSSIP_DEAD && !gossip_is_silent(g, link, now_ms);
@@ -172,18 +169,6 @@ static bool cast_of(const struct message *m, struct message_cast *cast)
     return cast->payload.size > GOSSIP_PUSH_MAX && cast->payload.size <= GOSSIP_PAYLOAD_MAX;
 }
 
-// A later program's: it goes on to those that may know it, as fast as one neighbour's word is believed.
-static enum core_err pass_on(struct gossip *g, const struct core_id *from, const struct message_cast *cast,
-                             uint64_t now_ms, struct outbox *out)
-{
-    struct link *link = link_table_find(&g->links, from);
-    if (!bucket_take(&link->unknown, cast->payload.size + CORE_ID_SIZE, UNKNOWN_RATE, UNKNOWN_BURST, now_ms))
-        g->counts.limited++;
-    else
-        broadcast_accept(&g->broadcast, from, cast, now_ms, out);
-    return CORE_ERR_OK;
-}
-
 // A member's programs may publish half of this: honest peers stay below it whatever the network does to their messages,
 // and if two share a bucket.
 static bool may_publish(struct gossip *g, const struct message_cast *cast, uint64_t now_ms)
@@ -211,21 +196,21 @@ enum core_err gossip_cast_received(struct gossip *g, const struct core_id *from,
     case TOPIC_SUSPICION: err = accusations_put(g, c->payload, true, now_ms, out, &change.pass); break;
     case TOPIC_NEWCOMERS: err = newcomers_put(g, c->payload, now_ms, out, &change.pass); break;
     case TOPIC_FORGET: err = gossip_notices_put(g, c->payload, out, &change.pass); break;
+    case TOPIC_OTHER_RELEASE: err = gossip_other_release_put(g, c->payload, now_ms, out, &change.pass); break;
     default:
-        if (c->topic >= TOPIC_COUNT) return pass_on(g, from, c, now_ms, out);
         if (callbacks->payload_valid &&
             !callbacks->payload_valid(callbacks->context, &c->origin, (enum cast_topic)c->topic, c->payload))
             err = CORE_ERR_BAD_SIGNATURE;
     }
     if (err == CORE_ERR_REFUSED) return CORE_ERR_OK;
     if (err) return err;
-    const bool is_limited = c->topic == TOPIC_APP || c->topic == TOPIC_HEALTH || c->topic == TOPIC_JOB_BOARD;
+    const bool is_limited = c->topic == TOPIC_APP || c->topic == TOPIC_HEALTH || c->topic == TOPIC_JOB_BOARD || c->topic == TOPIC_OTHER_RELEASE;
     if (is_limited && !may_publish(g, c, now_ms)) {
         g->counts.limited++;
         return CORE_ERR_OK;
     }
     const bool is_ours = c->topic == TOPIC_MEMBER || c->topic == TOPIC_SUSPICION || c->topic == TOPIC_NEWCOMERS ||
-                         c->topic == TOPIC_FORGET;
+                         c->topic == TOPIC_FORGET || c->topic == TOPIC_OTHER_RELEASE;
     if (is_ours && !change.pass) return CORE_ERR_OK;
     broadcast_accept(&g->broadcast, from, c, now_ms, out);
     if (!is_ours) {

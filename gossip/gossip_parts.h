@@ -93,4 +93,9 @@ void gossip_forgotten_offered(struct gossip *g, const struct core_id *from, cons
                               bool accused, struct writer *missed, struct outbox *out);
 void gossip_notices_repeat(struct gossip *g, struct writer *missed, uint64_t now_ms, struct outbox *out);
 
+// ---- gossip_release.c ----
+// Handles a TOPIC_OTHER_RELEASE broadcast. `pass`: it is worth passing on. MALFORMED.
+CORE_MUST_USE enum core_err gossip_other_release_put(struct gossip *g, struct slice report, uint64_t now_ms,
+                                                     struct outbox *out, bool *pass);
+
 #endif

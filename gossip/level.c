@@ -2,7 +2,6 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
-#include "core/effect.h"
 #include "core/hash.h"
 
 enum { LINE_SHIFT = 2, LINE_MOST = 15 };
@@ -35,17 +34,17 @@ uint32_t level_of_session(const struct core_id *id, uint64_t session)
 
 bool level_hidden(const struct core_id *id, uint64_t session)
 {
-    return level_of_session(id, session) >= LEVEL_HIDDEN && session >> 32 & LEVEL_BIT_HIDDEN;
+    return level_of_session(id, session) >= LEVEL_0_3 && session >> 32 & LEVEL_BIT_HIDDEN;
 }
 
 bool level_helper(const struct core_id *id, uint64_t session)
 {
-    return level_of_session(id, session) >= LEVEL_HIDDEN && session >> 32 & LEVEL_BIT_HELPER;
+    return level_of_session(id, session) >= LEVEL_0_3 && session >> 32 & LEVEL_BIT_HELPER;
 }
 
 bool level_stopped(const struct core_id *id, uint64_t session)
 {
-    return level_of_session(id, session) >= LEVEL_STOPS && session >> 32 & LEVEL_BIT_STOPPED;
+    return level_of_session(id, session) >= LEVEL_1_0 && session >> 32 & LEVEL_BIT_STOPPED;
 }
 
 bool level_ephemeral(const struct core_id *id, uint64_t session)
@@ -66,7 +65,7 @@ bool level_personal(const struct core_id *id, uint64_t session)
 uint32_t level_line(const struct core_id *id, uint64_t session)
 {
     const uint32_t told = session >> (32 + LINE_SHIFT) & LINE_MOST;
-    return told && level_of_session(id, session) >= LEVEL_LINES ? 1u << (told - 1) : 0;
+    return told && level_of_session(id, session) >= LEVEL_0_3 ? 1u << (told - 1) : 0;
 }
 
 uint32_t level_with_line(uint32_t random, uint32_t class)
@@ -76,18 +75,13 @@ uint32_t level_with_line(uint32_t random, uint32_t class)
     return (random & ~((uint32_t)LINE_MOST << LINE_SHIFT)) | told << LINE_SHIFT;
 }
 
-uint32_t level_of_topic(uint64_t topic)
-{
-    return topic == TOPIC_FORGET ? LEVEL_1_1 : topic < TOPIC_LEVEL_1 ? 0 : 1;
-}
-
 // Each release adds a level, and its row.
 static const struct release {
     uint32_t level;
     const char *version;
 } releases[] = {{0, "0.1"},         {LEVEL_0_2, "0.2"}, {LEVEL_0_3, "0.3"},     {LEVEL_1_0, "1.0"}, {LEVEL_1_1, "1.1"},
                 {LEVEL_1_2, "1.2"}, {LEVEL_1_3, "1.3"}, {LEVEL_1_4, "1.4"},     {LEVEL_1_5, "1.5"}, {LEVEL_1_6, "1.6"},
-                {LEVEL_1_7, "1.7"}, {LEVEL_1_8, "1.8"}, {LEVEL_NOW + 1, ">1.8"}};
+                {LEVEL_1_7, "1.7"}, {LEVEL_1_8, "1.8"}, {LEVEL_2_0, "2.0"}, {LEVEL_NOW + 1, ">2.0"}};
 
 enum { RELEASE_LAST = sizeof releases / sizeof releases[0] - 1 };
 
@@ -95,12 +89,5 @@ const char *level_version(uint32_t level)
 {
     uint32_t i = RELEASE_LAST;
     while (releases[i].level > level) i--;
-    return releases[i].version;
-}
-
-const char *level_first_version(uint32_t level)
-{
-    uint32_t i = 0;
-    while (i < RELEASE_LAST && releases[i].level < level) i++;
     return releases[i].version;
 }

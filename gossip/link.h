@@ -34,7 +34,6 @@ struct link {
     uint32_t cast_bit;       // its bit in sets of neighbours; 0: none yet, or not a neighbour
     uint32_t cast_rows;      // missing broadcasts that it announced first
     struct bucket served;    // limits bytes sent for its grafts
-    struct bucket unknown;   // limits bytes of broadcasts of unknown topics, which are forwarded unread
     // gossip/monitor.c
     uint64_t heard_ms;     // last message over the link
     uint64_t watched_ms;   // when it became a neighbour
@@ -51,7 +50,6 @@ struct link {
     uint64_t rtt_us;          // moving average; 0: unmeasured
     uint32_t rtt_count;       // measurements in it, up to 16
     uint32_t measured_us[3];  // the last three round trips, newest first; their median is used
-    uint32_t level;           // its program's level, if its record is known (gossip/level.h)
     bool announced;           // announced as a newcomer
     bool introduced;          // has been told of members and broadcasts
     uint64_t told_ms;         // when it was last told of accusations against it

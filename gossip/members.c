@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "gossip/level.h"
@@ -383,6 +384,7 @@ static void store(struct members *m, struct member *member, const struct member_
     }
     member->record = record;
     member->quiet = false;
+    if (level_of_session(&record->id, record->session) == LEVEL_NOW) member->other_release = false;
     if (fresh || members_state(member) != before) member->since_ms = now_ms;
     m->states[members_state(member)]++;
     members_toggle(m, member);
@@ -544,28 +546,46 @@ enum core_err members_record_put(struct members *m, struct slice bytes, uint64_t
 
 // ---- time ----
 
+uint64_t members_other_release_ms(const struct member *member)
+{
+    return (uint64_t)member->other_release_s * 1000;
+}
+
+void members_mark_other_release(struct members *m, struct member *member, uint64_t now_ms)
+{
+    member->other_release = true;
+    member->other_release_s = (uint32_t)(now_ms / 1000);
+    if (!level_ephemeral(&member->record->id, member->record->session)) set_quiet(m, member, false);
+}
+
 bool members_age(struct members *m, uint64_t now_ms)
 {
     const uint32_t before = m->count;
+    bool has_unmarked = false;
     if (now_ms < m->age_ms) return false;
     m->age_ms = now_ms + age_interval_ms(m);
     for (uint32_t i = m->count; i-- > 0;) {
         struct member *member = members_at(m, i);
         const struct member_record *r = member->record;
+        if (member->other_release && now_ms >= members_other_release_ms(member) + GOSSIP_OTHER_RELEASE_MS) {
+            member->other_release = false;
+            has_unmarked = true;
+        }
         if (members_state(member) < GOSSIP_DEAD || id_equal(&r->id, &m->self)) continue;
+        const uint64_t absent_ms = MAX(member->since_ms, members_other_release_ms(member));
         uint64_t keep_ms = r->left ? MEMBERS_LEFT_KEEP_MS : MEMBERS_DEAD_KEEP_MS;
         uint64_t quiet_ms = r->left ? MEMBERS_LEFT_QUIET_MS : MEMBERS_DEAD_QUIET_MS;
         if (level_ephemeral(&r->id, r->session)) {
             keep_ms = m->options->ephemeral_ms;
             quiet_ms = age_interval_ms(m) / 2;
         }
-        const uint64_t end_ms = member->since_ms + keep_ms;
+        const uint64_t end_ms = absent_ms + keep_ms;
         if (now_ms >= end_ms)
             remove_at(m, i, true);
-        else if (now_ms >= member->since_ms + quiet_ms)
+        else if (now_ms >= absent_ms + quiet_ms)
             set_quiet(m, member, true);
         // Members that went within a second are forgotten together.
         if (now_ms < end_ms && end_ms + AGE_SLACK_MS < m->age_ms) m->age_ms = end_ms + AGE_SLACK_MS;
     }
-    return m->count < before;
+    return m->count < before || has_unmarked;
 }

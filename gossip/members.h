@@ -59,6 +59,8 @@ struct member {
     uint64_t hash;                                           // hash(self, id), for the sample
     uint64_t since_ms;                                       // last change of its state in this table
     uint64_t heard_ms;                                       // last message over a link; 0: never
+    uint32_t other_release_s;  // as other_release_ms of gossip_member
+    bool other_release;  // the mark of gossip_release.c
     bool dead;                                               // its time to refute is over
     bool quiet;                                              // removed from the digest
 };
@@ -150,7 +152,10 @@ bool members_next_dead(struct members *m, uint64_t now_ms, uint64_t wait_ms, uin
 uint64_t members_next_ms(const struct members *m, uint64_t wait_ms, uint64_t not_before_ms);
 // Accusers needed to make the member dead: 2, or 1 if no other member is alive.
 uint32_t members_accusers_needed(const struct members *m, const struct member *member);
-// Forgets members that have been absent for long. True: there were some.
+uint64_t members_other_release_ms(const struct member *member);
+// Notes the member's answer in another wire version. Its absence counts from now on, and newcomers are told of it.
+void members_mark_other_release(struct members *m, struct member *member, uint64_t now_ms);
+// Forgets members that have been absent for long, and ends old marks of other releases. True: the table changed.
 bool members_age(struct members *m, uint64_t now_ms);
 // Whether the member belongs to this table's sample.
 bool members_wanted(const struct members *m, uint64_t prefix);

@@ -69,7 +69,7 @@ static bool is_there(const struct member *m)
 
 static bool is_foreign(const struct member_record *r)
 {
-    return r->site.size ? !site_number_of(r->site) : level_of_session(&r->id, r->session) < LEVEL_1_1;
+    return r->site.size && !site_number_of(r->site);
 }
 
 static bool is_larger(const struct site_finder *f, uint32_t site, uint32_t than)

@@ -1,5 +1,5 @@
 // Site discovery: a peer without `--site` finds the members that are near it, and all of them put the same label into
-// their records. Plans, gathers and the store use that label like one that an owner gave, and so do older programs.
+// their records. Plans, gathers and the store use that label like one that an owner gave.
 //
 // Distance. A member's distance is its floor: the shortest of its last 16 to 32 round trips. Queues and busy processors
 // only add time, so one short round trip proves that a member is near, while it takes many to call it far. Members on
@@ -55,7 +55,7 @@ struct site_sample {
     bool dialed;  // by the finder, which hangs up afterwards
     // From the member's record, as of the last tick.
     uint32_t site;  // its label's number; 0: none
-    bool foreign;   // it takes no found label: its owner gave one, or its program is older
+    bool foreign;   // it takes no found label: its owner gave one
     bool same_host, hidden;
 };
 

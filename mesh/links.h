@@ -53,7 +53,7 @@ struct zmq_pollitem_t;  // <zmq.h>
     X(TURNED_AWAY, "it rejected this peer's key (banned or too many tries)")                      \
     X(NO_HELLO, "the handshake timed out")                                                        \
     X(MALFORMED, "malformed bytes")                                                               \
-    X(UNKNOWN_VERSION, "an unknown version")                                                      \
+    X(UNKNOWN_VERSION, "it runs another release of mycel")                                                      \
     X(UNKNOWN_TYPE, "an unknown type of message")                                                 \
     X(TOO_LARGE, "more bytes than allowed")                                                       \
     X(WRONG_MESH, "another mesh")                                                                 \
@@ -128,8 +128,6 @@ struct links_options {
     uint64_t upload, download;
     bool no_relay;        // doesn't relay for others
     uint64_t relay_rate;  // limit for relayed bulk in bytes a second; 0: no limit
-    // Whether the member's program supports relays; NULL: all do. Gets knows_context.
-    bool (*understands)(void *context, const struct core_id *id);
     // May be NULL. Whether the owner knows the id as a member's. An Ed25519 id and its twin (the sign bit flipped) have
     // one X25519 key: a HELLO whose id's twin is known is refused (LINK_WRONG_KEY).
     bool (*knows)(void *context, const struct core_id *id);

@@ -54,17 +54,6 @@ static bool is_allowed(struct links *l, struct link *link, const struct message 
     return !reason && verdict == LIMIT_FITS;
 }
 
-// A message of a later version: counted and dropped, within the limits of control messages.
-static void unknown_received(struct links *l, struct link *link, size_t bytes)
-{
-    l->totals.refused[LINK_UNKNOWN_TYPE]++;
-    l->totals.refused_total++;
-    if (limits_take(l, link, LINK_CLASS_CONTROL, bytes) != LIMIT_FLOOD) return;
-    l->totals.floods++;
-    links_refuse(l, LINK_FLOOD, link->curve, link->address);
-    links_down(l, link, LINK_FLOOD, "");
-}
-
 void links_message(struct links *l, struct link *link, uint32_t index, const struct slice *frames, size_t count,
                    struct buffer *bulk)
 {
@@ -76,10 +65,6 @@ void links_message(struct links *l, struct link *link, uint32_t index, const str
     channel->rx_bytes += bytes;
     channel->rx_messages++;
     l->totals.rx_bytes[index] += bytes;
-    if (err == CORE_ERR_UNKNOWN_TYPE && index == CHANNEL_CONTROL && !link->closing) {
-        unknown_received(l, link, bytes);
-        return;
-    }
     enum link_reason reason = err ? links_reason_of(err) : misplaced(&m, index);
     if (reason) {
         links_refuse(l, reason, link->curve, link->address);

@@ -282,8 +282,6 @@ static enum core_err pass_on(struct links *l, struct link *asker, const struct m
     if ((m->how != RELAY_CARRY && !is_meeting((enum relay_how)m->how) && !back) || m->purpose > RELAY_BULK)
         return CORE_ERR_UNSUPPORTED;
     if (!to || to == asker) return CORE_ERR_UNREACHABLE;
-    if (l->options.understands && !l->options.understands(l->options.knows_context, &to->id))
-        return CORE_ERR_UNSUPPORTED;
     struct message call = {.type = MESSAGE_RELAY_CALL};
     call.relay_call =
         (struct message_relay_call){.ticket = m->ticket, .from = asker->id, .purpose = m->purpose, .how = m->how};

@@ -1,6 +1,5 @@
 #include "node/host_share.h"
 
-#include "gossip/level.h"
 #include "node/blobs.h"
 #include "node/compute/devices.h"
 #include "node/driver.h"
@@ -26,7 +25,7 @@ static struct position find_position(const struct work_parts *p)
 {
     const struct gossip *g = peer_gossip(p->protocol->peer);
     struct position among_all = {0}, among_awake = {0};
-    bool has_older_peer = false, is_dormant = false;
+    bool is_dormant = false;
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
@@ -34,10 +33,9 @@ static struct position find_position(const struct work_parts *p)
         if (!is_live || !hash_equal(&m.host, &p->self->host)) continue;
         count_peer(&among_all, &m);
         if (!m.dormant) count_peer(&among_awake, &m);
-        has_older_peer |= m.level < LEVEL_1_7;
         is_dormant |= m.self && m.dormant;
     }
-    if (has_older_peer || !among_awake.peers) return among_all;
+    if (!among_awake.peers) return among_all;
     among_all.is_dormant = is_dormant;
     return is_dormant ? among_all : among_awake;
 }
@@ -85,7 +83,7 @@ void host_share_second(struct host_share *share, const struct work_parts *p)
 
     struct gossip_member self;
     if (p->rt->state != NODE_UP || !gossip_member_find(peer_gossip(p->protocol->peer), &p->self->key.id, &self)) return;
-    const bool is_news = self.level >= LEVEL_1_7 && self.dormant != is_dormant;
+    const bool is_news = self.dormant != is_dormant;
     if (is_news) peer_dormant_set(p->protocol->peer, is_dormant, now_ms, &p->protocol->out);
     if (is_news || share->is_outdated) host_share_review(share, p);
 }

@@ -2,7 +2,6 @@
 //
 //   1. A *dormant* peer lends nothing and computes nothing. It says so in its record, and the others then divide the
 //      host without it. It plans as if all peers had a share, so that its owner's work can begin at any time.
-//      Peers before 1.7 count every peer, so on their hosts all do.
 //   2. A peer keeps its share while it runs work that a smaller one would end. Until then, shares may overlap.
 //
 // Loop's thread.

@@ -15,10 +15,7 @@ enum { JOB_LIMITS_TEXT = 512 };
 void job_limits_refused(struct protocol *p, enum peer_limit limit, uint32_t most);
 // After CORE_ERR_LIMIT from peer_run_start: writes the cause, and returns the remedy.
 const char *job_limits_cause(const struct protocol *p, char cause[JOB_LIMITS_TEXT]);
-// This peer has made a job that older members aren't told of, since they have no room for it.
-void job_limits_older_left_out(struct protocol *p);
 
 json_t *job_limits_json(const struct protocol *p);  // `jobs` of status (docs/reference/json.md)
-void job_limits_check(const struct protocol *p, struct checks *c);
 
 #endif

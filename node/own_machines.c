@@ -7,7 +7,6 @@
 #include "core/bytes.h"
 #include "core/check.h"
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -326,7 +325,7 @@ void own_machines_second(struct own_machines *all)
         if (!gossip_member_find(peer_gossip(all->parts->protocol->peer), &m->id, &member)) continue;
         if (member.name.size && member.name.size < sizeof m->name)
             snprintf(m->name, sizeof m->name, "%.*s", (int)member.name.size, (const char *)member.name.data);
-        if (member.state <= GOSSIP_SUSPECT && member.level >= LEVEL_MINE && own_machine_state(m) != OWN_WAITS_HERE)
+        if (member.state <= GOSSIP_SUSPECT && own_machine_state(m) != OWN_WAITS_HERE)
             tell(all, m, &member);
     }
 }

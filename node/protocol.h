@@ -21,7 +21,6 @@ struct protocol {
         enum peer_limit limit;
         uint32_t most;
     } refusal;                     // the last one
-    uint64_t older_full_until_ms;  // until then `status` shows that older members have no room
 };
 
 void protocol_perform(struct protocol *p);

@@ -8,7 +8,6 @@
 #include "node/clock.h"
 #include "node/daemon.h"
 #include "node/job_limits.h"
-#include "node/net/outdated_members.h"
 #include "node/net/relays.h"
 #include "node/home/standings_file.h"
 
@@ -97,11 +96,6 @@ static bool on_lan(void *context, const struct core_id *id)
     return (link && link->lan) || discovery_heard(&n->discovery, id, n->rt.now_ms);
 }
 
-static enum peer_reach reach(void *context, const struct gossip_member *member)
-{
-    return outdated_members_reach(&((const struct node *)context)->reachability, member);
-}
-
 static void journal(void *context, const struct core_hash *run, uint64_t from,
                     bool (*record)(void *to, uint32_t kind, struct slice payload), void *to)
 {
@@ -127,7 +121,6 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
                    .dormant = n->self.helper || n->lending.nothing,
                    .ephemeral = n->self.settings.ephemeral,
                    .ephemeral_ms = n->self.day_ms < SELF_DAY_MS ? (uint32_t)n->self.day_ms : 0,
-                   .levels_behind = n->self.levels_behind,
                    .seed = seed,
                    .name = {(const uint8_t *)n->self.own.name, strlen(n->self.own.name)},
                    .certificate = {n->self.certificate, n->self.certificate_size},
@@ -149,7 +142,6 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
         .may_admit = may_admit,
         .relayed = carried,
         .pinned = pinned,
-        .reach = reach,
         .availability = vote_handover_open(&n->vote_handover, &n->rt, &n->protocol),
         .line = n->self.settings.line,
         .unix_ms = node_wall_ms() - n->rt.now_ms,

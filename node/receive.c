@@ -4,6 +4,7 @@
 
 #include "node/clock.h"
 #include "node/daemon.h"
+#include "node/net/other_release.h"
 #include "node/net/outside.h"
 #include "node/net/relays.h"
 
@@ -152,6 +153,7 @@ void node_link_event(void *context, const struct link_event *e)
     struct node *n = context;
     n->rt.now_ms = node_clock_ms();
     dial_history_event(&n->network.dials, e, n->rt.now_ms);
+    other_release_event(&n->network, e);
     switch (e->kind) {
     case LINK_EVENT_UP:
         node_tell_missed(n);  // what follows goes over the new link

@@ -14,7 +14,6 @@
 
 #include "core/file.h"
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/compute/hw.h"
 #include "node/clock.h"
 #include "node/closed_lab.h"
@@ -47,15 +46,6 @@ static bool knows(void *context, const struct core_id *id)
     struct node *n = context;
     struct gossip_member member;
     return n->protocol.peer && gossip_member_find(peer_gossip(n->protocol.peer), id, &member);
-}
-
-// False for older programs, which don't support relays.
-static bool understands(void *context, const struct core_id *id)
-{
-    struct node *n = context;
-    struct gossip_member member;
-    return n->protocol.peer && gossip_member_find(peer_gossip(n->protocol.peer), id, &member) &&
-           member.level >= LEVEL_HIDDEN;
 }
 
 // Counts a run's message.
@@ -128,7 +118,6 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .download = n->self.options->download_bits / 8,
                                     .no_relay = n->self.options->no_relay,
                                     .relay_rate = n->self.options->relay_bits / 8,
-                                    .understands = understands,
                                     .knows = knows,
                                     .excludes = closed_lab_entered() ? closed_lab_excludes : NULL,
                                     .knows_context = n};
@@ -370,16 +359,6 @@ static void set_faults(struct self *self)
     self->fault_withhold = fault && !strcmp(fault, "withhold");
     if (fault && !strncmp(fault, "step=", strlen("step=")))
         self->fault_step_ms = (uint32_t)strtoul(strchr(fault, '=') + 1, NULL, 10);
-    if (fault && !strcmp(fault, "older")) self->levels_behind = LEVEL_NOW;
-    if (fault && !strcmp(fault, "level19")) self->levels_behind = LEVEL_NOW - LEVEL_0_3;
-    if (fault && !strcmp(fault, "level24")) self->levels_behind = LEVEL_NOW - LEVEL_1_0;
-    if (fault && !strcmp(fault, "level25")) self->levels_behind = LEVEL_NOW - LEVEL_1_1;
-    if (fault && !strcmp(fault, "level26")) self->levels_behind = LEVEL_NOW - LEVEL_1_2;
-    if (fault && !strcmp(fault, "level27")) self->levels_behind = LEVEL_NOW - LEVEL_1_3;
-    if (fault && !strcmp(fault, "level28")) self->levels_behind = LEVEL_NOW - LEVEL_1_4;
-    if (fault && !strcmp(fault, "level29")) self->levels_behind = LEVEL_NOW - LEVEL_1_5;
-    if (fault && !strcmp(fault, "level30")) self->levels_behind = LEVEL_NOW - LEVEL_1_6;
-    if (fault && !strcmp(fault, "level31")) self->levels_behind = LEVEL_NOW - LEVEL_1_7;
     self->fault_drowsy = fault && !strcmp(fault, "drowsy");
     self->fault_begun = fault && !strcmp(fault, "begun");
     if (fault && !strcmp(fault, "brief")) self->certificate_ttl_s = BRIEF_S;

@@ -3,9 +3,9 @@
 //
 //   u8 3 | u8 level | u16 kind | id maker | u64 made, Unix time in ms | (u16 tag, u32 size, bytes) ... | signature
 //
-//   level   what a member's program must be able to do to take part (gossip/level.h)
+//   level   the rules that the run follows (gossip/level.h)
 //   tags    ascending. A member that doesn't know a field can't take part, except for fields from DESCRIPTION_SHOWN on:
-//           those are only displayed, and older programs skip them
+//           those are only displayed
 //
 // The run's id is the hash of all but the signature. Pure; any thread.
 #ifndef RUNS_DESCRIPTION_H
@@ -44,7 +44,7 @@ uint64_t description_number(struct description *d, struct slice value);
 
 // Reads the maker and date of bytes that description_read has accepted. False: they have the older form.
 bool description_origin(struct slice bytes, struct core_id *creator, uint64_t *created_ms);
-// The level that a member's program needs to read these bytes; 0 for the older form.
+// The level of these bytes; 0 for the older form.
 uint32_t description_level(struct slice bytes);
 
 #endif

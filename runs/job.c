@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/description.h"
 
 enum {
@@ -143,6 +142,18 @@ bool job_ephemeral(const struct job *j, const struct core_id *member)
     return j->options->ephemeral && j->options->ephemeral(j->options->context, member);
 }
 
+uint64_t job_other_release_ms(const struct job *j, const struct core_id *member)
+{
+    const struct job_options *o = j->options;
+    return o->other_release_ms ? o->other_release_ms(o->context, member) : 0;
+}
+
+bool job_has_other_release(const struct job *j, const struct core_id *member)
+{
+    const uint64_t answered_ms = job_other_release_ms(j, member);
+    return answered_ms && j->now_ms < answered_ms + GOSSIP_OTHER_RELEASE_MS;
+}
+
 bool job_member(const struct job *j)
 {
     return chain_member(j->chain, &j->options->key->id);
@@ -163,25 +174,6 @@ bool job_abandoned(const struct job *j)
 bool job_given_up(const struct job *j)
 {
     return job_abandoned(j) || (j->requests.commanded && j->requests.command.kind == RUN_CANCEL && !job_ended(j));
-}
-
-bool job_count(struct job *j, uint64_t now_ms)
-{
-    if (j->counted_ms && now_ms < j->counted_ms + JOB_COUNT_MS) return false;
-    j->counted_ms = now_ms;
-    const bool short_of = chain_alive(j->chain) < chain_quorum(j->chain);
-    if (short_of == j->stuck) {
-        j->stuck_ms = 0;
-    } else if (!j->stuck_ms) {
-        j->stuck_ms = now_ms;
-    } else if (now_ms >= j->stuck_ms + JOB_STUCK_MS) {
-        j->stuck = short_of;
-        j->stuck_ms = 0;
-        j->stuck_since_ms = now_ms;
-        event_emit(&j->options->events, short_of ? "run.stuck" : "run.unstuck", EV_HASH("run", &j->run),
-                   EV_U64("members", chain_members(j->chain)), EV_U64("alive", chain_alive(j->chain)));
-    }
-    return true;
 }
 
 struct job_status job_status(const struct job *j)
@@ -394,17 +386,11 @@ static void say_enter(struct job *j, bool leaving, bool rests, uint64_t now_ms, 
     outbox_cast(out, TOPIC_ENTER, (struct slice){bytes, w.size});
 }
 
-// Older programs wait for every alive member, so among them a resting member leaves the run.
-static bool leaves_to_rest(const struct job *j, const struct job_status *status)
-{
-    return status->rests && j->counted_ms && j->level < LEVEL_RESTS;
-}
-
 // Repeats this peer's request to the run until it is granted; a resting peer repeats its announcement while it rests.
 static void send_requests(struct job *j, uint64_t now_ms, struct outbox *out)
 {
     const struct job_status status = job_status(j);
-    const bool member = job_member(j), leaves = j->leaving || j->unfit || status.awaited || leaves_to_rest(j, &status);
+    const bool member = job_member(j), leaves = j->leaving || j->unfit || status.awaited;
     const bool enter = !member && !chain_liar(j->chain, &j->options->key->id) && !leaves && !j->options->observe &&
                        !j->hold && status.ready && !chain_behind(j->chain);
     const bool leave = member && leaves, rests = member && !leaves && status.rests;

@@ -88,19 +88,16 @@ struct job_options {
     bool (*relayed)(void *context, const struct core_id *id);
     // Is the link to that member pinned (mesh/links.h)? NULL: none is.
     bool (*pinned)(void *context, const struct core_id *id);
-    // The level of a member's program (gossip/level.h), and the lowest level among all present members. NULL: all have
-    // this peer's level. So does a member that isn't known yet.
-    uint32_t (*level_of)(void *context, const struct core_id *id);
-    uint32_t (*lowest_level)(void *context);
+    // A member's last answer in another wire version (gossip_member); 0: none. NULL: no member has given one.
+    uint64_t (*other_release_ms)(void *context, const struct core_id *id);
     // Do both members run on one host? NULL: none do.
     bool (*share_host)(void *context, const struct core_id *one, const struct core_id *other);
     // Is the member ephemeral (gossip/members.h)? NULL: none is.
     bool (*ephemeral)(void *context, const struct core_id *id);
     // Can others open a connection to the member, so that it may sum for them? NULL: they can.
     bool (*reached)(void *context, const struct core_id *id);
-    // Finds the alive members, this peer included, whose programs have at least `level`, lasting ones first; returns
-    // their number.
-    uint32_t (*members_of_level)(void *context, uint32_t level, struct core_id *ids, uint32_t max);
+    // Finds the alive members, this peer included, lasting ones first; returns their number.
+    uint32_t (*alive_members)(void *context, struct core_id *ids, uint32_t max);
     // May a member give this command to a run that otherwise accepts commands only from its maker? NULL: no.
     bool (*may_command)(void *context, const struct core_hash *run, const struct core_id *member,
                         enum run_command_kind kind);
@@ -189,10 +186,7 @@ struct job_kind {
     // A member's statement (runs/statement.h).
     void (*statement)(void *own, const struct statement *statement, uint64_t now_ms, struct outbox *out);
     // Reads a broadcast under TOPIC_COMMIT and gets the run that it names; `check`: verifies the signature, too.
-    // Members of level 0 pass on only those of training runs.
     enum core_err (*cast_read)(struct slice payload, bool check, struct core_hash *run);
-    // The level that a member's program needs to read it; 0 for bytes that `cast_read` refuses. NULL: all can read it.
-    uint32_t (*cast_level)(struct slice payload);
     void (*cast_heard)(void *own, struct slice payload, uint64_t now_ms, struct outbox *out);
     enum blob_wanted (*data)(void *own, const struct core_id *from, const struct message_data *m,
                              struct blob_expected *expected, uint64_t now_ms, struct outbox *out);
@@ -234,14 +228,11 @@ struct job {
     bool stuck;                   // lacks a quorum, or has had one again for too short a time
     uint64_t stuck_ms;            // since when the quorum contradicts `stuck`; 0: it doesn't
     uint64_t stuck_since_ms;      // when it last became stuck
-    uint64_t counted_ms;          // time of the last count of its members
     uint64_t now_ms;              // time of the current event
     uint32_t wake_repeats;        // remaining announcements that this peer computes again
     // ---- peer_queue.c ----
     uint32_t rank;
     enum job_hold_cause wanted_hold;
-    uint32_t level;  // lowest level of the programs of all present members (gossip/level.h), once counted
-    bool older;      // one of them trains one run at a time
     // ---- peer_bequeath.c ----
     uint64_t lasting_height;  // highest head that a lasting member has announced
     uint32_t unanswered;      // requests for such a head since it last rose
@@ -299,12 +290,13 @@ bool job_obeys(const struct job *j, const struct core_id *member, enum run_comma
 bool job_abandoned(const struct job *j);
 // A member has cancelled the run, but too few members are present to decide that; or it is abandoned.
 bool job_given_up(const struct job *j);
-// Counts the present members from time to time, and updates `stuck`. True: it has counted.
-bool job_count(struct job *j, uint64_t now_ms);
-enum { JOB_STUCK_MS = 15000, JOB_COUNT_MS = 500 };
+enum { JOB_STUCK_MS = 15000 };
 
 // An ephemeral member decides only where no lasting one can: it may vanish together with all others of its batch job.
 bool job_ephemeral(const struct job *j, const struct core_id *member);
+uint64_t job_other_release_ms(const struct job *j, const struct core_id *member);  // as in job_options
+// Does the member run another release? It is expected back, so nothing is given up for its absence.
+bool job_has_other_release(const struct job *j, const struct core_id *member);
 bool job_member(const struct job *j);  // this peer is in the electorate
 struct job_status job_status(const struct job *j);
 bool job_ended(const struct job *j);

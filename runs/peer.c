@@ -85,11 +85,10 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
         .bytes_per_ms = p->options.bytes_per_ms,
         .unix_ms = options->unix_ms,
         .seed = options->gossip.seed,
-        .members_of_level = peer_members_of_level,
-        .lowest_level = peer_lowest_level,
+        .alive_members = peer_alive_members,
         .reached = peer_reached,
         .state_of = peer_state_of,
-        .level_of = peer_level_of,
+        .other_release_ms = peer_other_release_ms,
         .ephemeral = peer_ephemeral,
         .share_host = peer_share_host,
         .place_of = peer_place_of,
@@ -106,7 +105,7 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
     struct gossip_options gossip = options->gossip;
     gossip.line = p->line_class = run_line_class(options->line);
     gossip.callbacks = (struct gossip_callbacks){
-        certificate_valid, payload_valid, peer_payload_level, on_lan, may_last, peer_may_admit, p};
+        certificate_valid, payload_valid, on_lan, may_last, peer_may_admit, p};
     enum core_err err = gossip_open(&p->gossip, &gossip, now_ms);
     const size_t effects = PEER_OUTBOX_EFFECTS + (size_t)PEER_OUTBOX_JOB_EFFECTS * options->jobs_max;
     if (!err) err = outbox_open(&p->step_outbox, effects, PEER_OUTBOX_BYTES);
@@ -189,7 +188,7 @@ void peer_link_up(struct peer *p, const struct core_id *other, uint64_t now_ms, 
     gossip_link_up(p->gossip, other, now_ms, box);
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
-        // A short-lived job that is over concerns only its members, and older programs would keep it for ever.
+        // A short-lived job that is over concerns only its members.
         const bool over = j->kind->ended_most && (job_ended(j) || job_abandoned(j));
         if (!over || chain_member(j->chain, other)) job_link_up(j, other, box);
     }
@@ -557,6 +556,12 @@ enum core_err peer_certificate_set(struct peer *p, struct slice name, struct sli
     enum core_err err = gossip_certificate_set(p->gossip, name, certificate, now_ms, peer_step_begin(p, now_ms));
     peer_step_finish(p, now_ms, out);
     return err;
+}
+
+void peer_other_release(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out)
+{
+    gossip_other_release(p->gossip, other, now_ms, peer_step_begin(p, now_ms));
+    peer_step_finish(p, now_ms, out);
 }
 
 void peer_recheck(struct peer *p, uint64_t now_ms, struct outbox *out)

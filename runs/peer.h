@@ -34,19 +34,10 @@ enum peer_limit {
     PEER_LIMIT_RUNS,     // one maker's unfinished runs of the kinds that queue
     PEER_LIMIT_MAKER,    // one maker's unfinished jobs
     PEER_LIMIT_ALL,      // all makers' unfinished jobs
-    PEER_LIMIT_OLDER,    // unfinished jobs that members before version 1.1 can hold
     PEER_LIMIT_KEEPING,  // jobs that only keep results
 };
-enum { PEER_OLDER_JOBS = 64 };
 
 struct peer;
-
-// Which peers can open a connection to a member?
-enum peer_reach {
-    PEER_REACHED,  // all, from any network
-    PEER_DOUBTED,  // unknown
-    PEER_AT_HOME,  // only those in its own network
-};
 
 struct peer_options {
     // As gossip.h says; key, name, certificate, addresses, host, incarnation, seed and events serve the jobs too.
@@ -75,8 +66,6 @@ struct peer_options {
     // As job_options.relayed says. NULL: no member is relayed.
     bool (*relayed)(void *context, const struct core_id *id);
     bool (*pinned)(void *context, const struct core_id *id);  // as job_options.pinned
-    // Reachability of a member whose program is too old to advertise it (below LEVEL_HIDDEN). NULL: it is reachable.
-    enum peer_reach (*reach)(void *context, const struct gossip_member *member);
     void (*refused)(void *context, enum peer_limit limit, uint32_t most);  // a job found no room; may be NULL
     const struct standings *standings;                                     // as in job_options
     void *context;
@@ -116,6 +105,8 @@ void peer_start(struct peer *p, uint64_t now_ms, struct outbox *out);
 void peer_link_up(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
 void peer_link_down(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
 void peer_dial_failed(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
+// As gossip_other_release.
+void peer_other_release(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
 // Handles any message from an authenticated member but HELLO, ADMIT*, REFUSED, CREDIT, CHUNK* and DATA. An error counts
 // against the sender: MALFORMED, BAD_SIGNATURE, REFUSED; UNKNOWN_TYPE: the message is for another module.
 CORE_MUST_USE enum core_err peer_message(struct peer *p, const struct core_id *from, const struct message *m,
@@ -237,22 +228,16 @@ void peer_forget(struct peer *p, const struct tombstone *t);
 
 // ---- queries ----
 const struct gossip *peer_gossip(const struct peer *p);
-// A new run would wait in vain for this member. Either its program has no levels, and therefore trains the oldest run
-// first even if that has no quorum (runs/job.h); or its program can't use relays, and too few members can hear from it
-// to decide anything.
-bool peer_tied(const struct peer *p, const struct gossip_member *m);
-// The highest level (gossip/level.h) that the programs of all members that a new run would have support.
-uint32_t peer_common_level(const struct peer *p);
 // Measured throughput of this peer's line in bytes a millisecond; 0: unknown.
 uint64_t peer_line(const struct peer *p);
-// Picks the electorate for a new run: this peer and every alive member that is neither tied (peer_tied) nor a helper.
+// Picks the electorate for a new run: this peer and every alive member that isn't a helper.
 // Slots count from 0, this peer first, then lasting members, then ephemeral ones, each ascending by id. Returns their
 // number (at most RUN_MEMBERS_MAX).
 uint32_t peer_electorate(const struct peer *p, struct run_member *members);
 // Picks the first deciders of a task or group among the alive members of at least `level`: an odd number, this peer
 // first, on other hosts if possible. Ephemeral members are picked only if there is no lasting one. Returns their
 // number.
-uint32_t peer_deciders(const struct peer *p, uint32_t level, struct core_id *ids, uint32_t max);
+uint32_t peer_deciders(const struct peer *p, struct core_id *ids, uint32_t max);
 // Chooses which of the electorate sum in the first round, from what this peer knows. Members behind home routers may
 // sum, too, if they reach each other.
 void peer_electorate_ways(const struct peer *p, struct run_member *members, uint32_t count);
@@ -263,11 +248,6 @@ const struct job *peer_job_find(const struct peer *p, const struct core_hash *ru
 // The index-th run of `kind` (NULL: any, kind after kind), oldest first, by time of creation and then by id. NULL:
 // there are fewer.
 const struct job *peer_job_at(const struct peer *p, uint32_t index, const struct job_kind *kind);
-// A present member whose program is from before version 1.1: it has room for few jobs, and never forgets a group.
-bool peer_is_older(const struct gossip_member *m);
-// Number of the kind's jobs that such members may hold: those in this peer's table that they can read, and those that
-// it has forgotten in their presence. `unfinished` receives the number of unfinished ones.
-uint32_t peer_older_load(const struct peer *p, const struct job_kind *kind, uint32_t *unfinished);
 
 // Reads a decided value: the bytes live until the next call of any function here. Heights start at 1. False: this peer
 // doesn't have it (yet).

@@ -23,7 +23,7 @@ static bool is_unheard(const struct job *j)
 
 static uint32_t find_lasting(const struct peer *p, struct core_id ids[ASKED_MAX])
 {
-    uint32_t count = peer_members_of_level((void *)(uintptr_t)p, 0, ids, ASKED_MAX);
+    uint32_t count = peer_alive_members((void *)(uintptr_t)p, ids, ASKED_MAX);
     while (count && gossip_is_ephemeral(p->gossip, &ids[count - 1])) count--;
     return count;
 }

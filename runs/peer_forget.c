@@ -16,13 +16,12 @@
 // Invariants
 //   1. A forgotten job is never added again, also after a restart.
 //   2. An unfinished job is spare only if it can't be decided any more, or lacks a quorum or its maker and takes
-//      others' room.
+//      others' room. It doesn't lack a member that runs another release.
 //   3. Once the spare jobs are forgotten, the table and the tombstones are bounded, whatever members send.
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/peer_parts.h"
 
 enum { STUCK_MS = 60000 };
@@ -35,8 +34,7 @@ bool peer_tombstone_of(const struct peer *p, const struct core_hash *run, struct
     const struct peer_resting *resting = peer_resting_find(p, run);
     if (!j && !resting) return false;
     *out = (struct tombstone){.run = *run,
-                              .origin = j ? j->origin : resting->origin,
-                              .at_older = j && peer_older_reads(p, description_level(j->description))};
+                              .origin = j ? j->origin : resting->origin};
     return true;
 }
 
@@ -110,6 +108,14 @@ static void add_ended(struct spares *s, const struct job_kind *kind, struct job 
     }
 }
 
+static bool waits_for_upgrade(const struct job *j)
+{
+    const struct core_id *member;
+    for (uint32_t i = 0; (member = chain_member_at(j->chain, i)); i++)
+        if (job_has_other_release(j, member)) return true;
+    return job_has_other_release(j, &j->origin.maker);
+}
+
 // Its voters may be gone for good, or only cut off from this peer: so it stays as long as there is room. So does a task
 // whose maker the mesh has forgotten, since only its maker ends it.
 static bool is_in_the_way(const struct peer *p, const struct job *j, uint64_t now_ms)
@@ -117,6 +123,7 @@ static bool is_in_the_way(const struct peer *p, const struct job *j, uint64_t no
     struct gossip_member maker;
     const bool orphan = now_ms >= p->opened_ms + STUCK_MS && !gossip_member_find(p->gossip, &j->origin.maker, &maker);
     if (!orphan && !chain_broken(j->chain) && (!j->stuck || now_ms < j->stuck_since_ms + STUCK_MS)) return false;
+    if (waits_for_upgrade(j)) return false;
     const struct peer_share s = peer_share_of(p, &j->origin.maker);
     if (job_status(j).only_keeps) return 4 * s.all_keeping > 3 * 2 * PEER_KEEPING_TIMES * p->jobs_max;
     return 4 * s.open > 3 * s.most || 4 * s.all > 3 * 2 * p->jobs_max;
@@ -189,8 +196,6 @@ uint32_t peer_jobs_spare(struct peer *p, uint64_t now_ms, struct tombstone *spar
 
 void peer_forgotten_tell(struct peer *p, const struct core_id *to, const struct core_hash *run)
 {
-    struct gossip_member m;
-    if (!gossip_member_find(p->gossip, to, &m) || m.level < LEVEL_1_1) return;
     outbox_send(&p->step_outbox, to, &(struct message){.type = MESSAGE_RUN_FORGOTTEN, .run_forgotten.run = *run});
 }
 

@@ -1,7 +1,6 @@
 // Descriptions and broadcasts of jobs by their kind, the callbacks for jobs, and queries about their members.
 #include <stdlib.h>
 
-#include "gossip/level.h"
 #include "runs/peer_parts.h"
 
 // ---- kinds ----
@@ -56,29 +55,6 @@ enum core_err peer_evidence_read(const struct peer *p, struct slice payload, str
     const enum core_err err = read_evidence(p, payload, &e);
     if (!err) *run = e.run;
     return err;
-}
-
-// The level needed to read a broadcast under TOPIC_COMMIT.
-static uint32_t cast_level(const struct peer *p, struct slice payload)
-{
-    uint32_t most = 0;
-    for (uint32_t i = 0; i < p->options.kind_count; i++) {
-        const struct job_kind *kind = p->options.kinds[i];
-        const uint32_t level = kind->cast_level ? kind->cast_level(payload) : 0;
-        if (level > most) most = level;
-    }
-    return most;
-}
-
-uint32_t peer_payload_level(void *context, enum cast_topic topic, struct slice payload)
-{
-    const struct peer *p = context;
-    struct evidence e;
-    if (topic == TOPIC_JOB) return description_level(payload);
-    if (topic == TOPIC_COMMIT) return cast_level(p, payload);
-    if (topic != TOPIC_EVIDENCE || read_evidence(p, payload, &e) || e.kind != EVIDENCE_COMMITS) return 0;
-    const uint32_t first = cast_level(p, e.first), second = cast_level(p, e.second);
-    return first > second ? first : second;
 }
 
 bool peer_job_too_new(const struct peer *p, struct slice bytes)
@@ -162,7 +138,7 @@ bool peer_stored_decision(void *context, const struct core_hash *run, uint64_t h
     return o->decision(o->context, run, height, value, certificate);
 }
 
-uint32_t peer_members_of_level(void *context, uint32_t level, struct core_id *ids, uint32_t max)
+uint32_t peer_alive_members(void *context, struct core_id *ids, uint32_t max)
 {
     const struct peer *p = context;
     uint32_t count = 0;
@@ -170,7 +146,7 @@ uint32_t peer_members_of_level(void *context, uint32_t level, struct core_id *id
         for (uint32_t i = 0; i < gossip_member_count(p->gossip) && count < max; i++) {
             struct gossip_member m;
             gossip_member_at(p->gossip, i, &m);
-            if (m.ephemeral == ephemeral && (m.self || (m.state == GOSSIP_ALIVE && m.level >= level)))
+            if (m.ephemeral == ephemeral && (m.self || m.state == GOSSIP_ALIVE))
                 ids[count++] = m.id;
         }
     return count;
@@ -188,37 +164,17 @@ bool peer_ephemeral(void *context, const struct core_id *id)
     return gossip_is_ephemeral(((const struct peer *)context)->gossip, id);
 }
 
-uint32_t peer_level_of(void *context, const struct core_id *id)
+uint64_t peer_other_release_ms(void *context, const struct core_id *id)
 {
     struct gossip_member m;
-    return gossip_member_find(((const struct peer *)context)->gossip, id, &m) ? m.level : LEVEL_NOW;
-}
-
-uint32_t peer_lowest_level(void *context)
-{
-    const struct peer *p = context;
-    uint32_t level = UINT32_MAX;
-    for (uint32_t i = 0; i < gossip_member_count(p->gossip); i++) {
-        struct gossip_member m;
-        gossip_member_at(p->gossip, i, &m);
-        if (!m.self && m.state < GOSSIP_DEAD && m.level < level) level = m.level;
-    }
-    return level;
-}
-
-// From LEVEL_HIDDEN on, a member itself announces that it can't be reached.
-static enum peer_reach reach_of(const struct peer *p, const struct gossip_member *m)
-{
-    const struct peer_options *o = &p->options;
-    if (!m->dialable) return PEER_AT_HOME;
-    return m->self || m->level >= LEVEL_HIDDEN || !o->reach ? PEER_REACHED : o->reach(o->context, m);
+    return gossip_member_find(((const struct peer *)context)->gossip, id, &m) ? m.other_release_ms : 0;
 }
 
 bool peer_reached(void *context, const struct core_id *id)
 {
     const struct peer *p = context;
     struct gossip_member m;
-    return gossip_member_find(p->gossip, id, &m) && reach_of(p, &m) == PEER_REACHED;
+    return gossip_member_find(p->gossip, id, &m) && m.dialable;
 }
 
 // ---- queries ----
@@ -228,64 +184,14 @@ const struct gossip *peer_gossip(const struct peer *p)
     return p->gossip;
 }
 
-uint32_t peer_common_level(const struct peer *p)
-{
-    uint32_t level = UINT32_MAX;
-    for (uint32_t i = 0; i < gossip_member_count(p->gossip); i++) {
-        struct gossip_member m;
-        gossip_member_at(p->gossip, i, &m);
-        if (m.state == GOSSIP_ALIVE && !peer_tied(p, &m) && m.level < level) level = m.level;
-    }
-    return level;
-}
-
 uint64_t peer_line(const struct peer *p)
 {
     return p->line;
 }
 
-// Before it signs anything in a run, a member asks a quorum what it had signed there before
-// (runs/ledger/chain/recall.c); older programs can't do that over a relay.
-static bool is_cut_off(const struct peer *p, const struct gossip_member *m)
-{
-    if (m->level >= LEVEL_HIDDEN || !m->dialable || reach_of(p, m) != PEER_AT_HOME) return false;
-    uint32_t count = 0, reached = 0;
-    for (uint32_t i = 0; i < gossip_member_count(p->gossip) && count < RUN_MEMBERS_MAX; i++) {
-        struct gossip_member other;
-        gossip_member_at(p->gossip, i, &other);
-        if (other.helper || other.state != GOSSIP_ALIVE) continue;
-        count++;
-        reached += reach_of(p, &other) != PEER_AT_HOME;
-    }
-    return reached + 1 < ledger_quorum(LEDGER_TRUSTED, count);
-}
-
-bool peer_tied(const struct peer *p, const struct gossip_member *m)
-{
-    if (is_cut_off(p, m)) return true;
-    if (m->level > 0) return false;
-    for (uint32_t i = 0; i < p->job_count; i++) {
-        const struct job *j = p->jobs[i];
-        if (!job_ended(j) && (j->stuck || job_given_up(j)) && chain_member(j->chain, &m->id)) return true;
-    }
-    return false;
-}
-
-// Older members that can't be reached from other networks mustn't sum, though their address suggests that they can: all
-// others would wait for their sums. This applies only if two newer members are present, which keep copies of others'
-// updates: an older member keeps them only if it sums.
-static void spare_unreached(struct run_member *members, uint32_t count, uint64_t unreached, uint64_t older)
-{
-    uint32_t sums = 0;
-    if (!unreached || count - (uint32_t)__builtin_popcountll(older) < 2) return;
-    for (uint32_t i = 0; i < count; i++) sums += members[i].dialable && !(unreached >> i & 1);
-    for (uint32_t i = 0; i < count; i++) members[i].dialable = !(unreached >> i & 1) && (members[i].dialable || !sums);
-}
-
 uint32_t peer_electorate(const struct peer *p, struct run_member *members)
 {
     uint32_t count = 0;
-    uint64_t unreached = 0, older = 0;
     members[count++] = (struct run_member){
         .id = p->key.id,
         .host = p->shared.host,
@@ -298,17 +204,14 @@ uint32_t peer_electorate(const struct peer *p, struct run_member *members)
     for (uint32_t i = 0; i < 2 * known && count < RUN_MEMBERS_MAX; i++) {
         struct gossip_member m;
         gossip_member_at(p->gossip, i % known, &m);
-        if (m.ephemeral != (i >= known) || m.self || m.helper || m.state != GOSSIP_ALIVE || peer_tied(p, &m)) continue;
+        if (m.ephemeral != (i >= known) || m.self || m.helper || m.state != GOSSIP_ALIVE) continue;
         members[count] = (struct run_member){
             .id = m.id, .host = m.host, .slot = count, .weight = m.line, .dialable = m.dialable, .fresh = true};
-        unreached |= (uint64_t)(m.dialable && reach_of(p, &m) != PEER_REACHED) << count;
-        older |= (uint64_t)(m.level < LEVEL_HIDDEN) << count;
         members[count].site = site_number(m.site);
         for (uint32_t axis = 0; m.located && axis < TREE_AXES; axis++)
             members[count].at[axis] = m.coordinates.at_us[axis];
         count++;
     }
-    spare_unreached(members, count, unreached, older);
     return count;
 }
 
@@ -322,7 +225,7 @@ static bool is_represented(const struct peer *p, const struct gossip_member *m, 
     return false;
 }
 
-uint32_t peer_deciders(const struct peer *p, uint32_t level, struct core_id *ids, uint32_t max)
+uint32_t peer_deciders(const struct peer *p, struct core_id *ids, uint32_t max)
 {
     enum { HOSTS_ENOUGH = 3 };  // with one decider on each, a majority outlives any host
     enum { NEW_HOSTS, OTHER_HOSTS, ANY_HOST };
@@ -334,7 +237,7 @@ uint32_t peer_deciders(const struct peer *p, uint32_t level, struct core_id *ids
                 struct gossip_member m;
                 gossip_member_at(p->gossip, i, &m);
                 const bool can_vote =
-                    !m.self && m.state == GOSSIP_ALIVE && m.level >= level && m.ephemeral == ephemeral;
+                    !m.self && m.state == GOSSIP_ALIVE && m.ephemeral == ephemeral;
                 const bool fits_pass = pass == ANY_HOST || !hash_equal(&m.host, &p->shared.host);
                 if (can_vote && fits_pass && !is_represented(p, &m, ids, count, pass == NEW_HOSTS)) ids[count++] = m.id;
             }

@@ -89,7 +89,6 @@ enum core_err peer_job_add(struct peer *p, struct slice bytes, enum chain_origin
 enum core_err peer_job_insert(struct peer *p, struct job *j);  // takes it over. NO_MEMORY
 void peer_job_remove(struct peer *p, const struct job *j);     // and closes it; between two steps
 bool peer_is_stranger(const struct peer *p, const struct core_id *id);
-bool peer_older_reads(const struct peer *p, uint32_t level);  // an older member is present that reads such descriptions
 
 // A maker's part of the table.
 struct peer_share {
@@ -105,14 +104,12 @@ struct peer_share peer_share_of(const struct peer *p, const struct core_id *make
 // the kind.
 enum core_err peer_description_read(const struct peer *p, struct slice bytes, const struct job_kind **kind,
                                     struct core_hash *run);
-// A valid description, but of a kind or with settings that this program doesn't know.
+// A valid description, but of a kind that this build lacks, as one without llm/ lacks training.
 bool peer_job_too_new(const struct peer *p, struct slice bytes);
 // Finds the run that a broadcast under TOPIC_COMMIT or TOPIC_EVIDENCE names, by the first kind that can read it;
 // `check`: checks signatures, too.
 enum core_err peer_cast_read(const struct peer *p, struct slice payload, bool check, struct core_hash *run);
 enum core_err peer_evidence_read(const struct peer *p, struct slice payload, struct core_hash *run);
-// gossip_callbacks.payload_level
-uint32_t peer_payload_level(void *context, enum cast_topic topic, struct slice payload);
 // Callbacks for jobs (runs/job.h); `context` is the peer.
 enum gossip_state peer_state_of(void *context, const struct core_id *id);
 void peer_place_of(void *context, uint64_t *site, int32_t at[TREE_AXES]);
@@ -125,9 +122,8 @@ bool peer_stored_decision(void *context, const struct core_hash *run, uint64_t h
                           struct slice *certificate);
 bool peer_share_host(void *context, const struct core_id *one, const struct core_id *other);
 bool peer_ephemeral(void *context, const struct core_id *id);
-uint32_t peer_members_of_level(void *context, uint32_t level, struct core_id *ids, uint32_t max);
-uint32_t peer_level_of(void *context, const struct core_id *id);
-uint32_t peer_lowest_level(void *context);
+uint32_t peer_alive_members(void *context, struct core_id *ids, uint32_t max);
+uint64_t peer_other_release_ms(void *context, const struct core_id *id);
 bool peer_reached(void *context, const struct core_id *id);
 
 const struct job_kind *peer_kind_of(const struct peer *p, struct slice description);

@@ -4,13 +4,11 @@
 // The first run of this order is always active: runs that are neither paused nor stuck come first; among these, runs
 // that have begun; then older runs. In the same order more runs become active and take turns with the others
 // (run_scheduler.h) if
-//   - all present members, the first run's and its own, support that (LEVEL_TURNS): an older program trains the first
-//     run alone, and would miss every round of the others;
 //   - its maker has fewer than PEER_CONCURRENT other active runs: so a maker that starts many runs gets them done one
 //     after the other, and delays nobody else;
 //   - there is memory for the state that it keeps (peer_memory_limit_set).
 // The other runs wait, and become active in this order as soon as possible. All peers decide by the same facts, which
-// gossip spreads: the members and their programs, each run's maker and time of creation, and whether it has begun. So
+// gossip spreads: each run's maker and time of creation, and whether it has begun. So
 // they soon hold back the same runs. A member that lacks the memory for a run leaves it, and enters again once it has
 // the memory. It leaves only after another member has done a round's work: otherwise all members may lack the memory,
 // and all would leave (job.c).
@@ -20,7 +18,6 @@
 //
 // A run that was given up isn't active anywhere.
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/peer_parts.h"
 
 // RANK_LAST: added for paused, dormant and stuck runs.
@@ -40,17 +37,6 @@ static uint32_t rank_of(const struct job *j)
     const struct job_status status = job_status(j);
     const bool last = status.state == RUN_PAUSED || status.dormant || j->stuck, begun = chain_height(j->chain) > 1;
     return (last ? RANK_LAST : 0) + (begun ? RANK_BEGUN : RANK_NEW);
-}
-
-static uint32_t level_of(const struct peer *p, const struct job *j)
-{
-    uint32_t level = LEVEL_NOW;
-    for (uint32_t i = 0; i < gossip_member_count(p->gossip); i++) {
-        struct gossip_member m;
-        gossip_member_at(p->gossip, i, &m);
-        if (!m.self && m.level < level && m.state < GOSSIP_DEAD && chain_member(j->chain, &m.id)) level = m.level;
-    }
-    return level;
 }
 
 // Number of active runs of one maker; `weight` receives the sum of their weights.
@@ -84,7 +70,7 @@ static enum job_hold_cause held_of(const struct peer *p, const struct job *j)
     uint32_t weight;
     if (p->active_count == 0) return JOB_GOES_ON;
     // Members are known only once the run has started.
-    if (!j->started || p->active[0]->older || j->older) return JOB_QUEUED;
+    if (!j->started) return JOB_QUEUED;
     if (going_of(p, &status.creator, &weight) >= PEER_CONCURRENT) return JOB_QUEUED;
     for (uint32_t i = 0; i < p->active_count; i++) kept_bytes += job_status(p->active[i]).kept_bytes;
     return p->memory_limit && kept_bytes > p->memory_limit ? JOB_NO_ROOM : JOB_GOES_ON;
@@ -95,15 +81,11 @@ void peer_memory_limit_set(struct peer *p, uint64_t bytes)
     p->memory_limit = bytes;
 }
 
-static void choose(struct peer *p, uint64_t now_ms)
+static void choose(struct peer *p)
 {
     uint32_t ranks[RANKS] = {0};
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
-        if (!job_ended(j) && j->started && job_count(j, now_ms)) {
-            j->level = level_of(p, j);
-            j->older = !j->kind->concurrent && j->level < LEVEL_TURNS;
-        }
         if (queues(j)) ranks[j->rank = rank_of(j)]++;
     }
     p->active_count = 0;
@@ -175,7 +157,7 @@ static void take_turns(struct peer *p, uint64_t now_ms)
 
 void peer_jobs_queue(struct peer *p, uint64_t now_ms)
 {
-    choose(p, now_ms);
+    choose(p);
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
         const bool given_up = !job_ended(j) && job_given_up(j);

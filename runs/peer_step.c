@@ -84,21 +84,10 @@ static void heard(struct peer *p, const struct effect *e, uint64_t now_ms, struc
     }
 }
 
-// The receiver would count a description that its program can't read against this peer.
-static bool can_read(const struct peer *p, const struct core_id *to, const struct message *m)
-{
-    const bool described = m->type == MESSAGE_RUN_DECISION && m->run_decision.height == 0;
-    const uint32_t level = described ? description_level(m->run_decision.value) : 0;
-    struct gossip_member member;
-    return !level || (gossip_member_find(p->gossip, to, &member) && member.level >= level);
-}
-
-static void forward(const struct peer *p, const struct effect *e, struct outbox *out)
+static void forward(const struct effect *e, struct outbox *out)
 {
     switch (e->kind) {
-    case EFFECT_SEND:
-        if (can_read(p, &e->to, &e->message)) outbox_send(out, &e->to, &e->message);
-        break;
+    case EFFECT_SEND: outbox_send(out, &e->to, &e->message); break;
     case EFFECT_DIAL: outbox_dial(out, &e->to, e->payload); break;
     case EFFECT_HANGUP: outbox_hangup(out, &e->to); break;
     case EFFECT_MEMBER: outbox_member(out, &e->to); break;
@@ -126,7 +115,7 @@ void peer_step_finish(struct peer *p, uint64_t now_ms, struct outbox *out)
             p->step += e->kind == EFFECT_MEMBER;
             if (e->kind == EFFECT_MEMBER)
                 for (uint32_t k = 0; k < p->job_count; k++) job_members_changed(p->jobs[k], now_ms, &p->step_outbox);
-            forward(p, e, out);
+            forward(e, out);
         }
         if (i + 1 == p->step_outbox.count && p->job_count > 0 && p->started) peer_jobs_queue(p, now_ms);
     }

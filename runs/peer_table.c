@@ -8,15 +8,12 @@
 //   results      a job that only keeps its results isn't unfinished. A maker has at most PEER_KEEPING_TIMES * jobs_max
 //                of those; from twice as many of all makers on, only makers with fewer than PEER_JOBS_ASSURED get more
 //   reserved     a kind with `has_place` (the council) counts for none of these
-//   older        members before LEVEL_1_1 hold PEER_OLDER_JOBS unfinished jobs of all makers. While one is present,
-//                this peer makes no job that such a member would have to refuse, and leaves a place for the council
 //
 // Jobs on this peer's disk are restored whatever the limits say. peer_forget.c takes jobs out of the table.
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/peer_parts.h"
 
 // ---- lookup ----
@@ -106,21 +103,6 @@ bool peer_is_stranger(const struct peer *p, const struct core_id *id)
     return !gossip_member_find(p->gossip, id, &m) || (!m.self && m.state == GOSSIP_LEFT);
 }
 
-bool peer_is_older(const struct gossip_member *m)
-{
-    return !m->self && m->state < GOSSIP_DEAD && m->level < LEVEL_1_1;
-}
-
-bool peer_older_reads(const struct peer *p, uint32_t level)
-{
-    for (uint32_t i = 0; i < gossip_member_count(p->gossip); i++) {
-        struct gossip_member m;
-        gossip_member_at(p->gossip, i, &m);
-        if (peer_is_older(&m) && m.level >= level) return true;
-    }
-    return false;
-}
-
 struct peer_share peer_share_of(const struct peer *p, const struct core_id *maker)
 {
     const bool stranger = peer_is_stranger(p, maker);
@@ -142,25 +124,13 @@ struct peer_share peer_share_of(const struct peer *p, const struct core_id *make
     return s;
 }
 
-// Unfinished jobs in the table of an older member, with a place for the council.
-static uint32_t count_at_older(const struct peer *p)
-{
-    uint32_t count = 0, reserved = 0;
-    for (uint32_t i = 0; i < p->job_count; i++) {
-        const struct job *j = p->jobs[i];
-        if (!job_ended(j) && description_level(j->description) < LEVEL_1_1)
-            (*(j->kind->has_place ? &reserved : &count))++;
-    }
-    return count + (reserved ? reserved : 1);
-}
-
 static enum core_err refuse(const struct peer *p, enum peer_limit limit, uint32_t most)
 {
     if (p->options.refused) p->options.refused(p->options.context, limit, most);
     return CORE_ERR_LIMIT;
 }
 
-static enum core_err find_room(const struct peer *p, const struct job *j, enum chain_origin how)
+static enum core_err find_room(const struct peer *p, const struct job *j)
 {
     const struct peer_share s = peer_share_of(p, &j->origin.maker);
     if (!j->kind->concurrent && s.queued >= p->runs_max) return refuse(p, PEER_LIMIT_RUNS, p->runs_max);
@@ -171,9 +141,6 @@ static enum core_err find_room(const struct peer *p, const struct job *j, enum c
     if (s.keeping >= keeps_most) return refuse(p, PEER_LIMIT_KEEPING, keeps_most);
     if (s.all_keeping >= all_keep_most && s.keeping >= PEER_JOBS_ASSURED)
         return refuse(p, PEER_LIMIT_KEEPING, all_keep_most);
-    if (how == CHAIN_MADE && count_at_older(p) >= PEER_OLDER_JOBS &&
-        peer_older_reads(p, description_level(j->description)))
-        return refuse(p, PEER_LIMIT_OLDER, PEER_OLDER_JOBS - 1);
     return CORE_ERR_OK;
 }
 
@@ -184,7 +151,7 @@ static enum core_err admit(const struct peer *p, const struct job *j, enum chain
     if (tombstones_has(&p->tombstones, &j->run)) return CORE_ERR_EXPIRED;
     if (how == CHAIN_RESTORED) return CORE_ERR_OK;
     if (j->kind->has_place) return j->kind->has_place(p, j->description) ? CORE_ERR_OK : CORE_ERR_LIMIT;
-    return tombstones_cover(&p->tombstones, &j->origin) ? CORE_ERR_EXPIRED : find_room(p, j, how);
+    return tombstones_cover(&p->tombstones, &j->origin) ? CORE_ERR_EXPIRED : find_room(p, j);
 }
 
 enum core_err peer_job_add(struct peer *p, struct slice bytes, enum chain_origin how, uint64_t now_ms, struct job **out)
@@ -195,19 +162,4 @@ enum core_err peer_job_add(struct peer *p, struct slice bytes, enum chain_origin
     if (!err) err = admit(p, &new, how);
     if (!err) err = job_open(out, new.kind, &p->shared, &new.run, bytes, now_ms);
     return err ? err : peer_job_insert(p, *out);
-}
-
-uint32_t peer_older_load(const struct peer *p, const struct job_kind *kind, uint32_t *unfinished)
-{
-    const struct job *j;
-    uint32_t count = 0;
-    *unfinished = 0;
-    for (uint32_t i = 0; (j = peer_job_at(p, i, kind)); i++) {
-        const bool readable = description_level(j->description) < LEVEL_1_1;
-        count += readable;
-        *unfinished += readable && !job_ended(j);
-    }
-    for (const struct tombstone *t = p->tombstones.rows; t < p->tombstones.rows + p->tombstones.count; t++)
-        count += t->at_older && t->origin.kind == kind->number;
-    return count;
 }

@@ -14,7 +14,7 @@ bool run_state_may_follow(enum run_state from, enum run_state to);
 // TOPIC_ENTER: a request to take part from the next manifest on, or to leave with it. The weight RUN_ENTER_IDLE has a
 // special meaning: a member that leaves with it gives nothing to the round in progress either, and isn't waited for. A
 // member that sends it without leaving rests: it stays a member and votes, but gives nothing until it sends another
-// weight (members of LEVEL_RESTS).
+// weight.
 struct run_enter {
     struct core_hash run;
     struct core_id id;

@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 
-enum { FLOOR_BEHIND_MS = 24 * 3600 * 1000, FLAG_AT_OLDER = 1 };
+enum { FLOOR_BEHIND_MS = 24 * 3600 * 1000 };
 
 struct tombstone_series {
     struct job_origin mark;  // its jobs dated before mark.created_ms are forgotten
@@ -155,7 +155,7 @@ void tombstone_write(struct writer *w, const struct tombstone *row)
     write_id(w, &row->origin.maker);
     write_u16(w, row->origin.kind);
     write_u64(w, row->origin.created_ms);
-    write_u8(w, row->at_older ? FLAG_AT_OLDER : 0);
+    write_u8(w, 0);  // reserved
 }
 
 // The floor comes last: a series that is read after it would begin there.
@@ -179,7 +179,7 @@ enum core_err tombstones_read(struct tombstones *t, struct slice rows, uint64_t 
         row.origin.maker = read_id(&r);
         row.origin.kind = read_u16(&r);
         row.origin.created_ms = read_u64(&r);
-        row.at_older = read_u8(&r) & FLAG_AT_OLDER;
+        (void)read_u8(&r);  // reserved; releases before 2.0 may have set it
         if (!hash_is_zero(&row.run))
             tombstones_add(t, &row, unix_ms);
         else if (id_is_zero(&row.origin.maker))

@@ -28,7 +28,6 @@ struct job_origin {
 struct tombstone {
     struct core_hash run;
     struct job_origin origin;
-    bool at_older;  // members of version 1.0 were present and could read it: they keep a group for ever
 };
 
 enum { TOMBSTONE_SIZE = CORE_HASH_SIZE + CORE_ID_SIZE + 2 + 8 + 1 };

@@ -52,14 +52,6 @@ void proposal_what(const json_t *p, char out[PROPOSAL_WHAT_SIZE])
         snprintf(out, PROPOSAL_WHAT_SIZE, "%s run %.8s%s%s", act, field_text(p, "run", ""), *name ? " " : "", name);
 }
 
-static void print_older(const json_t *answer, const struct output *out)
-{
-    size_t i;
-    json_t *name;
-    json_array_foreach(json_object_get(answer, "older"), i, name)
-        output_note(out, "%s can't vote: it runs mycel 0.1. Upgrade it.", json_string_value(name));
-}
-
 __attribute__((format(printf, 1, 2))) static void print_more(const char *format, ...)
 {
     char text[2 * VOTERS_SIZE + 80];
@@ -141,7 +133,6 @@ int command_council_ls(struct call *call)
     if (there < quorum)
         output_note(&call->out, "Nothing can be decided now: %.0f of %.0f members are there, and it takes %.0f.", there,
                     field_number(answer, "seats", 0), quorum);
-    print_older(answer, &call->out);
     const json_t *heirs = json_object_get(answer, "heirs");
     const char *wish = field_text(heirs, "wish", "none");
     if (!json_array_size(json_object_get(heirs, "heirs")) && (!strcmp(wish, "unsaid") || !strcmp(wish, "named")))
@@ -172,7 +163,6 @@ int command_council_propose(struct call *call)
         print_one(answer, &call->out);
     if (strcmp(field_text(answer, "act", ""), "trust") != 0)
         output_note(&call->out, "Next, on every peer: mycel council vote %.8s yes|no", id);
-    print_older(answer, &call->out);
     json_decref(answer);
     return status;
 }

@@ -399,7 +399,7 @@ static void join_progress(void *context, const char *text)
     output_note(&call->out, "%s", text);
 }
 
-// Has the running peer of a member dial the token's addresses; one of 1.0 doesn't know the verb. Without --if-needed
+// Has the running peer of a member dial the token's addresses\. Without --if-needed
 // the command fails all the same, since it starts no peer and applies no flag.
 static int pass_hint(struct call *call)
 {

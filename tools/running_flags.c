@@ -20,8 +20,7 @@ static void format_line(char line[LINE_SIZE], const struct args *args, size_t in
 {
     const struct flag *flag = args->set[index].flag;
     const char *value = args->set[index].value;
-    const bool is_on = flag->kind == FLAG_YES_NO && strcmp(value, "yes") == 0;  // as a running peer of 1.2 wrote it
-    snprintf(line, LINE_SIZE, "\n%.40s=%.200s\n", flag->name, is_on ? "" : value);
+    snprintf(line, LINE_SIZE, "\n%.40s=%.200s\n", flag->name, value);
 }
 
 const char *running_flags_text(const struct call *call)

@@ -213,10 +213,14 @@ static enum core_err take_answer(struct join *j, struct socket_message *raw, boo
 {
     struct message m;
     *final = true;
-    enum core_err err = CORE_ERR_MALFORMED;
-    if (raw->count == 1) {
-        struct slice head = socket_part(raw, 0);
-        err = wire_decode(&head, 1, &j->order->token->mesh, &m);
+    const struct slice head = raw->count == 1 ? socket_part(raw, 0) : (struct slice){0};
+    struct wire_header header;
+    enum core_err err = wire_header_decode(head, &j->order->token->mesh, &header);
+    if (!err) err = wire_decode(&head, 1, &j->order->token->mesh, &m);
+    if (err == CORE_ERR_UNKNOWN_VERSION) {
+        snprintf(j->out->why, sizeof j->out->why, "the sponsor runs %s release of mycel",
+                 header.version > MESSAGE_VERSION ? "a newer" : "an older");
+        return err;
     }
     if (!err && m.type == MESSAGE_RELAY_CALL) {  // the answer follows
         j->out->passed_by = m.relay_call.from;

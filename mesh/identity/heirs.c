@@ -25,9 +25,9 @@
 //   4. Of two wills, the one with the higher edition counts, independent of their order and sender.
 //   5. Shares are verified by their hashes.
 //
-// When members change, she makes a new will, without shares for members that left, were excluded or have an older
-// program. Their old shares can't open the new box. The certificates in the box never expire, since they are at most a
-// day old when she is lost.
+// When members change, she makes a new will, without shares for members that left or were excluded. Their old
+// shares can't open the new box. The certificates in the box never expire, since they are at most a day old when she is
+// lost.
 //
 // Members that were offline receive everything later, because any member repeats a statement that hasn't been broadcast
 // for an hour. A mesh of two has one holder, which opens the box alone, after the same time.

@@ -30,7 +30,7 @@ struct invitation {
     uint8_t secret[INVITATION_SECRET_SIZE];  // never logged
     uint64_t expires_s;
     uint32_t uses;
-    bool ephemeral;  // it makes ephemeral homes. Programs before 1.1, which can't, refuse such a token as malformed
+    bool ephemeral;  // it makes ephemeral homes
 };
 
 // Public name of a token: a hash of its secret.

@@ -1,5 +1,5 @@
 // Title of a mesh: its name as people write it, such as "Moorhühner Krummbach", in Punycode (RFC 3492) within the
-// letters that a charter allows. Members with an older program see the charter's name, "xn--Moorhhner_Krummbach-99b".
+// letters that a charter allows. The charter's name is then such as "xn--Moorhhner_Krummbach-99b".
 // Pure; any thread.
 //
 //   ' ' is '_', and ASCII signs are their fullwidth forms (U+FF01 and on), which Punycode encodes

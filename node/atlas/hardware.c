@@ -1,7 +1,7 @@
 // Hardware of a mesh as nested boxes, after lstopo: sites, hosts, sockets with their memory, and GPUs beside the memory
 // that is nearest to them. Peers and their work stand at the devices that they use.
 //
-// A machine is drawn from the answer of one of its peers. Peers without an answer (of mycel 1.0, or in its snapshots)
+// A machine is drawn from the answer of one of its peers. Peers without an answer (as in snapshots of 1.0)
 // have only the names of their devices.
 #include <jansson.h>
 #include <stdio.h>

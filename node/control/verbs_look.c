@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "mesh/identity/mesh_title.h"
 #include "node/build_info.h"
 #include "node/clock.h"
@@ -32,7 +31,7 @@
 #include "node/net/reachability.h"
 #include "node/rest_control.h"
 #include "node/doctor/checks_daemon.h"
-#include "node/doctor/checks_older.h"
+#include "node/doctor/checks_release.h"
 
 // Summary of the members; `dead_ms`: time since the latest unreachable one was lost.
 struct seen_members {
@@ -57,6 +56,7 @@ static struct seen_members see_members(const struct work_parts *p)
         gossip_member_at(g, i, &m);
         if (m.self || (m.ephemeral && m.state == GOSSIP_DEAD)) continue;  // nobody expects it back
         seen.known++;
+        if (m.other_release) continue;
         seen.up += m.state == GOSSIP_ALIVE;
         seen.presumed += is_presumed(p, &m);
         seen.suspect += m.state == GOSSIP_SUSPECT;
@@ -169,6 +169,7 @@ static void set_peers(json_t *o, const struct work_parts *p)
     json_object_set_new(o, "unreachable_since",
                         seen.unreachable ? time_ago_json(p, p->rt->now_ms - seen.dead_ms) : json_null());
     json_object_set_new(o, "peers_left", json_integer(seen.left));
+    json_object_set_new(o, "other_releases", checks_releases_json(p->protocol->peer));
 }
 
 static void set_site(json_t *o, const struct gossip_member *m)
@@ -301,7 +302,8 @@ static json_t *peer_json(const struct work_parts *p, const struct gossip_member 
     json_object_set_new(o, "bulk_rx_bytes", json_integer((json_int_t)stats.rx_bytes[CHANNEL_BULK]));
     json_object_set_new(o, "addresses", addresses_json(m->addresses));
     json_object_set_new(o, "devices", m->self ? device_names(p) : json_null());
-    json_object_set_new(o, "version", json_string(m->self ? NODE_VERSION : level_version(m->level)));
+    json_object_set_new(o, "version", json_string(m->self ? NODE_VERSION : checks_release_of(m)));
+    json_object_set_new(o, "other_release", json_boolean(m->other_release));
     json_object_set_new(o, "older", json_boolean(checks_is_older(m)));
     json_object_set_new(o, "seen",
                         m->self       ? json_time(node_wall_s())

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/control/verbs.h"
@@ -76,16 +75,11 @@ static void closed(struct session *s)
 static void add(const struct work_parts *p, struct session *s, const char *text)
 {
     struct core_id id;
-    struct gossip_member m;
     char name[64];
     if (!member_resolve(p->protocol->peer, s, text, &id)) return;
     member_name(p->protocol->peer, &id, name);
     if (id_equal(&id, &p->self->key.id)) {
         session_fail(s, CORE_ERR_USAGE, "name another peer: `mycel peers` lists them", "%s is this peer itself", name);
-        return;
-    }
-    if (gossip_member_find(peer_gossip(p->protocol->peer), &id, &m) && m.level < LEVEL_MINE) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 0.3 or older, and this needs 1.0", name);
         return;
     }
     const enum core_err err = own_machines_add(p->own_machines, &id, name);

@@ -249,17 +249,3 @@ json_t *council_open_json(const struct council_part *c)
         if (!item->closed) json_array_append_new(list, council_item_json(c, item));
     return list;
 }
-
-json_t *council_older_json(const struct council_part *c)
-{
-    const struct gossip *g = peer_gossip(c->protocol->peer);
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        char name[64];
-        gossip_member_at(g, i, &m);
-        if (!m.self && m.state == GOSSIP_ALIVE && m.level < COUNCIL_LEVEL)
-            json_array_append_new(list, json_string(member_name(c->protocol->peer, &m.id, name)));
-    }
-    return list;
-}

@@ -116,8 +116,6 @@ void verb_council_shut_out(struct council_part *c, struct session *s);
 json_t *council_item_json(const struct council_part *c, const struct council_item *item);
 // The open proposals.
 json_t *council_open_json(const struct council_part *c);
-// Names of present members whose programs are too old for a seat.
-json_t *council_older_json(const struct council_part *c);
 json_t *council_heirs_json(const struct council_part *c);
 
 #endif

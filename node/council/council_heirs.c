@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -33,9 +32,9 @@ static enum heirs_sight sight_of(const struct council_part *c)
     const struct gossip *g = peer_gossip(c->protocol->peer);
     const struct core_id *founder = &c->self->charter.founders[0];
     bool known = false, there = false;
-    if (gossip_state_of(g, founder) <= GOSSIP_SUSPECT) return HEIRS_THERE;
+    struct gossip_member m;
+    if (gossip_member_find(g, founder, &m) && (m.state <= GOSSIP_SUSPECT || m.other_release)) return HEIRS_THERE;
     for (uint32_t i = 0; i < gossip_member_count(g) && !there; i++) {
-        struct gossip_member m;
         gossip_member_at(g, i, &m);
         if (m.self || id_equal(&m.id, founder) || is_forgotten(c, &m)) continue;
         known = true;
@@ -44,7 +43,7 @@ static enum heirs_sight sight_of(const struct council_part *c)
     return there || !known ? HEIRS_AWAY : HEIRS_CUT_OFF;
 }
 
-// Finds members whose programs support heirs.
+// Finds the members that may hold a share.
 static uint32_t find_members(const struct council_part *c, struct heirs_member *out)
 {
     const struct gossip *g = peer_gossip(c->protocol->peer);
@@ -53,7 +52,7 @@ static uint32_t find_members(const struct council_part *c, struct heirs_member *
         struct gossip_member m;
         struct certificate own;
         gossip_member_at(g, i, &m);
-        if (m.self || m.level < LEVEL_HEIRS || is_forgotten(c, &m) || certificate_decode(m.certificate, &own) ||
+        if (m.self || is_forgotten(c, &m) || certificate_decode(m.certificate, &own) ||
             revocations_has(&c->self->revoked, &m.id))
             continue;
         struct heirs_member *member = &out[count++];
@@ -228,10 +227,6 @@ static bool read_named(struct council_part *c, struct session *s, const json_t *
         const bool known = gossip_member_find(peer_gossip(c->protocol->peer), &ids[i], &m);
         if (!known || m.self || certificate_decode(m.certificate, &own)) {
             session_fail(s, CORE_ERR_USAGE, "name other members", "%s can't be this peer's heir", text);
-            return false;
-        }
-        if (m.level < LEVEL_HEIRS) {
-            session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 0.3 or older, and heirs need 1.0", text);
             return false;
         }
         *count = (uint32_t)i + 1;

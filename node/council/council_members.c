@@ -109,31 +109,6 @@ static void follow_roles(struct council_part *c)
 
 // ---- a founder signs ----
 
-static bool is_older_there(const struct council_part *c)
-{
-    const struct gossip *g = peer_gossip(c->protocol->peer);
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (!m.self && m.state == GOSSIP_ALIVE && m.level < COUNCIL_LEVEL) return true;
-    }
-    return false;
-}
-
-// Older members don't know the council, but they accept founders' signatures.
-static bool sign_revocation(const struct council_part *c, const struct council_item *item)
-{
-    uint8_t bytes[REVOCATION_MAX];
-    size_t size;
-    if (!is_older_there(c) || revocation_issue(&c->self->charter, &c->self->key, (struct slice){0}, &item->what.member,
-                                               item->closes_ms / 1000, bytes, &size))
-        return false;
-    const enum core_err err =
-        peer_cast(c->protocol->peer, TOPIC_REVOCATION, (struct slice){bytes, size}, c->rt->now_ms, &c->protocol->out);
-    protocol_perform(c->protocol);
-    return !err;
-}
-
 static bool say(const struct council_part *c, const struct core_hash *run, const struct council_item *item,
                 struct slice body)
 {
@@ -230,7 +205,6 @@ static bool sign_one(const struct council_part *c, const struct core_hash *run, 
     if (item->outcome != COUNCIL_ADOPTED) return false;
     if (!founder && !is_left_to_heirs(c, item)) return false;
     switch (item->what.act) {
-    case COUNCIL_SHUT: return sign_revocation(c, item);
     case COUNCIL_ROLE:
     case COUNCIL_TAKE: return sign_role(c, run, item);
     case COUNCIL_ADMIT: return sign_invitation(c, run, item);

@@ -44,7 +44,7 @@ static void opened_tick(struct session *s, uint64_t now_ms)
     if (!item && now_ms < s->started_ms + OPENED_MS) return;
     json_t *o = item ? council_item_json(p->part, item)
                      : json_pack("{s:o, s:s}", "id", json_hash(&p->id), "outcome", "waiting");
-    json_object_set_new(o, "older", council_older_json(p->part));
+    json_object_set_new(o, "older", json_array());
     session_end(s, 0, o);
 }
 
@@ -360,7 +360,7 @@ void verb_council_ls(struct council_part *c, struct session *s)
         json_array_append_new(list, told);
     }
     json_t *o = json_pack("{s:o, s:i, s:o}", "proposals", list, "waiting", now ? (int)council_waiting(now) : 0, "older",
-                          council_older_json(c));
+                          json_array());
     json_object_set_new(o, "signed", json_boolean(now && council_trusted(now, NULL)));
     json_object_set_new(o, "heirs", council_heirs_json(c));
     json_object_set_new(o, "turn", json_integer(now ? council_turn(now) : 0));

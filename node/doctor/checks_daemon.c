@@ -20,10 +20,9 @@
 #include "node/protocol.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
-#include "node/doctor/checks_older.h"
+#include "node/doctor/checks_release.h"
 #include "node/doctor/checks_text.h"
 #include "node/clock.h"
-#include "node/job_limits.h"
 #include "node/open_files.h"
 
 enum { MEET_MS = 5000, DIAL_TOLD_MS = 120000 };
@@ -74,7 +73,7 @@ static void members(const struct work_parts *p, struct checks *c)
         m.stopped |= member_is_optional(p->self, &m);
         facts.known += m.state != GOSSIP_LEFT;
         facts.up += m.state == GOSSIP_ALIVE;
-        const bool lost = m.state == GOSSIP_SUSPECT || m.state == GOSSIP_DEAD;
+        const bool lost = !m.other_release && (m.state == GOSSIP_SUSPECT || m.state == GOSSIP_DEAD);
         facts.stopped += lost && m.stopped;
         if (lost && !m.stopped) member_fact(p, &m, &list[facts.count++]);
     }
@@ -127,6 +126,13 @@ static bool said_goodbye(const struct work_parts *p, const struct dial_note *not
     return m.stopped || m.state == GOSSIP_LEFT || (m.ephemeral && m.state != GOSSIP_ALIVE);
 }
 
+// checks_releases names such a member. A sponsor or a seed that this peer has never met is known only by its dial.
+static bool is_known_by_release(const struct work_parts *p, const struct dial_note *note)
+{
+    struct gossip_member m;
+    return note->reason == LINK_UNKNOWN_VERSION && gossip_member_find(peer_gossip(p->protocol->peer), &note->id, &m);
+}
+
 static void dials(const struct work_parts *p, struct checks *c)
 {
     for (int i = 0; i < DIAL_HISTORY_MAX; i++) {
@@ -136,7 +142,7 @@ static void dials(const struct work_parts *p, struct checks *c)
             continue;
         if (!dial_note_certain(note) || about_same(note, &p->network->dials.notes[0]) || another_lives_there(p, note))
             continue;
-        if (said_goodbye(p, note)) continue;
+        if (said_goodbye(p, note) || is_known_by_release(p, note)) continue;
         checks_dial(c, &(struct checks_dial_facts){.name = member_name(p->protocol->peer, &note->id, name),
                                                    .address = note->address,
                                                    .reason = note->reason,
@@ -212,7 +218,7 @@ void checks_of_node(const struct work_parts *p, struct checks *c)
     if (member_has_namesake(p->protocol->peer, &p->self->key.id))
         checks_name_twice(c, p->self->own.name, &p->self->key.id);
     dials(p, c);
-    checks_older_of(c, p->protocol->peer);
+    checks_releases(c, p->protocol->peer);
     members(p, c);
     json_t *words = borrowers_of_programs(p->borrowers);
     borrowers_check(p->borrowers, words, c);
@@ -231,6 +237,5 @@ void checks_of_node(const struct work_parts *p, struct checks *c)
         checks_add(c, TROUBLE_CPU_STARVED, NULL, "why", p->devices->starved, NULL);
     else if (p->devices->starved[0])
         checks_pass(c, CHECK_LIMITS, "it gets little processor time: %s", p->devices->starved);
-    job_limits_check(p->protocol, c);
     if (p->devices->rests[0]) checks_pass(c, CHECK_LIMITS, "it computes only for its owner now: %s", p->devices->rests);
 }

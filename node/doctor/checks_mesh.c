@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/build_info.h"
 #include "node/doctor/checks_text.h"
 
 enum {
@@ -161,6 +162,9 @@ void checks_dial(struct checks *c, const struct checks_dial_facts *f)
     case LINK_WRONG_MESH: checks_add(c, TROUBLE_MESH_WRONG, NULL, "who", f->name, "address", f->address, NULL); break;
     case LINK_HANDSHAKE:
     case LINK_WRONG_KEY: checks_add(c, TROUBLE_MESH_STRANGER, NULL, "who", f->name, "address", f->address, NULL); break;
+    case LINK_UNKNOWN_VERSION:
+        checks_add(c, TROUBLE_MESH_RELEASE, NULL, "who", f->name, "address", f->address, "version", NODE_VERSION, NULL);
+        break;
     case LINK_REVOKED:
         if (f->told_by_peer && f->cluster) checks_cluster_rotated(c, f->name);
         if (f->told_by_peer && !f->cluster) checks_add(c, TROUBLE_CERTIFICATE_REVOKED, NULL, "who", f->name, NULL);

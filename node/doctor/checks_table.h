@@ -115,8 +115,15 @@
       "{count} of {known} peers were lost within {span} ({names}), {ago} ago{where}",                                  \
       "if they were stopped, start them again; else check the network between you: both sides keep trying, and the "   \
       "mesh heals by itself")                                                                                          \
-    X(MESH_OLDER, "mesh-older", MESH, WARN, "{names} run mycel 0.2 or older: new runs follow its rules",               \
-      "upgrade mycel there; until then rounds take longer, and runs can't use newer features")                         \
+    X(MESH_OLDER, "mesh-older", MESH, WARN, "members with an older release can't talk to mycel {version}: {names}", \
+      "install this release there, and restart their peers; this peer then finds them. It keeps their data, but they " \
+      "take it for lost: they drop its tasks' results after 7 days, replace an upgraded founder by heirs after 14, " \
+      "delete its stored objects after 30, and hear of no shut-out. So first upgrade the heirs, and the members " \
+      "that store your objects") \
+    X(MESH_NEWER, "mesh-newer", MESH, WARN, "members with a newer release can't talk to mycel {version}: {names}", \
+      "install their release here, and restart this peer") \
+    X(MESH_RELEASE, "mesh-release", MESH, WARN, "{who} at {address} runs another release than mycel {version}", \
+      "install the newer of the two releases on the other machine, and restart its peer")                         \
     X(MESH_OFFLINE, "mesh-offline", MESH, FAIL,                                                                        \
       "this machine seems to be offline: no peer outside of its network has answered for {time}",                      \
       "check whether you can open a web page; if not, check the cable or Wi-Fi and the router; then the mesh heals "   \
@@ -130,8 +137,6 @@
       "wait some seconds")                                                                                             \
     X(MEMBER_HUNG, "member-hung", MESH, WARN, "its process hangs: its machine accepts connections, but it is silent",  \
       "`mycel doctor` there says why; continue it with `kill -CONT`, or end it and start it again")                    \
-    X(MEMBER_OUTDATED, "member-outdated", MESH, WARN, "it runs mycel {version}, which doesn't tell its problems",      \
-      "upgrade mycel there; until then only `mycel status` there shows them")                                          \
     X(MEMBER_COPIED, "member-copied", MESH, FAIL, "a second peer runs with the same key, in a copy of its home",       \
       "stop one of them with `mycel down`; to add a peer, use `mycel invite` and join with a new home")                \
     X(NAME_TWICE, "name-twice", MESH, WARN, "another member has the same name, so commands need this one's id, {id}",  \
@@ -185,8 +190,6 @@
       "free some space there: each round stores parameters, moments and updates")                                      \
     X(LIMIT_REACHED, "limit-reached", LIMITS, WARN, "at most {most} {what}: {count} refused, the last {ago} ago",      \
       "{remedy}")                                                                                                      \
-    X(JOBS_OLDER, "jobs-older", LIMITS, WARN, "members with mycel 1.0 or older have no room for more jobs: {names}",   \
-      "upgrade mycel there; until then new groups go on without them, and tasks and runs may be refused")              \
     X(LIMIT_FILES, "limit-files", LIMITS, WARN,                                                                        \
       "only {have} open files are allowed; with many peers, it needs {want}",                                          \
       "`ulimit -n {want}` before `mycel up`, or LimitNOFILE={want} in the service")                                    \

@@ -1,6 +1,7 @@
 #include "node/home/members_file.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "node/clock.h"
 #include "node/home/self.h"
@@ -46,6 +47,7 @@ static void save_done(struct worker_job *job)
 
 uint64_t members_file_dead_ms(const struct members_file *m, const struct gossip_member *member)
 {
+    if (member->other_release_ms) return m->rt->now_ms - MAX(member->other_release_ms, member->since_ms);
     const uint64_t seen_ms = m->rt->now_ms - member->since_ms, wall_ms = node_wall_ms();
     for (uint32_t i = 0; i < m->death_count; i++) {
         const struct member_death *d = &m->deaths[i];

@@ -34,7 +34,8 @@ void members_file_restore(struct members_file *m);
 // Writes all changes, since two homes that no other member can reach must know each other. Call it before the protocol
 // closes.
 void members_file_close(struct members_file *m);
-// How long a member has been dead, including the time before this peer's last start.
+// How long a member has been dead, including the time before this peer's last start, and at most since its last answer
+// in another wire version.
 uint64_t members_file_dead_ms(const struct members_file *m, const struct gossip_member *member);
 // Call it once a second: writes changes. If the latest are lost, gossip repeats them.
 void members_file_tick(struct members_file *m);

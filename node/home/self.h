@@ -41,7 +41,6 @@ struct self {
     uint32_t fault_step_ms;      // it waits so long in place of each step, and makes up its updates; 0: it trains
     bool fault_drowsy;           // its store hears of members by their events alone
     bool fault_begun;            // it ends once a group's operation has begun
-    uint32_t levels_behind;      // it announces a level that is so much lower (gossip/level.h)
     uint64_t certificate_ttl_s;  // lifetime of certificates that it issues; 0: unlimited
 
     uint16_t port;

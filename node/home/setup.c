@@ -222,6 +222,9 @@ static const char *join_remedy(enum core_err err)
     case CORE_ERR_TIMED_OUT:
         return "check that the sponsor runs (`mycel status` there) and that its port is open to this machine";
     case CORE_ERR_WRONG_MESH: return "this home belongs to another mesh: give another --home";
+    case CORE_ERR_UNKNOWN_VERSION:
+        return "install the same release on both machines (`mycel version`), restart the sponsor if you upgraded it, "
+               "and repeat this command";
     default: return "ask the sponsor to look at its log";
     }
 }

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/inspect/inspect.h"
@@ -20,11 +19,10 @@ static void ask(struct inspect *all)
     c->asked_ms = all->parts->rt->now_ms;
     c->due_ms = 0;
     for (struct problem *p = c->asked; p < c->asked + CLOCKS_ASKED; p++) {
-        struct gossip_member m;
         if (p->code && gossip_state_of(inspect_gossip(all), &p->other) != GOSSIP_ALIVE) p->code = 0;
         if (!p->code) p->other = (struct core_id){0};
         for (; id_is_zero(&p->other) && link < end; link++) {
-            bool taken = !link->used || !gossip_member_find(inspect_gossip(all), &link->id, &m) || m.level < LEVEL_1_1;
+            bool taken = !link->used;
             for (uint32_t i = 0; i < CLOCKS_ASKED; i++)
                 taken |= c->asked[i].code && id_equal(&c->asked[i].other, &link->id);
             if (!taken) p->other = link->id;
@@ -44,7 +42,7 @@ void clocks_second(struct inspect *all)
         c->due_ms = 0;
     }
     if (!c->due_ms && node_linked(all->parts->network)) c->due_ms = now_ms + SETTLE_MS;
-    if (c->due_ms && now_ms >= c->due_ms && !all->parts->self->levels_behind) ask(all);
+    if (c->due_ms && now_ms >= c->due_ms) ask(all);
 }
 
 void clocks_told(struct inspect *all, const struct core_id *from, struct slice body)

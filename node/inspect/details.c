@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/compute/hw.h"
 #include "node/control/control_server.h"
@@ -32,16 +31,15 @@ enum { LOG_BYTES = INSPECT_BODY_MAX / 3 };
 static const struct {
     const char *name;
     enum inspect_what what;
-    uint32_t level;
     bool is_open;  // any member may ask; the answer may still depend on the asker
 } kinds[DETAILS_KINDS] = {
-    [DETAILS_HW] = {"hw", INSPECT_HW, LEVEL_1_1, true},
-    [DETAILS_CHECKS] = {"checks", INSPECT_CHECKS, LEVEL_1_1, false},
-    [DETAILS_LOG] = {"log", INSPECT_LOG, LEVEL_1_1, false},
-    [DETAILS_SUBTOTAL] = {"subtotal", INSPECT_SUBTOTAL, LEVEL_1_4, true},
-    [DETAILS_TRAINING] = {"training", INSPECT_TRAINING, LEVEL_1_6, true},
-    [DETAILS_OUTPUT] = {"output", INSPECT_OUTPUT, LEVEL_1_6, true},
-    [DETAILS_HISTORY] = {"history", INSPECT_HISTORY, LEVEL_1_8, true},
+    [DETAILS_HW] = {"hw", INSPECT_HW, true},
+    [DETAILS_CHECKS] = {"checks", INSPECT_CHECKS, false},
+    [DETAILS_LOG] = {"log", INSPECT_LOG, false},
+    [DETAILS_SUBTOTAL] = {"subtotal", INSPECT_SUBTOTAL, true},
+    [DETAILS_TRAINING] = {"training", INSPECT_TRAINING, true},
+    [DETAILS_OUTPUT] = {"output", INSPECT_OUTPUT, true},
+    [DETAILS_HISTORY] = {"history", INSPECT_HISTORY, true},
 };
 
 // ---- this peer's ----
@@ -242,16 +240,12 @@ void verb_member(struct inspect *all, struct session *s)
         (struct message_inspect_ask){.what = kinds[kind].what, .argument = session_count(s, "lines", LOG_TAIL_LINES)};
     q->wait.told = told;
     q->wait.until_ms = all->parts->rt->now_ms + SEND_QUEUE_REACH_MS;
-    const uint32_t level = kinds[kind].level;
     if (kind >= DETAILS_SUBTOTAL && !name_total(q, s)) {
         session_fail(s, CORE_ERR_USAGE, "give the total's id as hex digits", "invalid value of 'of'");
     } else if (m.self) {
         end(q, CORE_ERR_NOT_FOUND, own_json(all, kind, &q->ask, NULL));
     } else if (m.state >= GOSSIP_DEAD) {
         end(q, CORE_ERR_UNREACHABLE, NULL);
-    } else if (m.level < level) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade mycel there", "%.*s runs mycel %s, and this needs %s",
-                     (int)m.name.size, (const char *)m.name.data, level_version(m.level), level_first_version(level));
     } else {
         s->hooks.tick = tick;
         tick(s, all->parts->rt->now_ms);

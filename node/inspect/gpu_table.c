@@ -56,7 +56,7 @@ void gpu_table_add(struct gpu_table *t, const struct gpu_reporter *from, const s
     snprintf(item->owner, sizeof item->owner, "%s", owner);
 }
 
-void gpu_table_add_older(struct gpu_table *t, const struct gpu_reporter *from)
+void gpu_table_add_unreported(struct gpu_table *t, const struct gpu_reporter *from)
 {
     const json_t *device;
     size_t i;
@@ -106,7 +106,7 @@ static int compare_items(const void *a, const void *b)
     return order ? order : compare_reporters(a, b);
 }
 
-// Names a host after its first peer. An older member's GPU gets the address that another peer tells for its number.
+// Names a host after its first peer. A GPU without a report gets the address that another peer tells for its number.
 static void complete_host(struct gpu_table_item *first, struct gpu_table_item *end)
 {
     const struct gpu_table_item *leader = first;

@@ -180,7 +180,7 @@ void health_second(struct inspect *all)
     const struct work_parts *p = all->parts;
     struct health *h = &all->health;
     drop_old(all);
-    if (p->rt->now_ms < h->look_ms || p->self->levels_behind) return;
+    if (p->rt->now_ms < h->look_ms) return;
     h->look_ms = p->rt->now_ms + LOOK_MS;
     struct gossip_member self = {0};
     (void)gossip_member_find(inspect_gossip(all), &p->self->key.id, &self);

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "hip/gpu/gpu_fault.h"
 #include "node/control/names.h"
 #include "node/doctor/checks.h"
@@ -53,7 +52,7 @@ static bool still_holds(const struct inspect *all, const struct problem *p)
 {
     struct gossip_member m;
     if (!is_between(p)) return true;
-    if (!gossip_member_find(inspect_gossip(all), &p->other, &m) || m.stopped || m.state == GOSSIP_LEFT) return false;
+    if (!gossip_member_find(inspect_gossip(all), &p->other, &m) || m.stopped || m.other_release || m.state == GOSSIP_LEFT) return false;
     return p->code != PROBLEM_HUNG || m.state == GOSSIP_DEAD;
 }
 
@@ -227,6 +226,7 @@ static const char *judge(const struct inspect *all, const struct gossip_member *
     size_t i;
     bool fails = false;
     const bool may_be_off = m->stopped || member_is_optional(all->parts->self, m);
+    if (m->other_release) return "not told";
     if (m->state == GOSSIP_LEFT || (m->state == GOSSIP_DEAD && may_be_off)) return "absent";
     member_name(all->parts->protocol->peer, &m->id, name);
     if (m->state == GOSSIP_DEAD && !json_array_size(problems)) {
@@ -237,10 +237,7 @@ static const char *judge(const struct inspect *all, const struct gossip_member *
     json_array_foreach(problems, i, line) fails |=
         strcmp(json_string_value(json_object_get(line, "state")), "fail") == 0;
     if (fails || m->state == GOSSIP_DEAD) return "failing";
-    if (m->self || m->level >= LEVEL_1_1) return json_array_size(problems) ? "warning" : "healthy";
-    checks_add(c, TROUBLE_MEMBER_OUTDATED, name, "version", level_version(m->level), NULL);
-    json_array_append_new(problems, take_line(c, &m->id, false));
-    return "not told";
+    return json_array_size(problems) ? "warning" : "healthy";
 }
 
 void health_members(struct inspect *all, json_t *rows)

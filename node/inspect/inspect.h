@@ -3,7 +3,7 @@
 // here, but for one question about clocks after a start, and a cluster's tries of bulk ports. Loop's thread.
 //
 //   problems   health.c gathers this peer's own, and those found between it and others --> TOPIC_HEALTH
-//   questions  INSPECT_ASK --> INSPECT_TELL with the same nonce, only to members of LEVEL_1_1
+//   questions  INSPECT_ASK --> INSPECT_TELL with the same nonce
 //
 // What members tell is their own word: it changes neither this peer's health nor any decision.
 #ifndef NODE_INSPECT_INSPECT_H
@@ -32,11 +32,11 @@ enum inspect_what {
     INSPECT_CHECKS = 4,    //
     INSPECT_LOG = 5,       // argument: lines
     INSPECT_PROBE = 6,     // "connect to me"; answer: u8 enum probe_result | u32 largest packet
-    INSPECT_SUBTOTAL = 7,  // from LEVEL_1_4 on; body and argument: node/look/member_account.h; answer: JSON
-    INSPECT_TRAINING = 8,  // from LEVEL_1_6 on; body: a training's id; answer: JSON (node/overview/overview.h)
-    INSPECT_OUTPUT = 9,    // the same; argument: the number of the first line
-    INSPECT_GPUS = 10,     // from LEVEL_1_7 on; as INSPECT_LOAD, with the rows of gpu_report.h
-    INSPECT_HISTORY = 11,  // from LEVEL_1_8 on; body: u64 Unix time; argument: a position; answer: JSON
+    INSPECT_SUBTOTAL = 7,  // body and argument: node/look/member_account.h; answer: JSON
+    INSPECT_TRAINING = 8,  // body: a training's id; answer: JSON (node/overview/overview.h)
+    INSPECT_OUTPUT = 9,    // as INSPECT_TRAINING; argument: the number of the first line
+    INSPECT_GPUS = 10,     // as INSPECT_LOAD, with the rows of gpu_report.h
+    INSPECT_HISTORY = 11,  // body: u64 Unix time; argument: a position; answer: JSON
 };
 
 enum { INSPECT_BODY_MAX = 120000, INSPECT_ANSWER_MS = 5000, INSPECT_ASKERS = 64 };

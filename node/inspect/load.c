@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/home/disk_space.h"
 #include "node/inspect/report.h"
@@ -72,7 +71,6 @@ static void read_traffic(struct load_meter *m, const struct work_parts *p, uint6
 static uint64_t write_work(struct writer *w, const struct work_parts *p)
 {
     json_t *list = work_list_json(p), *item;
-    const bool is_understood = peer_common_level(p->protocol->peer) >= LEVEL_1_3;
     uint64_t parts = 0;
     size_t i;
     json_array_foreach(list, i, item)
@@ -83,7 +81,7 @@ static uint64_t write_work(struct writer *w, const struct work_parts *p)
         uint8_t entry[DEVICE_SIZE] = {0};
         char id[2 * WORK_ID_SIZE + 1];
         if (kind == WORK_OF_TASK || kind == WORK_OF_KERNEL) parts += (uint64_t)json_integer_value(here);
-        if (!json_is_integer(here) || !owner || !is_understood || w->size + DEVICE_SIZE > w->capacity) continue;
+        if (!json_is_integer(here) || !owner || w->size + DEVICE_SIZE > w->capacity) continue;
         struct writer head = writer_over(entry, sizeof entry);
         struct core_id by;
         write_u16(&head, LOAD_WORK);

@@ -5,7 +5,7 @@
 //   device   u16 device_number | u8 enum device_state | u8 percent busy | u64 memory | u64 of that in use |
 //            4 bytes of its job's id | 12 bytes: what it does, letters padded with zeros
 //   work     u16 LOAD_WORK | u8 enum work_item_kind | u32 busy | 8 bytes of its id | 8 bytes of its owner's id |
-//            zeros up to a device's size. It is left out beside older members, who would take it for a device.
+//            zeros up to a device's size.
 #ifndef NODE_INSPECT_LOAD_H
 #define NODE_INSPECT_LOAD_H
 

@@ -1,13 +1,12 @@
 // The verb load, and other watchers' questions: load_tree.h over links. The first question of a verb goes to all
 // members and brings the totals; if more than LOAD_SHOWN_MAX rows are wanted, further ones go only to those members.
-// Then the members whose rows have come are asked for their GPUs, in a tree without older members.
+// Then the members whose rows have come are asked for their GPUs.
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
@@ -65,7 +64,7 @@ static bool find_key(const struct gossip *g, uint64_t key, struct gossip_member 
 
 static bool can_answer(const struct gossip_member *m)
 {
-    return !m->self && m->state == GOSSIP_ALIVE && m->level >= LEVEL_1_1;
+    return !m->self && m->state == GOSSIP_ALIVE;
 }
 
 // ---- one question ----
@@ -119,13 +118,12 @@ static enum core_err open_tree(struct inspect *all, struct load_asking *a, struc
 
 static enum core_err begin(struct inspect *all, struct load_asking *a, struct slice list, uint64_t wait_ms)
 {
-    const uint32_t level = a->what == INSPECT_GPUS ? LEVEL_1_7 : LEVEL_1_1;
     load_tree_close(&a->tree);
     random_bytes(&a->nonce, sizeof a->nonce);
     const enum core_err err = open_tree(all, a, list, wait_ms);
     for (struct load_child *c = a->tree.children; !err && c < a->tree.children + a->tree.child_count; c++) {
         struct gossip_member m;
-        c->over = !find_key(inspect_gossip(all), c->key, &m) || !can_answer(&m) || m.level < level;
+        c->over = !find_key(inspect_gossip(all), c->key, &m) || !can_answer(&m);
         if (c->over) continue;
         inspect_ask(all, &m.id,
                     (struct message_inspect_ask){
@@ -285,20 +283,19 @@ static void list_members(const struct inspect *all, const json_t *ids, struct wr
     const struct gossip *g = inspect_gossip(all);
     const struct core_id *self = &all->parts->self->key.id;
     struct writer later = writer_over(verb->wanted, list->capacity);
-    uint32_t shown = is_wanted(ids, self), older = 0;
+    uint32_t shown = is_wanted(ids, self);
     write_entry(list, &(struct gossip_member){.id = *self}, shown);
     for (uint32_t i = 0; i < gossip_member_count(g) && list->size < list->capacity; i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        older += !m.self && m.state == GOSSIP_ALIVE && m.level < LEVEL_1_1;
         if (!can_answer(&m)) continue;
         const bool wanted = is_wanted(ids, &m.id);
         write_entry(list, &m, wanted && shown < LOAD_SHOWN_MAX);
         if (wanted && shown++ >= LOAD_SHOWN_MAX) write_entry(&later, &m, true);
     }
     verb->wanted_count = later.size / LOAD_ENTRY;
-    verb->answer = json_pack("{s:I, s:i, s:[]}", "members", (json_int_t)(list->size / LOAD_ENTRY + older), "not_told",
-                             (int)older, "rows");
+    verb->answer = json_pack("{s:I, s:i, s:[]}", "members", (json_int_t)(list->size / LOAD_ENTRY), "not_told",
+                             0, "rows");
 }
 
 static void closed(struct session *s)
@@ -388,7 +385,7 @@ static void take_gpus(const struct inspect *all, struct load_asking *a)
         if (find_gpu_reports(&a->tree, key_of(&m.id), &row))
             take_gpu_reports(all, &a->verb, &from, row);
         else
-            gpu_table_add_older(&a->verb.gpus, &from);
+            gpu_table_add_unreported(&a->verb.gpus, &from);
     }
 }
 
@@ -408,7 +405,7 @@ static bool ask_for_gpus(struct inspect *all, struct load_asking *a)
         struct gpu_reporter from;
         if (!find_reporter(all, verb, i, &m, &from)) continue;
         shows_own |= m.self;
-        if (can_answer(&m) && m.level >= LEVEL_1_7) write_entry(&others, &m, true);
+        if (can_answer(&m)) write_entry(&others, &m, true);
     }
     write_entry(&own, &(struct gossip_member){.id = all->parts->self->key.id}, shows_own);
     a->what = INSPECT_GPUS;

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -130,14 +129,9 @@ static void probed(struct inspect *all, const struct core_id *member, uint64_t n
 static bool send_next(struct path *p)
 {
     struct inspect_wait *w = &p->wait;
-    struct gossip_member m = {0};
     const uint64_t nonce = inspect_wait_anew(w, p->step >= PROBE_BACK ? PROBE_MS : INSPECT_ANSWER_MS);
     if (p->step > UP && session_flag(w->session, "brief")) return false;
     if (p->step == PROBE) return paths_probe(w->all, &w->member, PROBE_FOR_OWNER, nonce, probed);
-    if (!gossip_member_find(inspect_gossip(w->all), &w->member, &m) || m.level < LEVEL_1_1) {
-        p->rtt_us = m.rtt_us;
-        return false;
-    }
     if (!links_is_up(w->all->parts->network->links, &w->member) || (p->step > ROUND_TRIP && !p->rtt_us)) return false;
     node_link_mark_used(w->all->parts->network, node_link_find(w->all->parts->network, &w->member));
     p->sent_us = node_clock_us();

@@ -6,7 +6,6 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
@@ -83,7 +82,7 @@ static uint64_t relay_place(struct maps *all, const struct link_stats *carried)
     return 0;
 }
 
-static void write_links(struct maps *all, bool relays, struct writer *w)
+static void write_links(struct maps *all, struct writer *w)
 {
     struct link_stats stats;
     struct node_link *link;
@@ -93,7 +92,7 @@ static void write_links(struct maps *all, bool relays, struct writer *w)
             gossip_member_find(peer_gossip(all->protocol->peer), &stats.id, &m) && m.rtt_us <= UINT32_MAX;
         write_bytes(w, stats.id.bytes, CORE_ID_SIZE);
         write_u32(w, timed ? (uint32_t)m.rtt_us : 0);
-        write_u64(w, rate(all, link, &stats) | (relays ? relay_place(all, &stats) << MAP_RATE_BITS : 0));
+        write_u64(w, rate(all, link, &stats) | relay_place(all, &stats) << MAP_RATE_BITS);
     }
 }
 
@@ -110,11 +109,11 @@ static void write_exchanges(struct maps *all, const struct core_id *only, struct
 }
 
 // Writes its devices, the CPU as "4 cpus" and GPUs by their model, and what else it lends.
-static void write_devices(struct maps *all, uint32_t level, bool shows_load, struct writer *w)
+static void write_devices(struct maps *all, bool shows_load, struct writer *w)
 {
     uint32_t mask = 0;
     DRIVERS_EACH(all->drivers, targets, mask |= row->targets(own));
-    if (mask && level >= LEVEL_1_1) {
+    if (mask) {
         write_u8(w, MAP_ENTRY_TARGETS);
         write_u8(w, 0);
         write_u32(w, sizeof mask);
@@ -141,14 +140,14 @@ struct own_part {
     struct message message;
 };
 
-// `level`: that of the asking member. `asker` NULL: this peer's owner.
-static void own_part_make(struct maps *all, uint32_t level, const struct core_id *asker, struct own_part *own)
+// `asker` NULL: this peer's owner.
+static void own_part_make(struct maps *all, const struct core_id *asker, struct own_part *own)
 {
     const bool shows_load = !asker || self_shows_load(all->self);
     struct writer l = writer_over(own->links, sizeof own->links), d = writer_over(own->devices, sizeof own->devices);
-    write_links(all, level >= LEVEL_HIDDEN, &l);
-    if (level >= LEVEL_1_4) write_exchanges(all, shows_load ? NULL : asker, &d);
-    write_devices(all, level, shows_load, &d);
+    write_links(all, &l);
+    write_exchanges(all, shows_load ? NULL : asker, &d);
+    write_devices(all, shows_load, &d);
     own->message = (struct message){.type = MESSAGE_LINKS_TELL};
     own->message.links_tell.links = (struct slice){own->links, l.size};
     own->message.links_tell.devices = (struct slice){own->devices, d.overflowed ? 0 : d.size};
@@ -159,9 +158,7 @@ void map_asked(struct maps *all, const struct core_id *from, uint64_t nonce)
     struct node_link *link = node_link_find(all->network, from);
     if (!link || !node_answer_due(&link->map, all->rt->now_ms, MAP_ANSWERS_A_SECOND)) return;
     struct own_part own;
-    struct gossip_member m;
-    const bool known = gossip_member_find(peer_gossip(all->protocol->peer), from, &m);
-    own_part_make(all, known ? m.level : 0, from, &own);
+    own_part_make(all, from, &own);
     own.message.links_tell.nonce = nonce;
     send_queue_send(all->network, from, &own.message);
 }
@@ -217,15 +214,7 @@ static void drawn(void *context, uint64_t nonce, const char *json)
 
 static void tell_targets(const struct maps *all, struct session *s, int silent)
 {
-    const struct gossip *g = peer_gossip(all->protocol->peer);
-    int older = 0;  // members that lack the kernels of release 1.2
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        older += !m.self && m.state == GOSSIP_ALIVE && m.level < LEVEL_1_2;
-    }
-    session_end(s, 0,
-                json_pack("{s:I, s:i, s:i}", "targets", (json_int_t)all->targets, "silent", silent, "older", older));
+    session_end(s, 0, json_pack("{s:I, s:i}", "targets", (json_int_t)all->targets, "silent", silent));
 }
 
 static void finish_targets(struct map_state *m)
@@ -401,7 +390,7 @@ void verb_map(struct maps *all, struct session *s)
         return;
     }
     struct own_part own;
-    own_part_make(all, LEVEL_NOW, NULL, &own);
+    own_part_make(all, NULL, &own);
     const struct atlas_peer *self = map_answer_find_peer(&m->s, &all->self->key.id);
     if (self && map_answer_take(&m->answers, &m->s, (uint32_t)(self - m->s.peers), &own.message.links_tell)) {
         session_fail(s, CORE_ERR_NO_MEMORY, "give the daemon more memory", "out of memory for the map");

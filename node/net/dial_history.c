@@ -27,6 +27,9 @@ void dial_history_event(struct dial_history *d, const struct link_event *e, uint
     if ((e->kind != LINK_EVENT_ADDRESS_FAILED && !refused) || e->reason == LINK_NONE) return;
     if (!refused && !strchr(e->address, ':')) return;  // a relayed path, which says nothing about the peer
     struct dial_note *note = place(d, &e->id, e->address);
+    // A peer of 1.8 turns a key away for 30 s after it has heard another version from it.
+    const bool is_echo = e->reason == LINK_TURNED_AWAY && note->reason == LINK_UNKNOWN_VERSION;
+    if (is_echo && id_equal(&note->id, &e->id)) return;
     const bool same =
         note->reason == e->reason && id_equal(&note->id, &e->id) && strcmp(note->address, e->address) == 0;
     *note = (struct dial_note){

@@ -87,6 +87,7 @@ struct network {
     uint64_t refused_by[NODE_TYPES][CORE_ERR_COUNT];  // .. by type of message and error
     struct node_dropped dropped;
     uint64_t sponsor_dial_ms;
+    uint64_t key_search_ms;  // earliest time of the next search for a key (node/net/other_release.h)
 };
 
 // Handles a link that has come up or gone down.

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/net/discovery.h"
@@ -47,7 +46,7 @@ static uint32_t nearest(const struct network *net, const struct core_id *id, boo
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (m.self || !m.dialable || m.level < LEVEL_HIDDEN || m.state != GOSSIP_ALIVE || id_equal(&m.id, id)) continue;
+        if (m.self || !m.dialable || m.state != GOSSIP_ALIVE || id_equal(&m.id, id)) continue;
         if (open && !address_list_is_open(m.addresses)) continue;
         uint32_t at = count < RELAYS_TRIED ? count++ : RELAYS_TRIED;
         if (at == RELAYS_TRIED && !is_nearer(id, &m.id, &out[--at])) continue;
@@ -138,7 +137,7 @@ uint32_t relays_ways(struct network *net, const struct core_id *peer, struct lin
     struct core_id relays[RELAYS_TRIED];
     uint32_t count = 0, linked = 0;
     *before = false;
-    if (!gossip_member_find(peer_gossip(net->protocol->peer), peer, &member) || member.level < LEVEL_HIDDEN) return 0;
+    if (!gossip_member_find(peer_gossip(net->protocol->peer), peer, &member)) return 0;
     if (member.state >= GOSSIP_DEAD && member.dialable) return 0;
     // With thousands of members, checking all of them costs more than such a dial is worth.
     if (gossip_member_count(peer_gossip(net->protocol->peer)) > MANY && member.dialable && is_dialable(net)) return 0;

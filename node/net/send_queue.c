@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "mesh/wire.h"
 #include "node/blobs.h"
 #include "node/home/self.h"
@@ -48,7 +47,7 @@ static bool is_behind(const struct network *net, const struct message *m)
 static bool takes_parts(const struct network *net, const struct core_id *to)
 {
     struct gossip_member m;
-    return gossip_member_find(peer_gossip(net->protocol->peer), to, &m) && m.level >= LEVEL_PARTS &&
+    return gossip_member_find(peer_gossip(net->protocol->peer), to, &m) && 
            !hash_equal(&m.host, &net->self->host);
 }
 

@@ -55,15 +55,16 @@ static struct absence absence_of(const json_t *run, const json_t *member)
     if (json_is_true(json_object_get(member, "helper")))
         return (struct absence){"helper", "it is a helper (`--lend none`), which only relays",
                                 "its owner can start it with another --lend"};
+    if (has_text(member, "health", "not told"))
+        return (struct absence){"too old", "it runs another release of mycel",
+                                "it joins by itself once both have the same release"};
     if (has_text(member, "health", "absent"))
         return (struct absence){"absent", "it is absent: stopped, or asleep", "it joins again once its peer runs"};
     if (json_is_true(json_object_get(slot, "rests")) || has_name(json_object_get(run, "resting"), member))
         return (struct absence){"resting", "it rests: its owner needs the machine, or lends nothing",
                                 "its owner can change that with mycel lend"};
     if (slot && !number_of(slot, "absent") && !has_text(member, "state", "dead")) return (struct absence){0};
-    if (!slot && number_of(member, "level") < number_of(run, "level"))
-        return (struct absence){"too old", "its mycel is too old for this run: upgrade it", "it then joins by itself"};
-    if (problem && !has_text(member, "health", "not told"))
+    if (problem)
         return (struct absence){"problem", text_of(problem, "cause"), text_of(problem, "remedy")};
     if (slot)
         return (struct absence){"waiting", "its updates came too late for the latest rounds",

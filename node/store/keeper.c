@@ -17,7 +17,6 @@
 enum {
     LIST_MS = 30000,
     GAP_MS = 1000,
-    INVENTORY_LEVEL = 2,
     ANSWERS_A_SECOND = 64,
     SPARE_BYTES = 1 << 30,
     ROOM_STEPS = 64,
@@ -314,7 +313,7 @@ static enum inventory_owner owner_of(void *keeper, const struct core_id *id)
     const struct keeper *k = keeper;
     struct gossip_member m;
     if (!gossip_member_find(peer_gossip(k->protocol->peer), id, &m)) return OWNER_UNKNOWN;
-    return m.state == GOSSIP_ALIVE ? OWNER_ALIVE : OWNER_ABSENT;
+    return m.state == GOSSIP_ALIVE || m.other_release ? OWNER_ALIVE : OWNER_ABSENT;
 }
 
 // This peer releases a model that `mycel models` doesn't list, and the result of a run that it doesn't know.
@@ -357,12 +356,6 @@ static void update_members(struct keeper *k)
     miss_members(k, k->queued_bytes == k->durable_bytes);
 }
 
-static bool speaks_of_shelves(const struct keeper *k, const struct core_id *id)
-{
-    struct gossip_member m;
-    return gossip_member_find(peer_gossip(k->protocol->peer), id, &m) && !m.self && m.level >= INVENTORY_LEVEL;
-}
-
 // ---- comparing what is known ----
 
 static void send_list(struct keeper *k, const struct core_id *to, bool asks)
@@ -383,10 +376,7 @@ static void compare_soon(struct keeper *k)
 
 void keeper_link_up(struct keeper *k, const struct core_id *peer)
 {
-    if (speaks_of_shelves(k, peer))
-        send_list(k, peer, true);
-    else
-        compare_soon(k);  // a new member may not have announced its level yet
+    send_list(k, peer, true);
 }
 
 static void compare(struct keeper *k)
@@ -398,7 +388,7 @@ static void compare(struct keeper *k)
     for (uint32_t i = 0; i < NODE_LINKS_MAX; i++) {
         const struct node_link *link = &k->network->link[i];
         uint32_t draw;
-        if (!link->used || !speaks_of_shelves(k, &link->id)) continue;
+        if (!link->used) continue;
         random_bytes(&draw, sizeof draw);
         if (draw % ++linked == 0) chosen = &link->id;
     }
@@ -440,7 +430,7 @@ static void tell_owner(struct keeper *k, const struct core_id *owner)
 
 static enum core_err take_batch(struct keeper *k, struct slice batch, enum inventories_news *news)
 {
-    // Older members, and those that were away, still have the inventories of forgotten ephemeral members.
+    // Members that were away still have the inventories of forgotten ephemeral members.
     const struct gossip *g = peer_gossip(k->protocol->peer);
     struct inventory_batch b;
     *news = INVENTORIES_OLD;
@@ -511,7 +501,7 @@ static void tell_all(struct keeper *k)
 {
     for (uint32_t i = 0; i < NODE_LINKS_MAX; i++) {
         const struct node_link *link = &k->network->link[i];
-        if (link->used && speaks_of_shelves(k, &link->id)) send_list(k, &link->id, true);
+        if (link->used) send_list(k, &link->id, true);
     }
     k->announced_free = UINT64_MAX;  // also informs members that are linked only to others
 }

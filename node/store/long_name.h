@@ -4,7 +4,7 @@
 //   町内会の総会議事録_令和五年四月十五日_最終版.txt  ->  町内会の総会議事録_令和五年四~8kq2mx7a.txt
 //
 // The object itself contains the long name: it is a folder stream (node/sandbox/pack.h) with one entry of that
-// name. Older programs unpack it as that folder. Any thread.
+// name. Any thread.
 #ifndef NODE_STORE_LONG_NAME_H
 #define NODE_STORE_LONG_NAME_H
 

@@ -2,8 +2,7 @@
 // peer's later records, and so the list of objects that it gave to the mesh. The other members have all of them,
 // signed.
 //
-//   SILENT  the home was lost or copied (keeper_recall_open). Records become durable here, but aren't sent to others,
-//           since for older programs a new epoch makes earlier ones void
+//   SILENT  the home was lost or copied (keeper_recall_open). Records become durable here, but aren't sent to others
 //     -- QUIET_MS after the first member has listed what it knows, or QUIET_MOST_MS while others still send records -->
 //     TELLS
 //   TELLS   like any peer; a member that arrives later with missing records keeps them, and reports that

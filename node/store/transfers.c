@@ -8,7 +8,6 @@
 #include "core/check.h"
 #include "core/file.h"
 #include "core/hash_many.h"
-#include "gossip/level.h"
 #include "mesh/buffer.h"
 #include "node/compute/worker.h"
 #include "node/home/self.h"
@@ -43,9 +42,7 @@ static enum fetch_have have_block(void *context, uint32_t place, const struct co
 static bool speaks(void *context, const struct core_id *peer)
 {
     const struct transfers *all = ((const struct transfer *)context)->all;
-    struct gossip_member m;
-    return links_is_up(all->network->links, peer) && gossip_member_find(peer_gossip(all->protocol->peer), peer, &m) &&
-           m.level >= LEVEL_PIECES;
+    return links_is_up(all->network->links, peer);
 }
 
 struct transfer_file *transfer_file_new(int fd)

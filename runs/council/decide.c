@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/council/council_parts.h"
 
 // ---- queries ----
@@ -119,24 +118,18 @@ bool council_leaves(const struct council *c, const struct core_id *id)
     return (e && e->leaving) || council_state_of(c, id) == GOSSIP_LEFT || is_out(c, id);
 }
 
-// Programs before 1.1 give seats to ephemeral members, and would give them back at once.
-static bool is_barred(const struct council *c, const struct core_id *id)
-{
-    const struct job_options *o = c->job->options;
-    return job_ephemeral(c->job, id) && o->lowest_level(o->context) >= LEVEL_1_1;
-}
-
 static bool loses_seat(const struct council *c, uint32_t seat)
 {
     const struct core_id *id = &c->seats[seat];
-    return council_leaves(c, id) || is_barred(c, id) ||
-           (c->missed[seat] >= MISSED_MAX && council_state_of(c, id) >= GOSSIP_DEAD);
+    const bool is_gone = council_state_of(c, id) >= GOSSIP_DEAD && !job_has_other_release(c->job, id);
+    return council_leaves(c, id) || job_ephemeral(c->job, id) ||
+           (c->missed[seat] >= MISSED_MAX && is_gone);
 }
 
 uint32_t council_able(const struct council *c, struct core_id ids[LEDGER_MEMBERS_MAX])
 {
     const struct job_options *o = c->job->options;
-    return o->members_of_level(o->context, COUNCIL_LEVEL, ids, LEDGER_MEMBERS_MAX);
+    return o->alive_members(o->context, ids, LEDGER_MEMBERS_MAX);
 }
 
 static int by_id(const void *a, const void *b)
@@ -173,7 +166,7 @@ static bool seats_known(const struct council *c, const struct council_value *v)
         if (!council_has(v->seats, v->count, &c->seats[i]) && !loses_seat(c, i)) return false;
     for (uint32_t i = 0; i < v->count; i++)
         if (!council_has(c->seats, c->count, &v->seats[i]) &&
-            (!council_has(ids, there, &v->seats[i]) || is_barred(c, &v->seats[i])))
+            (!council_has(ids, there, &v->seats[i]) || job_ephemeral(c->job, &v->seats[i])))
             return false;
     return true;
 }

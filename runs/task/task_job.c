@@ -36,6 +36,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "runs/task/queue_parts.h"
@@ -453,8 +454,9 @@ static bool holds(const void *own)
 static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     note_gone(m, now_ms);
-    // The creator hasn't fetched the results in time.
-    if (now_ms >= m->counted_ms + KEPT_MS && task_may_be_taken(m)) m->taken = true;
+    // The creator hasn't fetched the results in time. It can't while it runs another release.
+    const uint64_t kept_since_ms = MAX(m->counted_ms, job_other_release_ms(m->job, &m->job->origin.maker));
+    if (now_ms >= kept_since_ms + KEPT_MS && task_may_be_taken(m)) m->taken = true;
     task_queue_advance(m, now_ms, out);
     task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);

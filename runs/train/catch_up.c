@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "gossip/reduce/sparse.h"
 #include "runs/train/run_parts.h"
 #include "runs/train/update_code.h"
@@ -27,18 +26,12 @@ static bool is_other(const struct run *r, const struct core_id *id)
     return !id_equal(id, &r->job->options->key->id) && !run_gone(r, id);
 }
 
-static bool has_level(const struct run *r, const struct run_member *m, uint32_t level)
-{
-    const struct job_options *o = r->job->options;
-    return !o->level_of || o->level_of(o->context, &m->id) >= level;
-}
-
 static uint32_t find_holders(const struct run *r, const struct run_member *holders[RUN_MEMBERS_MAX])
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < r->head.member_count; i++) {
         const struct run_member *m = &r->head.members[i];
-        if (is_other(r, &m->id) && has_level(r, m, LEVEL_1_5)) holders[count++] = m;
+        if (is_other(r, &m->id)) holders[count++] = m;
     }
     return count;
 }
@@ -104,8 +97,8 @@ bool catch_up_aside(const struct run *r)
 {
     const struct catch_up *c = &r->catch_up;
     if (r->params_here || r->head.round == 0 || run_ended(r) || run_rests(r)) return false;
-    const bool only_older = !has_holders(r) && !is_cut_off(r);
-    if (only_older || (c->outrun && run_waits_long(r))) return false;
+    const bool is_only_member = !has_holders(r) && !is_cut_off(r);
+    if (is_only_member || (c->outrun && run_waits_long(r))) return false;
     if (!is_member(r)) return c->stage == CATCH_UP_NONE || c->far;
     // A run without a deadline waits for all its members. Those whose work fails must count in failure.c.
     return c->far && r->spec.deadline_ms && !run_fails(r) && others_can_decide(r);
@@ -288,7 +281,7 @@ static bool pull_sums(struct run *r, const struct closed_round *closed, struct o
             m.data_pull =
                 (struct message_data_pull){.run = r->job->run, .round = round, .kind = BLOB_RESULT, .shard = shard};
             // The last sweep asks for the sum, since a holder that has caught up itself may have nothing else.
-            if (closed->has_updates && has_level(r, to, LEVEL_1_6) && pull->tries <= (SWEEPS - 1) * count)
+            if (closed->has_updates && pull->tries <= (SWEEPS - 1) * count)
                 m.data_pull.kind = BLOB_PART;
             outbox_send(out, &to->id, &m);
             pull->slot = to->slot;

@@ -5,11 +5,11 @@
 //     |                        '--the fetch fails--> NONE  ^ '--no holder has the sums, or they are false--> NONE
 //     '--catch_up_begin: it has the last round's state-----'
 //
-// Messages, in this order. The holders are the head's members of LEVEL_1_5 (closed_rounds.h).
+// Messages, in this order. The holders are the head's other members (closed_rounds.h).
 //   1. RUN_RETAIN goes to all holders before the download, and is repeated until the peer has caught up.
 //   2. DATA_PULL requests each shard of the next CATCH_UP_AHEAD rounds from one holder, and from the next after a
-//      refusal or a timeout. So the line stays busy while a round is applied. For a sparse round it asks holders of
-//      LEVEL_1_6 for the updates, checks them by the cut's hashes, and sums them. A member receives the same bytes.
+//      refusal or a timeout. So the line stays busy while a round is applied. For a sparse round it asks the holders
+//      for the updates, checks them by the cut's hashes, and sums them. A member receives the same bytes.
 //   3. ENTER follows when the peer is at most one round behind.
 //
 // Nobody waits for a peer that is further behind: a newcomer stays outside the run, and a member announces that it

@@ -11,11 +11,6 @@ enum { COMMIT_VERSION = 3, AUDIT_UNIT_BYTES = 2 };
 
 static const char commit_domain[] = "mycel commit v1";
 
-uint32_t commit_level(const struct commit *c)
-{
-    return c->apart ? RUN_SPEC_LEVEL_WAYS : 0;
-}
-
 void commit_text_put(struct commit *c, const struct commit_text *text)
 {
     c->state_in = text->root;

@@ -46,8 +46,6 @@ struct audit_unit {
     uint32_t late;  // 0: of the last round, 1: of the one before that ..
 };
 
-// The level that a member's program needs to read the commit: older ones would consider it forged.
-uint32_t commit_level(const struct commit *c);
 static inline bool commit_is_audit(const struct commit *c)
 {
     return c->tokens == 0;

@@ -147,7 +147,7 @@ static void reopen(const struct run *r, struct round *round, uint32_t attempt, u
     round->reopened = true;
     round->train = round->apply = STEP_NONE;
     round->train_retry_ms = 0;
-    // Older members would reject the longer time, and programs derive their steps from it.
+    // Only the rules of sparse runs count the longer time. Programs derive their steps from it.
     const bool counts_void = r->spec.may_be_sparse && run_trainer(&r->spec)->counts_void_time && round->number > 0;
     if (counts_void && now_ms > round->started_ms) round->void_ms += now_ms - round->started_ms;
     round_begins(r, round, now_ms);

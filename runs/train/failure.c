@@ -2,24 +2,20 @@
 //
 // A peer considers a failure permanent after the same error RUN_FAILS_MAX times in a row. It keeps trying, and
 // repeatedly announces the failure in a statement (runs/statement.h). Once all members fail, each of them commands to
-// cancel the run, as a person would; that is decided as usual, also by members of older programs. Each member stores
+// cancel the run, as a person would; that is decided as usual. Each member stores
 // the reason for itself.
 //
 // The cause is either in the machine (memory, a missing file) or in the bits that all members share. A cause in the
 // machine ends a run only if every member reports it, including absent and resting ones, since one of them may be able
 // to do the work. A cause in the bits ends the run if all present members report it and they are more than half.
-// Members below LEVEL_FAILURES can't report failures: one that delivers nothing for SILENT_MS counts as if it had.
 #include <math.h>
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/train/run_parts.h"
 
 enum {
     TELL_MS = 5000,
-    SILENT_MS = 600000,
-    SILENT_SLACK_MS = 30000,  // members don't begin a round at the same time
     GONE_MS = 600000,         // a sleeping member may have a file that no present one has
     NAME_MAX = 32,
 };
@@ -140,7 +136,7 @@ void run_failure_tell(struct run *r, uint64_t now_ms, struct outbox *out)
 
 enum standing { CAN_WORK, FAILS, AWAY };
 
-static enum standing standing_of(const struct run *r, const struct run_member *m, uint64_t silent_ms,
+static enum standing standing_of(const struct run *r, const struct run_member *m,
                                  struct run_failure *failure)
 {
     const struct job_options *o = r->job->options;
@@ -152,16 +148,13 @@ static enum standing standing_of(const struct run *r, const struct run_member *m
         return FAILS;
     }
     if (run_gone(r, &m->id)) return AWAY;
-    const bool older = !own && o->level_of && o->level_of(o->context, &m->id) < LEVEL_FAILURES;
-    if (older && run_requests_idle(&r->job->requests, &m->id) && !run_requests_rests(&r->job->requests, &m->id))
-        return FAILS;
-    if (own ? run_rests(r) : run_requests_idle(&r->job->requests, &m->id)) return AWAY;
-    return older && r->job->now_ms >= r->head_ms + silent_ms ? FAILS : CAN_WORK;
+    const bool is_idle = own ? run_rests(r) : run_requests_idle(&r->job->requests, &m->id);
+    return is_idle ? AWAY : CAN_WORK;
 }
 
 // The failure that all members have: that of the first one, by slot. OK: a member can do the work, or may when it is
 // back.
-static struct run_failure failure_of_all(const struct run *r, uint64_t silent_ms)
+static struct run_failure failure_of_all(const struct run *r)
 {
     const struct run_failure none = {0};
     struct run_failure first = none;
@@ -169,7 +162,7 @@ static struct run_failure failure_of_all(const struct run *r, uint64_t silent_ms
     bool of_machine = false;
     for (uint32_t i = 0; i < r->head.member_count; i++) {
         struct run_failure failure = none;
-        switch (standing_of(r, &r->head.members[i], silent_ms, &failure)) {
+        switch (standing_of(r, &r->head.members[i], &failure)) {
         case CAN_WORK: return none;
         case AWAY: away++; break;
         case FAILS:
@@ -184,10 +177,7 @@ static struct run_failure failure_of_all(const struct run *r, uint64_t silent_ms
 void run_failure_judge(struct run *r, uint64_t now_ms)
 {
     if (r->head.state != RUN_RUNNING || r->current->sums.decided || job_given_up(r->job) || !run_fails(r)) return;
-    if (!failure_of_all(r, SILENT_MS).err) {
-        if (r->head_ms + SILENT_MS > now_ms) run_wake(r, r->head_ms + SILENT_MS);
-        return;
-    }
+    if (!failure_of_all(r).err) return;
     const struct run_command command = {.run = r->job->run, .height = chain_height(r->job->chain), .kind = RUN_CANCEL};
     run_requests_command_heard(&r->job->requests, &command, true, now_ms);
     r->job->requests.next_command_ms = now_ms;
@@ -197,7 +187,7 @@ void run_failure_ends(struct run *r, struct outbox *out)
 {
     uint8_t record[CORE_HASH_SIZE + 1 + NAME_MAX];
     struct writer w = writer_over(record, sizeof record);
-    r->failing.ended = failure_of_all(r, SILENT_MS - SILENT_SLACK_MS);
+    r->failing.ended = failure_of_all(r);
     if (!r->failing.ended.err) return;
     write_hash(&w, &r->job->run);
     failure_write(&w, &r->failing.ended);

@@ -1,7 +1,6 @@
 #include "runs/train/leave_notice.h"
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/train/voters.h"
 
 enum {
@@ -77,9 +76,8 @@ static bool has_confirmed(const struct run *r, const struct core_id *id)
 
 bool leave_notice_known_by(const struct run *r, const struct core_id *id)
 {
-    const struct job_options *o = r->job->options;
     const bool waits = r->notice_place && r->job->now_ms < r->notice_ms + NOTICE_WAIT_MS;
-    return !waits || (o->level_of && o->level_of(o->context, id) < LEVEL_NOTICES) || has_confirmed(r, id);
+    return !waits || has_confirmed(r, id);
 }
 
 bool leave_notice_open(const struct run *r)

@@ -3,8 +3,6 @@
 //
 //   statement's place: the height at which its author confirms;  body: for each leaving member, u8 slot | u64 place
 //   of its notice
-//
-// Members of programs below LEVEL_NOTICES confirm nothing, and aren't waited for.
 #ifndef RUNS_TRAIN_LEAVE_NOTICE_H
 #define RUNS_TRAIN_LEAVE_NOTICE_H
 

@@ -1,6 +1,6 @@
 // Tracks which members have the model and the text. In a run with a time limit, the time counts from when most members
 // have both. Until then each member repeatedly announces its progress in a statement (runs/statement.h), since a
-// broadcast can be lost. Only in runs from level 7 on: older members don't know this statement.
+// broadcast can be lost. Only in runs from level 7 on.
 #include "core/check.h"
 #include "runs/train/run_parts.h"
 

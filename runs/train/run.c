@@ -366,12 +366,6 @@ static enum core_err cast_read(struct slice payload, bool check_signature, struc
     return err;
 }
 
-static uint32_t cast_level(struct slice payload)
-{
-    struct commit c;
-    return commit_read(payload, &c) ? 0 : commit_level(&c);
-}
-
 // The updates of open rounds come with their commits.
 static bool is_closed_update(const struct run *r, const struct message_data *m)
 {
@@ -555,7 +549,6 @@ const struct job_kind train_kind = {
     .message = message,
     .statement = run_statement_heard,
     .cast_read = cast_read,
-    .cast_level = cast_level,
     .cast_heard = cast_heard,
     .data = data,
     .stored = stored,

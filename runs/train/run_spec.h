@@ -146,7 +146,7 @@ struct run_spec {
     // Each manifest says whether its round's updates are sparse (line.h), and audits cover the shards (audit.h).
     bool may_be_sparse;
 
-    // For any level above 0, since older programs pass it over.
+    // For any level above 0.
     bool searched;  // the result also answers from the texts that it learned from ..
     // .. which are in this object of the store (llm/node/documents/run_documents.h); zero: each member has its own, or
     // run_spec_classifies
@@ -159,7 +159,6 @@ struct run_spec {
 };
 
 // Whether the run's answers are labels. Its result then writes the most probable one, as its test rows are scored.
-// Older programs find no documents to search, which is right.
 static inline bool run_spec_classifies(const struct run_spec *spec)
 {
     return spec->searched && !spec->own_text[0] && hash_is_zero(&spec->documents);

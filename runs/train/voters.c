@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/train/leave_notice.h"
 #include "runs/train/trainer.h"
 
@@ -240,10 +239,9 @@ static bool ephemeral_votes(const struct run *r)
 }
 
 // The members of `m` that may vote: only lasting ones, if one of them votes or can go on. A resting member proposes
-// nothing, so it doesn't count. Programs before 1.1 would give the votes back again and again.
+// nothing, so it doesn't count.
 static uint64_t eligible(const struct run *r, const struct manifest *m, uint64_t there)
 {
-    const struct job_options *o = r->job->options;
     uint64_t lasting = 0;
     bool one_works = false, ephemeral = false;
     for (uint32_t i = 0; i < m->member_count; i++) {
@@ -257,8 +255,6 @@ static uint64_t eligible(const struct run *r, const struct manifest *m, uint64_t
         lasting |= SLOT(i);
         one_works |= works && (there >> i & 1 ? votes(r, id) || is_able(r, id) : votes(r, id) && !ephemeral_votes(r));
     }
-    for (uint32_t i = 0; i < m->member_count && ephemeral && o->level_of; i++)
-        if (o->level_of(o->context, &m->members[i].id) < LEVEL_1_1) return UINT64_MAX;
     return ephemeral && one_works ? lasting : UINT64_MAX;
 }
 

@@ -32,7 +32,7 @@ static void read_gpus(struct slice bytes)
     json_t *load = json_pack("{s:i, s:[o*]}", "gpus", 1, "rows", from.row), *gpu;
     struct gpu_table table = {0};
     size_t i;
-    gpu_table_add_older(&table, &from);
+    gpu_table_add_unreported(&table, &from);
     for (struct gpu_report r; gpu_report_read(&in, &r);) {
         from.host.bytes[0] = r.member & 1;
         gpu_table_add(&table, &from, &r, "anna");

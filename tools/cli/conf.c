@@ -175,7 +175,7 @@ static const struct conf_line *find_cluster_line(const struct conf *conf, const 
     return NULL;
 }
 
-// The three settings of `cluster up --for-jobs` imply lend-amd-nodes. Hosts of 1.7 would refuse a file with that key.
+// The three settings of `cluster up --for-jobs` imply lend-amd-nodes. Cluster files lack that key.
 static enum core_err add_implied_lines(struct conf *conf, const char *where, char error[ARGS_ERROR_SIZE])
 {
     const struct conf_line *trust = find_cluster_line(conf, "trust", "lasting");

@@ -211,19 +211,12 @@ static void print_plan(const struct output *out, const json_t *plan)
     print_line(plan);
     print_speedup_plan(json_object_get(plan, "speedup"));
     print_seed(json_object_get(plan, "seed_turned_off"));
-    const json_t *name, *sent = json_object_get(plan, "sent_bytes");
     if (json_is_integer(sent))
         printf("trust      %.0f of them may lie; each sends %s in a round\n", field_number(plan, "may_lie", 0),
                text_bytes(bytes, (double)json_integer_value(sent)));
     if (field_number(plan, "places", 0) > 0)
         printf("warning    only %s can train this model: its sums are too large to travel among more\n",
                text_things(bytes, field_number(plan, "places", 0), "peer"));
-    size_t i;
-    json_array_foreach(json_object_get(plan, "left_out"), i, name)
-        printf("left out   %s: it runs mycel 0.2 or older, and can't reach the members that it needs; upgrade it\n",
-               json_string_value(name));
-    json_array_foreach(json_object_get(plan, "older"), i, name)
-        printf("older      %s runs mycel 0.1, whose rules the run follows; upgrade it\n", json_string_value(name));
     print_baselines(json_object_get(plan, "baselines"));
     fflush(stdout);
 }

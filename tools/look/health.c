@@ -34,7 +34,7 @@ static size_t count_of(const json_t *members, const char *health)
 
 static const char *const kinds[][2] = {{"failing", "failing"},
                                        {"warning", "with warnings"},
-                                       {"not told", "not told"},
+                                       {"not told", "with another release"},
                                        {"healthy", "healthy"},
                                        {"absent", "stopped or left"}};
 

@@ -148,23 +148,6 @@ static void print_line(const json_t *line)
     printf("\n");
 }
 
-// Members whose programs have room for few jobs.
-static void print_job_limit(const json_t *jobs)
-{
-    const json_t *names = json_object_get(jobs, "limited_by");
-    const size_t count = json_array_size(names), shown = count < 3 ? count : 3;
-    char text[512];
-    int used = snprintf(text, sizeof text, "at most %.0f jobs at a time, since mycel 1.0 or older runs on",
-                        field_number(jobs, "limit", 0));
-    if (!count) return;
-    for (size_t i = 0; i < shown; i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        used += snprintf(text + used, sizeof text - (size_t)used, "%s %.64s", i ? "," : "", name ? name : "?");
-    }
-    if (count > shown) snprintf(text + used, sizeof text - (size_t)used, " and %zu more", count - shown);
-    output_wrapped(stdout, 9, "         ", text);
-}
-
 static void print_network(const struct output *out, const json_t *s)
 {
     const double stopped = field_number(s, "peers_stopped", 0);
@@ -174,6 +157,7 @@ static void print_network(const struct output *out, const json_t *s)
     } others[] = {{field_number(s, "peers_suspect", 0), "suspect"},
                   {field_number(s, "peers_unreachable", 0) - stopped, "out of reach"},
                   {stopped, "stopped or asleep"},
+{(double)json_array_size(json_object_get(s, "other_releases")), "with another release"},
                   {field_number(s, "peers_left", 0), "left"}};
     printf("%-8s ", "peers");
     if (field_number(s, "peers_known", 0) > 0)
@@ -185,7 +169,6 @@ static void print_network(const struct output *out, const json_t *s)
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (others[i].count > 0) printf(", %.0f %s", others[i].count, others[i].name);
     printf("\n");
-    print_job_limit(json_object_get(s, "jobs"));
     char tx[TEXT_SIZE], rx[TEXT_SIZE];
     char bulk[24] = "";
     if (field_number(s, "bulk_port", 0) > 0) snprintf(bulk, sizeof bulk, " and %.0f", field_number(s, "bulk_port", 0));
@@ -300,7 +283,6 @@ static void print_work(const json_t *s)
     const json_t *all = json_object_get(s, "work");
     const size_t count = json_array_size(all), shown = count < SHOWN ? count : SHOWN;
     const double more = (double)(count - shown) + field_number(s, "work_omitted", 0);
-    if (!all) printf("%-8s not told, since the running peer is an older mycel; restart it\n", "work");
     for (size_t i = 0; i < shown; i++) {
         const json_t *row = json_array_get(all, i);
         const char *title = field_text(row, "title", ""), *kind = field_text(row, "kind", "?");

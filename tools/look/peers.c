@@ -5,6 +5,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/look/health.h"
+#include "node/build_info.h"
 #include "tools/look/top.h"
 
 // "3s" since an RFC 3339 time.
@@ -19,14 +20,14 @@ static char *since(char *out, const char *stamp)
 // How many are in which state, and how near those are that this one has links to.
 static void print_peers_summary(const json_t *peers)
 {
-    static const char *const states[] = {"alive", "suspect", "dead", "left"};
+    static const char *const states[] = {"alive", "suspect", "dead", "left", "of another release"};
     double nearest = -1, furthest = -1;
     unsigned counts[sizeof states / sizeof states[0]] = {0}, linked = 0;
     size_t i;
     json_t *peer;
     json_array_foreach((json_t *)peers, i, peer)
     {
-        const char *state = field_text(peer, "state", "");
+        const char *state = field_true(peer, "other_release") ? "of another release" : field_text(peer, "state", "");
         for (size_t k = 0; k < sizeof states / sizeof states[0]; k++) counts[k] += strcmp(state, states[k]) == 0;
         linked += json_is_object(json_object_get(peer, "link"));
         double rtt = field_number(peer, "rtt_ms", -1);
@@ -47,16 +48,18 @@ static void print_peers_summary(const json_t *peers)
     printf("\n");
 }
 
-static void print_older(const struct output *out, const json_t *peers)
+static void print_other_releases(const struct output *out, const json_t *peers)
 {
-    size_t i, count = 0;
+    size_t i;
     json_t *peer;
-    json_array_foreach((json_t *)peers, i, peer) if (field_true(peer, "older"))
+    bool has_any = false;
+    json_array_foreach((json_t *)peers, i, peer)
     {
-        if (!count++) output_note(out, "\nNew runs follow the rules of the oldest version in the mesh.");
-        const char *version = field_text(peer, "version", "");  // a peer of 1.0 leaves it empty
-        output_note(out, "%s runs mycel %s: upgrade it.", field_text(peer, "name", ""),
-                    *version ? version : "0.2 or older");
+        if (!field_true(peer, "other_release")) continue;
+        if (!has_any) output_note(out, "\nPeers talk only within one release, and this one has " NODE_VERSION ".");
+        has_any = true;
+        output_note(out, "%s runs mycel %s: upgrade %s, and restart the peer there.", field_text(peer, "name", ""),
+                    field_text(peer, "version", ""), field_true(peer, "older") ? "it" : "this machine");
     }
 }
 
@@ -126,6 +129,7 @@ static void print_peers(const struct output *out, const json_t *peers)
     json_array_foreach(peers, i, peer)
     {
         const char *state = field_true(peer, "stopped") ? "stopped" : field_text(peer, "state", "?");
+        if (field_true(peer, "other_release")) state = "other release";
         table_add(&table, TINT_BOLD, "%s", field_text(peer, "name", ""));
         table_add(&table, TINT_NONE, "%.8s", field_text(peer, "id", ""));
         table_add(&table, TINT_NONE, "%s", field_true(peer, "ephemeral") ? "ephemeral" : field_text(peer, "role", ""));
@@ -163,7 +167,7 @@ int command_peers(struct call *call)
     }
     print_peers(&call->out, json_object_get(answer, "peers"));
     print_sites(&call->out, json_object_get(answer, "peers"));
-    print_older(&call->out, json_object_get(answer, "peers"));
+    print_other_releases(&call->out, json_object_get(answer, "peers"));
     if (json_array_size(json_object_get(answer, "peers")) > 8) print_peers_summary(json_object_get(answer, "peers"));
     json_decref(answer);
     return status;

@@ -134,10 +134,8 @@ double top_disk_share(const json_t *load)
     return left < 0 ? -1 : 1 - left;
 }
 
-// A daemon of 1.6 has only its estimate.
 double top_gpu_share(const json_t *load)
 {
-    if (!json_object_get(load, "gpu_count")) return top_share(load, "gpus_busy", "gpus");
     return top_share(load, "gpus_utilised", "gpu_count");
 }
 

@@ -53,6 +53,7 @@ static const json_t *load_of(const struct top_data *d, const json_t *peer)
 static const char *state_of(const json_t *peer)
 {
     const char *state = field_text(peer, "state", "?");
+    if (field_true(peer, "other_release")) return "other release";
     if (field_true(peer, "stopped")) return "stopped";
     if (strcmp(state, "dead") == 0 && strcmp(field_text(peer, "health", ""), "absent") == 0) return "off";
     return strcmp(state, "alive") == 0 ? field_text(peer, "health", state) : state;
@@ -63,14 +64,14 @@ static const char load_is_private[] = "load is private";
 // NULL: it shows load.
 static const char *why_no_load(const json_t *peer, const json_t *load)
 {
+    if (field_true(peer, "other_release")) return "it runs another release";
     if (strcmp(field_text(peer, "state", ""), "alive") != 0) return "";
-    if (strcmp(field_text(peer, "health", ""), "not told") == 0) return "load is not told: older mycel";
     if (!load) return "";
     if (json_is_null(load)) return "no answer";
     return field_true(load, "private") ? load_is_private : NULL;
 }
 
-// "task, calls for anna; loop for ben". False: the member tells no work, as in a mesh with members of 1.2.
+// "task, calls for anna; loop for ben". False: the member tells no work.
 static bool append_work(char *line, const json_t *load)
 {
     const json_t *all = json_object_get(load, "work"), *item;

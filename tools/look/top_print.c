@@ -87,15 +87,10 @@ int top_once_gpus(struct call *call)
     start_measuring(call, SENSORS_US);
     int status = client_ask(call, "load", json_object(), LOAD_PATIENCE_MS, &load);
     if (status) return status;
-    if (!json_object_get(load, "gpu_rows")) {
-        output_error(&call->out, "UNSUPPORTED",
-                     "the running peer is older than 1.7; run `mycel down` and `mycel up --detach`");
-        status = core_error_exit(CORE_ERR_UNSUPPORTED);
-    } else if (call->out.json) {
+    if (call->out.json)
         output_json(json_incref(load));
-    } else {
+    else
         print_gpus(load, &call->out);
-    }
     json_decref(load);
     return status;
 }

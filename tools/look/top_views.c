@@ -54,17 +54,16 @@ static void totals(const struct top_data *d, const struct top_display *display, 
         top_lines_add(out, DIM "asking the members for their load" PLAIN);
         return;
     }
-    const double answered = field_number(load, "answered", 0), older = field_number(load, "not_told", 0);
+    const double answered = field_number(load, "answered", 0);
     top_append(line, DIM "NET " PLAIN "%s/s out, %s/s in  ", text_bytes(tx, field_number(load, "tx_bytes_per_s", 0)),
                text_bytes(rx, field_number(load, "rx_bytes_per_s", 0)));
     if (display->width < TOP_NARROW) {
         top_lines_add(out, "%s", line);
         line[0] = 0;
     }
-    top_append(line, "%s%.0f of %.0f answered" DIM, answered + older < field_number(load, "members", 0) ? WARN : DIM,
+    top_append(line, "%s%.0f of %.0f answered" DIM, answered < field_number(load, "members", 0) ? WARN : DIM,
                answered, field_number(load, "members", 0));
     if (field_number(load, "private", 0) > 0) top_append(line, ", %.0f private", field_number(load, "private", 0));
-    if (older > 0) top_append(line, ", %.0f not told", older);
     const size_t hosts = top_count_hosts(json_object_get(d->last.peers, "peers"));
     if (hosts) top_append(line, ", on %s", text_things(count, (double)hosts, "host"));
     top_lines_say(out, display->width, 4, "%s" PLAIN, line);

@@ -9,7 +9,7 @@ enum { SIM_PLAIN_MEMBER = 1 };  // not a founder: may only control jobs of its o
 
 struct sim_kind {
     const struct job_kind *job;
-    bool trusts;  // its runs aren't made for members that lie, nor for older programs: sim_vary draws none
+    bool trusts;  // its runs aren't made for members that lie, nor by the rules of 0.1: sim_vary draws none
     bool sited;   // with every other seed, its peers' hosts lie at two sites
 
     // Makes a run for w->members: fills in w->description, w->run and w->model, and stores the checkers' state in

@@ -5,7 +5,6 @@
 
 #include "core/check.h"
 #include "core/signed.h"
-#include "gossip/level.h"
 #include "bench/sim/peers/kind.h"
 #include "bench/sim/peers/watch.h"
 
@@ -149,7 +148,6 @@ void node_boot(struct node *n)
                 .site = {(const uint8_t *)&"ab"[n->host.bytes[0] % 2], w -> options.kind->sited && w->options.seed % 2},
                 .host = n->host,
                 .incarnation = n->sim->life,
-                .levels_behind = w->options.older && n->index == 1 ? LEVEL_NOW : 0,
                 .ephemeral = n->index + w->options.ephemeral >= w->options.nodes,
                 .members_max = 128,
                 .cast_count = 256,

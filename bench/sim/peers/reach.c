@@ -5,11 +5,6 @@
 // it.
 #include "bench/sim/peers/kind.h"
 
-static bool is_older(const struct world *w, uint32_t node)
-{
-    return w->options.older && node == SIM_PLAIN_MEMBER;
-}
-
 static bool stays(const struct world *w, uint32_t node)
 {
     return node != w->joiner && node != w->leaver && node != w->victim && !w->nodes[node].hostile;
@@ -28,7 +23,7 @@ static uint32_t second(const struct world *w)
 
 bool reach_is_told(const struct world *w, uint32_t node)
 {
-    return !hides(w) || node == 0 || node == second(w) || is_older(w, node);
+    return !hides(w) || node == 0 || node == second(w);
 }
 
 static bool passes_on(const struct world *w, uint32_t by, uint32_t a, uint32_t b)
@@ -60,12 +55,12 @@ void reach_begin(struct world *w)
     const uint32_t nodes = w->options.nodes;
     struct rng rng = rng_from(w->options.seed, 0x7265616368);  // whatever else a seed draws stays as it is
     uint32_t middle = hides(w) ? 0 : (uint32_t)rng_below(&rng, nodes);
-    while (!stays(w, middle) || is_older(w, middle)) middle = (middle + 1) % nodes;  // node 0 does
+    while (!stays(w, middle)) middle = (middle + 1) % nodes;  // node 0 does
     for (uint32_t i = 0; i < nodes; i++)
         for (uint32_t k = i + 1; k < nodes; k++) {
             const bool met = w->options.reach == REACH_SOME && rng_below(&rng, 3) == 0;
             const bool others = i == second(w) || k == second(w);
-            const bool reached = i == middle || k == middle || others || is_older(w, i) || is_older(w, k);
+            const bool reached = i == middle || k == middle || others;
             w->apart[i][k] = w->apart[k][i] = !reached && !met;
         }
 }

@@ -107,7 +107,7 @@ struct sim_options {
     uint32_t faults;  // set of enum sim_fault
     bool hostile;     // a member outside the run sends invalid messages, forged votes and shards
     bool byzantine;   // the run's fault model, else trusted
-    bool older;       // one member's program has level 0 (gossip/level.h), and the run uses its rules
+    bool older;       // the run has the rules of release 0.1, as a stored one may
     bool yields;  // leaving members hand over their votes, and one of two can decide alone; otherwise only with some
                   // seeds
     bool nights;  // personal machines: they sleep, return and rest (nights.c)

@@ -362,7 +362,7 @@ static void start_peer(struct crowd *w, uint32_t i, const struct core_hash *run,
                                       .bytes_per_ms = 1000,
                                       .state_of = state_of,
                                       .place_of = place_of,
-                                      .members_of_level = nobody,
+                                      .alive_members = nobody,
                                       .context = p,
                                       .counts = &w->counts};
     const uint32_t host[] = {p->site, i / (o->sites + !o->sites) / HOST_PEERS};

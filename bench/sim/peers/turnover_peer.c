@@ -94,7 +94,7 @@ void turnover_task_make(struct turnover_peer *n)
                              .parts = TURNOVER_PARTS,
                              .program = {(const uint8_t *)"true", sizeof "true"},
                              .seconds = 60};
-    spec.member_count = peer_deciders(n->peer, TASK_LEVEL, spec.members, TASK_DECIDERS_MAX);
+    spec.member_count = peer_deciders(n->peer, spec.members, TASK_DECIDERS_MAX);
     task_spec_encode(&d, &spec, &n->key, &n->task);
     const enum core_err err = peer_run_start(n->peer, (struct slice){bytes, d.size}, turnover_ms(w), &w->out);
     if (err) turnover_fail(w, "refused: the task of peer %u: %s", n->index, core_error_text(err));

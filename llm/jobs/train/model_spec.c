@@ -26,7 +26,7 @@ static bool may_round(const struct run_spec *spec)
     return !spec_retention(spec)->general && !spec->own_text[0];
 }
 
-void line_plan(struct run_spec *spec, uint32_t level)
+void line_plan(struct run_spec *spec)
 {
     const uint32_t steps = spec->hyper.inner_steps;
     uint64_t most = (uint64_t)spec->rounds * steps / LINE_ROUNDS_LEAST;
@@ -35,8 +35,7 @@ void line_plan(struct run_spec *spec, uint32_t level)
     spec->steps_most = most > steps ? (uint32_t)most : steps;
     const bool few = run_spec_frozen(spec) && may_round(spec) && spec->member_count > 1;
     if (few && spec->hyper.bits > LINE_FEW_BITS) spec->hyper.bits = LINE_FEW_BITS;
-    // Other runs stay open to older members.
-    spec->may_be_sparse = level >= RUN_SPEC_LEVEL_SPARSE && spec->member_count > 1 && may_round(spec) &&
+    spec->may_be_sparse = spec->member_count > 1 && may_round(spec) &&
                           line_suits_sparse(spec->elements);
     if (spec->may_be_sparse) spec->level = RUN_SPEC_LEVEL_SPARSE;
 }

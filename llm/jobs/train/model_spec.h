@@ -36,7 +36,6 @@ const struct core_hash *run_spec_frozen(const struct run_spec *spec);
 // Tokens in a step of one batch: the weight of an update, unless that follows the trainer's speed (pace.h).
 uint64_t run_spec_weight(const struct run_spec *spec);
 // Lets the rounds of a description follow the line, once its length, members and retention are settled.
-// All members know `level`.
-void line_plan(struct run_spec *spec, uint32_t level);
+void line_plan(struct run_spec *spec);
 
 #endif

@@ -33,7 +33,7 @@ static void settle_model(struct task_order *o)
     struct model_config *config = &order_of(o)->model.config;
     order_of(o)->kernel_spec = hip_spec_hash(HIP_PROFILE_REPRO_FP32);
     if (order_of(o)->model.run) {
-        // Training on q8 weights has its own numerics profile, which older programs don't know.
+        // Training on q8 weights has its own numerics profile.
         const struct core_hash *spec = &order_of(o)->model.run->spec.kernel_spec,
                                lesson = hip_spec_hash(HIP_PROFILE_LESSON_Q8);
         if (!hash_equal(spec, &lesson) && o->builtin != TASK_BUILTIN_SCORE) order_of(o)->kernel_spec = *spec;

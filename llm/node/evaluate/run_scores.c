@@ -16,7 +16,6 @@
 
 #include "core/defaults.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "llm/model/answer/exact_match.h"
 #include "llm/model/text/test_rows.h"
 #include "llm/node/models/base_models.h"
@@ -282,7 +281,7 @@ static bool can_share(const struct tasks *all)
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        others |= !m.self && !m.helper && m.state == GOSSIP_ALIVE && m.level >= LEVEL_1_1;
+        others |= !m.self && !m.helper && m.state == GOSSIP_ALIVE;
     }
     return others && all->self->options->store != NODE_STORE_NONE && builtin_slots(all, TASK_BUILTIN_SCORE);
 }

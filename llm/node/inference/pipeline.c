@@ -7,7 +7,6 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "llm/jobs/serve/pass.h"
 #include "llm/jobs/serve/route.h"
 #include "node/compute/devices.h"
@@ -52,21 +51,15 @@ struct pipeline {
     struct pipeline_part parts[PIPELINE_PARTS_MAX];
     uint32_t part_count;
     char why[CONFIG_WHY_SIZE];
-    uint32_t level;  // for members that support the model's layers
     struct batch_pass passes[PIPELINE_BATCHES];
     uint64_t ahead[AHEAD];  // serials of running passes that no batch waits for; 0: none
 };
 
 // ---- candidates ----
 
-static uint32_t level_of(const struct model_config *config)
+bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m)
 {
-    return config->form.attend_every || config_since(config) != SINCE_EVER ? LEVEL_LAYERS : PIPELINE_LEVEL;
-}
-
-bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m, uint32_t level)
-{
-    if (m->self || m->state != GOSSIP_ALIVE || m->level < level) return false;
+    if (m->self || m->state != GOSSIP_ALIVE) return false;
     for (uint32_t i = 0; i < wish->only_count; i++)
         if (id_equal(&wish->only[i], &m->id)) return true;
     return wish->only_count == 0;
@@ -105,7 +98,7 @@ static uint32_t members(void *context, struct route_member *out)
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (pipeline_request_allows(&s->wish, &m, s->level))
+        if (pipeline_request_allows(&s->wish, &m))
             add(out, &count, &(struct route_member){.id = m.id, .at = m.coordinates, .located = m.located});
     }
     return count;
@@ -140,24 +133,6 @@ static void write_parts(struct pipeline *s)
         struct pipeline_part *out = &s->parts[s->part_count++];
         *out = (struct pipeline_part){.peer = r->members[p->peer].id, .from = p->first, .end = p->first + p->count};
         snprintf(out->name, sizeof out->name, "%s", member_name(s->o.protocol->peer, &out->peer, name));
-    }
-}
-
-// Names members that can't take part because of their program.
-static void name_older(const struct pipeline *s, char *why)
-{
-    const struct gossip *g = peer_gossip(s->o.protocol->peer);
-    size_t size = strlen(why);
-    for (uint32_t i = 0, older = 0; i < gossip_member_count(g) && size < CONFIG_WHY_SIZE - 100; i++) {
-        struct gossip_member m;
-        char name[64];
-        gossip_member_at(g, i, &m);
-        if (m.self || m.state != GOSSIP_ALIVE || m.level >= s->level) continue;
-        if (!older++)
-            size += (size_t)snprintf(why + size, CONFIG_WHY_SIZE - size, "; upgrade to mycel %s on",
-                                     level_first_version(s->level));
-        size += (size_t)snprintf(why + size, CONFIG_WHY_SIZE - size, "%s %s", older > 1 ? "," : "",
-                                 member_name(s->o.protocol->peer, &m.id, name));
     }
 }
 
@@ -208,7 +183,6 @@ static void publish(struct pipeline *s)
         for (uint32_t i = 0; i < r->member_count; i++) there += r->members[i].reported && r->members[i].memory;
         snprintf(s->why, sizeof s->why, "it needs %u peers, and only %u can take part", s->wish.members, there);
         name_unwilling(s, s->why);
-        name_older(s, s->why);
     }
     for (struct batch_pass *l = s->passes; l < s->passes + PIPELINE_BATCHES; l++)
         if ((l->state == PASS_SENT || l->state == PASS_WANTED) && l->division != s->division)
@@ -371,8 +345,6 @@ enum core_err pipeline_open(struct pipeline **out, const struct pipeline_options
     s->model = model->root;
     s->row = model->config.width * sizeof(float);
     s->layer = model->size / model->config.layers;
-    s->level = level_of(&model->config);
-    if (s->o.context > ANSWER_CONTEXT && s->level < LEVEL_LONG) s->level = LEVEL_LONG;
     s->why[0] = 0;
     s->wish = *options->wish;
     for (uint32_t i = 0; i < PIPELINE_BATCHES; i++) s->passes[i].number = i;

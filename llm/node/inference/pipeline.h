@@ -29,7 +29,7 @@ struct protocol;
 struct runtime;
 struct self;
 
-enum { PIPELINE_ONLY_MAX = 32, PIPELINE_PARTS_MAX = 32, PIPELINE_BATCHES = 4, PIPELINE_LEVEL = 4 };
+enum { PIPELINE_ONLY_MAX = 32, PIPELINE_PARTS_MAX = 32, PIPELINE_BATCHES = 4 };
 
 // Wishes for the placement of a model.
 struct pipeline_request {
@@ -38,9 +38,8 @@ struct pipeline_request {
     uint32_t only_count;
 };
 
-// May this member be asked, if it must know messages of `level` (gossip/level.h)? One that lends nothing says so
-// itself.
-bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m, uint32_t level);
+// May this member be asked? One that lends nothing says so itself.
+bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m);
 
 struct pipeline_options {
     struct runtime *rt;
@@ -52,7 +51,7 @@ struct pipeline_options {
     const struct pipeline_request *wish;
     struct model_use *use;
     uint64_t memory_bytes;  // this peer's memory for it
-    uint32_t context;       // maximum tokens of a text; only members of LEVEL_LONG support more than ANSWER_CONTEXT
+    uint32_t context;       // maximum tokens of a text
     bool patient;           // it was served before: works with fewer members until there are enough
     void (*wake)(void *context);  // there is something to send; called on the model's thread
     void *wake_context;

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "llm/jobs/serve/route.h"
 #include "node/control/names.h"
 #include "node/net/network.h"
@@ -165,7 +164,7 @@ static void look_around(struct remote_encoders *h)
     for (uint32_t k = 0; k < gossip_member_count(g); k++) {
         struct gossip_member m;
         gossip_member_at(g, k, &m);
-        if (m.helper || !pipeline_request_allows(&h->wish, &m, LEVEL_LONG) || find_encoder(h, &m.id)) continue;
+        if (m.helper || !pipeline_request_allows(&h->wish, &m) || find_encoder(h, &m.id)) continue;
         struct remote_encoder *place = h->count < most && h->count < REMOTE_ENCODERS_MAX ? &h->items[h->count++] : NULL;
         for (struct remote_encoder *i = h->items; i < h->items + h->count && !place; i++)
             if (!i->ready && i->ask_ms > h->o.rt->now_ms + SOON_MS && is_free(i)) place = i;

@@ -124,15 +124,6 @@ bool runs_text_share(struct runs *runs, const struct run_spec *spec, struct run_
     return false;
 }
 
-void runs_name_keep(struct runs *runs, struct local_run *run, const char *name)
-{
-    char file[RUN_FILE_NAME];
-    snprintf(run->name, sizeof run->name, "%s", name);
-    run_file_name(file, &run->id, "name");
-    // Without the file, the name is lost at the next start.
-    if (home_write(&runs->rt->home, file, (struct slice){(const uint8_t *)name, strlen(name)})) return;
-}
-
 static void restore_name(struct runs *runs, struct local_run *r)
 {
     char file[RUN_FILE_NAME];

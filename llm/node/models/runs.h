@@ -145,8 +145,6 @@ uint64_t runs_decisions(const struct runs *runs);  // of all training runs
 struct local_run *runs_add(struct runs *runs, const struct core_hash *run);  // NULL: no memory
 void runs_forget(struct runs *runs, struct local_run *run);
 bool runs_idle(const struct local_run *run);  // true: nothing reads or writes its data
-// Names a run whose description has no room for it (HOME/runs/RUN/name).
-void runs_name_keep(struct runs *runs, struct local_run *run, const char *name);
 void runs_restore_baselines(struct runs *runs, struct local_run *run);
 // Offers the content of a params- file, and the inner state that belongs to it, so that others can fetch them by hash.
 // False: it is another file; a residual is offered, too.

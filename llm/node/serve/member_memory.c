@@ -76,7 +76,7 @@ void verb_serve_room(struct member_memory *all, struct session *s)
     for (uint32_t i = 0; i < gossip_member_count(g) && q->count < SERVE_MEMBERS_MAX; i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (m.self || m.state != GOSSIP_ALIVE || m.level < PIPELINE_LEVEL) continue;
+        if (m.self || m.state != GOSSIP_ALIVE) continue;
         q->members[q->count++].id = m.id;
         send_queue_send(all->serving->network, &m.id, &ask);
     }

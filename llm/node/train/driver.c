@@ -72,7 +72,6 @@ static void training_part(void *own, const uint8_t *key, json_t *o) { run_overvi
 
 static const struct driver_verb verbs[] = {
     {"train", train},
-    {"train_test", train},  // a peer of 1.0 refuses it, and would train on the test rows of `train`
     {"attach", attach},
     {"runs", runs},
     {"runs_show", runs_show},

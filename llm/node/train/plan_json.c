@@ -11,27 +11,6 @@
 #include "llm/node/train/held_out.h"
 #include "llm/node/train/run_json.h"
 
-static bool is_older(const struct peer *peer, const struct gossip_member *m)
-{
-    return m->level == 0 && !peer_tied(peer, m);
-}
-
-// Names of the alive members for which `which` is true; null: none.
-static json_t *names_json(const struct peer *peer, bool (*which)(const struct peer *, const struct gossip_member *))
-{
-    const struct gossip *g = peer_gossip(peer);
-    json_t *list = NULL;
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (m.self || m.state != GOSSIP_ALIVE || !which(peer, &m)) continue;
-        char name[64];
-        if (!list) list = json_array();
-        json_array_append_new(list, json_string(member_name(peer, &m.id, name)));
-    }
-    return list ? list : json_null();
-}
-
 static uint64_t memory_of(const struct run_spec *spec)
 {
     if (run_spec_whole(spec)) return work_whole_memory(spec_model(spec));
@@ -58,7 +37,7 @@ json_t *plan_places_json(const struct run_spec *spec)
     return places < run_spec_places(spec) ? json_integer(places) : json_null();
 }
 
-json_t *plan_json(const struct peer *peer, const struct local_run *run)
+json_t *plan_json(const struct local_run *run)
 {
     const struct run_spec *spec = &run->spec;
     const struct dataset *data = &run->text.data;
@@ -72,8 +51,8 @@ json_t *plan_json(const struct peer *peer, const struct local_run *run)
         (json_int_t)data->train_size, "held_out_bytes", (json_int_t)data->held_out_size, "model",
         spec_model(spec)->name, "parameters", (json_int_t)tensors_parameters(spec_model(spec)), "memory_bytes",
         (json_int_t)memory_of(spec), "rounds", (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers",
-        (int)spec->member_count, "baselines", baselines_json(run), "left_out", names_json(peer, peer_tied), "older",
-        names_json(peer, is_older), "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(),
+        (int)spec->member_count, "baselines", baselines_json(run), "left_out", json_null(), "older",
+        json_null(), "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(),
         "base", spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(data->train_size / token),
         "held_out_tokens", (json_int_t)(data->held_out_size / token), "may_lie",
         (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",

@@ -9,7 +9,7 @@ struct peer;
 struct run_spec;
 
 // {plan: {..}}, without what only the request tells.
-json_t *plan_json(const struct peer *peer, const struct local_run *run);
+json_t *plan_json(const struct local_run *run);
 // Limits of a run whose rounds follow the line; null for other runs.
 json_t *plan_line_json(const struct run_spec *spec);
 // Bytes that a member sends in a sparse round; null: these members won't have any.

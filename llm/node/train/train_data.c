@@ -68,7 +68,7 @@ static enum core_err store_documents(const struct train_data *d, struct shared_s
 {
     struct stat st;
     // The nearest rows of its table would take the place of a classifier's answer.
-    if (d->labels && spec->level) {
+    if (d->labels) {
         spec->searched = !spec->own_text[0];
         spec->documents = (struct core_hash){0};
         return CORE_ERR_OK;

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "core/defaults.h"
-#include "gossip/level.h"
 #include "runs/train/wire_limit.h"
 #include "llm/hip/device.h"
 #include "node/compute/devices.h"
@@ -374,30 +373,11 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
     return CORE_ERR_TOO_LARGE;
 }
 
-void train_order_name_older(const struct peer *peer, uint32_t level, const char *cannot, char *why)
-{
-    const struct gossip *g = peer_gossip(peer);
-    size_t size = 0;
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        char name[64];
-        gossip_member_at(g, i, &m);
-        if (m.state != GOSSIP_ALIVE || m.level >= level || peer_tied(peer, &m) || size > CONFIG_WHY_SIZE - 128)
-            continue;
-        size += (size_t)snprintf(why + size, CONFIG_WHY_SIZE - size, "%s%s", size ? ", " : "",
-                                 member_name(peer, &m.id, name));
-    }
-    snprintf(why + size, CONFIG_WHY_SIZE - size, " would take part, but mycel before %s can't %s",
-             level_first_version(level), cannot);
-}
-
-bool train_order_plan(const struct peer *peer, struct session *s, const struct train_request *r, bool has_file,
+bool train_order_plan(struct session *s, const struct train_request *r, bool has_file,
                       struct run_spec *spec, struct train_plan *plan)
 {
-    char older[CONFIG_WHY_SIZE];
-    const enum core_err err = train_plan_make(plan, r, peer_common_level(peer), has_file, spec);
+    const enum core_err err = train_plan_make(plan, r, has_file, spec);
     if (!err) return true;
-    if (plan->lacks) train_order_name_older(peer, plan->lacks, plan->why, older);
-    session_fail(s, err, plan->remedy, "the run cannot start: %s", plan->lacks ? older : plan->why);
+    session_fail(s, err, plan->remedy, "the run cannot start: %s", plan->why);
     return false;
 }

@@ -16,7 +16,6 @@ struct planning {
     struct train_plan *plan;
     const struct train_request *r;
     struct run_spec *spec;
-    uint32_t level;
 };
 
 static bool trains_adapter(const struct run_spec *spec)
@@ -44,44 +43,36 @@ struct hyper_parameters train_plan_hyper(const struct train_request *r, const st
     return h;
 }
 
-// True: the run gets what it wants, since all members have that level. Its description has the level then.
+// Returns `wanted`. The description of a run that gets a feature must have that feature's level.
 static bool grants(const struct planning *p, bool wanted, uint32_t level)
 {
-    if (!wanted || p->level < level) return false;
-    if (p->spec->level < level) p->spec->level = level;
-    return true;
+    if (wanted && p->spec->level < level) p->spec->level = level;
+    return wanted;
 }
 
-static enum core_err no_plan(const struct planning *p, enum core_err err, uint32_t lacks, const char *why)
+static enum core_err no_plan(const struct planning *p, enum core_err err, const char *why, const char *remedy)
 {
-    const struct run_spec *spec = p->spec;
     p->plan->why = why;
-    p->plan->lacks = lacks;
-    p->plan->remedy = !spec->level && spec->fault_model == LEDGER_BYZANTINE ? "upgrade them"
-                      : lacks && spec->epochs.count ? "upgrade them, or give --rounds in place of --epochs"
-                      : p->r->audits > 0            ? "leave --audits out, or upgrade them"
-                      : spec->has_base              ? "upgrade them"
-                      : spec->continues             ? "upgrade them, or train from the beginning"
-                                                    : "upgrade them, or leave out --source, --licence and --brought-by";
+    p->plan->remedy = remedy;
     return err;
 }
 
-// Adapters are trained with the integer profile if all members support it, unless the user chose one.
+// Adapters are trained with the integer profile, unless the user chose one.
 static enum core_err plan_profile(const struct planning *p)
 {
     struct run_spec *spec = p->spec;
     enum hip_profile profile;
     if (!p->r->profile) {
         const bool integers = grants(p, trains_adapter(spec) && !p->r->old_method, RUN_SPEC_LEVEL_LESSONS);
-        if (!integers && trains_adapter(spec) && p->level >= RUN_SPEC_LEVEL_LESSONS)
+        if (!integers && trains_adapter(spec))
             p->plan->seed_off |= SEED_OFF_PROFILE;
         spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
     }
     if (!hip_profile_of(&spec->kernel_spec, &profile) || profile != HIP_PROFILE_LESSON_Q8) return CORE_ERR_OK;
     if (!trains_adapter(spec))
-        return no_plan(p, CORE_ERR_USAGE, 0, "lesson-q8 is only for adapters of a pretrained model");
-    if (grants(p, true, RUN_SPEC_LEVEL_LESSONS)) return CORE_ERR_OK;
-    return no_plan(p, CORE_ERR_UNSUPPORTED, RUN_SPEC_LEVEL_LESSONS, "compute by lesson-q8");
+        return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model", "leave --profile out");
+    grants(p, true, RUN_SPEC_LEVEL_LESSONS);
+    return CORE_ERR_OK;
 }
 
 static enum core_err plan_audits(const struct planning *p)
@@ -91,11 +82,10 @@ static enum core_err plan_audits(const struct planning *p)
     const double percent = train_number(p->r->audits, 0);
     const bool replays =
         run_spec_replays(spec) && hip_profile_of(&spec->kernel_spec, &profile) && hip_profile_replays(profile);
-    if (percent < 0 || percent > 100) return no_plan(p, CORE_ERR_USAGE, 0, "--audits must be 0 to 100 percent");
+    if (percent < 0 || percent > 100) return no_plan(p, CORE_ERR_USAGE, "--audits must be 0 to 100 percent", "correct --audits");
     if (percent > 0 && !replays)
-        return no_plan(p, CORE_ERR_UNSUPPORTED, 0, "audits need reproducible work: no private text, no fast-bf16");
-    if (percent > 0 && p->level < RUN_SPEC_LEVEL_AUDITS)
-        return no_plan(p, CORE_ERR_UNSUPPORTED, RUN_SPEC_LEVEL_AUDITS, "audit others' work");
+        return no_plan(p, CORE_ERR_UNSUPPORTED, "audits need reproducible work: no private text, no fast-bf16",
+                       "leave --audits out");
     const uint32_t rate = train_given(p->r->audits) ? (uint32_t)(percent * RUN_AUDIT_UNIT / 100)
                           : p->r->seed_given        ? 0
                                                     : RUN_AUDIT_RATE;
@@ -149,55 +139,34 @@ static void plan_rounds(const struct planning *p, struct budget most)
     grants(p, true, RUN_SPEC_LEVEL_WAYS);
 }
 
-// Some member lacks the level that the run needs, or any. Only a plain run has a form for level 0.
-static enum core_err plan_oldest(const struct planning *p, uint32_t needs)
-{
-    struct run_spec *spec = p->spec;
-    const bool audits = p->r->audits > 0;
-    spec->time_ms = 0;  // it ends after the expected number of rounds
-    if (!spec->continues && !needs && !run_claims_any(&spec->claims) && !audits) return CORE_ERR_OK;
-    return no_plan(p, CORE_ERR_UNSUPPORTED, needs ? needs : 1,
-                   spec->epochs.count                ? "count epochs"
-                   : needs == RUN_SPEC_LEVEL_LIARS   ? "sum for itself, as it must where members may lie"
-                   : needs == RUN_SPEC_LEVEL_WINDOWS ? "train on texts longer than the model's attention windows"
-                   : spec->own_text[0]               ? "train on private data"
-                   : spec->has_base                  ? "fine-tune a pretrained model"
-                   : spec->continues                 ? "continue a run"
-                   : audits                          ? "audit others' work"
-                                                     : "record the data's source");
-}
-
-enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, uint32_t level, bool has_file,
+enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, bool has_file,
                               struct run_spec *spec)
 {
-    const struct planning p = {plan, r, spec, level};
+    const struct planning p = {plan, r, spec};
     const struct budget most = most_measures(spec);
     const bool own_length = !train_given(r->rounds) && !train_given(r->for_s) && !spec->epochs.count;
     // Each member makes the tokens of its private text again whenever it needs them, always by the same rule.
     const bool lesson = !r->old_method && !spec->own_text[0];
     const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
-    const bool packable = spec->has_base && level >= RUN_SPEC_LEVEL_ROWS;
     const uint32_t windows = train_count(r->val_windows, 0);
-    *plan = (struct train_plan){.level = level,
-                                .lesson = lesson,
-                                .retains = lesson_retention_possible(spec, level) && !spec->epochs.count,
+    *plan = (struct train_plan){.lesson = lesson,
+                                .retains = lesson_retention_possible(spec) && !spec->epochs.count,
                                 .asks_general = lesson && general,
                                 .asks = json_array_size(r->ask) > 0,
                                 .own_measures = !train_given(r->val_every),
                                 .windows = windows < RUN_VAL_WINDOWS ? windows : RUN_VAL_WINDOWS,
-                                .packs = packable && (!r->old_method || spec->epochs.count),
+                                .packs = spec->has_base && (!r->old_method || spec->epochs.count),
                                 .own_length = own_length,
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
     if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
     if (r->old_fields) plan->seed_off |= SEED_OFF_FIELDS;
-    if (packable && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
+    if (spec->has_base && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
     if (r->old_method && spec->has_base && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
-    if (spec->epochs.count && spec->own_text[0]) {
-        plan->why = "--epochs needs one text that the members share, and private texts differ in length";
-        plan->remedy = "give --rounds or --for";
-        return CORE_ERR_USAGE;
-    }
+    if (spec->epochs.count && spec->own_text[0])
+        return no_plan(&p, CORE_ERR_USAGE,
+                       "--epochs needs one text that the members share, and private texts differ in length",
+                       "give --rounds or --for");
     if (!plan->retains || r->data) *spec_retention(spec) = (struct retention){0};
     spec->by_learned = spec->hurries = spec->yields = false;
     spec->level = spec->audit_rate = spec->windows_most = spec->steps_most = 0;
@@ -208,7 +177,6 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     grants(&p, true, needs ? needs : 1);
     const enum core_err err = plan_profile(&p);
     if (err) return err;
-    if (!spec->level) return plan_oldest(&p, needs);
     plan_rounds(&p, most);
     return plan_audits(&p);
 }

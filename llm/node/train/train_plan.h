@@ -1,4 +1,4 @@
-// Plan of a training run: its method, from the request, the members' level and the text. Pure; any thread.
+// Plan of a training run: its method, from the request and the text. Pure; any thread.
 //
 //   train_plan_hyper (defaults) -> train_order.h (model and length) -> train_plan_make -> tokens -> train_plan_fit
 //
@@ -39,19 +39,17 @@ struct train_plan {
     uint32_t windows;   // held-out windows that the user asks for; 0: as many as the time allows
     bool packs;         // conversations are packed (llm/model/text/row_packer.h), except in a lesson without epochs
     uint32_t seed_off;  // set of enum seed_off
-    uint32_t level;     // that all members know
     bool follows_line;  // its rounds' steps follow the members' bandwidth (runs/train/line.h)
     struct lesson_given given;
     // ---- if there is no such run ----
     const char *why, *remedy;
-    uint32_t lacks;  // the level of members that can do `why`; 0: `why` is the cause itself
 };
 
 // Defaults for the model in `spec`. `brief`: the text is short, and is learned in fewer, larger rounds.
 struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief);
-// Sets the form that all participants can read (run_spec.h), and the settings that depend on it. `level`: the lowest of
-// the members. `has_file`: the text is a file of this machine. USAGE, UNSUPPORTED.
-CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, uint32_t level,
+// Sets the description's level (run_spec.h), and the settings that depend on it. `has_file`: the text is a file of this
+// machine. USAGE, UNSUPPORTED.
+CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r,
                                             bool has_file, struct run_spec *spec);
 // When the tokens are known: packing, retention, and the number of rounds. `budget`: this peer's bytes for training.
 // LIMIT: the epochs take too many rounds.

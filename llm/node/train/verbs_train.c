@@ -134,7 +134,7 @@ static void prepare_run(struct worker_job *job, struct worker *w)
         return;
     }
     spec->elements = tensors_elements(spec_model(spec));
-    if (j->plan.follows_line) line_plan(spec, j->plan.level);
+    if (j->plan.follows_line) line_plan(spec);
     spec->tensors = tensors_count(spec_model(spec));
     float *params = calloc(spec->elements, sizeof *params);
     if (!params) {
@@ -167,15 +167,6 @@ static json_t *general_json(const struct prepare_job *j)
 static enum core_err start(struct work_parts *p, struct prepare_job *j, struct local_run **run)
 {
     struct run_spec *spec = &j->spec;
-    if (spec->packed && peer_common_level(p->protocol->peer) < spec->level) {  // a stored data set
-        train_order_name_older(p->protocol->peer, spec->level, "read a data set of packed rows", j->why);
-        return CORE_ERR_UNKNOWN_VERSION;
-    }
-    if (peer_common_level(p->protocol->peer) < spec->level) {
-        snprintf(j->why, sizeof j->why,
-                 "a member whose mycel version doesn't support this run has just joined; try again");
-        return CORE_ERR_REFUSED;
-    }
     enum core_err err = train_order_members(p, spec, j->why);
     if (err) return err;
     spec->created_ms = peer_job_time(p->protocol->peer, &train_kind, node_wall_ms());
@@ -197,7 +188,6 @@ static enum core_err start(struct work_parts *p, struct prepare_job *j, struct l
             j->data.text = (struct run_text){0};
         }
         memcpy((*run)->data_name, j->data_name, sizeof j->data_name);
-        if (spec->level == 0 && spec->name[0]) runs_name_keep(p->runs, *run, spec->name);
         err = peer_run_start(p->protocol->peer, (struct slice){bytes, w.size}, p->rt->now_ms, &p->protocol->out);
     }
     free(bytes);
@@ -223,7 +213,7 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
                            lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
                            j->plan.ends_early);
     train_test_begin(&j->test, &p->rt->home, run);
-    json_t *plan = plan_json(p->protocol->peer, run);
+    json_t *plan = plan_json(run);
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
     json_object_set_new(fields, "line", plan_line_json(&run->spec));
@@ -294,7 +284,6 @@ static void prepare_done(struct worker_job *job)
                      : job->err == CORE_ERR_NO_SPACE        ? "free some space on the home's disk"
                      : job->err == CORE_ERR_NOT_FOUND       ? "give --data FILE"
                      : job->err == CORE_ERR_LIMIT           ? "wait for other runs, or cancel some"
-                     : job->err == CORE_ERR_UNKNOWN_VERSION ? "upgrade them, or give --data FILE"
                      : job->err == CORE_ERR_USAGE           ? "give a smaller --context"
                      : job->err == CORE_ERR_UNSUPPORTED     ? "correct the text, or take another model"
                      : job->err == CORE_ERR_TOO_LARGE       ? TRAIN_ORDER_LESS
@@ -352,7 +341,7 @@ static void choose_search(struct work_parts *p, const struct train_request *r, s
 {
     struct run_spec *spec = &j->spec;
     j->data.tested = j->test.rows != NULL;
-    if (r->no_search || !spec->level) {
+    if (r->no_search) {
         spec->searched = false;
         spec->documents = (struct core_hash){0};
         return;
@@ -390,7 +379,7 @@ static void claim(struct run_spec *spec, size_t answers)
     char *source = spec->claims.source, all[2 * RUN_CLAIM_SIZE];
     snprintf(all, sizeof all, "%s%swith %zu answers of %s to general questions", source, *source ? ", " : "", answers,
              spec_model(spec)->name);
-    if (spec->level > 0 && run_claim_valid(all)) snprintf(source, RUN_CLAIM_SIZE, "%s", all);
+    if (run_claim_valid(all)) snprintf(source, RUN_CLAIM_SIZE, "%s", all);
 }
 
 static void know(void *context, json_t *answers)
@@ -479,7 +468,7 @@ static void submit(struct work_parts *p, struct session *s)
     }
     if (!train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) ||
         !find_text(p, s, t, &j->spec) ||
-        !train_order_plan(p->protocol->peer, s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
+        !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
         free(j);
         return;
     }

@@ -74,7 +74,7 @@ static int fetch_ended(struct call *call, const json_t *run, const char *name)
     if (strcmp(state, "done") != 0 && strcmp(state, "cancelled") != 0) return 0;  // this peer takes part
     look = client_ask_once(call->home, "runs_fetch", json_pack("{s:s, s:b}", "run", name, "look", true),
                            CLIENT_PATIENCE_MS);
-    if (json_is_false(json_object_get(look, "here"))) {  // a peer with an older program says nothing of that
+    if (json_is_false(json_object_get(look, "here"))) {
         output_note(&call->out, "Fetching the parameters of the run %s from other members", name);
         status = client_ask(call, "runs_fetch", json_pack("{s:s}", "run", name), -1, &answer);
     }

@@ -36,7 +36,6 @@ static void print_same(const struct output *out, const json_t *answer)
     const json_t *texts = json_object_get(answer, "texts"), *text;
     size_t i;
     json_array_foreach(texts, i, text) printf("%s%s\n", i ? "\n" : "", json_string_value(text));
-    if (!texts) printf("%s\n", field_text(answer, "text", ""));  // an older peer's
     const double tokens = field_number(answer, "tokens", 0);
     const char *signer = field_text(answer, "signed_by", "?");
     if (tokens > 0)

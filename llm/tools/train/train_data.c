@@ -32,7 +32,7 @@ static int ask_texts(struct call *call, json_t **texts)
         could_be_own(args_text(&call->args, "held-out", NULL)) || could_be_own(args_text(&call->args, "test", NULL));
     for (size_t i = 0; (word = args_nth(&call->args, "data", i)); i++) any |= could_be_own(word);
     *texts = any ? client_ask_once(call->home, "data", NULL, CLIENT_PATIENCE_MS) : NULL;
-    if (!any || *texts) return 0;  // one with an error is of an older peer, which has none
+    if (!any || *texts) return 0;
     return client_ask(call, "data", NULL, CLIENT_PATIENCE_MS, texts);
 }
 

@@ -59,7 +59,7 @@ struct inventory_batch {
 
 // Origin of an inventory whose member lost its home, or runs on a copy of it: this log lacks some earlier statements
 // that other members still have. The record is the first one of an epoch. It is encoded as a DROPS of an object that
-// doesn't exist, so that older programs ignore it. Without such a record, nothing is missing.
+// doesn't exist. Without such a record, nothing is missing.
 struct inventory_origin {
     uint64_t from;         // first epoch of this home; earlier ones are from the lost home
     uint64_t epoch, size;  // position in the lost home's log up to which its statements are included here

@@ -42,14 +42,14 @@ function showGpus(gpus) {
 
 function takeLoad(load) {
   const of = (part, whole) => (part === null ? "–" : `${Math.round(100 * part)} % of ${whole}`);
-  const others = [[load.private, "private"], [load.not_told, "not told"]].filter(([n]) => n).map(([n, what]) => `, ${count(n)} ${what}`);
+  const others = load.private ? `, ${count(load.private)} private` : "";
   const hosts = countHosts(now.peers);
   now.load = new Map(load.rows.map((row) => [row.id, row]));
   facts($("totals"), [["CPUs", of(share(load, "cpus_busy", "cpus"), count(load.cpus))],
     ["memory", of(share(load, "memory_used_bytes", "memory_bytes"), bytes(load.memory_bytes))],
     ["GPUs", of(share(load, "gpus_utilised", "gpu_count"), count(load.gpu_count))],
     [hosts === 1 ? "host" : "hosts", count(hosts)],
-    [`answered${others.join("")}`, `${count(load.answered)} of ${count(load.members)}`]]);
+    [`answered${others}`, `${count(load.answered)} of ${count(load.members)}`]]);
   showPeers();
   showGpus(load.gpu_rows);
 }

@@ -75,16 +75,13 @@ def every_view_has_a_row_for_each_gpu(world: World) -> None:
 
 @case
 def gpu_readings_need_consent(world: World) -> None:
-    """A private member tells only its hardware, and an older one isn't asked."""
+    """A private member tells only its hardware."""
     anna, _ = watcher(world)
-    older = busy_host(world, "nvidia").variables | {"MYCEL_FAULT": "level30"}
-    world.member("ben", anna, "--show", "load", "--gpus", "nvidia:1", env=older)
     cleo = world.member("cleo", anna, env=busy_host(world, "amd").variables)
     fields = "device state total_bytes used_bytes temperature_celsius power_watts"
     unknown = (MEMORY, None, None, None)
-    of_ben = ("nvidia:1", "unknown", *unknown)
-    await_rows(cleo, fields, ("amd:0", "free", MEMORY, 0, 30, 20), ("amd:1", "filled", MEMORY, FILLED, 71, 250), of_ben)
-    await_rows(anna, fields, ("amd:0", "private", *unknown), ("amd:1", "private", *unknown), of_ben)
+    await_rows(cleo, fields, ("amd:0", "free", MEMORY, 0, 30, 20), ("amd:1", "filled", MEMORY, FILLED, 71, 250))
+    await_rows(anna, fields, ("amd:0", "private", *unknown), ("amd:1", "private", *unknown))
     expect("utilisation" not in anna.run("hw", "cleo", "--json").out, "the hardware has load")
 
 

@@ -5,7 +5,6 @@ from harness import Peer, World, case, equal, expect, free_port, sentences, tiny
 from support.council import decided, proposals, vote
 from support.llm.tiny_model import tiny_gguf
 from support.records import flip, sum_anew, verify
-from support.releases import as_released
 from support.store import objects, stored
 
 COVERS = ("runs/council", "node/council")
@@ -105,12 +104,9 @@ def a_mesh_decides(world: World) -> None:
     until(lambda: anna.json("council", "ls")["there"] == 1, "anna is alone")
     waits = anna.json("council", "propose", "adopt", names[0], "--name", "later")
     equal(waits["outcome"], "waiting", "a proposal without a majority")
-    dora = world.member("dora", anna, env={"MYCEL_FAULT": "older"})
-    until(lambda: anna.json("council", "ls")["older"] == ["dora"], "the older member is named")
     anew = anna.json("council", "propose", "adopt", names[0], "--name", "later", "--anew")["id"]
     vote([anna], anew, "yes")
     equal(decided([anna], anew), "adopted", "by the founder, anew")
-    equal(dora.json("council", "ls")["turn"], 0, "what a member hears whose program knows no council")
 
 
 def is_sponsor(peers: list[Peer], name: str, expected: bool) -> None:
@@ -129,13 +125,10 @@ def adopt(by: Peer, voters: list[Peer], *what: str) -> str:
 
 @case
 def a_mesh_decides_about_its_members(world: World) -> None:
-    """A founder lets the council decide: it admits somebody, makes a sponsor, shuts one out, also for an older mycel; and he comes back."""
+    """A founder lets the council decide: it admits somebody, makes a sponsor, shuts one out; and he comes back."""
     anna = world.founder("anna")
     ben, carl = world.member("ben", anna), world.member("carl", anna)
-    if os.environ.get("MYCEL_FULL"):
-        dora = as_released(world).member("dora", anna)
-    else:
-        dora = world.member("dora", anna, env={"MYCEL_FAULT": "older"})
+    dora = world.member("dora", anna)
     until(lambda: all(list(p.states().values()).count("alive") == 4 for p in (anna, ben, carl, dora)), "all see each other")
     expect("founder" in ben.run("council", "propose", "shut-out", "carl", status=4).err, "what is missing isn't named")
     ben.run("council", "propose", "trust", "yes", status=4)

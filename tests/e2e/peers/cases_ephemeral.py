@@ -4,11 +4,9 @@ import os
 import signal
 
 from harness import Peer, World, case, equal, expect, free_port, tiny_run, until, wait_for_round
-from support.releases import as_released
 
 COVERS = ("gossip", "mesh/store/keep", "node/store", "node/control", "llm/node/record", "runs/train/voters.c")
 MAIN_CASES = ("ephemeral_members_vanish",)
-LONG_CASES = ("released_peer_among_ephemeral_ones",)
 
 HASTY = {"MYCEL_FAULT": "hasty"}  # a day lasts a second
 
@@ -105,37 +103,3 @@ def who_cannot_be_ephemeral(world: World) -> None:
     ben.run("peers", "forget", status=2)
     ben.run("down")
     expect("founder" in ben.run("up", "--detach", "--ephemeral", status=4).err, "an ephemeral founder")
-
-
-def older_peer_stays(world: World, older: World, env: dict[str, str] | None) -> None:
-    anna = world.founder("anna")
-    ben = older.member("ben", anna, env=env)
-    jobs = jobs_of(world, anna, 2)
-    until(lambda: set(ben.states().values()) == {"alive"} and len(ben.states()) == 4, "the older peer sees all")
-    run = tiny_run(world, anna, 100_000)
-    wait_for_round([anna, ben, *jobs], run, 3)
-    jobs[0].kill(signal.SIGTERM)
-    until(lambda: ben.states()["job1"] == "left", "the older peer sees a job leave")
-    jobs[1].kill()
-    until(lambda: anna.states()["job2"] == "dead", "a job is found dead")
-    equal(anna.json("peers", "forget", "--gone")["count"], 2, "forgotten")
-    wait_for_round([anna, ben], run, anna.round(run) + 3)
-    anna.run("down")
-    anna.up()
-    until(lambda: anna.states() == {"anna": "alive", "ben": "alive"}, anna.states)
-    until(lambda: ben.states()["anna"] == "alive", "the older peer stays in the mesh")
-    wait_for_round([anna, ben], run, anna.round(run) + 3)
-    equal(anna.states(), {"anna": "alive", "ben": "alive"}, "members, although the older peer still lists the jobs")
-    equal([p.json("status")["refused"] for p in (anna, ben)], [0, 0], "refused messages")
-
-
-@case
-def older_peer_among_ephemeral_ones(world: World) -> None:
-    """A member of 1.0 trains with ephemeral members, refuses nothing, and doesn't bring forgotten ones back."""
-    older_peer_stays(world, world, {"MYCEL_FAULT": "level24"})
-
-
-@case
-def released_peer_among_ephemeral_ones(world: World) -> None:
-    """The same with the released program."""
-    older_peer_stays(world, as_released(world, "1.0"), None)

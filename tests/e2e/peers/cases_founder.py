@@ -67,25 +67,23 @@ def heirs(peer: Peer) -> dict:
 
 @case
 def heirs_let_others_in(world: World) -> None:
-    """The only founder's machine is lost: after 14 days, here of a second, her heirs invite, and older programs agree."""
+    """The only founder's machine is lost: after 14 days, here of a second, her heirs invite."""
     hasty = {"MYCEL_FAULT": "hasty"}
     anna = world.founder("anna", env=hasty)
     ben, carl, dora, eve = (world.member(name, anna, env=hasty) for name in ("ben", "carl", "dora", "eve"))
-    older = world.member("older", anna, env={"MYCEL_FAULT": "older"})
     rest = [ben, carl, dora, eve]
     until(lambda: all(set(heirs(p).get("holders", [])) == {"ben", "carl", "dora", "eve"} for p in [anna, *rest]), "all hold a share")
     equal(len(heirs(ben)["heirs"]), 3, "heirs, as she named none")
     equal(heirs(ben)["threshold"], 3, "more than half")
     ben.run("council", "heirs", "ben", status=4)
     anna.run("council", "heirs", "nobody-known", status=None)
-    anna.run("council", "heirs", "older", status=2)
     equal(anna.json("council", "heirs", "ben", "eve")["heirs"], ["ben", "eve"], "whom she names")
     until(lambda: heirs(carl)["heirs"] == ["ben", "eve"], "carl hears it")
     anna.kill()
     until(lambda: all(p.json("status")["role"] == "sponsor" for p in (ben, eve)), "they are sponsors")
-    equal([p.json("status")["role"] for p in (carl, dora, older)], ["member"] * 3, "and nobody else is")
+    equal([p.json("status")["role"] for p in (carl, dora)], ["member"] * 2, "and nobody else is")
     fred = world.member("fred", ben)
-    until(lambda: all(p.states().get("fred") == "alive" for p in [*rest, older]), "fred is a member for all")
+    until(lambda: all(p.states().get("fred") == "alive" for p in rest), "fred is a member for all")
     expect("ben, eve can invite others" in carl.run("council", "heirs").out, "people aren't told")
     ben.run("down")
     ben.up()
@@ -94,7 +92,7 @@ def heirs_let_others_in(world: World) -> None:
     carl.run("council", "shut-out", "dora", status=4)
     ben.run("council", "shut-out", "anna", status=4)
     equal(eve.json("council", "shut-out", "dora")["name"], "dora", "whom an heir shuts out")
-    until(lambda: not [p for p in (ben, carl, fred, older) if "dora" in p.states()], "dora is no member for anybody")
+    until(lambda: not [p for p in (ben, carl, fred) if "dora" in p.states()], "dora is no member for anybody")
 
 
 @case

@@ -105,29 +105,3 @@ def a_full_home_recovers(world: World) -> None:
     for number in range(20):
         run_task(anna, number)
     until(lambda: folders(anna) <= before + 16, "old tasks are removed")
-
-
-@case
-def members_of_1_0_get_no_more_jobs_than_they_can_hold(world: World) -> None:
-    """Groups beyond their room go on without them, unless their programs come; tasks are refused, and they are named."""
-    anna = world.founder()
-    old = world.member("olga", anna, env={"MYCEL_FAULT": "level24"})
-    until(lambda: anna.json("status")["jobs"]["limited_by"] == ["olga"], "status names the member")
-    expect("at most 63 jobs" in (text := anna.run("status").out) and "olga" in text, text)
-    equal(troubles(anna), {}, "problems while there is room")
-    open_groups(world, [anna], 0, 100, "keep")
-    expect("olga" in troubles(anna).get("jobs-older", ""), troubles(anna))
-    until(lambda: old.json("status")["jobs"]["unfinished"] == 40, lambda: old.json("status")["jobs"])
-
-    waiting = start(world, anna, "-c", OPENS, "100", "101", "2")
-    until(lambda: anna.json("status")["jobs"]["unfinished"] == 101, "the group is made")
-    out, err = start(world, old, "-c", OPENS, "100", "101", "2").communicate(timeout=GUARD)
-    equal((out, err, *waiting.communicate(timeout=GUARD)), ("1\n", "", "1\n", ""), "programs of a group that was hidden from one")
-
-    until(lambda: anna.json("status")["jobs"]["unfinished"] == 100, "that group ends")
-    for number in range(23):
-        anna.run("task", "run", "--each", "1-1", "--detach", "--", "no-such-program", str(number), "{}")
-    said = " ".join(run_task(anna, 1, status=4).split())
-    expect("at most 63" in said and "olga" in said and "upgrade" in said, said)
-    expect("at most 63" in troubles(anna).get("limit-reached", ""), troubles(anna))
-    until(lambda: old.json("status")["jobs"]["unfinished"] == 63, lambda: old.json("status")["jobs"])

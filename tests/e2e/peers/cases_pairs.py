@@ -6,10 +6,8 @@ import time
 
 from harness import case, equal, expect, tiny_run, until, wait_for_round
 from peers.logind import Logind
-from support.releases import as_released
 
 COVERS = ("runs/train", "llm/jobs/train",)
-LONG_CASES = ("a_pair_with_a_released_peer_waits_for_both",)
 
 
 def decides(peer, run):
@@ -92,22 +90,6 @@ def a_machine_that_sleeps_hands_over(world):
     until(lambda: bus.held() == 1, "it holds a lock again")
     together = stays.round(run)
     until(lambda: stays.round(run) > together and stays.show(run, stays.round(run))["peers"] == 2, "both train again")
-
-
-@case
-def a_pair_with_a_released_peer_waits_for_both(world):
-    """Beside the released program the rule of that one holds: nobody decides alone, and whoever is left waits for the other."""
-    first = world.founder()
-    second = as_released(world).member("p2", first)
-    until(lambda: list(first.states().values()) == ["alive"] * 2, "the peers see each other")
-    run = tiny_run(world, first, 100_000)
-    wait_for_round([first, second], run, 2)
-    equal(decides(first, run), None, "who decides alone")
-    second.run("down")
-    wait = until(lambda: first.show(run)["waiting"], "it waits")
-    expect("there is no quorum" in wait["cause"], str(wait))
-    second.up("--cpus", "1")
-    goes_on(first, run)
 
 
 @case

@@ -31,9 +31,6 @@ def members_show_their_versions(world: World) -> None:
     """Each member's version follows from its level."""
     anna = world.founder("anna")
     version = anna.json("version")["version"]
-    for name, fault in (("ben", ""), ("cleo", "level24"), ("dora", "older"), ("emil", "level25")):
-        world.member(name, anna, env={"MYCEL_FAULT": fault} if fault else {})
-    wanted = {"anna": version, "ben": version.rsplit(".", 1)[0], "cleo": "1.0", "dora": "0.1", "emil": "1.1"}
+    world.member("ben", anna)
+    wanted = {"anna": version, "ben": version.rsplit(".", 1)[0]}
     until(lambda: {peer["name"]: peer["version"] for peer in anna.json("peers")["peers"]} == wanted, "all versions are known")
-    said = anna.run("peers").err
-    equal(re.findall(r"(\w+) runs mycel (\S+): upgrade", said), [("dora", "0.1")], said)

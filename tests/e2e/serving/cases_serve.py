@@ -382,9 +382,8 @@ def a_model_lies_on_three_peers(world):
     equal(again["text"], said["choices"][0]["message"]["content"], "what three peers answered, from two")
     equal(many_answers(at), alone, "answers of two peers")
     peers[0].run("serve", "stop", "tiny")
-    world.member("old", peers[0], env={"MYCEL_FAULT": "older"})
     world.member("shy", peers[0], "--lend", "none")
-    until(lambda: [peers[0].states().get(name) for name in ("old", "shy")] == ["alive"] * 2, "an older one and one that lends nothing are there")
+    until(lambda: peers[0].states().get("shy") == "alive", "one that lends nothing is there")
     add_model(world, peers[0], "long", layers=6, context=32768)
     asked = {**ASK, "model": "long", "messages": [{"role": "user", "content": "a b " * 2500}]}
     said = []
@@ -395,7 +394,8 @@ def a_model_lies_on_three_peers(world):
         peers[0].run("serve", "stop", "long")
     equal(said[1], said[0], "an answer to a long text")
     refused = peers[0].run("serve", "tiny", "--spread", "4", status=None)
-    expect(refused.status and all(text in refused.err for text in ("3 can take part", "shy lends nothing", "upgrade to mycel 0.2 on old")), f"exit {refused.status}: {refused.err}")
+    expect(refused.status and all(text in refused.err for text in ("3 can take part", "shy lends nothing")),
+           f"exit {refused.status}: {refused.err}")
 
 
 @case

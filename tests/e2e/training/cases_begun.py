@@ -35,22 +35,6 @@ def runs_have_names(world):
 
 
 @case
-def a_name_beside_an_older_member(world):
-    """Where an older program takes part, the name stays with the peer that gave it."""
-    first = world.founder()
-    second = world.member("p2", first, env={"MYCEL_FAULT": "older"})
-    until(lambda: first.states().get("p2") == "alive", "the peers see each other")
-    run = tiny_run(world, first, 1, "--name", "mine")
-    done(first, run)
-    for _ in "up", "restarted":
-        equal(first.show("mine")["id"], run, "by its name")
-        first.run("down")
-        first.up("--cpus", "1")
-    until(lambda: second.closed(run), "the other peer knows the run")
-    equal(second.show(run)["name"], None, "its name elsewhere")
-
-
-@case
 def a_run_goes_on_from_another(world):
     """--from begins with another run's parameters, for members who never had them too; the round can be chosen."""
     peers = world.lab(2)

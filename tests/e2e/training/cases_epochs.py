@@ -54,7 +54,7 @@ def epochs_and_packed_rows_replay(world: World) -> None:
 
 @case
 def the_plan_says_what_a_run_reads(world: World) -> None:
-    """Its share of the data; packed rows go on with another context; an older member gets the old rules, or is named."""
+    """Its share of the data; packed rows go on with another context."""
     peer = world.founder()
     rows, short = table(world, peer), ("--rounds", "1", "--inner-steps", "2")
     whole, _ = train(peer, *rows, "--epochs", "2", "--audits", "0")
@@ -65,15 +65,8 @@ def the_plan_says_what_a_run_reads(world: World) -> None:
     longer, _ = train(peer, "--from", whole["run"], "--context", "200", "--epochs", "1")
     expect(longer["packed"] and longer["tokens"] % 201 == 0 and longer["data"] != whole["data"], f"packed again: {longer}")
     expect("mutually exclusive" in peer.run("train", *rows, *short, "--epochs", "1", status=2).err, "--epochs with --rounds")
-
-    old = world.member("old", peer, env={"MYCEL_FAULT": "level24"})
-    until(lambda: list(peer.states().values()) == list(old.states().values()) == ["alive"] * 2, "both see both")
-    mixed, _ = train(peer, *rows, *short)
-    equal((mixed["peers"], mixed["packed"]), (2, False), "a default run with an older member")
-    expect(whole["tokens"] < mixed["tokens"], "packed rows take fewer tokens")
-    for words in ((*rows, "--epochs", "1"), ("--from", whole["run"], *short)):
-        said = " ".join(peer.run("train", *words, status=None).err.split())
-        expect("old would take part, but mycel before 1.1 can't" in said, said)
+    unpacked, _ = train(peer, *rows, *short, "--seed", "1")
+    expect(not unpacked["packed"] and whole["tokens"] < unpacked["tokens"], "packed rows take fewer tokens")
 
 
 @case

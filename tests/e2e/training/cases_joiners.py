@@ -27,19 +27,6 @@ def a_joiner_on_a_thin_line_trains_after_one_download(world: World) -> None:
 
 
 @case
-def joiners_share_a_run_with_release_1_4(world: World) -> None:
-    """A newcomer joins a trainer of 1.4, which keeps no sums for it. Then a newcomer of 1.4 joins both."""
-    older = {"MYCEL_FAULT": "level28"}
-    olga = world.founder("olga", env=older)
-    run = tiny_run(world, olga, 100_000, steps=40)
-    wait_for_round([olga], run, 4)
-    world.member("anna", olga)
-    joined = await_round_of(olga, run, 2, 4)
-    world.member("otto", olga, env=older)
-    await_round_of(olga, run, 3, joined)
-
-
-@case
 def sums_beyond_the_wire_are_refused(world: World) -> None:
     """A model whose sums fit no message is refused at once for two peers. For one peer only its memory counts."""
     anna = world.peer("anna")

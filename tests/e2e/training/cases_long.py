@@ -3,11 +3,9 @@ import os
 
 from harness import Peer, World, case, equal, expect, free_port, hashes, size_of, tiny_run, until, wait_for_round
 from support.records import credits_agree, log_by_http
-from support.releases import as_released
 
 COVERS = ("runs/ledger/chain", "runs/train", "llm/jobs/train")
 MAIN_CASES = ()
-LONG_CASES = ("a_released_member_comes_back_after_long",)
 MISSED = 150  # rounds: some blocks of old decisions
 JOURNAL_BYTES = 1 << 20
 
@@ -49,22 +47,3 @@ def a_member_comes_back_after_long(world: World) -> None:
         world.run("record", "verify", folder).good()
         credits_agree(peers, [folder])
     log_by_http(port, run, world.path("anna-record"))
-
-
-@case
-def a_released_member_comes_back_after_long(world: World) -> None:
-    """The released program's peer missed 150 rounds: a new one tells it all of them, and they go on together."""
-    old = as_released(world)
-    anna = world.founder("anna")
-    ben, rob = world.member("ben", anna, role="sponsor"), old.member("rob", anna)
-    peers = [anna, ben, rob]
-    until(lambda: all(list(p.states().values()) == ["alive"] * 3 for p in peers), "all see all")
-    run = tiny_run(world, anna, 100_000, "--deadline", "0s", steps=1)
-    wait_for_round(peers, run, 2)
-    rob.kill()
-    wait_for_round([anna, ben], run, MISSED)
-    restart(anna)
-    expect(files_of(anna, run, "decisions") > 0, "no old decisions on the disk")
-    rob.up("--cpus", "1")
-    wait_for_round(peers, run, MISSED + 5)
-    equal(hashes(rob, run, range(1, MISSED, 7)), hashes(ben, run, range(1, MISSED, 7)), "parameters of old rounds")

@@ -434,19 +434,6 @@ def an_export_that_nobody_reads(world):
     os.close(unread)
 
 
-@case
-def older_members_are_named(world):
-    """Where a member's program can't teach models, it is named, and nothing begins."""
-    peer = world.founder()
-    world.member("old", peer, env={"MYCEL_FAULT": "older"})
-    until(lambda: peer.states().get("old") == "alive", "the older member is there")
-    add_model(world, peer)
-    data = world.file("text.txt", sentences(60_000))
-    refused = peer.run("train", "--model", "tiny", "--data", data, status=None)
-    expect(refused.status != 0 and "old would take part" in refused.err and "upgrade" in refused.err, refused.err)
-    equal(peer.json("runs")["runs"], [], "runs")
-
-
 def tokens_of(word):
     """As the tiny model has them, where none of its merges is in the word."""
     return b"".join(struct.pack("<I", 3 + letter) for letter in word)

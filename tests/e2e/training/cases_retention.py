@@ -53,18 +53,3 @@ def retention_is_kept_or_left_out_as_fits(world: World) -> None:
     longer = peer.json("train", "--from", kept, "--context", "96", "--rounds", "1", "--detach")["run"]
     until(lambda: peer.closed(longer).get("state") == "done", "a run with longer windows is done")
     equal(peer.show(longer)["retention"], False, "with longer windows")
-
-
-@case
-def older_members_get_lessons_without_retention(world: World) -> None:
-    """The general answers are mixed in, and a peer of the released level takes part and replays."""
-    peer = world.founder()
-    words = prepare(world, peer)
-    kept = train(peer, *words)["run"]
-    old = world.member("old", peer, env={"MYCEL_FAULT": "level19"})
-    until(lambda: list(peer.states().values()) == list(old.states().values()) == ["alive"] * 2, "both see both")
-    plan = train(peer, *words)
-    equal((plan["peers"], plan["retention"], plan["general"]["percent"]), (2, False, 50), "the plan")
-    until(lambda: old.closed(plan["run"]).get("state") == "done", "the older peer has the end")
-    equal(old.json("runs", "verify", plan["run"])["equal"], True, "its replay")
-    equal(train(peer, "--from", kept)["retention"], False, "a lesson with retention goes on without")

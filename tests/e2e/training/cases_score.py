@@ -35,17 +35,16 @@ def scoring_tasks(peer: Peer) -> list[dict[str, Any]]:
 
 @case
 def members_share_the_test_rows(world: World) -> None:
-    """Two tasks count the right answers, before and after; a member of 1.0 trains, but never hears of them."""
+    """Two tasks count the right answers, before and after."""
     first = world.founder()
-    second, older = world.member("p2", first), world.member("p3", first, env={"MYCEL_FAULT": "level24"})
-    until(lambda: set(first.states().values()) == {"alive"} and len(first.states()) == 3, "the first knows all")
+    second = world.member("p2", first)
+    until(lambda: set(first.states().values()) == {"alive"} and len(first.states()) == 2, "the first knows all")
     add_model(world, first)
     printed = first.run("train", *TRAINING, "--data", data_file(world), "--test", rows_file(world, "test.jsonl", ROWS), "--name", "cards").out
     words = " ".join(printed.split())
     expect("2 of them are in the data" in words and f"{RIGHT} of {len(ROWS)} rows right" in words and ", 0 before" in words, printed)
     equal(counts(first.show("cards")["test"]), ("over", len(ROWS), 0, RIGHT, UNFIT, 2, None), "the run's test")
     until(lambda: [task["parts"] for task in scoring_tasks(second)] == [3, 3], "the second knows a task for each stage")
-    equal(scoring_tasks(older), [], "tasks of the older member")
 
     world.file("few.csv", f"question,answer\nCard 61?,{TAUGHT}\nCard 62?,top_up_failed\n")
     world.file("prose.txt", "Nobody asks, and nobody answers.\n")
@@ -53,7 +52,7 @@ def members_share_the_test_rows(world: World) -> None:
                        status=7)
     equal(scored.out.splitlines()[-1].split()[1:5], [str(RIGHT + 1), "of", str(len(ROWS) + 2), "total"], "the total")
     expect("0.500000  1 of 2  few.csv" in scored.out, scored.out)
-    expect("prose.txt: it has no questions with answers" in scored.err and "p3 takes no part" in scored.err, scored.err)
+    expect("prose.txt: it has no questions with answers" in scored.err, scored.err)
 
 
 @case

@@ -248,12 +248,12 @@ def the_mesh_finds_wrong_work(world):
 
 @case
 def members_may_lie(world):
-    """Where members may lie, one of four that sums falsely changes nothing; who can't take part is named, and what is too much."""
+    """Where members may lie, one of four that sums falsely changes nothing; too large a model is refused."""
     first = world.peer("p1")
     first.run("init", "test", "--name", "p1", "--listen", f"127.0.0.1:{free_port()}", "--fault-model", "byzantine")
     first.up("--cpus", "1")
     peers = [first] + [world.member(name, first) for name in ("p2", "p3")]
-    liar = world.member("p4", first, env={"MYCEL_FAULT": "older"})
+    liar = world.member("p4", first)
 
     def all_up():
         until(lambda: all(p.json("status", status=None)["peers_up"] == 3 for p in [*peers, liar]), "all four are up")
@@ -268,8 +268,7 @@ def members_may_lie(world):
 
     all_up()
     equal(first.json("status")["fault_model"], "byzantine", "fault model")
-    refused = first.run("train", "--data", world.file("text.txt", sentences(20_000)), status=2)
-    expect("p4 would take part, but mycel before 0.2 can't sum for itself" in refused.err, refused.err)
+    world.file("text.txt", sentences(20_000))
     # 19 (4 * 768^2 + 3 * 768 * 2304 + 2 * 768) + 256 * 768 + 768 parameters, a byte each, to three others
     large = world.file("large.model", "layers = 19\nwidth = 768\nheads = 12\ninner = 2304\ncontext = 32\nbatch = 1\ntied = yes\n")
     refused = first.run("train", "--data", world.path("text.txt"), "--model", large, status=4)

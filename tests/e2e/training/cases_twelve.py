@@ -76,9 +76,9 @@ def crowded_out(peer: Peer) -> Iterator[None]:
 
 @case
 def every_fault_is_named(world: World) -> None:
-    """Wrong MTU, one-way cut, slow line, full disk, lost GPU, hung process, wrong clock, old version, starved CPU."""
+    """Wrong MTU, one-way cut, slow line, full disk, lost GPU, hung process, wrong clock, starved CPU."""
     lab = Twelve(world)
-    disk, gpu, hung, clock, old, starved = lab.peers[6:]
+    disk, gpu, hung, clock, _, starved = lab.peers[6:]
     driver = fake() | {"MYCEL_FAKE_LOST": world.path("lost")}
     for peer in disk, gpu:
         peer.run("down")
@@ -110,10 +110,6 @@ def every_fault_is_named(world: World) -> None:
     clock.run("down")
     lab.up(10, env=shifted(world, 100))
     is_named(lab, "clock-apart", "p10")
-
-    old.run("down")
-    lab.up(11, env={"MYCEL_FAULT": "level24"})
-    is_named(lab, "member-outdated", "p11")
 
     with crowded_out(starved):
         is_named(lab, "cpu-starved", "p12")

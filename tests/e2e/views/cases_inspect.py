@@ -25,17 +25,15 @@ def members_show_hardware_load_and_logs(world: World) -> None:
     anna = world.founder("anna")
     ben = world.member("ben", anna, "--show", "load,logs")
     cleo = world.member("cleo", anna)
-    dora = world.member("dora", anna, env={"MYCEL_FAULT": "level24"})
-    all_see_all([anna, ben, cleo, dora])
+    all_see_all([anna, ben, cleo])
 
     hw = cleo.json("hw", "ben")
     equal((hw["machine"]["cpus"], hw["peer"]["name"]), (os.cpu_count(), "ben"), "ben's hardware")
     expect(not {"busy", "doing"} & set(hw["peer"]["lanes"][0]), f"hardware has load: {hw['peer']}")
-    expect("needs 1.1" in anna.run("hw", "dora", status=None).err, "an older member is refused by its version")
 
     until(lambda: anna.ask("load")["answered"] == 3, "three members answer")
     load = anna.ask("load")
-    equal((load["members"], load["not_told"], load["private"]), (4, 1, 1), "counts")
+    equal((load["members"], load["not_told"], load["private"]), (3, 0, 1), "counts")
     rows = {row["name"]: row for row in load["rows"]}
     equal(set(rows["cleo"]), {"name", "id", "private"}, "the row of a member that shows nothing")
     with open("/proc/meminfo") as memory:
@@ -55,8 +53,7 @@ def members_show_hardware_load_and_logs(world: World) -> None:
     path = anna.json("ping", "cleo", "--path")
     equal((path["path"], path["out"]["connects"], path["in"]["connects"]), ("direct", "yes", "yes"), "the path")
     expect(path["out"]["bits_per_s"] and path["in"]["bits_per_s"], f"bandwidths: {path}")
-    equal(troubles(anna), {("dora", "member-outdated")}, "problems")
-    equal([m["health"] for m in anna.json("status", "--all")["members"] if m["name"] == "dora"], ["not told"], "dora's health")
+    equal(troubles(anna), set(), "problems")
 
 
 @case

@@ -12,12 +12,12 @@ MAIN_CASES = ("tree_has_every_worker",)
 Json = dict[str, Any]
 
 
-def two_sites(world: World, *flags: str, old: bool = False) -> list[Peer]:
-    """anna and ben in the north, cleo and dora in the south. With `old`, dora runs 1.2."""
+def two_sites(world: World, *flags: str) -> list[Peer]:
+    """anna and ben in the north, cleo and dora in the south."""
     anna = world.peer("anna")
     anna.run("init", "test", "--name", "anna", "--listen", "127.0.0.1:0")
     anna.up("--cpus", "1", "--site", "north")
-    rest = [world.member(name, anna, "--site", site, "--rest", "never", *flags, env={"MYCEL_FAULT": "level26"} if old and name == "dora" else None)
+    rest = [world.member(name, anna, "--site", site, "--rest", "never", *flags)
             for name, site in (("ben", "north"), ("cleo", "south"), ("dora", "south"))]
     until(lambda: all(list(p.states().values()) == ["alive"] * 4 for p in (anna, *rest)), "all see all")
     if "tasks" in flags:
@@ -88,8 +88,8 @@ def tree_has_every_worker(world: World) -> None:
 
 @case
 def tree_marks_what_it_lacks(world: World) -> None:
-    """A member that is old, away or restarted stays in the tree with its parts, and no subtotal or count of bytes stands in for its own."""
-    anna, *rest = two_sites(world, "--lend", "tasks", old=True)
+    """A member that is away or restarted stays in the tree with its parts, and no subtotal or count of bytes stands in for its own."""
+    anna, *rest = two_sites(world, "--lend", "tasks")
     task = start_sum(anna)
     anna.run("task", "get", task)
     parts = {name: len(numbers) for name, numbers in workers_of(anna, task).items()}
@@ -102,14 +102,13 @@ def tree_marks_what_it_lacks(world: World) -> None:
             equal((bool(site["subtotal"]), site["sent_is_partial"]), (is_whole, not is_whole), f"the sums of {site['site']}")
         return {name for name, m in members(total).items() if not m["answered"]}, {name for name, m in members(total).items() if not m["subtotal"]}
 
-    old = {"dora"} & set(parts)
-    equal(lacking(), (old, old), "members without an answer, and without a subtotal")
+    equal(lacking(), (set(), set()), "members without an answer, and without a subtotal")
     name, peer = next((name, peer) for name, peer in zip(("ben", "cleo"), rest, strict=False) if name in parts)
     peer.run("down")
-    equal(lacking(), (old | {name}, old | {name}), "the same while one is away")
+    equal(lacking(), ({name}, {name}), "the same while one is away")
     expect("* no figures from it" in anna.run("map", "--task", task).out, "the picture says so")
     peer.up("--cpus", "1")
-    until(lambda: lacking() == (old, old | {name}), "it answers without its subtotal")
+    until(lambda: lacking() == (set(), {name}), "it answers without its subtotal")
 
 
 @case

@@ -18,12 +18,12 @@ MAIN_CASES = ("members_in_top_and_tables",)
 
 
 def friends(world: World) -> tuple[list[Peer], int]:
-    """anna, who has a page at the port; ben shows his load, cleo doesn't, and dora runs 1.0."""
+    """anna, who has a page at the port; ben shows his load, and cleo and dora don't."""
     anna, port = world.peer("anna"), free_port()
     anna.run("init", "test", "--name", "anna", "--listen", f"127.0.0.1:{free_port()}")
     anna.up("--cpus", "1", "--http", str(port))
     peers = [anna, world.member("ben", anna, "--show", "load"), world.member("cleo", anna),
-             world.member("dora", anna, env={"MYCEL_FAULT": "level24"})]
+             world.member("dora", anna)]
     until(lambda: list(anna.states().values()) == ["alive"] * 4, "all are alive")
     return peers, port
 
@@ -42,7 +42,7 @@ def members_in_top_and_tables(world: World) -> None:
 
     def once() -> str:
         text = anna.run("top", "--once").out
-        wanted = (r"3 of 4 answered, 1 private, 1 not told", r"\nben .* \d+% .* \d+% ", r"\ncleo .* load is private", r"\ndora .* load is not told")
+        wanted = (r"4 of 4 answered, 2 private", r"\nben .* \d+% .* \d+% ", r"\ncleo .* load is private")
         return text if all(re.search(w, text) for w in wanted) else ""
 
     expect(max(map(len, until(once, "top shows all four").splitlines())) <= 80, "top is wider than 80 columns")
@@ -56,7 +56,7 @@ def members_in_top_and_tables(world: World) -> None:
     until(top.ended, "q ends it")
 
     table = anna.run("peers").out
-    expect(re.search(r"\ndora .* 127\.0\.0\.1:\d+ +1\.0 ", table) and "! dora: " in table, table)
+    expect(re.search(r"\ndora .* 127\.0\.0\.1:\d+ +2\.0 ", table), table)
     expect(max(map(len, table.splitlines())) <= 80, f"wider than 80 columns: {table}")
     until(lambda: re.search(r"\nanna +-( +[\d.]+){3}\n", anna.run("ping", "--all").out), "anna's row of the matrix")
     anna.run("ping", status=2)
@@ -116,13 +116,15 @@ def groups_in_top(world: World) -> None:
 @case
 def metrics_of_the_mesh(world: World) -> None:
     """All members have their health there, and load only with their consent; the dashboard asks for nothing else."""
-    _, port = friends(world)
+    peers, port = friends(world)
+    peers[3].kill()
+    until(lambda: peers[0].states()["dora"] == "dead", "dora is missed")
     text = until(lambda: "mycel_mesh_answered 3\n" in (body := get(port, "/metrics/mesh").body.decode()) and body, "three answer")
     lines = [line for line in text.splitlines() if not line.startswith("#")]
     expect(all(SAMPLE.match(line) for line in lines) and len({line.rsplit(" ", 1)[0] for line in lines}) == len(lines), text)
     equal(set(re.findall(r'mycel_member_up\{peer="(\w+)"', text)), {"anna", "ben", "cleo", "dora"}, "members")
     equal(dict(re.findall(r'mycel_member_cpus\{peer="(\w+)".* (\d+)', text)), dict.fromkeys(("anna", "ben"), str(os.cpu_count())), "load")
-    expect(re.search(r'mycel_member_problem\{peer="dora".*trouble="member-outdated"', text), text)
+    expect(re.search(r'mycel_member_problem\{peer="dora".*trouble="member-dead"', text), text)
     expect(b"mycel_member_" not in get(port, "/metrics").body, "/metrics speaks of others")
     with open(os.path.join(ROOT, "tools", "grafana-mesh.json")) as file:
         asked = [target["expr"] for panel in json.load(file)["panels"] for target in panel["targets"]]
@@ -147,7 +149,7 @@ def page_shows_members_and_hardware(world: World) -> None:
         shown.wait("document.querySelectorAll('#rows tr').length === 4")
         shown.value("document.getElementById('peers').scrollIntoView()")
         rows = "[...document.querySelectorAll('#rows tr')].map((r) => [0, 2, 3].map((k) => r.children[k].textContent).join('|')).join(' ')"
-        shown.wait(rf"/ben\|[^|]*\|\d+ % cleo\|[^|]*\|private dora\|not told/.test({rows})")
+        shown.wait(rf"/ben\|[^|]*\|\d+ % cleo\|[^|]*\|private dora\|[^|]*\|private/.test({rows})")
         shown.value("document.getElementById('hardware-details').open = true; document.getElementById('hardware-view').scrollIntoView()")
         shown.wait("/cleo, .*socket 0/.test(document.getElementById('hardware-view').textContent)")
         shown.value("for (let round = 1; round <= 100; round++) take.log({ time: new Date().toISOString(), event: 'round.closed', run: 'r', round })")

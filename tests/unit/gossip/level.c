@@ -1,11 +1,8 @@
-// A mesh of old and new programs: each tells its level in bits that old ones only compare, what a new one says that an
-// old one doesn't know goes around the old ones, and nobody is blamed.
+// The level and the flags in a member's session.
 #include "gossip/level.h"
 
 #include "gossip/gossip_parts.h"
 #include "unit/gossip/world.h"
-
-enum { LATER_TOPIC = 200, PEERS = 24 };
 
 static struct world world;
 
@@ -28,100 +25,11 @@ static void a_level_is_read_back_and_seldom_guessed(void **state)
     assert_int_equal(level_of_session(&id, level_session(&id, 7, 0)), 0);
 }
 
-static bool is_old(uint32_t i)
-{
-    return i % 3 == 1;
-}
-
-static void start(uint64_t seed)
-{
-    world_open(&world, PEERS, seed);
-    for (uint32_t i = 0; i < PEERS; i++) {
-        world.options.levels_behind = is_old(i) ? LEVEL_NOW : 0;
-        world_start(&world, i, 1);
-    }
-    for (uint32_t i = 1; i < PEERS; i++) {
-        world_run(&world, 20);
-        sim_dial(&world.sim, i, 0, true);
-    }
-    world_run(&world, 20000);
-}
-
-static bool are_neighbors(uint32_t a, uint32_t b)
-{
-    struct gossip_member m;
-    return gossip_member_find(world.peers[a].gossip, &world.peers[b].key.id, &m) && m.neighbor;
-}
-
-// Whom a way over new peers alone leads to.
-static void reach(uint32_t from, bool *reached)
-{
-    reached[from] = true;
-    for (uint32_t i = 0; i < PEERS; i++)
-        if (!reached[i] && !is_old(i) && are_neighbors(from, i)) reach(i, reached);
-}
-
-static void what_old_peers_do_not_know_goes_around_them(void **state)
-{
-    for (uint64_t seed = 1; seed <= 6; seed++) {
-        start(seed);
-        bool reached[PEERS] = {false};
-        reach(0, reached);
-        static uint8_t payload[GOSSIP_PUSH_MAX + 500];
-        payload[0] = (uint8_t)seed;
-        const size_t size = seed % 2 ? 40 : sizeof payload;  // a large one is announced and pulled
-        struct message_cast cast = {.origin = world.peers[0].key.id, .topic = LATER_TOPIC};
-        cast.payload = (struct slice){payload, size};
-        cast.repeat = UINT64_C(1) << 24 | ((world.peers[0].gossip->serial + 1) & 0xffffff);
-        assert_int_equal(
-            gossip_cast(world.peers[0].gossip, (enum cast_topic)LATER_TOPIC, cast.payload, world.now_ms, &world.out),
-            CORE_ERR_OK);
-        world_perform(&world, 0);
-        world_run(&world, 10000);
-        const struct core_hash id = cast_id_of(&cast);
-        uint32_t count = 0;
-        for (uint32_t i = 0; i < PEERS; i++) {
-            struct gossip *g = world.peers[i].gossip;
-            const bool seen = cast_store_seen(&g->broadcast.store, cast_key(id.bytes)) != NULL;
-            if (is_old(i)) assert_false(seen);
-            if (reached[i]) assert_true(seen);
-            assert_int_equal(world.peers[i].got[seed], 0);  // passed on, not taken for something else
-            assert_int_equal(g->counts.refused, 0);
-            count += seen;
-        }
-        assert_true(count > PEERS / 3);
-        world_close(&world);
-    }
-}
-
-// Nobody can have a mesh pass on without end what nobody can judge.
-static void one_neighbour_is_believed_so_much_only(void **state)
-{
-    world_open(&world, 2, 9);
-    world_join_all(&world);
-    world_run(&world, 5000);
-    static uint8_t payload[GOSSIP_PUSH_MAX];
-    for (uint32_t i = 0; i < 1000; i++) {
-        memcpy(payload, &i, sizeof i);
-        const enum core_err err = gossip_cast(world.peers[0].gossip, (enum cast_topic)LATER_TOPIC,
-                                              (struct slice){payload, sizeof payload}, world.now_ms, &world.out);
-        assert_int_equal(err, CORE_ERR_OK);
-        world_perform(&world, 0);
-    }
-    world_run(&world, 1000);
-    struct gossip_counts counts;
-    gossip_counts_get(world.peers[1].gossip, &counts);
-    assert_true(counts.limited > 0);
-    assert_int_equal(counts.refused, 0);
-    world_close(&world);
-}
-
 // Whether anybody reaches a member from outside is told by its record, also to those that know it already.
 static void who_is_reached_by_nobody_says_so(void **state)
 {
     world_open(&world, 4, 3);
     for (uint32_t i = 0; i < 4; i++) {
-        world.options.levels_behind = i == 3 ? LEVEL_NOW - LEVEL_HIDDEN + 1 : 0;  // its program doesn't know of it
         world_start(&world, i, 1);
     }
     for (uint32_t i = 1; i < 4; i++) sim_dial(&world.sim, i, 0, true);
@@ -140,7 +48,7 @@ static void who_is_reached_by_nobody_says_so(void **state)
             assert_int_equal(m.state, GOSSIP_ALIVE);
             assert_int_equal(m.level, LEVEL_NOW);
             assert_true(gossip_member_find(world.peers[i].gossip, &world.peers[3].key.id, &m));
-            assert_true(m.dialable);
+            assert_int_equal(m.dialable, !hidden);
             assert_false(gossip_is_doubled(world.peers[i].gossip, world.now_ms));
         }
     }
@@ -175,7 +83,6 @@ static void who_is_stopped_is_no_loss(void **state)
     struct gossip_member m;
     world_open(&world, 3, 3);
     for (uint32_t i = 0; i < 3; i++) {
-        world.options.levels_behind = i == 2 ? LEVEL_NOW - LEVEL_STOPS + 1 : 0;  // its program doesn't know of it
         world_start(&world, i, 1);
     }
     for (uint32_t i = 1; i < 3; i++) sim_dial(&world.sim, i, 0, true);
@@ -189,7 +96,7 @@ static void who_is_stopped_is_no_loss(void **state)
         world_run(&world, 1000);
         for (uint32_t i = 1; i < 3; i++) {
             assert_true(gossip_member_find(world.peers[0].gossip, &world.peers[i].key.id, &m));
-            assert_int_equal(m.stopped, stops && i == 1);
+            assert_int_equal(m.stopped, stops);
             assert_true(m.state == GOSSIP_ALIVE && m.dialable && !m.helper && !m.line);
         }
     }
@@ -229,14 +136,12 @@ static void levels_name_versions(void **state)
     (void)state;
     static const struct {
         uint32_t level;
-        const char *runs, *needs;
-    } cases[] = {{0, "0.1", "0.1"},    {4, "0.1", "0.2"},    {5, "0.2", "0.2"},  {17, "0.2", "0.3"}, {19, "0.3", "0.3"},
-                 {21, "0.3", "1.0"},   {24, "1.0", "1.0"},   {25, "1.1", "1.1"}, {26, "1.2", "1.2"}, {27, "1.3", "1.3"},
-                 {28, "1.4", "1.4"},   {29, "1.5", "1.5"},   {30, "1.6", "1.6"}, {31, "1.7", "1.7"}, {32, "1.8", "1.8"},
-                 {33, ">1.8", ">1.8"}, {255, ">1.8", ">1.8"}};
+        const char *runs;
+    } cases[] = {{0, "0.1"},  {4, "0.1"},  {5, "0.2"},  {17, "0.2"}, {19, "0.3"}, {21, "0.3"},
+                 {24, "1.0"}, {25, "1.1"}, {26, "1.2"}, {27, "1.3"}, {28, "1.4"}, {29, "1.5"},
+                 {30, "1.6"}, {31, "1.7"}, {32, "1.8"}, {33, "2.0"}, {34, ">2.0"}, {255, ">2.0"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_string_equal(level_version(cases[i].level), cases[i].runs);
-        assert_string_equal(level_first_version(cases[i].level), cases[i].needs);
     }
 }
 
@@ -244,8 +149,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_level_is_read_back_and_seldom_guessed),
-        cmocka_unit_test(what_old_peers_do_not_know_goes_around_them),
-        cmocka_unit_test(one_neighbour_is_believed_so_much_only),
         cmocka_unit_test(who_is_reached_by_nobody_says_so),
         cmocka_unit_test(lines_are_told),
         cmocka_unit_test(levels_name_versions),

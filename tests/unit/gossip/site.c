@@ -237,21 +237,16 @@ static void members_that_see_different_gaps_come_to_rest(void **state)
     }
 }
 
-static void owners_labels_and_older_members_stay_as_they_are(void **state)
+static void owners_labels_stay_as_they_are(void **state)
 {
     char text[LABEL_SIZE];
     open_places(10, 2, 600);
     start_all(8);
     world.options.site = (struct slice){(const uint8_t *)"attic", 5};
     start(8);
-    world.options.site = (struct slice){0};
-    world.options.levels_behind = LEVEL_NOW - LEVEL_1_1 + 1;
-    start(9);
     world_run(&world, 5 * MINUTE_MS);
     assert_string_equal(label_of(8, text), "attic");
-    assert_string_equal(label_of(9, text), "");
     world_kill(&world, 8);
-    world_kill(&world, 9);
     assert_true(is_sorted());
     world_close(&world);
 }
@@ -312,7 +307,7 @@ int main(void)
         cmocka_unit_test(a_room_that_is_divided_becomes_two_sites),
         cmocka_unit_test(a_busy_room_has_no_label_until_it_is_divided),
         cmocka_unit_test(members_that_see_different_gaps_come_to_rest),
-        cmocka_unit_test(owners_labels_and_older_members_stay_as_they_are),
+        cmocka_unit_test(owners_labels_stay_as_they_are),
         cmocka_unit_test(one_lan_behind_one_router_is_a_site),
         cmocka_unit_test(a_large_mesh_finds_its_sites_with_few_dials),
     };

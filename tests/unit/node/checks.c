@@ -7,7 +7,6 @@
 #include "unit_test.h"
 #include "unit/node/checks_findings.h"
 #include "node/doctor/checks_founder.h"
-#include "node/doctor/checks_older.h"
 #include "node/doctor/doctor.h"
 
 // ---- the founder ----
@@ -310,18 +309,6 @@ static struct checks *judge_members(void **state, uint32_t known, const struct c
     return c;
 }
 
-static void older_members(void **state)
-{
-    static const char names[][CHECKS_NAME_MAX] = {"a", "b", "c", "d", "e", "f", "g"};
-    struct checks *c = start(state);
-    checks_older(c, names, 0);
-    assert_int_equal(troubles(c), 0);
-    checks_older(c, names, 2);
-    has(c, TROUBLE_MESH_OLDER, "a, b run mycel 0.2 or older:");
-    checks_older(start(state), names, 7);
-    has(*state, TROUBLE_MESH_OLDER, "a, b, c, d, e, f ...");
-}
-
 static void members(void **state)
 {
     assert_int_equal(troubles(judge_members(state, 0, NULL, 0)), 0);
@@ -478,8 +465,6 @@ static void what_the_daemon_names(void **state)
     checks_add(c, TROUBLE_LIMIT_REACHED, NULL, "most", "4096", "what", "names", "count", "2", "ago", "5 s", "remedy",
                "give ids", NULL);
     has(c, TROUBLE_LIMIT_REACHED, "at most 4096 names: 2 refused");
-    checks_add(c, TROUBLE_JOBS_OLDER, NULL, "names", "p2, p3", NULL);
-    has(c, TROUBLE_JOBS_OLDER, "no room for more jobs: p2, p3");
     checks_add(c, TROUBLE_GATEWAY_REFUSES, NULL, "why", "there is no gateway", "port", "6173", NULL);
     has(c, TROUBLE_GATEWAY_REFUSES, "no gateway");
     checks_add(c, TROUBLE_BULK_CLOSED, NULL, "port", "6173", "bulk", "6174", NULL);
@@ -584,7 +569,6 @@ int main(void)
         cmocka_unit_test(device_lines),
         cmocka_unit_test(wsl_lines),
         cmocka_unit_test(drivers_that_compute_are_waited_for),
-        cmocka_unit_test(older_members),
         cmocka_unit_test(members),
         cmocka_unit_test(dials),
         cmocka_unit_test(clocks),

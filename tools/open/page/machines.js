@@ -17,10 +17,8 @@ function gauge(label, part, whole) {
   return node;
 }
 
-// A peer of 1.6 has only its estimate.
 function gpuGauge(load) {
-  if (load?.gpu_count === undefined) return gauge("GPU", shareOf(load, "gpus_busy", "gpus"), load?.gpus);
-  return gauge("GPU", shareOf(load, "gpus_utilised", "gpu_count"), load.gpu_count);
+  return gauge("GPU", shareOf(load, "gpus_utilised", "gpu_count"), load?.gpu_count);
 }
 
 function gauges(load) {
@@ -132,7 +130,7 @@ function hostDevices(host) {
   const machine = host.peers.find((p) => p.hw)?.hw.machine, list = el("ul", null, "devices");
   for (const p of host.peers) list.append(deviceRow(`Peer ${p.name}`, [p.version && `mycel ${p.version}`, ...(p.addresses || []), `id ${p.id.slice(0, 8)}`].filter(Boolean).join(", "), []));
   if (!machine) {
-    list.append(el("li", "Its hardware isn't known: it is away, or runs mycel 1.0.", "dim"));
+    list.append(el("li", "Its hardware isn't known: it is away, or runs another release.", "dim"));
     return list;
   }
   list.append(deviceRow("Processor", `${machine.model || ""}, ${many(machine.cores, "core", "cores")}`, []));

@@ -191,7 +191,7 @@ async function showChosen(w) {
 // What has ended, in the form of the list of work.
 async function endedWork() {
   const { tasks } = await peer("task_ls"), { loops } = await peer("loops");
-  const { jobs } = await peer("ranks_ended").catch(() => ({ jobs: [] }));  // A peer of 1.6 lacks the verb.
+  const { jobs } = await peer("ranks_ended").catch(() => ({ jobs: [] }));
   return [...jobs.map((j) => ({ ...j, done: null })), ...loops.map((l) => ({ ...l, kind: "loop", own: true, title: l.order, unit: "step", done: l.steps })),
     ...(now.status.runs || []).map((r) => ({ id: r.id, kind: "run", state: r.state, created: r.created, progress: r.progress, own: r.creator === now.status.id, by: "another member",
       title: [r.name, r.model].filter(Boolean).join(": "), unit: "round", done: r.round })),

@@ -5,7 +5,6 @@
 
 #include "core/json_values.h"
 #include "gossip/coordinates.h"
-#include "gossip/level.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -81,7 +80,7 @@ static void tell(struct remote_questions *all, const struct gossip_member *m, co
     const uint64_t now_ms = all->rt->now_ms;
     const bool linked = links_is_up(all->network->links, &m->id);
     uint8_t bytes[MODEL_OFFERS_BYTES];
-    if ((!offers->count && !told) || m->state > GOSSIP_SUSPECT || m->stopped || m->level < LEVEL_MINE) return;
+    if ((!offers->count && !told) || m->state > GOSSIP_SUSPECT || m->stopped) return;
     if (!offers->count) load = 0;
     const size_t size = model_offers_write(offers, bytes);
     struct hash_state s;

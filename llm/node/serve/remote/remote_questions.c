@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "llm/api/reply.h"
-#include "gossip/level.h"
 #include "node/home/self.h"
 #include "llm/node/inference/loop_call.h"
 #include "node/net/network.h"
@@ -69,13 +68,6 @@ static void lose(struct remote_questions *all, struct open_question *q, enum par
     end(&all->asked, q);
 }
 
-// 0: it is no member any more.
-static uint32_t level_of(const struct remote_questions *all, const struct core_id *peer)
-{
-    struct gossip_member m;
-    return gossip_member_find(peer_gossip(all->protocol->peer), peer, &m) ? m.level : 0;
-}
-
 static void heard(const struct remote_questions *all, struct open_question *q, uint64_t quiet_ms)
 {
     q->look_ms = all->rt->now_ms + quiet_ms;
@@ -108,7 +100,7 @@ static void ask(struct remote_questions *all, struct parcel *p)
     heard(all, q, SEND_QUEUE_REACH_MS);
     if (offer) q->text = offer->text;
     if (offer && !offer->compares && place->size > ANSWER_PLACE_SHORT) place->size = ANSWER_PLACE_SHORT;
-    if (p->guest && level_of(all, &q->peer) >= LEVEL_QUESTIONS) p->message.model_ask.path |= REMOTE_GUEST;
+    if (p->guest) p->message.model_ask.path |= REMOTE_GUEST;
     if (to)
         send_question(all, q);
     else
@@ -323,7 +315,7 @@ void remote_second(struct remote_questions *all)
             lose(all, q, PARCEL_LOST, "the answering machine is unreachable");
         else if (q->unsent)
             send_question(all, q);
-        else if (due && known && m.level >= LEVEL_QUESTIONS)
+        else if (due && known)
             look_after(all, q);
     }
 }

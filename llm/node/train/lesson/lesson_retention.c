@@ -13,10 +13,10 @@ enum {
 };
 #define RATE_ALONE ((float)DEFAULT_LESSON_RATE_ALONE)  // of one member, whose noise no other update averages out
 
-bool lesson_retention_possible(const struct run_spec *spec, uint32_t level)
+bool lesson_retention_possible(const struct run_spec *spec)
 {
     if (spec->continues && !spec_retention(spec)->general) return false;
-    return level >= RUN_SPEC_LEVEL_RETENTION && run_spec_frozen(spec) && !spec->own_text[0];
+    return run_spec_frozen(spec) && !spec->own_text[0];
 }
 
 struct retention lesson_retention_of(const struct model_config *config, uint32_t general)

@@ -5,9 +5,9 @@
 
 #include "llm/jobs/train/model_spec.h"
 
-// Can this run have retention, if its text is a lesson? `level`: the lowest of the members. A run that continues
+// Can this run have retention, if its text is a lesson? A run that continues
 // another one has that one's retention in `spec`: without it, the projection would remove what was learned. Pure.
-bool lesson_retention_possible(const struct run_spec *spec, uint32_t level);
+bool lesson_retention_possible(const struct run_spec *spec);
 // For a training part that ends with `general` general windows, at least one. Pure.
 struct retention lesson_retention_of(const struct model_config *config, uint32_t general);
 // Settings that the user has chosen.

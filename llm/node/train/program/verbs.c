@@ -48,28 +48,12 @@ json_t *program_run_json(const struct work_parts *p, const struct local_run *run
     return o;
 }
 
-// The newest rules that a run can start with, and the members that are too old for newer ones.
-static json_t *offer_json(const struct peer *peer)
-{
-    const struct gossip *gossip = peer_gossip(peer);
-    json_t *older = json_array();
-    for (uint32_t i = 0; i < gossip_member_count(gossip); i++) {
-        struct gossip_member m;
-        char name[64];
-        gossip_member_at(gossip, i, &m);
-        if (m.state == GOSSIP_ALIVE && m.level < RUN_SPEC_LEVEL_RULES && !peer_tied(peer, &m))
-            json_array_append_new(older, json_string(member_name(peer, &m.id, name)));
-    }
-    const int rules = json_array_size(older) ? PROGRAM_RULES_1_5 : PROGRAM_RULES_1_6;
-    return json_pack("{s:n, s:i, s:o}", "run", "rules", rules, "older", older);
-}
-
 void verb_program_find(struct work_parts *p, struct session *s)
 {
     struct run_status status;
     const char *name = session_text(s, "name");
     const struct local_run *run = name ? run_of_programs(p->runs, name, &status) : NULL;
-    session_end(s, 0, run ? program_run_json(p, run, &status) : offer_json(p->protocol->peer));
+    session_end(s, 0, run ? program_run_json(p, run, &status) : json_pack("{s:n, s:i, s:[]}", "run", "rules", PROGRAM_RULES_1_6, "older"));
 }
 
 void verb_program_attach(struct work_parts *p, struct session *s)
@@ -226,7 +210,6 @@ static void state_read(struct worker_job *job)
 // Completes the description, or fails the session.
 static bool may_start(struct work_parts *p, struct session *s, struct start *t)
 {
-    const struct peer *peer = p->protocol->peer;
     struct run_spec *spec = &t->spec;
     char why[CONFIG_WHY_SIZE];
     struct stat st;
@@ -239,9 +222,6 @@ static bool may_start(struct work_parts *p, struct session *s, struct start *t)
         session_fail(s, CORE_ERR_USAGE, "see docs/together.md", "the run cannot start: %s", fault);
     } else if (p->self->helper) {
         session_fail(s, CORE_ERR_REFUSED, "start this peer with `--lend models`", "this peer only relays for others");
-    } else if (peer_common_level(peer) < spec->level) {
-        train_order_name_older(peer, spec->level, "follow a script's run", why);
-        session_fail(s, CORE_ERR_UNKNOWN_VERSION, "upgrade them", "the run cannot start: %s", why);
     } else if (train_order_members(p, spec, why)) {
         session_fail(s, CORE_ERR_TOO_LARGE, "train fewer parameters, as with LoRA", "the run cannot start: %s", why);
     } else if (spec->elements > p->devices->memory_bytes / ELEMENT_BYTES) {

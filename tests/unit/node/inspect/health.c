@@ -11,7 +11,7 @@
 enum { MEMBERS = 5 };
 
 static struct runtime rt;
-static struct self self = {.levels_behind = 1};  // it tells nothing itself
+static struct self self;
 static struct protocol protocol;
 static struct work_parts parts = {.rt = &rt, .self = &self, .protocol = &protocol};
 static struct inspect all;
@@ -38,7 +38,7 @@ static struct peer *open_peer(int n)
 
 static int setup(void **state)
 {
-    all = (struct inspect){.parts = &parts};
+    all = (struct inspect){.parts = &parts, .health.look_ms = UINT64_MAX};  // It reports nothing itself.
     rt.now_ms = 1000;
     self.key = key_of(1);
     protocol.peer = open_peer(1);

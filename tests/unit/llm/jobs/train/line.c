@@ -24,7 +24,9 @@ static struct run_spec spec_of(uint32_t rounds)
     *spec_model(&s) = (struct model_config){.batch = 1, .context = 128, .adapter.rank = 8};
     s.hyper.inner_steps = 5;
     for (uint32_t i = 0; i < HOMES; i++) s.members[i] = (struct run_member){.slot = i, .dialable = true};
-    line_plan(&s, RUN_SPEC_LEVEL_LINE);
+    line_plan(&s);
+    s.may_be_sparse = false;  // as in a stored run from before 1.5
+    s.level = RUN_SPEC_LEVEL_LINE;
     return s;
 }
 
@@ -130,7 +132,7 @@ static void only_adapters_of_several_members_get_few_bits(void **state)
     spec_model(&s[3])->adapter.rank = 0;
     s[4].own_text[0] = 'a';
     for (size_t i = 0; i < 5; i++) {
-        line_plan(&s[i], RUN_SPEC_LEVEL_SPARSE);
+        line_plan(&s[i]);
         assert_int_equal(s[i].level == RUN_SPEC_LEVEL_SPARSE, i == 0 || i == 3);
         assert_int_equal(s[i].hyper.bits, i ? 8 : 4);
     }
@@ -140,7 +142,7 @@ static struct run_spec newer_spec_of(uint32_t rounds)
 {
     struct run_spec s = spec_of(rounds);
     s.hyper.warmup_steps = 0;
-    line_plan(&s, RUN_SPEC_LEVEL_SPARSE);
+    line_plan(&s);
     return s;
 }
 

@@ -48,18 +48,17 @@ static struct dataset windows(const struct run_spec *s, uint64_t count)
     return (struct dataset){.train_size = count * (spec_model(s)->context + 1) * data_token_size(spec_model(s))};
 }
 
-static void older_members_and_plain_runs_get_none(void **state)
+static void plain_runs_get_none(void **state)
 {
     struct run_spec s = lesson();
-    assert_true(lesson_retention_possible(&s, 24));
-    assert_false(lesson_retention_possible(&s, 23));
+    assert_true(lesson_retention_possible(&s));
     s.continues = true;
-    assert_true(lesson_retention_possible(&s, 24));
+    assert_true(lesson_retention_possible(&s));
     *spec_retention(&s) = (struct retention){0};
-    assert_false(lesson_retention_possible(&s, 24));
+    assert_false(lesson_retention_possible(&s));
     s = lesson();
     spec_model(&s)->adapter.rank = 0;
-    assert_false(lesson_retention_possible(&s, 24));
+    assert_false(lesson_retention_possible(&s));
 }
 
 static void without_memory_only_the_subspace_goes(void **state)
@@ -130,7 +129,7 @@ static void unsound_descriptions_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(older_members_and_plain_runs_get_none),
+        cmocka_unit_test(plain_runs_get_none),
         cmocka_unit_test(without_memory_only_the_subspace_goes),
         cmocka_unit_test(given_rates_hold),
         cmocka_unit_test(unsound_descriptions_are_refused),

@@ -7,7 +7,7 @@
 #include "llm/node/train/held_out.h"
 
 // The levels of the releases: docs/specs/wire-format.md.
-enum { OF_0_1 = 0, OF_0_2 = 5, OF_0_3 = 19, OF_1_0 = 24, OF_1_1 = 25 };
+enum { OF_1_1 = 25 };
 
 static struct run_spec adapter(void)
 {
@@ -28,12 +28,12 @@ static struct run_spec adapter(void)
     return s;
 }
 
-static enum core_err plan_of(const char *request, uint32_t level, struct run_spec *spec, struct train_plan *plan)
+static enum core_err plan_of(const char *request, struct run_spec *spec, struct train_plan *plan)
 {
     json_t *json = json_loads(request, 0, NULL);
     assert_non_null(json);
     const struct train_request r = train_request_of(json);
-    const enum core_err err = train_plan_make(plan, &r, level, true, spec);
+    const enum core_err err = train_plan_make(plan, &r, true, spec);
     json_decref(json);
     return err;
 }
@@ -48,24 +48,13 @@ static void a_seed_rules_out_what_varies(void **state)
 {
     struct train_plan plan;
     struct run_spec s = adapter();
-    assert_int_equal(plan_of("{}", OF_1_0, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(plan_of("{}", &s, &plan), CORE_ERR_OK);
     assert_true(plan.lesson && plan.asks_general && plan.ends_early && computes_by(&s, HIP_PROFILE_LESSON_Q8));
     assert_true(s.hurries && s.windows_most && s.audit_rate);
     s = adapter();
-    assert_int_equal(plan_of("{\"seed\": 1}", OF_1_0, &s, &plan), CORE_ERR_OK);  // the default, but given
+    assert_int_equal(plan_of("{\"seed\": 1}", &s, &plan), CORE_ERR_OK);  // the default, but given
     assert_true(!plan.lesson && !plan.asks_general && !plan.ends_early && computes_by(&s, HIP_PROFILE_REPRO_FP32));
     assert_true(!s.hurries && !s.windows_most && !s.audit_rate);
-}
-
-static void older_members_get_what_they_know(void **state)
-{
-    struct train_plan plan;
-    struct run_spec s = adapter();
-    assert_int_equal(plan_of("{}", OF_0_2, &s, &plan), CORE_ERR_OK);
-    assert_true(s.level <= OF_0_2 && !plan.retains && computes_by(&s, HIP_PROFILE_REPRO_FP32));
-    s = adapter();
-    assert_int_equal(plan_of("{}", OF_0_1, &s, &plan), CORE_ERR_UNSUPPORTED);
-    assert_true(plan.lacks > OF_0_1 && plan.lacks <= OF_0_2);
 }
 
 static void rounds_follow_the_line_unless_they_are_given(void **state)
@@ -73,13 +62,11 @@ static void rounds_follow_the_line_unless_they_are_given(void **state)
     static const char *const requests[] = {"{}", "{\"for_s\": 60}", "{\"seed\": 1}", "{\"rounds\": 9}",
                                            "{\"inner_steps\": 9}"};
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
-        for (uint32_t level = OF_1_0; level <= OF_1_1; level++) {
-            struct train_plan plan;
-            struct run_spec s = adapter();
-            assert_int_equal(plan_of(requests[i], level, &s, &plan), CORE_ERR_OK);
-            assert_int_equal(plan.follows_line, i < 2 && level == OF_1_1);
-            if (plan.follows_line) assert_int_equal(s.level, OF_1_1);
-        }
+        struct train_plan plan;
+        struct run_spec s = adapter();
+        assert_int_equal(plan_of(requests[i], &s, &plan), CORE_ERR_OK);
+        assert_int_equal(plan.follows_line, i < 2);
+        if (plan.follows_line) assert_int_equal(s.level, OF_1_1);
     }
 }
 
@@ -105,17 +92,13 @@ static void a_whole_model_takes_at_most_30_bytes_a_parameter(void **state)
 // run_spec_encode ends the program where a description has a lower level than it needs.
 static void a_description_has_the_level_that_it_needs(void **state)
 {
-    static const uint32_t levels[] = {OF_0_1, OF_0_2, OF_0_3, OF_1_0};
-    for (size_t i = 0; i < sizeof levels / sizeof *levels; i++) {
-        for (int form = 0; form < 4; form++) {
-            struct train_plan plan;
-            struct run_spec s = adapter();
-            s.fault_model = form & 1 ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
-            spec_model(&s)->form.window = form & 2 ? 16 : 0;
-            const bool can = levels[i] >= (form & 2 ? OF_0_3 : OF_0_2);
-            assert_int_equal(plan_of("{}", levels[i], &s, &plan), can ? CORE_ERR_OK : CORE_ERR_UNSUPPORTED);
-            if (can) assert_in_range(s.level, run_spec_needs(&s), levels[i]);
-        }
+    for (int form = 0; form < 4; form++) {
+        struct train_plan plan;
+        struct run_spec s = adapter();
+        s.fault_model = form & 1 ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
+        spec_model(&s)->form.window = form & 2 ? 16 : 0;
+        assert_int_equal(plan_of("{\"seed\": 1}", &s, &plan), CORE_ERR_OK);
+        assert_true(s.level >= run_spec_needs(&s));
     }
 }
 
@@ -124,11 +107,11 @@ static void held_out_windows_follow_the_time_unless_they_are_given(void **state)
     struct train_plan plan;
     struct run_spec s = adapter();
     s.rounds = 1000;
-    assert_int_equal(plan_of("{}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(plan_of("{}", &s, &plan), CORE_ERR_OK);
     assert_int_equal(s.val_windows, TRAIN_BASE_VAL_WINDOWS);
-    assert_int_equal(plan_of("{\"val_windows\": 55}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(plan_of("{\"val_windows\": 55}", &s, &plan), CORE_ERR_OK);
     assert_int_equal(s.val_windows, 55);
-    assert_int_equal(plan_of("{\"val_windows\": 1e12}", OF_1_1, &s, &plan), CORE_ERR_OK);
+    assert_int_equal(plan_of("{\"val_windows\": 1e12}", &s, &plan), CORE_ERR_OK);
     assert_int_equal(s.val_windows, RUN_VAL_WINDOWS);
 }
 
@@ -136,7 +119,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_seed_rules_out_what_varies),
-        cmocka_unit_test(older_members_get_what_they_know),
         cmocka_unit_test(rounds_follow_the_line_unless_they_are_given),
         cmocka_unit_test(held_out_windows_follow_the_time_unless_they_are_given),
         cmocka_unit_test(a_whole_model_takes_at_most_30_bytes_a_parameter),

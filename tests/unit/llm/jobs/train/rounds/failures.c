@@ -11,7 +11,7 @@ static void open_failing(enum core_err a, enum core_err b, enum core_err c)
     more.fails[0] = a;
     more.fails[1] = b;
     more.fails[2] = c;
-    if (!more.older) more.level = LEVEL_NOW;
+    more.level = LEVEL_NOW;
     open_world(PEERS, 2000);
 }
 
@@ -66,19 +66,6 @@ void who_is_away_may_have_what_the_others_lack(void **state)
     assert_int_equal(status_of(0).head->state, RUN_RUNNING);
     wake_node(2);
     run_to(2, 1, 60000);
-    close_failing();
-}
-
-// It can't say that it fails: after ten minutes without anything of it that is taken for granted.
-void older_members_are_waited_for(void **state)
-{
-    more.older = 4;
-    open_failing(CORE_ERR_NON_FINITE, CORE_ERR_NON_FINITE, CORE_ERR_NON_FINITE);
-    pass(SOON_MS);
-    assert_int_equal(status_of(0).head->state, RUN_RUNNING);
-    pass(600000);
-    assert_ended(0, CORE_ERR_NON_FINITE);
-    assert_int_equal(status_of(2).head->state, RUN_CANCELLED);
     close_failing();
 }
 

@@ -205,26 +205,6 @@ static void a_maker_weighs_its_runs(void **state)
     more = (struct more){0};
 }
 
-// A program of before levels trains one run at a time: so do the others then.
-static void they_queue_where_a_member_is_older(void **state)
-{
-    more = (struct more){.older = 4};
-    struct core_hash runs[3];
-    open_world(3, 20000);
-    start_others(runs, 3);
-    pass(200);
-    while (status_in(&runs[0], 0).head->round < 2) {
-        step();
-        for (uint32_t i = 1; i < 3; i++) assert_int_equal(status_in(&runs[i], 0).stage, ROUND_QUEUED);
-    }
-    for (uint32_t i = 0; i < 3; i++) {
-        world.run = runs[i];
-        (void)run_to(1, 3, 20000);
-    }
-    close_world();
-    more = (struct more){0};
-}
-
 static void what_does_not_fit_beside_waits(void **state)
 {
     struct core_hash runs[3];
@@ -524,7 +504,6 @@ int main(void)
         cmocka_unit_test(no_two_runs_wait_for_each_other),
         cmocka_unit_test(runs_go_on_side_by_side),
         cmocka_unit_test(a_maker_weighs_its_runs),
-        cmocka_unit_test(they_queue_where_a_member_is_older),
         cmocka_unit_test(what_does_not_fit_beside_waits),
         cmocka_unit_test(who_has_no_room_is_not_waited_for),
         cmocka_unit_test(weights_and_states_that_cannot_be_are_refused),
@@ -535,12 +514,9 @@ int main(void)
         cmocka_unit_test(an_epoch_is_read_whoever_is_slow_or_dies),
         cmocka_unit_test(those_sum_whom_all_reach),
         cmocka_unit_test(the_first_round_goes_by_its_makers_links),
-        cmocka_unit_test(an_older_member_that_nobody_reaches_sums_for_nobody),
-        cmocka_unit_test(an_older_member_is_sent_nothing_that_it_cannot_read),
         cmocka_unit_test(work_that_fails_everywhere_ends_the_run),
         cmocka_unit_test(work_that_somebody_can_do_goes_on),
         cmocka_unit_test(who_is_away_may_have_what_the_others_lack),
-        cmocka_unit_test(older_members_are_waited_for),
         cmocka_unit_test(a_lost_text_is_waited_for),
         cmocka_unit_test(a_round_that_is_longer_than_the_run_ends_with_it),
         cmocka_unit_test(time_counts_from_when_most_can_begin),

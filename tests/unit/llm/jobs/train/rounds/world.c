@@ -242,14 +242,12 @@ static void do_job(const struct sim_event *e)
     perform(e->node);
 }
 
-// An older program takes what it can't read for forged, and shuts out who sends it.
-static void check_readable(uint32_t at, const struct message *m)
+static void count_ways(const struct message *m)
 {
     struct commit c;
     const bool cast = m->type == MESSAGE_CAST && m->cast.topic == TOPIC_COMMIT, word = m->type == MESSAGE_RUN_COMMIT;
     if (!(cast || word) || commit_read(cast ? m->cast.payload : m->run_commit.commit, &c)) return;
-    if (more.older >> at & 1) assert_int_equal(commit_level(&c), 0);
-    world.ways_told += commit_level(&c) > 0;
+    world.ways_told += c.apart > 0;
 }
 
 static void take_message(void *context, uint32_t at, uint32_t sender, const struct wire *wire)
@@ -258,8 +256,7 @@ static void take_message(void *context, uint32_t at, uint32_t sender, const stru
     const struct core_id *from = &world.nodes[sender].key.id;
     const struct message *m = &wire->message;
     (void)context;
-    check_readable(at, m);
-    if (more.older >> sender & 1 && m->type == MESSAGE_CAST && m->cast.topic == TOPIC_STATEMENT) return;  // it has none
+    count_ways(m);
     if (m->type != MESSAGE_DATA) {
         (void)!peer_message(n->peer, from, m, world.now_ms, &world.out);
         perform(at);
@@ -414,13 +411,6 @@ static bool carried(void *context, const struct core_id *id)
     return both && (more.apart >> at | more.apart >> other) & 1;
 }
 
-static enum peer_reach reach(void *context, const struct gossip_member *member)
-{
-    const uint32_t at = sim_find(&world.sim, &member->id);
-    (void)context;
-    return more.at_home >> at & 1 ? PEER_AT_HOME : more.doubted >> at & 1 ? PEER_DOUBTED : PEER_REACHED;
-}
-
 void open_world(uint32_t count, uint32_t deadline_ms)
 {
     memset(&world, 0, sizeof world);
@@ -440,7 +430,6 @@ void open_world(uint32_t count, uint32_t deadline_ms)
         const struct peer_options options = {.gossip = {.key = n->key,
                                                         .seed = i,
                                                         .incarnation = 1,
-                                                        .levels_behind = more.older >> i & 1 ? LEVEL_NOW : 0,
                                                         .members_max = 16,
                                                         .cast_count = 256,
                                                         .cast_bytes = 1 << 20,
@@ -450,7 +439,6 @@ void open_world(uint32_t count, uint32_t deadline_ms)
                                              .kind_count = 1,
                                              .accepts = any_spec,
                                              .relayed = carried,
-                                             .reach = reach,
                                              .context = n};
         assert_int_equal(peer_open(&n->peer, &options, world.now_ms), CORE_ERR_OK);
     }
@@ -461,7 +449,7 @@ void open_world(uint32_t count, uint32_t deadline_ms)
     for (uint32_t i = 0; i < count; i++)
         for (uint32_t k = i + 1; k < count; k++) sim_link(&world.sim, i, k);
     pass(3000);  // gossip has settled
-    begin_run(((UINT64_C(1) << count) - 1) & ~more.outside, 3, deadline_ms);
+    begin_run((UINT64_C(1) << count) - 1, 3, deadline_ms);
 }
 
 void close_world(void)

@@ -57,13 +57,9 @@ struct more {
     uint32_t weight;                 // of its maker's turns
     bool hurries;                    // of level 7: who is slow gives the steps that it has
     uint32_t epoch_windows;          // of level 25: one epoch of so many windows
-    uint64_t older;                  // peers whose programs are of before levels
     uint32_t level;                  // more than the others ask for
     uint64_t hidden;                 // peers that nobody reaches from outside, ..
     uint64_t apart;                  // .. and of them those to whom others of them have no link of their own
-    uint64_t doubted;                // older peers that nobody has reached from outside yet, ..
-    uint64_t at_home;                // .. and that nobody will
-    uint64_t outside;                // peers that aren't in the run that open_world begins
     enum core_err fails[PEERS_MAX];  // what comes of their training
     bool lost;                       // nobody has the text any more
 };
@@ -93,13 +89,10 @@ void time_counts_from_when_most_can_begin(void **state);
 // ---- ways.c ----
 void those_sum_whom_all_reach(void **state);
 void the_first_round_goes_by_its_makers_links(void **state);
-void an_older_member_that_nobody_reaches_sums_for_nobody(void **state);
-void an_older_member_is_sent_nothing_that_it_cannot_read(void **state);
 // ---- failures.c ----
 void work_that_fails_everywhere_ends_the_run(void **state);
 void work_that_somebody_can_do_goes_on(void **state);
 void who_is_away_may_have_what_the_others_lack(void **state);
-void older_members_are_waited_for(void **state);
 void a_lost_text_is_waited_for(void **state);
 // ---- rest.c ----
 void who_rests_gives_what_it_has_and_then_its_vote(void **state);
