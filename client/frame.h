@@ -13,8 +13,7 @@
 #include "core/hash.h"
 
 enum {
-    FRAME_VERSION = 2,         // of `connect`
-    FRAME_VERSION_CHUNKS = 2,  // from this one on, a program uses its groups' pipelines
+    FRAME_VERSION = 2,  // of `connect`
     FRAME_HEAD = 16,
     FRAME_LIMIT = 64 << 10,
     FRAME_TEXT_LIMIT = 1024,

@@ -329,7 +329,7 @@ void verb_connect(const struct work_parts *p, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "close other programs", "the peer is out of memory for another program");
         return;
     }
-    *a = (struct app){.parts = p, .session = s, .serial = s->serial, .version = version};
+    *a = (struct app){.parts = p, .session = s, .serial = s->serial};
     name_program(a, s->fd);
     s->state = a;
     s->hooks = (struct session_hooks){.input = take_input, .file = take_open_file, .closed = close_app};

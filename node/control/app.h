@@ -26,7 +26,6 @@ struct app {
     uint64_t serial;   // the session's
     char program[32];  // as the system names it, for the log and for errors
     int32_t pid;
-    uint32_t version;          // of its `connect`
     int files[APP_FILES_MAX];  // came with frames that aren't complete yet
     uint32_t file_count;
     int file;  // during the handler of a frame that takes a FILE; it is closed afterwards

@@ -76,7 +76,7 @@ void chunk_calls_take(struct groups *all, struct app *app, const struct client_f
         q->called = p->called;
         *joined = call;
     }
-    if (memcmp(joined, &call, sizeof call) != 0 || !q->is_exact) joined->kind = CHUNK_INVALID;
+    if (memcmp(joined, &call, sizeof call) != 0) joined->kind = CHUNK_INVALID;
     if (!q->waits_ms) q->waits_ms = all->parts->rt->now_ms;
     begin_if_all_called(q);
     // A large chunk has only its first segment done here, and the others in the loop's next turn.

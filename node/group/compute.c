@@ -99,9 +99,8 @@ static enum core_err pair_secret(const struct group_compute *c, const struct gro
                                  uint8_t secret[GROUP_SECRET_SIZE])
 {
     uint8_t both[2][GROUP_SECRET_SIZE];
-    enum core_err err = identity_shared(c->key, &p->id, p->has_mask_key ? both[0] : secret);
-    if (err || !p->has_mask_key) return err;
-    err = identity_shared(&c->mask_key, &p->mask_key, both[1]);
+    enum core_err err = identity_shared(c->key, &p->id, both[0]);
+    if (!err) err = identity_shared(&c->mask_key, &p->mask_key, both[1]);
     if (!err) {
         struct core_hash hash = hash_bytes(both, sizeof both);
         memcpy(secret, hash.bytes, GROUP_SECRET_SIZE);

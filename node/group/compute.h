@@ -33,7 +33,6 @@ struct group_vector {
 
 struct group_partner {
     struct core_id id, mask_key;
-    bool has_mask_key;
 };
 
 struct group_output {

@@ -6,7 +6,6 @@
 
 #include "core/check.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "mesh/identity/identity.h"
 #include "node/control/app.h"
 #include "node/control/control_server.h"
@@ -152,25 +151,6 @@ static const char *what_is_wrong(const struct frame_group_open *asks)
     return asks->timeout_ms > GROUP_TIMEOUT_MAX ? "timeout_ms is out of range: a day at most" : NULL;
 }
 
-static bool is_number_taken(const struct groups *all, uint64_t number)
-{
-    for (const struct group *g = all->groups; g < all->groups + all->end; g++)
-        for (uint32_t k = 0; k < g->count; k++)
-            if (g->programs[k].number == number) return true;
-    return false;
-}
-
-static uint64_t draw_number(struct groups *all, bool may_use_pipeline)
-{
-    const uint32_t level = LEVEL_NOW - all->parts->self->levels_behind;
-    uint64_t random = 0;
-    while (!random) random_bytes(&random, sizeof random);
-    if (!may_use_pipeline || level < LEVEL_1_6) return group_program_number(random, level);
-    if (!all->program_serial) all->program_serial = (uint16_t)random;  // unlike those from before a restart
-    while (is_number_taken(all, group_pipelined_number(++all->program_serial))) continue;
-    return group_pipelined_number(all->program_serial);
-}
-
 void groups_open(struct groups *all, struct app *app, const struct client_frame *f)
 {
     const struct frame_group_open *asks = &f->group_open;
@@ -199,7 +179,7 @@ void groups_open(struct groups *all, struct app *app, const struct client_frame 
     struct program *p = &g->programs[g->count++];
     *p = (struct program){
         .app = app->serial, .wants = asks->rank, .opening = f->call, .since_ms = all->parts->rt->now_ms};
-    p->number = draw_number(all, asks->ranks && app->version >= FRAME_VERSION_CHUNKS);
+    while (!p->number) random_bytes(&p->number, sizeof p->number);
     event_emit(&all->parts->rt->events, "group.program", EV_HASH("group", &g->run), EV_TEXT("program", app->program));
     groups_tell_programs(all, g);
 }
@@ -233,11 +213,8 @@ void groups_info(struct groups *all, struct app *app, const struct client_frame 
 void groups_rule(struct groups *all, struct app *app, const struct client_frame *f)
 {
     struct group *g;
-    struct group_look look = {0};
     if (!groups_program(all, app, f->call, f->group_rule.group, &g)) return;
-    const struct job *job = groups_job(all, g);
-    if (job) group_look(job, &look);
-    struct client_frame out = {.type = FRAME_GROUP_EXACT, .call = f->call, .group_exact = {.exact = look.exact}};
+    struct client_frame out = {.type = FRAME_GROUP_EXACT, .call = f->call, .group_exact = {.exact = true}};
     app_send(app, &out);
 }
 

@@ -96,8 +96,7 @@ struct groups {
     struct buffer_pool *pool;                // for their messages
     struct worker adders[GROUP_ADDERS_MAX];  // for their tasks (adders.h)
     uint32_t adder_turn;
-    bool is_stopping;         // the peer is, so no adder starts
-    uint16_t program_serial;  // of the last number for a pipeline's program
+    bool is_stopping;  // the peer is, so no adder starts
     struct group_work decoded[GROUP_DECODED];
     uint32_t decoded_next;
     bool makes;  // one of these is being made again for a late member

@@ -8,7 +8,6 @@
 
 #include "core/check.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "gossip/reduce/float_pack.h"
 #include "mesh/bulk/bulk.h"
 #include "node/clock.h"
@@ -75,20 +74,6 @@ static bool send_to_member(void *context, uint32_t member, struct message *m, vo
 static bool offload_task(void *context, struct segment_task *task, uint64_t bytes)
 {
     return bytes >= OFFLOADED_LEAST && adders_take(context, task);
-}
-
-// Members pass packed results on, so all must be able to read them.
-static void choose_packing(struct group_pipeline *q)
-{
-    const struct work_parts *p = q->all->parts;
-    bool all_read = LEVEL_NOW - p->self->levels_behind >= LEVEL_1_7;
-    for (uint32_t m = 0; m < q->member_count && all_read; m++) {
-        struct gossip_member known;
-        if (m == q->self) continue;
-        all_read =
-            gossip_member_find(peer_gossip(p->protocol->peer), &q->members[m], &known) && known.level >= LEVEL_1_7;
-    }
-    chunk_pipeline_set_packing(q->machine, all_read ? adders_cores(q->all) : 0);
 }
 
 // ---- opening ----
@@ -211,7 +196,7 @@ bool pipelines_open(struct groups *all, struct group *g, const struct job *job)
     struct pipeline_roster roster;
     struct group_look look;
     group_look(job, &look);
-    if (g->pipeline || !group_has_pipeline(job) || !read_roster(job, look.epoch, &roster)) return true;
+    if (g->pipeline || !look.spec->ranks || !read_roster(job, look.epoch, &roster)) return true;
     struct group_pipeline *q = malloc(sizeof *q);
     if (!q) return false;
     *q = (struct group_pipeline){.next = all->pipelines,
@@ -219,7 +204,6 @@ bool pipelines_open(struct groups *all, struct group *g, const struct job *job)
                                  .group = g,
                                  .run = g->run,
                                  .epoch = look.epoch,
-                                 .is_exact = look.exact,
                                  .file = -1,
                                  .error = GROUP_MEMBER_LOST};
     all->pipelines = q;
@@ -322,9 +306,8 @@ static void follow_group(struct group_pipeline *q, const struct job *job)
     if (look.epoch != q->epoch && read_roster(job, look.epoch, &roster))
         chunk_pipeline_set_layout(q->machine, &roster.layout);
     q->epoch = look.epoch;
-    q->is_exact = look.exact;
     q->outlasts_drops = job->outlasts_drops;
-    choose_packing(q);
+    chunk_pipeline_set_packing(q->machine, adders_cores(q->all));
     // During an operation of the group's own protocol, that one finds the late programs.
     const bool may_be_late = look.spec->timeout_ms && is_awaited(q) && !q->group->called;
     if (has_lasted(&q->awaited_ms, may_be_late, look.timeout_ms, now_ms)) stop_beginning(q, PIPELINE_LATE);  // 2

@@ -1,5 +1,5 @@
-// Pipelines of this peer's groups with `ranks` (gossip/reduce/pipeline/pipeline.h). A group has one if the libraries
-// and peers of all its programs know pipelines, which its epoch tells. Loop's thread; a turn of the loop adds and
+// Pipelines of this peer's groups with `ranks` (gossip/reduce/pipeline/pipeline.h). Most of their operations go
+// that way, and the group's job only says who takes part. Loop's thread; a turn of the loop adds and
 // copies small segments for about PIPELINES_TURN_US at most, and adders.h takes the large ones.
 //
 //   RUNNING --a program leaves or is late, the group ends, a member's END--> STOPPED
@@ -31,7 +31,6 @@ struct group_pipeline {
     struct chunk_pipeline *machine;
     uint64_t epoch;
     bool outlasts_drops;  // as its group's job
-    bool is_exact;        // no member or decider of 1.0 puts its sums on a grid
 
     struct core_id members[PIPELINE_MEMBERS_MAX];
     uint32_t slots[PIPELINE_MEMBERS_MAX];

@@ -3,7 +3,6 @@
 
 #include "gossip/gossip.h"
 #include "client/refusal.h"
-#include "gossip/level.h"
 #include "node/control/app.h"
 #include "node/control/names.h"
 #include "node/group/pipelines.h"
@@ -63,23 +62,16 @@ void reasons_note_end(const struct groups *all, struct group *g)
 {
     struct group_look look;
     struct group_member_look m;
-    struct gossip_member known;
     uint64_t late = 0;
-    bool older = false;  // such a decider ends a group without naming the late member
     const struct job *job = g->lost[0] ? NULL : groups_job(all, g);
     if (!job) return;
     group_look(job, &look);
     if (look.state == RUN_RUNNING) return;
-    for (uint32_t i = 0; group_member_at(job, i, &m); i++) {
+    for (uint32_t i = 0; group_member_at(job, i, &m); i++)
         if (m.absent) late |= UINT64_C(1) << m.slot;
-        older |= gossip_member_find(peer_gossip(all->parts->protocol->peer), &m.id, &known) && known.level < LEVEL_1_1;
-    }
     char names[256];
     name_slots(all, job, late, names);
-    if (late)
-        note_late(g, names, look.timeout_ms);
-    else if (older)
-        snprintf(g->lost, sizeof g->lost, "a program of the group ended or was late");
+    if (late) note_late(g, names, look.timeout_ms);
 }
 
 static void fail_lost(const struct group *g, struct app *app, uint64_t call)

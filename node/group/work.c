@@ -216,7 +216,7 @@ static bool take_partners(struct group_compute *c)
     c->mask_key = g->mask_key;
     for (uint32_t i = 0; job && group_member_at(job, i, &m); i++)
         if (m.programs && m.slot != c->work.slot)
-            c->partners[c->partner_count++] = (struct group_partner){m.id, m.mask_key, m.has_mask_key};
+            c->partners[c->partner_count++] = (struct group_partner){m.id, m.mask_key};
     return c->partner_count + 1 >= GROUP_PRIVATE_LEAST &&
            c->partner_count + 1 == (uint32_t)__builtin_popcountll(c->work.set);
 }

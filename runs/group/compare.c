@@ -14,8 +14,7 @@
 // An owner that tells all the same false sum isn't seen: it could as well have contributed false numbers.
 //
 // A result is told by a DATA_ACK of kind BLOB_PARTIAL: `attempt` is 0, or 1 for a sum made alone, and `have` the first
-// bytes of its hash. Members of an older program say nothing, and aren't waited for; they do give their contributions.
-#include "gossip/level.h"
+// bytes of its hash.
 #include "runs/group/group_parts.h"
 
 bool group_is_compared(const struct group_job *g)
@@ -34,7 +33,7 @@ static void tell(const struct group_job *g, const struct core_id *to, uint64_t r
                                            .kind = BLOB_PARTIAL,
                                            .slot = group_slot(g),
                                            .have = sum};
-    if (!id_equal(to, group_self(g)) && group_is_new(g, to)) outbox_send(out, to, &m);
+    if (!id_equal(to, group_self(g))) outbox_send(out, to, &m);
 }
 
 void group_compare_begin(struct group_job *g, struct outbox *out)
@@ -89,7 +88,7 @@ static struct compared look(struct group_job *g)
             c.alike &= h->sums[attempt][slot] == h->sums[attempt][self];
             c.failed |= !attempt && h->sums[attempt][slot] == GROUP_DISAGREE;
         } else {
-            c.all &= !group_is_new(g, &g->now.members[i].of.id);
+            c.all = false;
         }
     }
     return c;
@@ -135,8 +134,7 @@ void group_compare_ask(struct group_job *g, struct outbox *out)
     struct blob_key key = group_key(g, BLOB_RESULT, PULL_COMPARED, 0);
     key.attempt = g->sums.alone;
     for (uint32_t i = 0; i < g->now.count; i++)
-        if (g->now.members[i].program_count && group_is_new(g, &g->now.members[i].of.id))
-            group_pull(g, &g->now.members[i].of.id, &key, out);
+        if (g->now.members[i].program_count) group_pull(g, &g->now.members[i].of.id, &key, out);
 }
 
 void group_compare_answer(struct group_job *g, const struct core_id *from, const struct message_data_pull *m,

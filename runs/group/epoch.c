@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/group/group_parts.h"
 
 enum {
@@ -150,7 +149,7 @@ uint64_t group_part_ms(const struct group_job *g, uint64_t unknown)
 {
     const struct group_call *call = g->at.joined == STEP_DONE ? &g->at.head.call : &g->call;
     const uint64_t element = call->what == GROUP_REDUCE ? exchange_element_bytes(call->type) : 0;
-    uint64_t most = GROUP_PART, slowest = UINT64_MAX;
+    uint64_t slowest = UINT64_MAX;
     const struct core_hash *host = NULL;
     bool apart = false;
     for (uint32_t i = 0; i < g->now.count; i++) {
@@ -160,15 +159,14 @@ uint64_t group_part_ms(const struct group_job *g, uint64_t unknown)
         if (!host) host = &m->host;
         apart |= !hash_equal(&m->host, host);
         if (line < slowest) slowest = line;
-        if (!group_is_new(g, &m->id)) most = GROUP_PIECE;
     }
     const uint64_t sum = element ? 2 * element * call->count : call->bytes;  // a sum's elements are wider
-    const uint64_t bytes = (sum < most ? sum : most) * g->now.count + group_gather_unseen_bytes(g, call);
+    const uint64_t bytes = (sum < GROUP_PART ? sum : GROUP_PART) * g->now.count + group_gather_unseen_bytes(g, call);
     return bytes / (apart ? slowest : SAME_HOST);
 }
 
-// This peer has held the result, and a decider that gave no vector hasn't. That one may be suspended, or older than
-// LEVEL_1_1, which fetches no result before it counts. The next epoch makes it count, and nothing is computed again.
+// This peer has held the result, and a decider that gave no vector hasn't. That one may be suspended.
+// The next epoch makes the result count, and nothing is computed again.
 static bool lacks_stand_by(const struct group_job *g)
 {
     const uint64_t settled = group_waited(g, g->at.operation) | g->heard[g->at.operation % GROUP_OPEN].held;
@@ -318,7 +316,7 @@ static void add_witness(const struct group_job *g, struct group_epoch *next, boo
 {
     const struct job_options *o = g->job->options;
     struct core_id able[RUN_MEMBERS_MAX];
-    const uint32_t count = o->members_of_level(o->context, g->spec.level, able, RUN_MEMBERS_MAX);
+    const uint32_t count = o->members_of_level(o->context, GROUP_LEVEL, able, RUN_MEMBERS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         const struct group_here *h = group_here_of(g, &able[i]);
         if (!group_spec_admits(&g->spec, &able[i])) continue;

@@ -3,9 +3,6 @@
 // entry, which passes it on there. So a piece crosses to a place once. Entries are a function of the epoch, and take
 // turns by slot and piece.
 //
-// Each member is its own entry in an epoch with a member before LEVEL_1_1, which takes a part only from the member that
-// it belongs to.
-//
 // A member that lacks a piece asks whoever was to send it. An entry that is lost begins the operation again, like any
 // member. One that stays silent is bypassed after a while.
 #include "core/check.h"
@@ -23,7 +20,7 @@ static uint32_t entry_of(const struct group_job *g, const struct blob_key *key, 
 {
     const struct run_member *place = &group_at_slot(g, to)->of;
     uint32_t slots[2][REDUCE_SLOTS], count[2] = {0};
-    if (!group_all_marked(g) || is_same_place(place, &group_at_slot(g, key->slot)->of)) return to;
+    if (is_same_place(place, &group_at_slot(g, key->slot)->of)) return to;
     for (uint32_t i = 0; i < g->now.count; i++) {
         const struct run_member *m = &g->now.members[i].of;
         if (g->sums.all & GROUP_SLOT(m->slot) && is_same_place(m, place))
@@ -131,7 +128,7 @@ void group_gather_ask(const struct group_job *g, struct outbox *out)
 uint64_t group_gather_unseen_bytes(const struct group_job *g, const struct group_call *call)
 {
     bool shared = false;
-    if (call->what != GROUP_GATHER || !group_all_marked(g)) return 0;
+    if (call->what != GROUP_GATHER) return 0;
     for (uint32_t i = 0; i < g->now.count; i++)
         for (uint32_t k = 0; k < i; k++) shared |= is_same_place(&g->now.members[i].of, &g->now.members[k].of);
     return !shared ? 0 : call->bytes < GROUP_PIECE ? call->bytes : GROUP_PIECE;

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "gossip/level.h"
+
 enum { FIELD_NAME = 1, FIELD_RANKS, FIELD_LEAST, FIELD_TIMEOUT, FIELD_DECIDERS, FIELD_HOSTS };
 
 static void put_number(struct writer *w, uint16_t tag, uint64_t number)
@@ -12,7 +14,7 @@ static void put_number(struct writer *w, uint16_t tag, uint64_t number)
 void group_spec_encode(struct writer *w, const struct group_spec *spec, const struct core_key *creator,
                        struct core_hash *run)
 {
-    const struct description d = {.level = spec->level ? spec->level : GROUP_LEVEL,
+    const struct description d = {.level = spec->hosts.size ? LEVEL_1_6 : GROUP_LEVEL,
                                   .kind = GROUP_KIND,
                                   .creator = creator->id,
                                   .created_ms = spec->created_ms};
@@ -96,7 +98,6 @@ enum core_err group_spec_decode(struct slice bytes, struct group_spec *spec, str
     if (err) return err;
     if (d.kind != GROUP_KIND) return CORE_ERR_UNKNOWN_VERSION;
     spec->creator = d.creator;
-    spec->level = d.level > GROUP_LEVEL ? d.level : GROUP_LEVEL;
     spec->created_ms = d.created_ms;
     while (description_field(&d, &tag, &value))
         if (tag < DESCRIPTION_SHOWN && !take_field(spec, &d, tag, value)) return CORE_ERR_UNKNOWN_VERSION;

@@ -2,7 +2,7 @@
 // is the hash of this description (runs/description.h). Pure; any thread.
 //
 //   1 name   2 u64 ranks   3 u64 least programs   4 u64 timeout in ms   5 ids of the first deciders
-//   6 ids of the hosts of a closed group, from level 30 on
+//   6 ids of the hosts of a closed group
 //
 // Fields whose number is 0 are left out.
 #ifndef RUNS_GROUP_GROUP_H
@@ -11,8 +11,8 @@
 #include "runs/description.h"
 
 enum {
-    GROUP_KIND = 6,  // kind number in runs/description.h
-    GROUP_LEVEL = 21,
+    GROUP_KIND = 6,        // kind number in runs/description.h
+    GROUP_LEVEL = 21,      // of its description, or LEVEL_1_6 if the group is closed
     GROUP_NAME_MAX = 128,  // bytes of UTF-8
     GROUP_DECIDERS_MAX = 7,
     GROUP_PROGRAMS_MAX = 16,  // programs of one peer
@@ -23,7 +23,6 @@ enum {
 struct group_spec {
     struct core_id creator;
     uint64_t created_ms;
-    uint32_t level;       // members below it aren't told of the group; 0 in a description to be written: GROUP_LEVEL
     struct slice name;    // a view into the description's bytes
     uint32_t ranks;       // exactly so many programs: the group is over once one is lost; 0: programs come and go
     uint32_t least;       // operations wait until so many programs are there

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/group/group_parts.h"
 
 enum {
@@ -32,23 +31,6 @@ const struct group_member *group_at_slot(const struct group_job *g, uint32_t slo
         if (g->now.members[i].of.slot == slot) return &g->now.members[i];
     check(false);
     return NULL;
-}
-
-bool group_is_new(const struct group_job *g, const struct core_id *id)
-{
-    const struct job_options *o = g->job->options;
-    return !o->level_of || o->level_of(o->context, id) >= LEVEL_COMPARES;
-}
-
-// The epoch tells the level of those who compute. Gossip tells that of deciders without programs, and may be behind.
-bool group_is_exact(const struct group_job *g)
-{
-    const struct job_options *o = g->job->options;
-    for (uint32_t i = 0; i < g->now.count && o->level_of; i++) {
-        const struct group_member *m = &g->now.members[i];
-        if (!m->program_count && o->level_of(o->context, &m->of.id) < LEVEL_1_1) return false;
-    }
-    return group_all_marked(g);
 }
 
 bool group_ended(const struct group_job *g)
@@ -378,7 +360,6 @@ void group_look(const struct job *job, struct group_look *look)
                                 .epoch = g->now.height,
                                 .operation = g->given + 1,
                                 .size = group_epoch_size(&g->now),
-                                .exact = group_is_exact(g),
                                 .member = own && own->program_count,
                                 .timeout_ms = group_timeout_ms(g),
                                 .waits = open ? group_waited(g, g->at.operation) & ~begun : 0};
@@ -409,7 +390,6 @@ bool group_member_at(const struct job *job, uint32_t index, struct group_member_
         .place = {.host = m->of.host, .site = m->of.site, .weight = m->of.weight, .reachable = m->of.dialable},
         .decides = !m->of.silent,
         .gone = chain_gone(job->chain, &m->of.id),
-        .has_mask_key = group_keys_partners(g) & GROUP_SLOT(m->of.slot),
         .mask_key = g->keys.of[m->of.slot]};
     for (uint32_t i = 0; i < m->program_count; i++) member->ranks[i] = m->programs[i].rank;
     return true;

@@ -43,9 +43,9 @@
 // ones without limit, unless it has a timeout. Then a late program ends it, and the last epoch marks that member as
 // absent.
 //
-// Floats are summed exactly (GROUP_EXACT) if the BEGINs of all waited members offer it, and else on a grid. A member
-// offers it only in an epoch whose members and deciders all have LEVEL_1_1. Contributions of several programs and sums
-// below the top are then partial sums of varying size, which their DATA names in its proof, as a u64.
+// Floats are summed exactly (GROUP_EXACT) if the BEGINs of all waited members offer it, and else on a grid. Exact
+// contributions of several programs and sums below the top are partial sums of varying size, which their DATA names in
+// its proof, as a u64.
 //
 // Sums with GROUP_PRIVATE are for groups with `ranks` and at least GROUP_PRIVATE_LEAST members, who all give a vector.
 // Each member's vector has masks (mask.h), which cancel out only in the sum of all. Every round waits for all, and
@@ -213,14 +213,10 @@ enum group_told_kind {
 };
 
 struct group_program {
-    uint64_t number;  // group_program_number
+    uint64_t number;  // random and not 0
     uint32_t rank;    // the rank that it wants, for groups with `ranks`; GROUP_ANY_RANK: any
 };
 enum { GROUP_ANY_RANK = 0xffff };
-// A number for a new program of a peer with this level. It tells other members whether the peer has a mask key.
-uint64_t group_program_number(uint64_t random, uint32_t level);
-// The number for a program whose library and peer know pipelines. `serial` differs between a peer's programs.
-uint64_t group_pipelined_number(uint16_t serial);
 
 struct group_told {
     enum group_told_kind what;
@@ -249,7 +245,6 @@ struct group_look {
     uint64_t operation;   // the next that this peer's programs call, or their open one
     uint32_t size;        // programs with a rank
     bool calls;           // operations can begin: `least` programs are there
-    bool exact;           // the epoch sums floats exactly
     bool member;          // this peer's programs have ranks
     uint32_t timeout_ms;  // for a slow member, at present
     uint64_t waits;       // slots whose BEGIN the open operation lacks, as far as this peer knows; 0: none, or no call
@@ -257,9 +252,6 @@ struct group_look {
 };
 const struct group_spec *group_spec_of(const struct job *job);
 void group_look(const struct job *job, struct group_look *look);
-// A group with `ranks` has a pipeline (gossip/reduce/pipeline/pipeline.h) if all its programs have such numbers. Most
-// of its operations then go that way, and this job only says who takes part.
-bool group_has_pipeline(const struct job *job);
 // The rank of a program of this peer; GROUP_ANY_RANK: it has none yet, or lost it.
 uint32_t group_rank(const struct job *job, uint64_t program);
 bool group_rank_is_lost(const struct job *job, uint64_t program);  // it gets none again
@@ -270,7 +262,6 @@ struct group_member_look {
     uint32_t ranks[GROUP_PROGRAMS_MAX];
     struct tree_member place;
     bool decides, gone;
-    bool has_mask_key;  // this peer's masks with the member depend on both mask keys
     struct core_id mask_key;
 };
 bool group_member_at(const struct job *job, uint32_t index,

@@ -18,11 +18,7 @@ enum {
 
 #define GROUP_SLOT(n) (UINT64_C(1) << (n))
 
-enum group_says {
-    GROUP_SAYS_HERE = 1,
-    GROUP_SAYS_LATE,
-    GROUP_SAYS_KEY
-};  // programs before LEVEL_1_1 ignore all but the first
+enum group_says { GROUP_SAYS_HERE = 1, GROUP_SAYS_LATE, GROUP_SAYS_KEY };
 
 // data_pull.slot where a result's bytes aren't asked for: its HELD, or what a member compares.
 enum { PULL_HELD = 1, PULL_COMPARED };
@@ -167,8 +163,6 @@ const struct group_member *group_own(const struct group_job *g);  // NULL: not i
 uint32_t group_slot(const struct group_job *g);                   // with programs; GROUP_NOBODY: it has none
 const struct group_member *group_at_slot(const struct group_job *g, uint32_t slot);
 bool group_ended(const struct group_job *g);
-bool group_is_exact(const struct group_job *g);  // the epoch has no member or decider before LEVEL_1_1
-bool group_is_new(const struct group_job *g, const struct core_id *id);  // a member that compares sums, and sends parts
 
 // ---- here.c ----
 void group_here_heard(struct group_job *g, const struct statement *word);
@@ -271,9 +265,7 @@ void group_gather_ask(const struct group_job *g, struct outbox *out);
 uint64_t group_gather_unseen_bytes(const struct group_job *g, const struct group_call *call);
 
 // ---- mask_keys.c ----
-bool group_all_marked(const struct group_job *g);         // by the epoch, all members with programs have LEVEL_1_1
-uint64_t group_keys_partners(const struct group_job *g);  // slots of the members with which this peer uses mask keys
-uint64_t group_keys_lacked(const struct group_job *g);    // .. and of those whose keys the open call still needs
+uint64_t group_keys_lacked(const struct group_job *g);  // .. and of those whose keys the open call still needs
 void group_keys_heard(struct group_job *g, const struct statement *word);
 void group_keys_tell(struct group_job *g, uint64_t now_ms, struct outbox *out);
 

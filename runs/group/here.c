@@ -170,13 +170,12 @@ static struct group_here own_state(const struct group_job *g)
     return h;
 }
 
-// Deciders before LEVEL_1_1 keep the site with which a member came.
 static bool has_moved(const struct group_job *g, const struct group_member *own)
 {
     uint64_t site;
     int32_t at[TREE_AXES];
     g->job->options->place_of(g->job->options->context, &site, at);
-    return own->program_count && site != own->of.site && group_all_marked(g);
+    return own->program_count && site != own->of.site;
 }
 
 // Is the epoch as this peer wants it?

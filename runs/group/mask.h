@@ -2,7 +2,7 @@
 // other, so that every vector looks random and the sum of all is right, modulo 2^64. Both numbers come from a secret
 // that only the pair can compute, and from the round: no round has another's masks. Pure; any thread.
 //
-// The secret comes from the pair's long-term keys and, if both have them, from their mask keys (mask_keys.c).
+// The secret comes from the pair's long-term keys and from their mask keys (mask_keys.c).
 //
 // Whoever is missing leaves the others' masks in the sum. All members but one together can subtract theirs.
 #ifndef RUNS_GROUP_MASK_H

@@ -197,8 +197,7 @@ static void measure(struct group_job *g, struct outbox *out)
     work.set = group_epoch_programs(&g->now);
     g->at.begun = STEP_BUSY;
     if (!group_sums_make(g, g->call.count)) return;
-    if (g->call.what == GROUP_REDUCE && exchange_may_be_exact(g->call.type, g->call.flags) && group_is_exact(g) &&
-        group_sums_fit_exactly(g))
+    if (g->call.what == GROUP_REDUCE && exchange_may_be_exact(g->call.type, g->call.flags) && group_sums_fit_exactly(g))
         g->at.call.flags |= GROUP_EXACT;
     work.call = g->at.call;
     work.all_exact = work.call.flags & GROUP_EXACT && (uint32_t)__builtin_popcountll(work.set) == g->now.count;

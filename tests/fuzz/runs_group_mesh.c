@@ -2,7 +2,6 @@
 // their way through a site, compared results and mask keys. The first byte chooses the operation. Blobs have no bytes
 // here: reduce_exact.c has those.
 #include "fuzz/job_mesh.h"
-#include "gossip/level.h"
 #include "runs/group/group_job.h"
 
 enum { ELEMENTS = 4096, MAGNITUDES = 8 };
@@ -23,8 +22,7 @@ static void driver_work(struct member *m, uint32_t kind, struct slice payload)
     switch (kind) {
     case GROUP_WORK_PROGRAMS:
         told = (struct group_told){.what = GROUP_TOLD_PROGRAMS, .program_count = 1, .mask_key = m->key.id};
-        told.programs[0] =
-            (struct group_program){group_program_number(1000 * (1 + mesh_index(m)), LEVEL_1_1), GROUP_ANY_RANK};
+        told.programs[0] = (struct group_program){1000 * (1 + mesh_index(m)), GROUP_ANY_RANK};
         mesh_reply(m, &told);
         return;
     case GROUP_WORK_ADD:

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/group/value.h"
 #include "bench/sim/peers/group_results.h"
 #include "bench/sim/peers/group_state.h"
@@ -122,9 +121,7 @@ static void come(struct node *n)
     }
     p->count = 1 + n->index % 3;
     p->came_us = w->sim.now_us;
-    const uint32_t level = n->index == 1 && w->options.seed % 3 == 0 ? LEVEL_1_1 - 1 : LEVEL_NOW;
-    for (uint32_t i = 0; i < p->count; i++)
-        p->list[i] = (struct group_program){group_program_number(rng_u64(&w->sim.rng), level), GROUP_ANY_RANK};
+    for (uint32_t i = 0; i < p->count; i++) p->list[i] = (struct group_program){rng_u64(&w->sim.rng), GROUP_ANY_RANK};
     memcpy(p->mask_key.bytes, &p->list[0].number, sizeof p->list[0].number);
     tell_programs(n);
     if (n->sim->up) later(n, CALLS, 1000);
@@ -262,14 +259,14 @@ static const struct blob *get(struct node *n, uint64_t round, enum blob_kind kin
     return b;
 }
 
-// A key that the node lacks, or that only one of a pair uses, leaves masks in the sum.
+// A key that the node lacks leaves masks in the sum.
 static void give_vector(struct node *n, const struct group_work *work, uint8_t *out)
 {
     struct group_member_look m;
     uint64_t own, keys[REDUCE_SLOTS] = {0};
     memcpy(&own, kept_of(n->world)->programs[n->index].mask_key.bytes, sizeof own);
     for (uint32_t i = 0; node_job(n) && group_member_at(node_job(n), i, &m); i++) {
-        if (!m.has_mask_key) continue;
+        if (!m.programs) continue;
         memcpy(&keys[m.slot], m.mask_key.bytes, sizeof keys[0]);
         keys[m.slot] += own;
     }

@@ -62,10 +62,6 @@ def sums() -> Any:
     return seen
 
 
-def beside_older() -> Any:
-    return reduced(link.open_link(Store(), RANK, SIZE, 600), [10 ** RANK, 2 * 10 ** RANK])
-
-
 def asks() -> Any:
     """FOLDER is the group's name, and RANK the one that the script asks for."""
     try:

@@ -33,14 +33,10 @@ def seen(program: subprocess.Popen[str], warning: str = "") -> Any:
 
 @case
 def backend_keeps_small_numbers_beside_large_ones(world: World) -> None:
-    """No element depends on its neighbours. Ranks warn if a peer of release 1.0 takes part."""
+    """No element depends on its neighbours."""
     peer, folder = world.founder(), store(world, "new")
     wanted = {"small": [2.0 ** 31, 2.0 ** -19, 1], "infinite": [-math.inf, 2], "largest": ["nan", "1.0"], "long": 2.0 ** -19, "differing": "Mismatch"}
     equal([seen(p) for p in [rank(world, peer, "sums", folder, k) for k in (0, 1)]], [wanted] * 2, "what the ranks got")
-    folder = store(world, "mixed")
-    older = world.member("olga", peer, env={"MYCEL_FAULT": "level24"})
-    ranks = [rank(world, host, "beside_older", folder, k) for k, host in enumerate((peer, older))]
-    equal([seen(p, "runs mycel 1.0") for p in ranks], [[11, 22]] * 2, "a sum with an older peer")
 
 
 @case

@@ -254,16 +254,3 @@ def group_goes_on_when_a_program_joins(world):
             equal(same(all_ask([first, joins], "sum", "i32", "sum", 7, count, 1))["counted"], counted, "programs in the sum")
         joins.end()
         until(lambda: first.ask("info")["programs"] == 1, "it has left")
-
-
-@case
-def group_sums_privately_with_an_older_member(world):
-    """Pairs with the member of version 1.0 mask by their long-term keys, the others also by their mask keys."""
-    first = world.founder()
-    peers = [first] + [world.member(f"p{k}", first, env={"MYCEL_FAULT": "level24"} if k == 3 else None) for k in (2, 3)]
-    until(lambda: sum(s == "alive" for s in first.states().values()) == 3, "all see each other")
-    programs = [Program(p) for p in peers]
-    all_ask(programs, "open", "clubs", 3, 0)
-    for count in (8, 5000):
-        got = same(all_ask(programs, "private", count, each=lambda k: (k,)))
-        equal(got["first"], [sum(column) for column in zip(*(numbers(k, 8) for k in range(3)), strict=True)], "a private sum")

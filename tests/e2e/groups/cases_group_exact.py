@@ -5,7 +5,7 @@ import struct
 from fractions import Fraction
 from typing import Any
 
-from harness import World, case, equal, expect, until
+from harness import World, case, equal, expect
 from support.groups import Program, all_ask, mesh_of, opened, same
 
 COVERS = ("gossip/reduce", "runs/group", "node/group")
@@ -133,18 +133,9 @@ def group_keeps_nan_in_its_element(world: World) -> None:
 
 
 @case
-def group_keeps_the_grid_beside_release_1_0(world: World) -> None:
-    """While a member of 1.0 takes part, a small number beside a large one is lost, and programs can learn that."""
-    first, second = mesh_of(world, 2)
-    older = world.member("olga", first, env={"MYCEL_FAULT": "level24"})
-    programs = [Program(peer) for peer in (first, second, older)]
+def group_keeps_a_small_number_beside_a_large_one(world: World) -> None:
+    """Its programs can learn that sums are exact."""
+    programs = opened(mesh_of(world, 2))
     vector = struct.pack("2f", 2.0 ** 30, 2.0 ** -20)
-    all_ask(programs, "open", "mixed", 3, 0)
-    equal(all_ask(programs, "exact"), [{"exact": False}] * 3, "what the programs learn")
-    for times in (1, 1000):
-        equal(struct.unpack("2f", result(programs, "f32", "sum", 0, times, [vector] * 3)), (3 * 2.0 ** 30, 0), "a sum on the grid")
-    older.run("down").good()
-    until(lambda: first.states().get("olga") != "alive" and second.states().get("olga") != "alive", "the older member has left")
-    programs = opened([first, second])
-    equal(all_ask(programs, "exact"), [{"exact": True}] * 2, "what the programs learn without it")
+    equal(all_ask(programs, "exact"), [{"exact": True}] * 2, "what the programs learn")
     equal(struct.unpack("2f", result(programs, "f32", "sum", 0, 1000, [vector] * 2)), (2.0 ** 31, 2.0 ** -19), "an exact sum")

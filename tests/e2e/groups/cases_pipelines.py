@@ -7,12 +7,9 @@ import subprocess
 import sys
 
 from harness import GUARD, ROOT, case, equal, expect, next_line, until
-from released import tree_of
 from support.apps import environment
-from support.releases import as_released
 
 COVERS = ("client", "gossip/reduce", "mesh", "node/group")
-RELEASES_NEEDED = {"pipeline_is_left_out_beside_release_1_5": "1.5", "pipeline_works_beside_release_1_6": "1.6"}
 PROGRAM = os.path.join(ROOT, "tests/e2e/groups/pipeline_rank.py")
 VECTOR = 4_000_000  # bytes, of on_command
 
@@ -69,17 +66,6 @@ def pipeline_has_the_results_and_errors_of_groups(world):
 
 
 @case
-def pipeline_is_left_out_beside_release_1_5(world):
-    """One older peer is enough, and so is one older library on a newer peer."""
-    old = as_released(world, "1.5")
-    anna = world.founder("anna")
-    olga, new = old.member("olga", anna), environment(world, anna)
-    older_library = environment(old, anna) | {"PYTHONPATH": f"{tree_of('1.5')}/python"}
-    for name, other in (("peer", environment(world, olga)), ("library", older_library)):
-        equal(seen_by(world, f"usual-{name}", [new, other, new]), [[True, False, 7]] * 3, f"beside an older {name}")
-
-
-@case
 def pipeline_sends_a_vector_once_from_a_host(world):
     """Unpacked partial sums would be 1.5 vectors, and a broadcast to each host 3."""
     peers = world.lab_on_hosts(4, 4)
@@ -105,17 +91,6 @@ def pipeline_packs_gradients_unless_told_not_to(world):
         hosts = len({peer.home for peer in places})
         part = (sent_by(peers[0]) - before) / 3 / VECTOR / (2 * (hosts - 1) / hosts)
         expect(least <= part < most, f"in '{name}', a host sent {part:.2f} of the plain bytes")
-
-
-@case
-def pipeline_works_beside_release_1_6(world):
-    """Two ranks share the newer peer, which would pack their partial sums."""
-    old = as_released(world, "1.6")
-    anna = world.founder("anna")
-    olga, ben, new = old.member("olga", anna), world.member("ben", anna), environment(world, anna)
-    older_library = environment(old, ben) | {"PYTHONPATH": f"{tree_of('1.6')}/python"}
-    for name, other in (("peer", environment(world, olga)), ("library", older_library)):
-        equal(seen_by(world, f"usual-{name}", [new, other, new]), [[True, True, 7]] * 3, f"beside an older {name}")
 
 
 @case

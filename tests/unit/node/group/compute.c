@@ -112,8 +112,8 @@ static void a_sum_goes_through_all_steps(void **state)
 }
 
 // Three members, of which the first has two programs. What the others see of one looks random; `seen` gets the first
-// number of each. The first `fresh` members draw mask keys.
-static void sum_privately(uint32_t fresh, uint64_t seen[3])
+// number of each.
+static void sum_privately(uint64_t seen[3])
 {
     enum { MEMBERS = 3 };
     static const int64_t in[MEMBERS][2] = {{412, -1}, {0, 7}, {INT64_MAX, 3}}, more[2] = {1, 100};
@@ -133,9 +133,7 @@ static void sum_privately(uint32_t fresh, uint64_t seen[3])
         c->key = &keys[k];
         c->mask_key = mask_keys[k];
         for (uint32_t i = 0; i < MEMBERS; i++)
-            if (i != k)
-                c->partners[c->partner_count++] =
-                    (struct group_partner){keys[i].id, mask_keys[i].id, i < fresh && k < fresh};
+            if (i != k) c->partners[c->partner_count++] = (struct group_partner){keys[i].id, mask_keys[i].id};
         c->vectors[c->vector_count++].in = (const uint8_t *)in[k];
         if (k == 0) c->vectors[c->vector_count++].in = (const uint8_t *)more;
         assert_int_equal(group_compute(c), CORE_ERR_OK);
@@ -154,15 +152,13 @@ static void sum_privately(uint32_t fresh, uint64_t seen[3])
     drop(c);
 }
 
-// The same long-term keys, group and round: only members without mask keys repeat their masks.
+// The same long-term keys, group and round: new mask keys give other masks.
 static void a_private_sum_shows_no_vector(void **state)
 {
-    for (uint32_t fresh = 2; fresh <= 3; fresh++) {
-        uint64_t first[3], second[3];
-        sum_privately(fresh, first);
-        sum_privately(fresh, second);
-        for (uint32_t k = 0; k < 3; k++) assert_int_equal(first[k] != second[k], k < fresh);
-    }
+    uint64_t first[3], second[3];
+    sum_privately(first);
+    sum_privately(second);
+    for (uint32_t k = 0; k < 3; k++) assert_int_not_equal(first[k], second[k]);
 }
 
 static void a_gather_joins_what_was_announced(void **state)

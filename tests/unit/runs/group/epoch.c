@@ -1,29 +1,18 @@
 // When an operation that stands still begins again: soon, but not while its data is on a slow line.
 #include <stdlib.h>
 
-#include "gossip/level.h"
 #include "runs/group/group_parts.h"
 #include "unit_test.h"
 
 enum { MEMBERS = 4, MINUTE_MS = 60000, SLOW_LINE = 50 };
 
-static uint32_t level;
 static bool witness;  // a decider without programs, whose host and line nobody knows
-
-static uint32_t level_of(void *context, const struct core_id *id)
-{
-    (void)context, (void)id;
-    return level;
-}
 
 // How long a GiB of floats may stand still among four members on so many hosts, whose lines have this class.
 static uint64_t wait_ms(uint32_t hosts, uint32_t line)
 {
-    static const struct job_options options = {.level_of = level_of};
-    struct job job = {.options = &options};
     struct group_job *g = calloc(1, sizeof *g);
     assert_non_null(g);
-    g->job = &job;
     g->now.count = MEMBERS + witness;
     g->now.members[MEMBERS].of.host.bytes[1] = 1;
     for (uint32_t i = 0; i < MEMBERS; i++) g->now.members[i].program_count = 1;
@@ -37,18 +26,14 @@ static uint64_t wait_ms(uint32_t hosts, uint32_t line)
 
 static void a_sum_of_a_gib_begins_again_soon(void **state)
 {
-    level = LEVEL_COMPARES;
     assert_true(wait_ms(1, 0) < 1000);
     assert_true(wait_ms(2, 0) < 2 * MINUTE_MS);
     assert_true(wait_ms(2, 0) >= MEMBERS * (GROUP_PART / SLOW_LINE));  // nobody knows the lines
     assert_true(wait_ms(2, run_line_class(6250)) < 5000);              // 50 Mbit/s
-    level--;                                                           // its data comes as a whole
-    assert_true(wait_ms(2, 0) >= MEMBERS * (GROUP_PIECE / SLOW_LINE));
 }
 
 static void a_witness_makes_nobody_wait(void **state)
 {
-    level = LEVEL_COMPARES;
     witness = true;
     assert_true(wait_ms(1, 0) < 1000);
     assert_true(wait_ms(2, run_line_class(6250)) < 5000);

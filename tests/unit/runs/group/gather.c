@@ -1,7 +1,6 @@
 // Ways of a gather's pieces among eight members at two sites: how often they cross, and who is asked for lost ones.
 #include <stdlib.h>
 
-#include "gossip/level.h"
 #include "runs/group/group_parts.h"
 #include "unit_test.h"
 
@@ -17,8 +16,8 @@ static struct member {
 static uint32_t crossed, sent;  // pieces
 static uint32_t mute;           // the member whose messages are lost
 
-// `bytes` are the part of each member in `givers`; member 0 has that level.
-static void begin(uint64_t givers, uint64_t bytes, uint32_t level)
+// `bytes` are the part of each member in `givers`.
+static void begin(uint64_t givers, uint64_t bytes)
 {
     free(members);
     members = calloc(MEMBERS, sizeof *members);
@@ -42,7 +41,7 @@ static void begin(uint64_t givers, uint64_t bytes, uint32_t level)
             m->g.now.members[k] = (struct group_member){
                 .of = {.id.bytes = {(uint8_t)k}, .slot = k, .site = 1 + k / HALF, .host.bytes = {(uint8_t)k}},
                 .program_count = 1,
-                .programs = {{group_program_number(k, k ? LEVEL_NOW : level), k}}};
+                .programs = {{1 + k, k}}};
         }
     }
 }
@@ -105,24 +104,17 @@ static void ask(uint32_t tries)
 
 static void each_piece_crosses_once(void **state)
 {
-    begin(0xff, 1000, LEVEL_NOW);
+    begin(0xff, 1000);
     hand_over();
     assert_true(complete() == MEMBERS && crossed == MEMBERS && sent == MEMBERS * (MEMBERS - 1));
-    begin(1, 3 * (uint64_t)GROUP_PIECE, LEVEL_NOW);  // a broadcast
+    begin(1, 3 * (uint64_t)GROUP_PIECE);  // a broadcast
     hand_over();
     assert_true(complete() == MEMBERS && crossed == 3 && sent == 3 * (MEMBERS - 1));
 }
 
-static void with_an_older_member_all_get_pieces_from_their_owners(void **state)
-{
-    begin(0xff, 1000, LEVEL_1_1 - 1);
-    hand_over();
-    assert_true(complete() == MEMBERS && crossed == MEMBERS * HALF);
-}
-
 static void a_lost_piece_crosses_once_more(void **state)
 {
-    begin(1, 1000, LEVEL_NOW);
+    begin(1, 1000);
     mute = 0;
     hand_over();
     mute = NOBODY;
@@ -132,7 +124,7 @@ static void a_lost_piece_crosses_once_more(void **state)
 
 static void a_silent_entry_is_bypassed(void **state)
 {
-    begin(1, 1000, LEVEL_NOW);
+    begin(1, 1000);
     mute = HALF;
     hand_over();
     ask(0);
@@ -146,7 +138,7 @@ static void only_the_owner_and_the_entry_may_send_a_piece(void **state)
     const uint8_t size[8] = {100};
     const struct message_data m = {.kind = BLOB_PART, .slot = 0, .proof = {size, sizeof size}};
     struct blob_expected expected = {.key.kind = BLOB_PART};
-    begin(1, 100, LEVEL_NOW);
+    begin(1, 100);
     for (uint32_t from = 0; from < MEMBERS; from++)
         assert_int_equal(group_gather_data(&members[MEMBERS - 1].g, from, &m, &expected),
                          from == 0 || from == HALF ? BLOB_WANTED : BLOB_UNWANTED);
@@ -162,7 +154,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_piece_crosses_once),
-        cmocka_unit_test(with_an_older_member_all_get_pieces_from_their_owners),
         cmocka_unit_test(a_lost_piece_crosses_once_more),
         cmocka_unit_test(a_silent_entry_is_bypassed),
         cmocka_unit_test(only_the_owner_and_the_entry_may_send_a_piece),
