@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "node/apps/apps.h"
 #include "node/control/control_server.h"
 #include "node/control/job_scope.h"
@@ -210,10 +209,6 @@ static bool refuse(const struct apps *all, struct app *app, uint64_t call, const
     member_name(all->parts->protocol->peer, to, name);
     if (!m.self && m.state >= GOSSIP_DEAD && !outlasts_drop(all, app, to))
         app_fail(app, call, MYCEL_UNREACHABLE, "%s is offline; 'mycel peers' shows who is online", name);
-    else if (!m.self && m.level < LEVEL_APPS)
-        app_fail(app, call, MYCEL_UNSUPPORTED, "%s runs mycel 0.3 or older, and requests need 1.0; upgrade it", name);
-    else if (app->session->scope && m.level < LEVEL_1_6)
-        app_fail(app, call, MYCEL_UNSUPPORTED, "%s runs mycel 1.5 or older, and ranks need 1.6", name);
     else if (open_to(all, to) >= APPS_OPEN_MAX) {
         runtime_refused(all->parts->rt, APPS_OPEN_MAX, "open requests to one member",
                         "wait for an answer before the next request");

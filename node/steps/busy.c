@@ -1,8 +1,5 @@
 // Members whose slots all run other work. Such a member gives a step's shards back once, as STEPS_BUSY, after about as
 // long as they would take to move. So a step waits at most twice as long as it must.
-#include "gossip/gossip.h"
-#include "gossip/level.h"
-#include "node/protocol.h"
 #include "node/steps/stepping.h"
 #include "node/task/tasks.h"
 
@@ -10,16 +7,13 @@ enum { LEAST_MS = 2000, MOVED_BYTES_PER_MS = 100000 };
 
 bool loan_is_blocked(const struct loan *l)
 {
-    struct gossip_member leader;
     bool waits = false;
     for (const struct warm_channel *c = l->all->parts->tasks->warm.first; c; c = c->next) {
         if (!c->is_local || !c->part || !c->task->warm || !id_equal(&c->peer, &l->caller.leader)) continue;
         if (c->part->stage != PART_QUEUED) return false;
         waits = true;
     }
-    // A leader of release 1.2 would fail the step if it has nobody else.
-    return waits && gossip_member_find(peer_gossip(l->all->parts->protocol->peer), &l->caller.leader, &leader) &&
-           leader.level >= LEVEL_1_3;
+    return waits;
 }
 
 uint64_t loan_patience_ms(const struct loan *l)

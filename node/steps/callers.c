@@ -8,7 +8,6 @@
 
 #include "core/text.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/control/app.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -21,7 +20,6 @@ enum {
     SESSION_BYTES = 256 << 10,  // that wait in the program's session, above which answers wait here
     NOTES_BYTES = 4 << 20,      // of waiting answers, above which notes are dropped
     TEXT_SIZE = 1000,
-    NAMES_SIZE = 300,
     MEMBERS_MAX = FRAME_TEXT_LIMIT / CORE_HASH_SIZE,
 };
 
@@ -60,7 +58,6 @@ struct caller {
     struct open_step *steps;
     struct queued_answer *answers, **answers_end;
     uint64_t answer_bytes;
-    bool told_older;
 };
 
 // ---- answers ----
@@ -133,27 +130,6 @@ static void tell_released(struct caller *c, uint64_t call)
         holders_release(one->holders);
         free(one);
     }
-}
-
-uint32_t callers_name_older(const struct stepping *all, char *text, bool *self)
-{
-    const struct peer *peer = all->parts->protocol->peer;
-    const struct gossip *g = peer_gossip(peer);
-    char names[NAMES_SIZE / 2] = "", name[64];
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (m.level >= LEVEL_1_2 || !(m.self || m.state == GOSSIP_ALIVE)) continue;
-        const size_t used = strlen(names);
-        snprintf(names + used, sizeof names - used, "%s%s", count++ ? ", " : "", member_name(peer, &m.id, name));
-        *self |= m.self;
-    }
-    text[0] = 0;
-    if (count)
-        snprintf(text, NAMES_SIZE, "%s %s mycel 1.1 or older, and steps need 1.2; upgrade %s", names,
-                 count == 1 ? "runs" : "run", count == 1 ? "it" : "them");
-    return count;
 }
 
 // ---- lookup ----
@@ -392,30 +368,12 @@ static enum core_err start_step(struct caller *c, const struct client_frame *f, 
     return CORE_ERR_OK;
 }
 
-// False: the step has been refused because of members that don't know steps.
-static bool mind_older(struct caller *c, const struct client_frame *f)
-{
-    char text[NAMES_SIZE];
-    bool self = false;
-    const bool or_task = f->step.flags & FRAME_STEP_OR_TASK;
-    if ((c->told_older && !or_task) || !callers_name_older(c->all, text, &self)) return true;
-    if (self || or_task) {
-        fail(c, f->call, MYCEL_UNSUPPORTED, "%s", text);
-        return false;
-    }
-    struct client_frame note = {.type = FRAME_STEP_NOTE, .error = FRAME_MORE, .call = f->call};
-    note.step_note.what = FRAME_NOTE_WARNING;
-    note.data = (struct slice){(const uint8_t *)text, strlen(text)};
-    answer(c, &note);
-    return c->told_older = true;
-}
-
 void callers_start_step(void *own, struct app *app, const struct client_frame *f)
 {
     struct stepping *all = own;
     struct request_of_step q = {0};
     struct caller *c = caller_open(all, app, f->call);
-    if (!c || !mind_older(c, f)) return;
+    if (!c) return;
     if (!loops_begin(all, c->connection, app)) {
         fail(c, f->call, MYCEL_CANCELLED, "this program's steps were cancelled on the page of 'mycel open'");
         return;
@@ -445,9 +403,7 @@ static const char *size_text(uint64_t bytes, char text[32])
 
 static void explain_failure(struct caller *c, uint64_t call, const struct steps_effect *e)
 {
-    char older[NAMES_SIZE], why[STEPS_WHY_SIZE], member[64] = "a member", needed[32], available[32];
-    bool self = false;
-    const char *also = callers_name_older(c->all, older, &self) ? "; " : "";
+    char why[STEPS_WHY_SIZE], member[64] = "a member", needed[32], available[32];
     const int size = e->bytes.size < sizeof why ? (int)e->bytes.size : (int)sizeof why - 1;
     snprintf(why, sizeof why, "%.*s", size, size ? (const char *)e->bytes.data : "");
     if (!text_is_plain(why, strlen(why))) snprintf(why, sizeof why, "gave an invalid reason");
@@ -460,17 +416,17 @@ static void explain_failure(struct caller *c, uint64_t call, const struct steps_
     else if (e->outcome == STEPS_FULL)
         fail(c, call, MYCEL_LIMIT,
              "the data needs %s of memory, and the members lend %s for it; close other collections, or lend more "
-             "with 'mycel lend tasks'%s%s",
-             size_text(e->needed, needed), size_text(e->available, available), also, older);
+             "with 'mycel lend tasks'",
+             size_text(e->needed, needed), size_text(e->available, available));
     else if (e->outcome == STEPS_CHANGED)
         fail(c, call, MYCEL_MISMATCH, "shard %u was needed again, and has changed: %s", e->shard,
              callers_source_form(c->all, c->connection, e->collection, 0)
                  ? "keep an array or file unchanged while its collection is open"
                  : "the function or kernel that made it must give the same bytes each time");
     else if (e->outcome == STEPS_REFUSED && why[0] && refusal_of(why) != REFUSAL_LENDS_NOTHING)
-        fail(c, call, MYCEL_REFUSED, "no member can run the step: %s %s%s%s", member, why, also, older);
+        fail(c, call, MYCEL_REFUSED, "no member can run the step: %s %s", member, why);
     else if (e->outcome == STEPS_REFUSED)
-        fail(c, call, MYCEL_REFUSED, "no member accepts tasks; run 'mycel lend tasks' on some%s%s", also, older);
+        fail(c, call, MYCEL_REFUSED, "no member accepts tasks; run 'mycel lend tasks' on some");
     else if (e->outcome == STEPS_CANCELLED)
         fail(c, call, MYCEL_CANCELLED, "the step was cancelled");
     else

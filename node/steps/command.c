@@ -255,7 +255,6 @@ static struct run *run_new(struct commands *all, struct step_work *w)
     r->all = all;
     r->work = w;
     r->result = -1;
-    r->part.links = true;
     r->part.value = (struct part_value){.op = r->order.op, .best = r->order.best, .part = r->shard};
     snprintf(r->offer, sizeof r->offer, "%s", w->offered->shown);
     all->runs = w->own = r;

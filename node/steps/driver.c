@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/driver.h"
 #include "node/home/self.h"
@@ -75,7 +74,7 @@ void stepping_tell_members(struct stepping *all)
         struct gossip_member m;
         gossip_member_at(g, i, &m);
         const bool lives = m.self || m.state == GOSSIP_ALIVE || m.state == GOSSIP_SUSPECT;
-        if (lives && m.level >= LEVEL_1_2) members[count++] = member_of(&m);
+        if (lives) members[count++] = member_of(&m);
     }
     steps_members(stepping_machine(all), members, count);
     all->members_ms = all->parts->rt->now_ms;

@@ -6,7 +6,6 @@
 
 #include "core/text.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/control/app.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
@@ -76,7 +75,6 @@ static bool examine(const struct stepping *all, uint64_t inquiry, const struct o
     *c = (struct candidate){.id = m->id,
                             .missing = answered ? "doesn't offer it to you" : offer_state_why(OFFER_ABSENT)};
     if (offers) *c = (struct candidate){"", m->id, offer_state_why(row->state), row->bytes, row->version};
-    if (m->level < LEVEL_1_2) c->missing = "runs mycel 1.1 or older, and offers need 1.2; upgrade it";
     member_name(all->parts->protocol->peer, &m->id, c->name);
     return offers || o->count;
 }
@@ -88,13 +86,11 @@ static int by_name(const void *a, const void *b)
 }
 
 // False: the call has failed.
-static bool judge(const struct stepping *all, struct app *app, const struct opening *o, const struct candidate *found,
-                  uint32_t count)
+static bool judge(struct app *app, const struct opening *o, const struct candidate *found, uint32_t count)
 {
     char text[OFFER_TEXT_SIZE] = "";
     const struct candidate *first = NULL;
     uint32_t missing = 0;
-    bool self = false;
     for (const struct candidate *c = found; c < found + count; c++) {
         const size_t used = strlen(text);
         if (c->missing)
@@ -103,10 +99,8 @@ static bool judge(const struct stepping *all, struct app *app, const struct open
     }
     text_mend(text);
     if (!count) {
-        const bool older = callers_name_older(all, text, &self);
-        app_fail(app, o->call, MYCEL_NOT_FOUND,
-                 "no member offers '%s' to you; 'mycel data ls --all' lists the offers%s%s", o->name, older ? "; " : "",
-                 text);
+        app_fail(app, o->call, MYCEL_NOT_FOUND, "no member offers '%s' to you; 'mycel data ls --all' lists the offers",
+                 o->name);
     } else if (count > OFFER_HOLDERS_MAX) {
         app_fail(app, o->call, MYCEL_LIMIT, "more than %d members offer '%s': name some", OFFER_HOLDERS_MAX, o->name);
     } else if (first && (!o->allows_missing || missing == count)) {
@@ -130,7 +124,7 @@ static void finish_opening(struct stepping *all, uint64_t inquiry, void *context
         count += examine(all, inquiry, o, &m, &found[count]);
     }
     qsort(found, count, sizeof *found, by_name);
-    if (!app || !judge(all, app, o, found, count)) return;
+    if (!app || !judge(app, o, found, count)) return;
     struct holders *h = calloc(1, sizeof *h);
     for (const struct candidate *c = found; h && c < found + count; c++) {
         const char *missing = c->missing ? c->missing : "";

@@ -6,7 +6,6 @@
 #include "core/json_values.h"
 #include "core/signed.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
@@ -50,7 +49,7 @@ static const struct gossip *gossip_of(const struct stepping *all)
 static bool can_answer(const struct stepping *all, const struct core_id *id)
 {
     struct gossip_member m;
-    return gossip_member_find(gossip_of(all), id, &m) && !m.self && m.state < GOSSIP_DEAD && m.level >= LEVEL_1_2;
+    return gossip_member_find(gossip_of(all), id, &m) && !m.self && m.state < GOSSIP_DEAD;
 }
 
 // ---- contacts ----

@@ -12,7 +12,6 @@
 #include "core/defaults.h"
 #include "core/json_values.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/control/named_files.h"
@@ -304,9 +303,6 @@ static json_t *resolve_members(const struct stepping *all, struct session *s)
         if (strcmp(member_name(peer, &id, name), word) != 0 &&
             (strlen(word) < 8 || !digits_begin(word, &id, sizeof id)))
             session_fail(s, CORE_ERR_NOT_FOUND, "give its whole name, or its id", "peer '%s' not found", word);
-        else if (m.level < LEVEL_1_2)
-            session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.1 or older, and offers need 1.2",
-                         name);
         else
             json_array_append_new(ids, json_id(&id));
         if (json_array_size(ids) == i) break;

@@ -104,8 +104,6 @@ bool stepping_send(struct stepping *all, const struct core_id *to, const struct 
 void callers_open_collection(void *own, struct app *app, const struct client_frame *f);
 // Answers an OFFERS_OPEN. `holders` NULL: there was no memory for them.
 void callers_add_offers(struct stepping *all, struct app *app, uint64_t call, uint32_t number, struct holders *holders);
-// Counts the living members that don't know steps, and writes a sentence of at most 300 bytes that names them.
-uint32_t callers_name_older(const struct stepping *all, char *text, bool *self);
 void callers_close_collection(void *own, struct app *app, const struct client_frame *f);
 void callers_start_step(void *own, struct app *app, const struct client_frame *f);
 void callers_take_shard(void *own, struct app *app, const struct client_frame *f);
