@@ -8,7 +8,6 @@
 
 #include "core/json_values.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "core/utf8.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
@@ -216,23 +215,20 @@ static void ask(struct live_output *live, struct live_worker *w, const struct co
 bool live_output_poll(struct live_output *live, const struct task_ref *ref)
 {
     const struct job *job = ref->job;
-    const struct gossip *g = peer_gossip(live->all->protocol->peer);
     struct task_worker_status worker;
-    struct gossip_member member;
     bool caught_up = true;
     if (ref->it.part == TASK_ENTRY_PENDING) return true;
     live->first = ref->it.part;
     live->parts = task_spec_distinct(&ref->it.spec);
     live->has_ended = ref->it.has_ended;
     for (uint32_t i = 0; task_worker_at(job, i, &worker); i++) {
-        const bool answers = worker.alive && gossip_member_find(g, &worker.id, &member) && member.level >= LEVEL_1_2;
         struct live_worker *w = find_worker(live, &worker.id);
-        if (!w && answers && live->worker_count < WORKERS_MAX) {
+        if (!w && worker.alive && live->worker_count < WORKERS_MAX) {
             w = &live->workers[live->worker_count++];
             w->id = worker.id;
         }
-        if (w && !answers) w->run_count = 0;
-        if (!w || !answers || w->is_done) continue;
+        if (w && !worker.alive) w->run_count = 0;
+        if (!w || !worker.alive || w->is_done) continue;
         if (live->all->rt->now_ms >= w->due_ms && live->session->output_used < CLIENT_BYTES) ask(live, w, &job->run);
         caught_up &= live->has_ended ? w->is_done : w->caught_up;
     }

@@ -12,7 +12,6 @@
 
 #include "core/check.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "runs/task/queue.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
@@ -434,18 +433,6 @@ void part_go_on(struct task_part *p)
                 input_here, p);
 }
 
-// Do all members' programs resolve links? If two peers run a part, they must write the same bits.
-static bool all_settle_links(const struct tasks *all)
-{
-    const struct gossip *g = peer_gossip(all->protocol->peer);
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (!m.self && m.state == GOSSIP_ALIVE && m.level < LEVEL_TASK_LINKS) return false;
-    }
-    return true;
-}
-
 struct task_part *part_add(struct task *t, const struct task_work *work, const struct task_spec *spec)
 {
     struct task_part *p = calloc(1, sizeof *p);
@@ -469,7 +456,6 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .program = {program, spec->program.size},
         .program_copy = program,
         .kind = t->warm ? &warm_part_kind : part_kind_of(spec->program),
-        .links = !is_compared || all_settle_links(t->all),
         .reuses = spec->replicas < 2,  // otherwise the process ids would differ between the replicas
         .is_only_part = spec->parts == 1,
         .may_lack_object = spec->tail.measured,

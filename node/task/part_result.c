@@ -5,7 +5,7 @@
 //   left       names of files that can't be included, for the user; only if there are some
 //
 // In a reduced task, a part that has a value (part_value.h) has no object. Neither has one that succeeds without
-// output and files, unless members of 1.1 take part, or one whose report carries these bytes (runs/task/result.h).
+// output and files, unless its task isn't measured, or one whose report carries these bytes (runs/task/result.h).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -161,7 +161,7 @@ static void settle_links(const struct task_part *p)
     char path[TASKS_PATH + INPUT_NAME_MAX];
     const uint64_t used = usage_disk(p->folder), most = p->limits.disk_bytes;
     part_path(p, "files", path);
-    if (p->links) links_settle(path, "/task", most > used ? most - used : 0);
+    links_settle(path, "/task", most > used ? most - used : 0);
 }
 
 // Removes the empty files and folders on which sent ones were mounted. Without a sandbox they are links, which the
@@ -184,7 +184,7 @@ static enum core_err list_results(const struct task_part *p, struct pack *pack, 
 {
     char path[TASKS_PATH + INPUT_NAME_MAX];
     enum core_err err = pack_list(pack, p->folder, trouble);
-    if (err || !pack->left_out || !p->links) return err;
+    if (err || !pack->left_out) return err;
     part_path(p, "left", path);
     FILE *file = fopen(path, "we");
     if (!file) return CORE_ERR_OK;

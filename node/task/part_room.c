@@ -32,11 +32,12 @@ static uint32_t lent_cpus(const struct tasks *all)
 
 uint32_t tasks_slots(const struct tasks *all)
 {
+    enum { SLOTS_ANYWAY = 64 };  // whatever the limit of open files is
     const uint32_t cpus = lent_cpus(all);
-    if (cpus <= TASK_SLOTS_1_2) return cpus;
+    if (cpus <= SLOTS_ANYWAY) return cpus;
     const uint64_t files = open_files_limit();
     const uint64_t by_files = files > OTHER_FILES ? (files - OTHER_FILES) / TASKS_SLOT_FILES : 0;
-    const uint64_t most = MIN(MAX(by_files, TASK_SLOTS_1_2), TASK_SLOTS_MAX);
+    const uint64_t most = MIN(MAX(by_files, SLOTS_ANYWAY), TASK_SLOTS_MAX);
     return (uint32_t)MIN(cpus, most);
 }
 

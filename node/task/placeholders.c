@@ -117,7 +117,6 @@ static bool read_placeholder(struct expansion *e, const char *word, size_t at, s
         p->value = modify(slice_of(e->row->cells[column - 1]), modifier);
         p->is_path = column == e->row->file_column;
     }
-    e->command->needs_1_2 |= inside.size > 0;
     e->command->has_empty |= !p->value.size;
     return true;
 }
@@ -167,20 +166,10 @@ static void write_use(struct expansion *e, const struct shell_scan *scan, const 
     struct part_command *c = e->command;
     const enum shell_place place = shell_scan_place(scan, p->size);
     const bool is_integer = shell_text_is_integer(p->value) && !looks_like_option(p);
-    const bool may_paste = is_integer && place != SHELL_JOINS;
     const bool pastes = e->is_1_3 && is_integer && (place == SHELL_RANGE || place == SHELL_NAME);
     c->replaced++;
     c->in_range |= pastes && place == SHELL_RANGE;
     c->in_name |= pastes && place == SHELL_NAME;
-    const bool differs_in_1_2 = scan->documents_begun ? !may_paste && place != SHELL_LITERAL : pastes;
-    // Such a word means the same pasted, unless it becomes a keyword or a part of a pattern.
-    if (place == SHELL_ORDINARY && shell_text_is_simple(p->value) && !looks_like_option(p)) {
-        c->prefers_1_2 |= !may_paste;
-        c->prefers_1_3 |= differs_in_1_2;
-    } else {
-        c->needs_1_2 |= !may_paste;
-        c->needs_1_3 |= differs_in_1_2;
-    }
     if (shell_may_evaluate(scan->script, p->value))
         c->wrong = "the shell could run a command in this name as arithmetic; give it to a script instead";
     if (e->is_1_3 && place == SHELL_RANGE && !is_integer) c->wrong = "a range such as {1..{}} takes only integers";
@@ -202,7 +191,6 @@ static void write_script(struct expansion *e, const char *script, bool assigns)
         const size_t at = scan.at;
         if (!read_placeholder(e, script, at, &p)) {
             shell_scan_step(&scan);
-            e->command->needs_1_2 |= scan.at > at + 1 && strncmp(script + at, "\\{}", 3) == 0;  // 1.1 knows no escape
             if (!assigns) write_bytes(&e->out, script + at, scan.at - at);
             continue;
         }

@@ -10,8 +10,8 @@
 // begins by assigning it to a variable, and the placeholder becomes that variable, quoted as its place requires. Only a
 // script that is nothing but {} runs a text of the user's as a command.
 //
-// An integer is pasted where no variable can stand, as in {1..{}} (enum shell_place). Members of 1.1 paste every value,
-// and members of 1.2 do so only from the first here-document on. A task gets their rules if these mean the same.
+// An integer is pasted where no variable can stand, as in {1..{}} (enum shell_place). A stored task keeps its rules:
+// those of 1.1 paste every value, and those of 1.2 do so from the first here-document on.
 #ifndef NODE_TASK_PLACEHOLDERS_H
 #define NODE_TASK_PLACEHOLDERS_H
 
@@ -23,10 +23,7 @@ enum { COMMAND_WORDS_MAX = 255, COMMAND_BYTES = 100 * 1024 };
 struct part_command {
     const char *words[COMMAND_WORDS_MAX + 1];  // ends with NULL
     uint32_t replaced;                         // placeholders
-    bool needs_1_2;                            // TASK_PLACEHOLDERS_1_1 may give the words another meaning
-    bool needs_1_3;                            // .. and so may the lack of TASK_PLACEHOLDERS_1_3, ..
-    bool in_range, in_name;                    // .. since an integer stands where no variable can
-    bool prefers_1_2, prefers_1_3;             // the older rules paste a simple word where these use a variable
+    bool in_range, in_name;                    // an integer stands where no variable can
     bool has_empty;                            // a value is empty
     bool numbered;                             // it has {#}
     const char *wrong;                         // the reason why there are no words; NULL: there are

@@ -16,8 +16,6 @@
 enum {
     SPENT_MS = 60000,  // a queue without unfetched entries waits so long for further ones
     STREAM_MS = 1000,  // a longer pause ends a stream of submissions
-    // A queue of 1.3 serves only jobs that are alike, so one is made once so many of them are unfetched.
-    SIBLINGS_1_3 = 4,
 };
 
 static const struct task_spec *own_spec(const struct tasks *all, const struct job *job)
@@ -84,47 +82,26 @@ static bool is_fit_for_more(const struct tasks *all, const struct task_queue_sta
     return queue->can_decide && queue->voters >= peer_deciders(all->protocol->peer, LEVEL_1_4, ids, TASK_DECIDERS_MAX);
 }
 
-// A queue with `crash_retries` shuts out members of 1.4 that join later, so it is made only for a job that needs it.
-static struct task_spec queue_spec_for(const struct task_draft *d)
+// The queue that can take a job; NULL: none. A stored queue of another form takes no more.
+static const struct job *find_queue(const struct tasks *all)
 {
-    if (d->queue_level < LEVEL_1_4) return task_queue_spec_1_3(&d->spec);
-    struct task_spec queue = task_queue_spec();
-    queue.tail.crash_retries = d->queue_level >= LEVEL_1_5 && d->spec.retries >= TASK_CRASHES_LEAST;
-    return queue;
-}
-
-// The queue that can take the job; NULL: none. Once there is one with `crash_retries`, all jobs go there, and so keep
-// their order. `siblings` counts tasks and entries that would share a queue of 1.3.
-static const struct job *find_queue(const struct tasks *all, const struct task_draft *d, uint32_t *siblings)
-{
-    const struct task_tail needed = queue_spec_for(d).tail;
-    const bool is_mixed = needed.mixed;
     const struct job *job, *found = NULL;
     struct task_queue_status queue;
-    *siblings = 0;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         const struct task_spec *spec = own_spec(all, job);
-        if (!spec || spec->tail.mixed != is_mixed || spec->tail.crash_retries < needed.crash_retries) continue;
-        if (spec->tail.crash_retries && d->queue_level < LEVEL_1_5) continue;
-        const bool is_queue = task_queue_status(job, &queue);
-        if (!is_mixed && !((is_queue || task_queue_admits(spec)) && task_queue_is_shared_1_3(spec, &d->spec))) continue;
-        const bool takes_more = is_queue && queue.is_growing && (!is_mixed || is_fit_for_more(all, &queue));
-        if (takes_more && (!found || spec->tail.crash_retries)) found = job;
-        *siblings += is_queue ? queue.unfetched : 1;
+        if (!spec || !spec->tail.crash_retries || !task_queue_status(job, &queue)) continue;
+        if (queue.is_growing && is_fit_for_more(all, &queue)) found = job;
     }
     return found;
 }
 
-bool queues_want(const struct tasks *all, const struct task_draft *d)
+bool queues_want(const struct task_draft *d)
 {
     uint8_t body[STATEMENT_BODY];
     struct writer w = writer_over(body, sizeof body);
-    uint32_t siblings;
-    if (!d->queue_level || !task_queue_admits(&d->spec) || part_kind_of(d->spec.program)->begin) return false;
-    const struct task_spec queue = queue_spec_for(d);
-    task_entry_write(&w, &queue, &d->spec, &(struct task_entry_extras){.sealed_values = d->values});
-    if (w.overflowed) return false;
-    return queue.tail.mixed || find_queue(all, d, &siblings) || siblings >= SIBLINGS_1_3;
+    if (!d->may_queue || !task_queue_admits(&d->spec) || part_kind_of(d->spec.program)->begin) return false;
+    task_entry_write(&w, &d->spec, &(struct task_entry_extras){.sealed_values = d->values});
+    return !w.overflowed;
 }
 
 enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_hash *id)
@@ -132,9 +109,8 @@ enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_ha
     struct protocol *p = all->protocol;
     struct task_queue_status queue;
     uint8_t body[STATEMENT_BODY], sealed[STATEMENT_BODY];
-    uint32_t siblings;
-    const struct job *found = find_queue(all, d, &siblings);
-    struct task_spec spec = queue_spec_for(d);
+    const struct job *found = find_queue(all);
+    struct task_spec spec = task_queue_spec();
     struct core_hash run = found ? found->run : (struct core_hash){{0}};
     if (found && task_queue_status(found, &queue) && queue.backlog >= TASK_QUEUE_BACKLOG) {
         runtime_refused(all->rt, TASK_QUEUE_BACKLOG, "submitted jobs that wait for their queue's deciders",
@@ -144,18 +120,18 @@ enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_ha
     if (all->rt->now_ms >= all->fits.used_ms + STREAM_MS) all->fits.count = 0;
     all->fits.used_ms = all->rt->now_ms;
     const bool can_begin = !d->spec.tail.after.size && (!found || has_worker(found));
-    const bool is_awaited = d->is_awaited || (spec.tail.mixed && can_begin && !queues_know_fit(all, &d->spec));
+    const bool is_awaited = d->is_awaited || (can_begin && !queues_know_fit(all, &d->spec));
     enum core_err err = found ? CORE_ERR_OK : task_spec_start(all, &spec, &run);
     if (err) return err;
     // Its time tells a job from an equal one.
     d->spec.created_ms = all->queued_ms = MAX(node_wall_ms(), all->queued_ms + 1);
     struct task_entry_extras extras = {.repeat_key = d->repeat_key};
-    if (spec.tail.mixed && d->values.size) {
+    if (d->values.size) {
         extras.sealed_values = (struct slice){memcpy(sealed, d->values.data, d->values.size), d->values.size};
         variables_seal(all, &run, &d->spec.tail.reach, sealed, d->values.size);
     }
     struct writer w = writer_over(body, sizeof body);
-    task_entry_write(&w, &spec, &d->spec, &extras);
+    task_entry_write(&w, &d->spec, &extras);
     check(!w.overflowed);
     return peer_say(p->peer, &run, is_awaited, TASK_ORDER_ADD, (struct slice){body, w.size}, all->rt->now_ms, &p->out,
                     id);

@@ -8,8 +8,8 @@
 struct task_draft;
 struct tasks;
 
-// Does the job go into a queue? Every single job does that fits a statement, if all members can read a mixed queue.
-bool queues_want(const struct tasks *all, const struct task_draft *d);
+// Does the job go into a queue? Every single job does that fits a statement.
+bool queues_want(const struct task_draft *d);
 // Adds the job to a queue, which it starts if necessary. WOULD_BLOCK: the deciders are behind, so try again later;
 // errors of peer_run_start and peer_say.
 CORE_MUST_USE enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_hash *id);

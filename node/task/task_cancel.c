@@ -284,7 +284,6 @@ void verb_task_cancel_many(struct tasks *all, struct session *s)
 
 // ---- without a command ----
 
-// Voters cancel a task with too large a total by themselves, but those of version 1.1 only on command.
 void tasks_cancel_failed(struct tasks *all)
 {
     const struct job *job;
@@ -297,7 +296,7 @@ void tasks_cancel_failed(struct tasks *all)
     }
 }
 
-// Members of 1.3 don't obey the council for one entry of their queues.
+// The council cancels single entries only in a mixed queue.
 bool task_find_entry(const struct tasks *all, const char *digits, struct core_hash *id)
 {
     struct digits_list list = {0};

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
@@ -45,7 +44,7 @@ enum core_err task_draft_finish(struct tasks *all, struct task_draft *d)
     const enum core_err err = task_order_finish(all, d);
     if (err) return err;
     const uint32_t parts = d->inputs.table.rows ? d->inputs.table.rows : d->inputs.part_count;
-    // Members of 1.1 can't read a table, and placeholders keep them out.
+    // A table's cells are never pasted into a shell's script.
     if (d->inputs.table.rows && !d->spec.tail.placeholders) d->spec.tail.placeholders = TASK_PLACEHOLDERS_NAME;
     if (parts) d->spec.parts = parts * d->spec.replicas;
     if (d->spec.parts > TASK_PARTS_MAX) return CORE_ERR_TOO_LARGE;
@@ -109,9 +108,8 @@ enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct 
 
 enum core_err task_draft_start(struct tasks *all, struct task_draft *d, struct core_hash *run)
 {
-    const bool is_queued = queues_want(all, d);
-    const bool carries_values = is_queued && d->queue_level >= LEVEL_1_4;
-    enum core_err err = d->values.size && !carries_values ? variables_keep(all, d->values) : CORE_ERR_OK;
+    const bool is_queued = queues_want(d);
+    enum core_err err = d->values.size && !is_queued ? variables_keep(all, d->values) : CORE_ERR_OK;
     if (!err) err = is_queued ? queues_add(all, d, run) : task_spec_start(all, &d->spec, run);
     if (!err) keep_inputs(all, d, run, false);
     protocol_perform(all->protocol);

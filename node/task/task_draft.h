@@ -11,10 +11,10 @@ struct task_draft {
     struct task_order order;
     struct task_inputs inputs;  // the caller frees them
     uint64_t list_size;
-    struct slice values;   // of its variables (reach_order.h); the caller owns them
-    uint32_t queue_level;  // that all members have, if it may go into a queue and they can read one; else 0
-    uint64_t repeat_key;   // as in task_entry_extras
-    bool is_awaited;       // a caller waits for it
+    struct slice values;  // of its variables (reach_order.h); the caller owns them
+    bool may_queue;
+    uint64_t repeat_key;                     // as in task_entry_extras
+    bool is_awaited;                         // a caller waits for it
     struct core_hash after[TASK_AFTER_MAX];  // spec.tail.after points here
 };
 

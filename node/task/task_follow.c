@@ -339,7 +339,7 @@ static bool tell_failure(struct following *f, struct session *s, const struct ta
     else if (ref->it.fatal_crashes)
         session_fail(s, CORE_ERR_PARTLY,
                      "see whether it takes those machines down, as by its memory or a GPU's driver. "
-                     "If not, raise --retries, which counts here once all members have mycel 1.5",
+                     "If not, raise --retries",
                      "the task was stopped: %s", cause);
     else if (task_after_failure(f->all, ref, text))
         session_fail(s, CORE_ERR_REFUSED, "mend that, and run both again", "the task can't begin: %s", cause);

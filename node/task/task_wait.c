@@ -4,7 +4,6 @@
 
 #include "client/refusal.h"
 #include "core/text.h"
-#include "gossip/level.h"
 #include "node/control/names.h"
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
@@ -45,34 +44,6 @@ static void who_lends_too_little(const struct tasks *all, const struct task_ref 
             used += (size_t)snprintf(out + used, TASK_WAIT_SIZE - used, "%s%s %s", named++ ? "; " : ": ",
                                      member_name(all->protocol->peer, &w.id, name), w.why);
     text_mend(out);
-}
-
-// An older mycel takes words before the program, which are instructions for mycel (runs/task/task.h), for the program
-// itself.
-static bool are_older(const struct task_ref *ref)
-{
-    struct task_worker_status w;
-    for (uint32_t i = 0; task_ref_worker_at(ref, i, &w); i++)
-        if (w.alive && refusal_of(w.why) == REFUSAL_TOO_OLD) return true;
-    return false;
-}
-
-// A member that can't read the task's description, or its queue's, makes no offer even if it lends itself.
-static void say_nobody_accepts(const struct tasks *all, const struct task_ref *ref, char cause[TASK_WAIT_SIZE])
-{
-    const struct gossip *g = peer_gossip(all->protocol->peer);
-    struct task_status whole;
-    char name[64];
-    task_status(ref->job, &whole);
-    const uint32_t level = task_spec_level(whole.spec);
-    size_t used = (size_t)snprintf(cause, TASK_WAIT_SIZE, "no peer accepts tasks");
-    for (uint32_t i = 0; i < gossip_member_count(g) && used < LACKING_SIZE; i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (!m.self && m.state == GOSSIP_ALIVE && m.level < level)
-            used += (size_t)snprintf(cause + used, TASK_WAIT_SIZE - used, "; %s needs mycel %s for this one",
-                                     member_name(all->protocol->peer, &m.id, name), level_first_version(level));
-    }
 }
 
 static bool begins_with(const char *text, const char *start)
@@ -153,10 +124,7 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
     const char *lacking = workers ? "" : who_lacks(all, ref, names);
     *wait = (struct task_wait){.remedy = "let some peers accept tasks with 'mycel lend tasks'",
                                .lasts = lacking[0] || wants || kernel};
-    if (lacking[0] && are_older(ref)) {
-        snprintf(cause, TASK_WAIT_SIZE, "the lending peers run a mycel that doesn't support this task: %s", lacking);
-        snprintf(remedy, TASK_WAIT_SIZE, "upgrade it there");
-    } else if (lacking[0]) {
+    if (lacking[0]) {
         snprintf(cause, TASK_WAIT_SIZE, "no peer that accepts tasks has '%.80s': %s",
                  (const char *)status.spec->program.data, lacking);
         text_mend(cause);
@@ -181,7 +149,7 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
         snprintf(cause, TASK_WAIT_SIZE, "%s needs two peers that accept tasks, and there is one",
                  status.spec->tail.audits ? "--audits" : "--replicas 2");
     } else {
-        say_nobody_accepts(all, ref, cause);
+        snprintf(cause, TASK_WAIT_SIZE, "no peer accepts tasks");
     }
     return true;
 }

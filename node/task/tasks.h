@@ -71,7 +71,6 @@ struct task_part {
     bool waits;            // the task was told TASK_WAITS
     bool reuses;           // it may run in the sandbox of the part before
     bool may_lack_object;  // if it leaves nothing
-    bool links;            // symbolic links in its output become files
     const struct part_kind *kind;
     struct warm_channel *worker;  // that has its turn (warm_worker.h); NULL: it runs its own program
     enum { PART_WAITING, PART_FETCHING, PART_QUEUED, PART_RUNNING, PART_KEEPING, PART_CANCELLED } stage;

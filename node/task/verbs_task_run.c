@@ -13,7 +13,6 @@
 
 #include "core/check.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/task/reach.h"
@@ -64,7 +63,7 @@ static enum core_err read_exactly(int fd, void *out, size_t size)
 static enum core_err read_time(const struct reading *r, struct task_input *input)
 {
     uint8_t bytes[INPUT_TIME_SIZE] = {0};
-    // Members of 1.1 can't read such an input, and a folder keeps them out.
+    // Such an input lies in a shared folder.
     if (!r->reach.owned.reach.folders.size) return CORE_ERR_MALFORMED;
     const enum core_err err = read_exactly(r->file, bytes, sizeof bytes);
     struct reader in = reader_over(bytes, sizeof bytes);
@@ -138,67 +137,20 @@ static void read_run(struct worker_job *job, struct worker *w)
 
 // ---- on the loop ----
 
-static uint32_t level_wanted(const struct task_spec *spec)
-{
-    const uint32_t level = task_spec_level(spec);
-    return spec->digits && level < LEVEL_TASK_LINKS ? LEVEL_TASK_LINKS : level;
-}
-
-// Members whose program is too old for this task.
-static json_t *older_json(const struct tasks *all, const struct task_spec *spec)
-{
-    const struct gossip *g = peer_gossip(all->protocol->peer);
-    const uint32_t wanted = level_wanted(spec);
-    json_t *names = json_array();
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        char name[64];
-        gossip_member_at(g, i, &m);
-        if (!m.self && m.state == GOSSIP_ALIVE && m.level < wanted)
-            json_array_append_new(names, json_string(member_name(all->protocol->peer, &m.id, name)));
-    }
-    return names;
-}
-
-// Absent members count, too.
-static uint32_t lowest_level(const struct tasks *all)
-{
-    const struct gossip *g = peer_gossip(all->protocol->peer);
-    uint32_t level = LEVEL_NOW;
-    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
-        struct gossip_member m;
-        gossip_member_at(g, i, &m);
-        if (m.state != GOSSIP_LEFT && m.level < level) level = m.level;
-    }
-    return level;
-}
-
-static bool all_have_level(const struct tasks *all, uint32_t level)
-{
-    return lowest_level(all) >= level;
-}
-
-// Results get their usage unless that would shut a member of 1.1 out of a task that it could run.
-static bool is_measured(const struct tasks *all, const struct task_draft *d)
-{
-    if (d->order.builtin || task_spec_is_kernel(&d->spec)) return false;
-    return task_spec_level(&d->spec) >= LEVEL_1_2 || all_have_level(all, LEVEL_1_2);
-}
-
-static bool gets_large_leases(const struct tasks *all, const struct task_spec *spec)
+static bool gets_large_leases(const struct task_spec *spec)
 {
     const bool leases_many = spec->tail.jobs ? spec->tail.jobs > TASK_LEASE_SMALL : task_spec_has_side_effects(spec);
-    return leases_many && spec->parts > TASK_LEASE_SMALL && all_have_level(all, LEVEL_1_3);
+    return leases_many && spec->parts > TASK_LEASE_SMALL;
 }
 
 // An object costs several syncs and messages, which slow a task with many short parts. But every member holds what
 // reports carry in its memory.
-static uint64_t carried_bytes(const struct tasks *all, const struct task_draft *d)
+static uint64_t carried_bytes(const struct task_draft *d)
 {
     enum { PARTS_LEAST = 200, TASK_BYTES = 32 << 20, BYTES_LEAST = 100 };
     const struct task_spec *spec = &d->spec;
     const bool is_plain = !d->order.builtin && !task_spec_is_kernel(spec) && !spec->reduce && spec->replicas == 1;
-    if (!is_plain || spec->parts < PARTS_LEAST || !all_have_level(all, LEVEL_1_3)) return 0;
+    if (!is_plain || spec->parts < PARTS_LEAST) return 0;
     const uint64_t bytes = MIN(TASK_BYTES / spec->parts, TASK_CARRIED_MAX);
     return bytes < BYTES_LEAST ? 0 : bytes;
 }
@@ -213,7 +165,10 @@ static bool is_same_command(const struct task_spec *a, const struct task_spec *b
         a->program.size == b->program.size && memcmp(a->program.data, b->program.data, a->program.size) == 0;
     const bool same_total = a->reduce == b->reduce && a->best == b->best;
     struct task_tail tail = a->tail;
-    tail.measured = b->tail.measured;  // it depends on the members, not on the command
+    // These depend on the release that has made the task, not on the command.
+    if (tail.placeholders == TASK_PLACEHOLDERS_1_1) tail.placeholders = b->tail.placeholders;
+    tail.shell_1_3 = b->tail.shell_1_3;
+    tail.measured = b->tail.measured;
     tail.large_leases = b->tail.large_leases;
     tail.carried = b->tail.carried;
     tail.arbitrated = b->tail.arbitrated;
@@ -313,13 +268,11 @@ static enum core_err start_task(struct reading *r, struct session *s, struct rep
     }
     const enum core_err err = task_after_remember(all, s, &d->spec);
     if (err) return err;
-    // Replicas without a third member's decision shut no older member out.
-    if (d->spec.replicas > 1)
-        d->spec.tail.arbitrated = all_have_level(all, LEVEL_1_4) && !session_flag(s, "may_differ");
-    d->spec.tail.measured = is_measured(all, d);
-    d->spec.tail.large_leases = gets_large_leases(all, &d->spec);
-    d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(all, d) : 0;
-    if (session_flag(s, "may_queue") && all_have_level(all, LEVEL_1_3)) d->queue_level = lowest_level(all);
+    if (d->spec.replicas > 1) d->spec.tail.arbitrated = !session_flag(s, "may_differ");
+    d->spec.tail.measured = !d->order.builtin && !task_spec_is_kernel(&d->spec);
+    d->spec.tail.large_leases = gets_large_leases(&d->spec);
+    d->spec.tail.carried = session_flag(s, "may_carry") ? carried_bytes(d) : 0;
+    d->may_queue = session_flag(s, "may_queue");
     d->is_awaited = !session_flag(s, "detach");
     return task_draft_start(all, d, &repeat->id);
 }
@@ -345,9 +298,8 @@ static void submit(struct reading *r, struct session *s, enum core_err err)
         s->hooks = (struct session_hooks){0};
         s->state = NULL;
         free(waiting);
-        session_send(s, json_pack("{s:b, s:O?, s:o, s:s}", "goes_on", repeat.is_found, "passed_over",
-                                  repeat.passed_over, "older", older_json(r->all, &r->draft.spec), "needs_version",
-                                  level_first_version(level_wanted(&r->draft.spec))));
+        session_send(s, json_pack("{s:b, s:O?, s:[], s:s}", "goes_on", repeat.is_found, "passed_over",
+                                  repeat.passed_over, "older", "needs_version", ""));
         task_follow_as_caller(r->all, s, &repeat.id, !session_flag(s, "detach"));
     }
     json_decref(repeat.passed_over);

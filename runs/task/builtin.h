@@ -6,7 +6,7 @@
 //   mycel:hash {}              BLAKE2b-256 of a file
 //   mycel:evaluate MODEL {}    loss over a file; the model is sent along (llm/node/evaluate/model_sent.h)
 //   mycel:embed MODEL {}       vector of a text, by a model
-//   mycel:score MODEL {}       right answers to test rows (llm/model/answer/exact_match.h); from version 1.1 on
+//   mycel:score MODEL {}       right answers to test rows (llm/model/answer/exact_match.h)
 //
 // A vector is stored like a program's output. The other results fit into `size` and `object`, and nothing is stored for
 // them:

@@ -3,18 +3,14 @@
 //
 //   ATTEMPTS   u64 the worker's Unix ms | u8 1: it has come late, and asks for the others' | f32 parts a second of all
 //              its slots, for a kernel | for each: u32 first part | u16 count | u8 flags | u32 its age in ms |
-//              u32 ms that it should take, 0: unknown. It holds 256 attempts, of which members of 1.2 read 64
-//   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind. Beside a
-//              member before 1.3 it isn't sent, so others may repeat those attempts, unless they are leased
-//   CLAIMS     the same for a kernel's workers of 1.1, with new batches only: f32 parts a second | for each: u32 first
-//              part | u32 count | u32 ms that it should take
+//              u32 ms that it should take, 0: unknown. It holds 256 attempts
+//   FURTHER_ATTEMPTS   the same for the rest. It follows each full ATTEMPTS, and replaces only its own kind.
 //
 // Two attempts are ranked by the start times that their workers announce. Both compare the same two numbers, so they
 // agree on the older one however wrong their clocks are.
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "runs/task/queue_parts.h"
 #include "runs/task/schedule.h"
 
@@ -24,9 +20,9 @@ enum {
     ATTEMPT_SIZE = 15,
     ATTEMPTS_MOST = TASK_SLOTS_MAX / 2,  // in a statement
     ATTEMPTS_FULL = ATTEMPTS_HEAD + ATTEMPTS_MOST * ATTEMPT_SIZE,
-    ATTEMPTS_PER_MS = 4,                 // that a large worker announces at most: 60 kB a second
+    ATTEMPTS_FEW = 64,                   // a worker with more of them is large, ..
+    ATTEMPTS_PER_MS = 4,                 // .. and announces at most so many: 60 kB a second
     SILENT_MS = 3 * TASK_OFFER_MOST_MS,  // lifetime of a claim that isn't repeated
-    OLDER_MS = 40000,                    // .. and of a batch of 1.1 beyond its expected time
     REORDERED_MS = 30000,                // a statement that is older than the last by more comes from a reset clock
     LATE_MS = 10000,                     // a part is late after so long ..
     LATE_TIMES = 2,                      // .. plus this multiple of its siblings' mean time
@@ -83,7 +79,6 @@ static void renew_claim(struct task_job *m, struct task_worker *w, struct task_c
     add_claim(m, w, c);
     for (uint32_t i = 0; i + 1 < w->claim_count; i++) {
         if (w->claims[i].first != c.first || w->claims[i].count != c.count) continue;
-        if (c.source == TASK_CLAIM_PRESUMED) w->claims[w->claim_count - 1].since_ms = w->claims[i].since_ms;
         remove_claim(m, w, i);
         return;
     }
@@ -114,20 +109,9 @@ void task_claim_void(struct task_job *m, struct task_worker *w, uint32_t part)
         if (w->claims[i].first == part && w->claims[i].count == 1) remove_claim(m, w, i);
 }
 
-void task_claims_presume(struct task_job *m, struct task_worker *w, const uint32_t *parts, uint32_t count,
-                         uint64_t now_ms)
-{
-    struct task_claim c = {.count = 1, .since_ms = now_ms, .until_ms = UINT64_MAX, .source = TASK_CLAIM_PRESUMED};
-    for (uint32_t i = 0; i < count; i++) {
-        c.first = parts[i];
-        renew_claim(m, w, c);
-    }
-    while (w->claim_count > count) remove_claim(m, w, 0);
-}
-
 // ---- hearing ----
 
-// Flags of an attempt. A member of 1.2 takes any flag for the first, so it never gets the second.
+// Flags of an attempt.
 enum { ATTEMPT_IS_COPY = 1, ATTEMPT_WAITS = 2 };
 
 static bool is_range(const struct task_job *m, const struct task_claim *c)
@@ -157,8 +141,8 @@ static void drop_claims(struct task_job *m, struct task_worker *w, bool is_furth
         struct task_claim *c = &w->claims[i];
         if (is_closed(m, c)) {
             remove_claim(m, w, i);
-        } else if (c->source != TASK_CLAIM_DROPPED && c->is_further == is_further) {
-            c->source = TASK_CLAIM_DROPPED;
+        } else if (!c->is_dropped && c->is_further == is_further) {
+            c->is_dropped = true;
             c->until_ms = now_ms + task_news_ms(m);
             if (c->until_ms < m->expiry_ms) m->expiry_ms = c->until_ms;
         }
@@ -187,13 +171,12 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
     w->claims_ms = unix_ms;
     w->rate = rate;
     if (r.at < r.size && !is_further) w->part_ms = 0;
-    w->older = false;
     const bool lists_all = !is_further && body.size < ATTEMPTS_FULL;
     drop_claims(m, w, is_further, now_ms);
     if (lists_all) drop_claims(m, w, true, now_ms);
     task_claims_review(m, w, now_ms);
     for (uint32_t i = 0; i < ATTEMPTS_MOST && r.at < r.size; i++) {
-        struct task_claim c = {.until_ms = now_ms + SILENT_MS, .source = TASK_CLAIM_TOLD, .is_further = is_further};
+        struct task_claim c = {.until_ms = now_ms + SILENT_MS, .is_further = is_further};
         c.first = read_u32(&r);
         c.count = read_u16(&r);
         const uint8_t flags = read_u8(&r);
@@ -209,35 +192,13 @@ void task_attempts_word(struct task_job *m, const struct core_id *author, struct
     }
 }
 
-void task_claims_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms)
-{
-    struct reader r = reader_over(body.data, body.size);
-    struct task_worker *w = task_worker_find(m, author);
-    const float rate = read_f32(&r);
-    if (!m->batches || !w || w == task_self(m) || w->claims_ms || r.failed || !is_rate(rate)) return;
-    w->rate = rate;
-    task_claims_review(m, w, now_ms);
-    for (uint32_t i = 0; i < TASK_SLOTS_1_2 && r.at < r.size; i++) {
-        const uint64_t most_ms = (uint64_t)m->spec.seconds * 1000 + TASK_BATCH_MS;
-        struct task_claim c = {.since_ms = now_ms, .source = TASK_CLAIM_PRESUMED};
-        c.first = read_u32(&r);
-        c.count = read_u32(&r);
-        c.expected_ms = read_u32(&r);
-        if (r.failed || !is_range(m, &c)) return;
-        if (c.expected_ms > most_ms) c.expected_ms = (uint32_t)most_ms;
-        c.until_ms = now_ms + c.expected_ms + OLDER_MS;
-        renew_claim(m, w, c);
-        note_claim(m, w, &c, now_ms);
-    }
-}
-
 uint32_t task_claims_before(const struct task_job *m, const struct task_attempt *a)
 {
     const uint64_t rank = m->job->options->unix_ms + a->since_ms;
     uint32_t before = 0;
     for (const struct task_worker *w = m->workers; w && w < m->workers + m->worker_count; w++)
         for (const struct task_claim *c = w->claims; c && w->claims_count && c < w->claims + w->claim_count; c++) {
-            if (c->source != TASK_CLAIM_TOLD || a->part < c->first || a->part >= c->first + c->count) continue;
+            if (c->is_dropped || a->part < c->first || a->part >= c->first + c->count) continue;
             if (c->copy != a->copy)
                 before += a->copy;
             else
@@ -248,27 +209,8 @@ uint32_t task_claims_before(const struct task_job *m, const struct task_attempt 
 
 // ---- announcing ----
 
-static void say_new_batches(struct task_job *m, struct outbox *out)
-{
-    uint8_t body[4 + TASK_SLOTS_1_2 * 12];
-    struct writer w = writer_over(body, sizeof body);
-    write_f32(&w, task_batches_rate(m));
-    for (const struct task_attempt *a = m->attempts; a < m->attempts + m->attempt_count; a++) {
-        if (a->said || !a->claimed) continue;
-        write_u32(&w, a->part);
-        write_u32(&w, a->count);
-        write_u32(&w, a->expected_ms);
-        if (w.size < sizeof body) continue;
-        task_broadcast(m, TASK_STATEMENT_CLAIMS, (struct slice){body, w.size}, out);
-        w.size = 4;
-    }
-    if (w.size > 4) task_broadcast(m, TASK_STATEMENT_CLAIMS, (struct slice){body, w.size}, out);
-}
-
 static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
-    const struct job_options *o = m->job->options;
-    const bool are_all_new = !o->lowest_level || o->lowest_level(o->context) >= LEVEL_1_3;
     enum task_statement what = TASK_STATEMENT_ATTEMPTS;
     uint8_t body[ATTEMPTS_FULL];
     struct writer w = writer_over(body, sizeof body);
@@ -281,7 +223,7 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         if (!a->claimed) continue;
         write_u32(&w, a->part);
         write_u16(&w, (uint16_t)a->count);
-        write_u8(&w, (uint8_t)((a->copy ? ATTEMPT_IS_COPY : 0) | (a->waits && are_all_new ? ATTEMPT_WAITS : 0)));
+        write_u8(&w, (uint8_t)((a->copy ? ATTEMPT_IS_COPY : 0) | (a->waits ? ATTEMPT_WAITS : 0)));
         write_u32(&w, (uint32_t)(now_ms - a->since_ms));
         write_u32(&w, a->expected_ms);
         m->said[m->said_count++] = (struct task_range){a->part, a->count};
@@ -290,7 +232,7 @@ static void say_attempts(struct task_job *m, uint64_t now_ms, struct outbox *out
         what = TASK_STATEMENT_FURTHER_ATTEMPTS;
         w.size = ATTEMPTS_HEAD;
     }
-    if (what == TASK_STATEMENT_ATTEMPTS || are_all_new) task_broadcast(m, what, (struct slice){body, w.size}, out);
+    task_broadcast(m, what, (struct slice){body, w.size}, out);
     m->claims_said_ms = now_ms;
     m->is_late = false;
 }
@@ -316,8 +258,7 @@ static uint64_t next_say_ms(const struct task_job *m)
         if (a->claimed && !a->said && own_ms < due_ms) due_ms = own_ms;
     }
     // Each statement lists all attempts, so one for each new attempt would cost the square of their number.
-    const uint64_t earliest_ms =
-        m->said_count > TASK_SLOTS_1_2 ? m->claims_said_ms + m->said_count / ATTEMPTS_PER_MS : 0;
+    const uint64_t earliest_ms = m->said_count > ATTEMPTS_FEW ? m->claims_said_ms + m->said_count / ATTEMPTS_PER_MS : 0;
     return due_ms > earliest_ms ? due_ms : earliest_ms;
 }
 
@@ -326,12 +267,10 @@ void task_claims_say(struct task_job *m, bool repeats, uint64_t now_ms, struct o
     // Even without attempts: others may still have this peer's claims from before a restart.
     const bool may_be_believed = m->claims_said_ms || m->knows_workers;
     const uint64_t due_ms = m->is_late || (repeats && may_be_believed) ? 0 : next_say_ms(m);
-    const struct job_options *o = m->job->options;
     if (now_ms < due_ms) {
         task_wake(m, due_ms);
         return;
     }
-    if (m->batches && o->lowest_level && o->lowest_level(o->context) < LEVEL_1_2) say_new_batches(m, out);
     if (said_too_much(m)) task_offer_soon(m, now_ms);  // a part would wait for long if this statement were lost
     say_attempts(m, now_ms, out);
 }
@@ -382,7 +321,7 @@ static bool copy_if_late(struct task_job *m, const struct task_claim *c, uint64_
                          uint64_t now_ms, struct task_attempt *a)
 {
     uint32_t end = c->first + c->count;
-    if (c->source == TASK_CLAIM_DROPPED) return false;
+    if (c->is_dropped) return false;
     while (end > c->first && !may_copy(m, end - 1)) end--;
     if (end == c->first) return false;
     uint64_t due_ms = late_ms(m, c, part_ms, now_ms);

@@ -5,7 +5,6 @@
 #include "runs/task/queue_parts.h"
 
 enum {
-    PARTS_1_3 = 4096,
     GROWS_MS = 24 * 3600 * 1000,  // results stay until a week after the queue's last one, so it mustn't grow for ever
 };
 
@@ -23,7 +22,7 @@ bool task_queue_admits(const struct task_spec *job)
 {
     const bool is_single = job->parts == 1 && task_spec_workers_needed(job) == 1 && !job->tail.queue;
     const bool has_rules = job->reduce || job->tail.jobs || job->tail.halt || job->tail.carried;
-    // A queue counts GPUs as if all were alike, and its members of 1.6 couldn't read the field.
+    // A queue counts GPUs as if all were alike.
     if (job->tail.gpu_memory) return false;
     return is_single && !has_rules && is_plain_program(job->program);
 }
@@ -37,66 +36,14 @@ struct task_spec task_queue_spec(void)
                               .program = {(const uint8_t *)word, sizeof word},
                               .seconds = TASK_SECONDS_MAX,
                               .retries = TASK_RETRIES_MAX,
-                              .tail = {.measured = 1, .large_leases = 1, .queue = 1, .mixed = 1}};
-}
-
-// A worker checks that it has a task's program. A job's own script, sent or in a shared folder, needs only a shell.
-static struct slice needed_program(const struct task_spec *job)
-{
-    static const char shell[] = "sh";
-    const char *first = (const char *)job->program.data;
-    const bool is_script = first[0] == '/' ? task_reach_covers(&job->tail.reach, first) : strchr(first, '/') != NULL;
-    const char *needed = is_script ? shell : first;
-    return (struct slice){(const uint8_t *)needed, strlen(needed) + 1};
-}
-
-struct task_spec task_queue_spec_1_3(const struct task_spec *job)
-{
-    struct task_spec queue = {.parts = PARTS_1_3,
-                              .replicas = 1,
-                              .program = needed_program(job),
-                              .seconds = job->seconds,
-                              .retries = job->retries,
-                              .cpus = job->cpus,
-                              .memory_bytes = job->memory_bytes,
-                              .gpu = job->gpu,
-                              .priority = job->priority,
-                              .tail = job->tail};
-    queue.tail.after = (struct slice){0};
-    queue.tail.queue = queue.tail.measured = 1;
-    queue.tail.large_leases = task_spec_has_side_effects(job);
-    return queue;
-}
-
-bool task_queue_is_shared_1_3(const struct task_spec *a, const struct task_spec *b)
-{
-    const struct task_spec x = task_queue_spec_1_3(a), y = task_queue_spec_1_3(b);
-    const bool same_limits = x.seconds == y.seconds && x.retries == y.retries && x.priority == y.priority;
-    const bool same_needs = x.cpus == y.cpus && x.memory_bytes == y.memory_bytes && x.gpu == y.gpu;
-    return same_limits && same_needs && strcmp((const char *)x.program.data, (const char *)y.program.data) == 0 &&
-           task_tail_equal(&x.tail, &y.tail);
+                              .tail = {.measured = 1, .large_leases = 1, .queue = 1, .mixed = 1, .crash_retries = 1}};
 }
 
 // ---- bytes ----
 
-static void write_entry_1_3(struct writer *w, const struct task_spec *job)
-{
-    write_u64(w, job->first);
-    write_u8(w, (uint8_t)job->digits);
-    write_hash(w, &job->inputs);
-    write_u8(w, (uint8_t)(job->tail.after.size / CORE_HASH_SIZE));
-    if (job->tail.after.size) write_bytes(w, job->tail.after.data, job->tail.after.size);
-    write_bytes(w, job->program.data, job->program.size);
-}
-
-void task_entry_write(struct writer *w, const struct task_spec *queue, const struct task_spec *job,
-                      const struct task_entry_extras *extras)
+void task_entry_write(struct writer *w, const struct task_spec *job, const struct task_entry_extras *extras)
 {
     write_u64(w, job->created_ms);
-    if (!queue->tail.mixed) {
-        write_entry_1_3(w, job);
-        return;
-    }
     write_u64(w, extras->repeat_key);
     write_u16(w, (uint16_t)extras->sealed_values.size);
     if (extras->sealed_values.size) write_bytes(w, extras->sealed_values.data, extras->sealed_values.size);

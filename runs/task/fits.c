@@ -11,7 +11,7 @@
 // A worker that has lost an entry refuses it, too, until the next check. Refusals are advice: a worker that isn't known
 // to refuse an entry may own it, and others then steal it (queue_slots.c). They are repeated with the worker's offer.
 //
-// The entries of a queue of 1.3 have the needs of the queue, so they need no check. Its members can't read FITS.
+// The entries of a queue of 1.3 have the needs of the queue, so they need no check. Its workers send no FITS.
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>

@@ -7,8 +7,7 @@
 //
 //   HELPS   u32 first part | u32 count
 //
-// If two peers have to run each part, its copies have different owners. Workers of 1.1 compute the same owners, but
-// announce no claims: they are presumed to run their first parts.
+// If two peers have to run each part, its copies have different owners.
 #include <string.h>
 
 #include "runs/task/builtin.h"
@@ -164,22 +163,11 @@ static void share_out(struct task_job *m, uint64_t now_ms)
     }
 }
 
-static void presume_claims(struct task_job *m, struct task_worker *w, uint64_t now_ms)
-{
-    uint32_t parts[TASK_SLOTS_MAX], count = 0;
-    for (uint32_t p = task_next_open(m, m->first_open); p < m->spec.parts && w->alive && count < w->slots;
-         p = task_next_open(m, p + 1))
-        if (m->parts[p].owner == w - m->workers) parts[count++] = p;
-    task_claims_presume(m, w, parts, count, now_ms);
-}
-
 void task_owners_update(struct task_job *m, uint64_t now_ms)
 {
     if (m->unshared) find_who_did(m);
     if (m->unshared) share_out(m, now_ms);
     m->unshared = false;
-    for (uint32_t i = 0; m->older_count && !m->batches && i < m->worker_count; i++)
-        if (m->workers[i].older) presume_claims(m, &m->workers[i], now_ms);
 }
 
 // ---- stealing ----

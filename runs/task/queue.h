@@ -3,7 +3,7 @@
 // has ended costs only its row in a table. Pure.
 //
 // In a mixed queue each entry has a whole description: program, folders, variables, needs and limits. In a queue of 1.3
-// it has only its command and inputs, and takes the rest from the queue's description.
+// it has only its command and inputs, and takes the rest from the queue's description. New queues are mixed.
 //
 //   an entry   pending --ADD--> HELD --RELEASE--> OPEN --its result counts, TAKE--> TAKEN
 //                        |       `-----------------`--CANCEL, CANCEL_MANY, or the last CRASH--> CANCELLED
@@ -59,14 +59,9 @@ struct task_entry_extras {
 
 // Can such a task be an entry? It has one part, and runs no program of mycel's own.
 bool task_queue_admits(const struct task_spec *job);
-// These return the description of a queue, without date and voters.
-struct task_spec task_queue_spec(void);
-struct task_spec task_queue_spec_1_3(const struct task_spec *job);  // for the job and its like; it points into `job`
-// Would both have the same queue of 1.3? Either may be a job or such a queue.
-bool task_queue_is_shared_1_3(const struct task_spec *a, const struct task_spec *b);
-// Writes the body of an ADD. A job that overflows STATEMENT_BODY can't be an entry.
-void task_entry_write(struct writer *w, const struct task_spec *queue, const struct task_spec *job,
-                      const struct task_entry_extras *extras);
+struct task_spec task_queue_spec(void);  // the description of a new queue, without date and voters
+// Writes the body of an ADD for a mixed queue. A job that overflows STATEMENT_BODY can't be an entry.
+void task_entry_write(struct writer *w, const struct task_spec *job, const struct task_entry_extras *extras);
 
 // The body of a CANCEL_MANY. It begins zeroed.
 struct task_cancel_set {

@@ -93,7 +93,7 @@ static struct task_part_result read_fields(struct reader *in, uint32_t next, uin
 }
 
 // There is one encoding for each result: fields present aren't 0, and an explicit part number is greater than the next
-// one. Members of 1.0 refuse a time, so it stands only in reports that they refuse, too.
+// one. A time stands only in the reports of a reduced task.
 static struct task_part_result read_result(struct reader *in, uint32_t next, bool holds)
 {
     uint8_t has;

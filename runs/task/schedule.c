@@ -1,7 +1,6 @@
 // This peer's attempts at a task's parts (schedule.h), and its offer to the others.
 //
-//   OFFER   u8 parts that the worker takes at a time, at most 64 | text: why it takes none | if it takes more, or
-//           pauses: u8 0 | u16 their number | if it pauses: u8 1. Members before 1.3 take the zero for the text's end
+//   OFFER   u16 parts that the worker takes at a time | u8 1: it pauses | text: why it takes none
 #include "runs/task/schedule.h"
 
 #include <stdio.h>
@@ -11,22 +10,21 @@
 
 #include "core/check.h"
 #include "core/text.h"
-#include "gossip/level.h"
 #include "runs/task/builtin.h"
 #include "runs/task/queue_parts.h"
 
 enum {
-    ALIVE_MS = 250,          // interval of checks which workers are present
-    OFFER_SOON_MS = 50,      // delay until a new worker is told about the others, ..
-    OFFER_FRESH_MS = 1000,   // .. unless this peer's offer was sent within this time
-    OFFER_MS = 5000,         // first interval for repeating a peer's offer, which then doubles
-    OFFER_OLDER_MS = 80000,  // .. up to this if members of 1.1 take part, who can't ask for it after a restart
-    START_MS = 50,           // time to wait for the first offers
-    MEET_MS = 1000,          // .. and for all of them, before a failed part is tried here again
-    LOST_MS = 5000,          // pause of a peer after it has lost a part
-    COPY_YIELDS = 4,         // a copy gives way to a part that has waited for so many times task_news_ms
-    OFFER_TAIL = 3,          // bytes behind the text, without the one for a pause
-    REQUESTS_MOST = 40,      // to the driver at once: twice as many fit PEER_OUTBOX_JOB_EFFECTS
+    ALIVE_MS = 250,         // interval of checks which workers are present
+    OFFER_SOON_MS = 50,     // delay until a new worker is told about the others, ..
+    OFFER_FRESH_MS = 1000,  // .. unless this peer's offer was sent within this time
+    OFFER_MS = 5000,        // first interval for repeating a peer's offer, which then doubles
+    START_MS = 50,          // time to wait for the first offers
+    MEET_MS = 1000,         // .. and for all of them, before a failed part is tried here again
+    LOST_MS = 5000,         // pause of a peer after it has lost a part
+    COPY_YIELDS = 4,        // a copy gives way to a part that has waited for so many times task_news_ms
+    OFFER_HEAD = 3,         // bytes before the text
+    ATTEMPT_ROOM_LEAST = 64,
+    REQUESTS_MOST = 40,  // to the driver at once: twice as many fit PEER_OUTBOX_JOB_EFFECTS
 };
 
 static const char left_out[] = "is left out: it fails parts while others don't";
@@ -51,28 +49,23 @@ static void note_pause(struct task_job *m, struct task_worker *w, bool pauses)
 void task_offer_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms)
 {
     char why[TASK_WHY_SIZE] = "";
-    if (body.size < 1 || body.size > TASK_WHY_SIZE || body.data[0] > TASK_SLOTS_1_2 || !task_worker_is_here(m, author))
-        return;
-    memcpy(why, body.data + 1, body.size - 1);
-    uint32_t slots = body.data[0];
-    if (1 + strlen(why) + OFFER_TAIL <= body.size) {
-        struct reader tail = reader_over(body.data + 2 + strlen(why), sizeof(uint16_t));
-        slots = read_u16(&tail);
-    }
+    struct reader r = reader_over(body.data, body.size);
+    const uint32_t slots = read_u16(&r);
+    const bool pauses = read_u8(&r);
+    if (r.failed || body.size - OFFER_HEAD >= sizeof why || !task_worker_is_here(m, author)) return;
+    memcpy(why, body.data + OFFER_HEAD, body.size - OFFER_HEAD);
     text_mend(why);
     if (task_worker_note(m, author, MIN(slots, TASK_SLOTS_MAX), why)) task_offer_soon(m, now_ms);
     struct task_worker *w = task_worker_find(m, author);
     if (w && !slots) w->is_excused = true;
-    note_pause(m, w, 1 + strlen(why) + OFFER_TAIL < body.size && body.data[body.size - 1] == 1);
+    note_pause(m, w, pauses);
 }
 
 static void look_around(struct task_job *m, uint64_t now_ms)
 {
-    const struct job_options *o = m->job->options;
     if (now_ms < m->alive_ms && now_ms < m->expiry_ms) return;
     m->alive_ms = now_ms + ALIVE_MS;
     m->expiry_ms = UINT64_MAX;
-    m->older_count = 0;
     for (struct task_worker *w = m->workers; w && w < m->workers + m->worker_count; w++) {
         const bool alive = task_worker_is_here(m, &w->id);
         if (alive && (!w->alive || w->has_returned)) {  // it has missed the news during its absence
@@ -86,8 +79,6 @@ static void look_around(struct task_job *m, uint64_t now_ms)
         m->unshared |= alive != w->alive;
         w->alive = alive;
         w->has_returned = false;
-        w->older = !w->claims_ms && w != task_self(m) && o->level_of && o->level_of(o->context, &w->id) < LEVEL_1_2;
-        m->older_count += w->older;
         task_claims_review(m, w, now_ms);
     }
 }
@@ -107,21 +98,15 @@ static bool send_offer(struct task_job *m, uint32_t slots, const char *why, uint
     }
     const bool sends = news || now_ms >= m->offer_ms;
     if (sends) {
-        uint8_t body[TASK_WHY_SIZE];
+        uint8_t body[OFFER_HEAD + TASK_WHY_SIZE];
         struct writer w = writer_over(body, sizeof body);
-        const bool has_tail = slots > TASK_SLOTS_1_2 || pauses;
-        write_u8(&w, (uint8_t)MIN(slots, TASK_SLOTS_1_2));
-        write_bytes(&w, why, strnlen(why, sizeof body - 1 - (has_tail ? OFFER_TAIL : 0)));
-        if (has_tail) {
-            write_u8(&w, 0);
-            write_u16(&w, (uint16_t)slots);
-        }
-        if (pauses) write_u8(&w, 1);
+        write_u16(&w, (uint16_t)slots);
+        write_u8(&w, pauses);
+        write_bytes(&w, why, strnlen(why, TASK_WHY_SIZE - 1));
         task_broadcast(m, TASK_STATEMENT_OFFER, (struct slice){body, w.size}, out);
         m->offered_ms = now_ms;
         m->offer_ms = now_ms + m->offer_gap_ms;
-        const uint64_t most_ms = task_spec_level(&m->spec) < LEVEL_1_2 ? OFFER_OLDER_MS : TASK_OFFER_MOST_MS;
-        if (m->offer_gap_ms < most_ms) m->offer_gap_ms *= 2;
+        if (m->offer_gap_ms < TASK_OFFER_MOST_MS) m->offer_gap_ms *= 2;
     }
     task_wake(m, m->offer_ms);
     return sends;
@@ -179,7 +164,7 @@ bool task_wants_gpu(const struct job *job)
 // Attempts that have run stay in the list until their output is stored, so it is longer than `slots`.
 bool task_attempts_reserve(struct task_job *m, uint32_t slots)
 {
-    const uint32_t room = MIN(MAX(2 * slots, TASK_SLOTS_1_2), TASK_SLOTS_MAX);
+    const uint32_t room = MIN(MAX(2 * slots, ATTEMPT_ROOM_LEAST), TASK_SLOTS_MAX);
     if (room <= m->attempt_room) return true;
     struct task_attempt *attempts = realloc(m->attempts, room * sizeof *attempts);
     if (!attempts) return false;
@@ -453,7 +438,7 @@ static void take_results(struct task_job *m, const struct task_reply *reply, uin
                                  .device = reply->device,
                                  .took_us = reply->took_us < UINT32_MAX ? (uint32_t)reply->took_us : UINT32_MAX};
     if (m->spec.tail.measured) r.usage = reply->usage;
-    // Members of 1.1 accept a failure only as the last try.
+    // Without a usage, the others can't tell that it has timed out, and accept a failure only as the last try.
     if (reply->timed_out && task_is_tried_again(m, &r)) r.tried = (uint8_t)task_part_retries(m, r.part);
     task_own_outcome(m, &r, now_ms);
     for (uint32_t i = 0; i < count; i++, r.part++) task_result_own(m, &r, reply->value, now_ms);

@@ -59,9 +59,6 @@ void task_attempt_stop(struct task_job *m, struct task_attempt *a);  // it may l
 void task_claims_say(struct task_job *m, bool repeats, uint64_t now_ms, struct outbox *out);
 // Drops expired claims, and counts those of present workers only.
 void task_claims_review(struct task_job *m, struct task_worker *w, uint64_t now_ms);
-// Assumes that a program's worker of version 1.1, which announces no claims, runs these parts.
-void task_claims_presume(struct task_job *m, struct task_worker *w, const uint32_t *parts, uint32_t count,
-                         uint64_t now_ms);
 void task_claim_void(struct task_job *m, struct task_worker *w, uint32_t part);
 // Number of others' announced attempts at the part that go before this peer's.
 uint32_t task_claims_before(const struct task_job *m, const struct task_attempt *a);

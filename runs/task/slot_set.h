@@ -7,7 +7,6 @@
 
 enum {
     TASK_SLOTS_MAX = 512,
-    TASK_SLOTS_1_2 = 64,  // the most that members before 1.3 have, and read of in a statement
     SLOT_SET_WORDS = TASK_SLOTS_MAX / 64,
 };
 

@@ -44,7 +44,7 @@ void task_spans(const struct job *job, uint64_t now_ms, uint64_t unix_ms, span_f
         const struct task_worker *w = &m->workers[i];
         for (const struct task_claim *c = w->claims; c && w->alive && i != m->self && c < w->claims + w->claim_count;
              c++)
-            if (c->source == TASK_CLAIM_TOLD && c->since_ms <= now_ms)
+            if (!c->is_dropped && c->since_ms <= now_ms)
                 running_span(m, &w->id, (struct task_range){c->first, c->count}, !c->waits, now_ms - c->since_ms, each,
                              context);
         for (const struct task_attempt *a = m->attempts; a && i == m->self && a < m->attempts + m->attempt_count; a++)

@@ -1,6 +1,6 @@
 // Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so a
 // task without a tail keeps the bytes and the id that 1.1 gave it, and equal tails have equal bytes. A task with a tail
-// needs LEVEL_1_2, from field 53 on LEVEL_1_3, from 59 on LEVEL_1_4, from 62 on LEVEL_1_5, and from 63 on LEVEL_1_7.
+// has LEVEL_1_2, from field 53 on LEVEL_1_3, from 59 on LEVEL_1_4, from 62 on LEVEL_1_5, and from 63 on LEVEL_1_7.
 // To add a field, give it a member here and a row in tail.c. Pure; any thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
@@ -35,8 +35,8 @@ struct task_tail {
     uint64_t jobs;           // most parts that run at a time in the whole mesh; 0: any number
     uint64_t halt;           // no part begins once so many have failed for good; 0: never
     struct slice after;      // ids of tasks that must succeed first; the task begins paused, and its maker resumes it
-    uint64_t measured;       // 1: results have their usage (result.h), which members of 1.1 can't read
-    uint64_t shell_1_3;      // 1: TASK_PLACEHOLDERS_1_3. Members of 1.2 take a larger `placeholders` for malformed
+    uint64_t measured;       // 1: results have their usage (result.h)
+    uint64_t shell_1_3;      // 1: TASK_PLACEHOLDERS_1_3
     uint64_t gpus;           // that a part needs, if they are more than the one of task_spec.gpu
     struct slice hosts;      // the first TASK_HOST_SIZE bytes of each id of the only members that may run parts
     uint64_t large_leases;   // 1: a worker may lease more than TASK_LEASE_SMALL parts (leases.c)

@@ -64,14 +64,14 @@ struct task_spec {
 
 // The first word of a kernel's program (node/task/kernel/kernel_task.h). Such a task is reduced.
 #define TASK_KERNEL_WORD "mycel:kernel"
-#define TASK_KERNEL_NEW  '+'  // begins its last word if members need release 1.2
+#define TASK_KERNEL_NEW  '+'  // begins its last word if the launch has the form of 1.2
 bool task_spec_is_kernel(const struct task_spec *spec);
 // Does a part need more than one slot of a peer, and its empty sandbox?
 bool task_spec_has_needs(const struct task_spec *spec);
 uint32_t task_spec_gpus(const struct task_spec *spec);  // that a part needs
 // A part with a writable folder or the network has side effects. It gets no speculative copy and no replica.
 bool task_spec_has_side_effects(const struct task_spec *spec);
-// Level that a member's program needs to take part.
+// The level that its description names: that of the release which has brought its newest field.
 uint32_t task_spec_level(const struct task_spec *spec);
 // Number of parts without repetitions.
 uint32_t task_spec_distinct(const struct task_spec *spec);

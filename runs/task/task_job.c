@@ -30,8 +30,7 @@
 //      harm, the voters decide it (leases.c).
 //   4. Workers needn't vote: at most 7 peers do. A worker replaces a voter that leaves, or is absent for long; an
 //      ephemeral worker only if no lasting voter stays.
-//   5. A voter accepts another state only if it knows the reason itself. Other peers follow the decision. So older
-//      programs, which obey any member's command, can't get a different chain.
+//   5. A voter accepts another state only if it knows the reason itself. Other peers follow the decision.
 #include "runs/task/task_job.h"
 
 #include <stdlib.h>
@@ -519,8 +518,6 @@ static void statement_heard(void *own, const struct statement *statement, uint64
         task_helps_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_TAKEN && id_equal(&statement->author, &m->spec.creator))
         m->taken |= task_may_be_taken(m);
-    else if (statement->what == TASK_STATEMENT_CLAIMS)
-        task_claims_word(m, &statement->author, statement->body, now_ms);
     else if (statement->what == TASK_STATEMENT_ATTEMPTS)
         task_attempts_word(m, &statement->author, statement->body, false, now_ms);
     else if (statement->what == TASK_STATEMENT_FURTHER_ATTEMPTS)

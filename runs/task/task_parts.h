@@ -43,9 +43,9 @@ struct task_claim {
     uint32_t first, count;
     uint32_t expected_ms;  // of a kernel's batch; 0: unknown
     bool copy;
-    bool waits;       // for a slot, which other work has
-    bool is_further;  // it came in FURTHER_ATTEMPTS
-    enum { TASK_CLAIM_TOLD, TASK_CLAIM_PRESUMED, TASK_CLAIM_DROPPED } source;
+    bool waits;                   // for a slot, which other work has
+    bool is_further;              // it came in FURTHER_ATTEMPTS
+    bool is_dropped;              // its worker has stopped announcing it
     uint64_t rank;                // its start by its worker's clock
     uint64_t since_ms, until_ms;  // its start by this peer's, and its expiry
 };
@@ -75,7 +75,6 @@ struct task_worker {
     bool has_returned;          // its offer has shown that, before the next check which workers are present
     bool pauses;                // it has no slots for a moment, after its failures
     bool shares;                // the blocks were distributed to it, too
-    bool older;                 // it runs version 1.1
     bool failing;               // its latest result is a failure
     bool claims_count;          // they are in `claimed`
     struct task_claim *claims;  // malloc'd, the oldest first
@@ -167,7 +166,7 @@ struct task_job {
 
     // ---- workers.c ----
     struct task_worker *workers;
-    uint32_t worker_count, worker_room, older_count;
+    uint32_t worker_count, worker_room;
     struct key_map places;  // index of the workers by the first bytes of their ids
     uint16_t self;          // this peer's index among the workers, or TASK_NOBODY
 
@@ -223,11 +222,9 @@ enum task_statement {
     TASK_STATEMENT_HURRIES,  // it is about to stop, and asks for a cut: the same
     TASK_STATEMENT_TOTAL,    // the root's step; empty while it works
     TASK_STATEMENT_LOST,     // the root or the task's maker can't get the total: its hash
-    TASK_STATEMENT_CLAIMS,   // of a kernel, for workers of 1.1: claims.c
-    // From level 26 on, of any task:
-    TASK_STATEMENT_ATTEMPTS,  // claims.c
-    TASK_STATEMENT_LEASE,     // leases.c
-    // From level 27 on:
+    // Of any task. Number 9 is unused.
+    TASK_STATEMENT_ATTEMPTS = 10,     // claims.c
+    TASK_STATEMENT_LEASE,             // leases.c
     TASK_STATEMENT_FURTHER_ATTEMPTS,  // claims.c
     // In a mixed queue:
     TASK_STATEMENT_FITS,  // fits.c
@@ -358,7 +355,6 @@ void task_work_again(struct task_job *m);
 // ---- claims.c, owners.c, pace.c ----
 void task_attempts_word(struct task_job *m, const struct core_id *author, struct slice body, bool is_further,
                         uint64_t now_ms);
-void task_claims_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_helps_word(struct task_job *m, const struct core_id *author, struct slice body, uint64_t now_ms);
 void task_claims_free(struct task_job *m, struct task_worker *w);
 // Notes the worker of a part, so that others run its other copies.
@@ -369,7 +365,7 @@ void task_reassign(struct task_job *m, uint32_t part, uint8_t tried);
 CORE_MUST_USE enum core_err task_batches_open(struct task_job *m);  // NO_MEMORY
 
 // ---- failures.c ----
-// Can the task have such a result? Members of 1.1 follow tasks that aren't measured, and can't read a usage.
+// Can the task have such a result? Only those of a measured task have a usage.
 bool task_result_fits(const struct task_job *m, const struct task_part_result *r);
 bool task_is_tried_again(const struct task_job *m, const struct task_part_result *r);
 // For a failure that is tried again, of an open part.

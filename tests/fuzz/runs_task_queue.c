@@ -1,6 +1,7 @@
 // A job queue among members that lie (job_mesh.h): entries in both forms, all orders, and workers' fits, as statements
 // and within decided values. The first byte chooses the queue, or that only an entry is read, which is far faster.
 #include "fuzz/job_mesh.h"
+#include "queue_1_3.h"
 #include "runs/task/queue_parts.h"
 
 enum { JOBS = 4 };
@@ -51,7 +52,7 @@ static struct slice entry_bytes(uint32_t number, uint8_t bytes[STATEMENT_BODY])
     entry.created_ms = 1 + number;
     entry.priority = number % 2;
     if (number == JOBS - 1) entry.tail.after = (struct slice){ids[1].bytes, CORE_HASH_SIZE};
-    task_entry_write(&w, &queue, &entry, &(struct task_entry_extras){number, {values, sizeof values}});
+    write_entry_for(&w, &queue, &entry, &(struct task_entry_extras){number, {values, sizeof values}});
     return (struct slice){bytes, w.size};
 }
 
@@ -116,7 +117,7 @@ static void read_entry(struct reader *in)
     struct task_entry_extras extras;
     const struct slice spoilt = mesh_spoilt(in, entry_bytes(JOBS - 1, bytes), STATEMENT_BODY);
     struct writer w = writer_over(bytes, sizeof bytes);
-    if (task_entry_read(&queue, spoilt, &spec, &extras)) task_entry_write(&w, &queue, &spec, &extras);
+    if (task_entry_read(&queue, spoilt, &spec, &extras)) write_entry_for(&w, &queue, &spec, &extras);
     if (w.size && !w.overflowed) {
         check(task_entry_read(&queue, (struct slice){bytes, w.size}, &again, &extras));
         check(again.seconds == spec.seconds && again.cpus == spec.cpus && task_tail_equal(&again.tail, &spec.tail));
@@ -145,7 +146,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                             .variables = {(const uint8_t *)names, sizeof names},
                                             .values_hash = {hash.bytes, CORE_HASH_SIZE},
                                             .workdir = {(const uint8_t *)workdir, sizeof workdir}}};
-    queue = form & 1 ? task_queue_spec_1_3(&job) : task_queue_spec();
+    queue = form & 1 ? queue_spec_1_3(&job) : task_queue_spec();
     if (form & 16) {
         read_entry(&in);
         return 0;

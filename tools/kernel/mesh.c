@@ -1,6 +1,5 @@
 // `mycel kernel run` on the mesh: compiles for the members' devices, gives the task (node/task/kernel/kernel_task.h),
 // and fetches its total and the objects with `out`. Results need every part, so the first one that fails ends the task.
-// Members of release 1.1 give a part only its own elements of an `out`. If it needs more, a second task omits them.
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -14,7 +13,6 @@
 #include "core/file.h"
 #include "core/sign.h"
 #include "hip/user/cpu_image.h"
-#include "hip/user/guards.h"
 #include "hip/user/printed.h"
 #include "runs/task/verdicts.h"
 #include "node/task/kernel/kernel_task.h"
@@ -41,7 +39,6 @@ struct mesh_run {
     size_t size;
     json_t *audits, *outvoted;  // as the peer has reported them; NULL: there are none
     bool ended;                 // all have come
-    bool is_foreign;            // a part ended with KERNEL_FAULT_FOREIGN, which wasn't reported
 };
 
 static int fail(const struct mesh_run *m, enum core_err err, const char *text)
@@ -86,20 +83,15 @@ static uint32_t earlier_targets(struct mesh_run *m)
 static int compile_for_members(struct mesh_run *m, bool for_task)
 {
     json_t *answer;
-    int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
-                            CLIENT_PATIENCE_MS, &answer);
+    const int status = client_ask(m->call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
+                                  CLIENT_PATIENCE_MS, &answer);
     const uint32_t cpus = kernel_targets_of(KERNEL_CPU);
     const uint32_t own = UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets()));
-    const bool known = json_object_get(answer, "targets");
     uint32_t targets = (uint32_t)field_number(answer, "targets", 0) & KERNEL_ALL_TARGETS;
     targets |= kernel_targets_of(KERNEL_NVIDIA) | (field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : 0);
-    if (m->run->steps.has_offers) targets = cpus;            // a holder that lends nothing names no target
-    const double older = field_number(answer, "older", -1);  // members; unknown if this machine's peer is one
+    if (m->run->steps.has_offers) targets = cpus;  // a holder that lends nothing names no target
     json_decref(answer);
-    if (!status && older != 0 && for_task) status = kernel_run_try_older(m->call, m->run);
     if (status) return status;
-    if (!known || (older < 0 && kernel_launch_is_new(&m->run->launch)))
-        return fail(m, CORE_ERR_UNSUPPORTED, "this machine's peer is too old for this kernel; restart it");
     if (for_task && (m->targets = earlier_targets(m))) return kernel_run_compile(m->call, m->run, m->targets);
     m->targets = own | (targets & (m->task.on_cpus ? cpus : 0)) | (targets & (m->task.on_gpus ? ~cpus : 0));
     return kernel_run_compile(m->call, m->run, m->targets);
@@ -227,11 +219,6 @@ static void take_devices(const struct mesh_run *m, const json_t *answer)
         if (field_true(row, "alive") && why[0] && strcmp(why, TASK_WHY_CONVICTED) != 0)
             output_note(&m->call->out, "%s %s.", field_text(row, "peer", "?"), why);
     }
-    const char *feature = kernel_launch_is_new(&m->run->launch) ? "this launch" : "kernels";
-    if (m->audit_percent) feature = "audits";
-    json_array_foreach(json_object_get(answer, "older"), i, row)
-        output_note(&m->call->out, "%s runs a mycel that is too old for %s and takes no part: upgrade it.",
-                    json_string_value(row), feature);
 }
 
 // It is printed with -q, too: the owner of that device needs to hear of it.
@@ -266,12 +253,8 @@ static int take_answer(struct mesh_run *m, json_t *answer)
     take_devices(m, answer);
     if (json_object_get(answer, "outvoted")) return take_conviction(m, json_object_get(answer, "outvoted"));
     if (!m->audits) m->audits = json_incref(json_object_get(answer, "audits"));
-    const int status = m->audit_percent ? task_audits_check_peer(m->call, answer) : 0;
-    if (status) return status;
     m->ended = json_object_get(answer, "reduced");
     const json_t *failed = json_array_get(json_object_get(answer, "results"), 0);
-    m->is_foreign = failed && m->task.plan.parts > 1 && field_number(failed, "status", 0) == KERNEL_FAULT_FOREIGN;
-    if (m->is_foreign) return core_error_exit(CORE_ERR_FAILED);
     return failed ? report_failure(m, failed) : 0;
 }
 
@@ -404,28 +387,27 @@ int kernel_run_refuse_size(const struct call *call, const struct kernel_run *run
     return core_error_exit(CORE_ERR_TOO_LARGE);
 }
 
-// `m` is a copy, so that a second task begins afresh.
-static int run_task(struct mesh_run m, bool *is_foreign)
+static int run_task(struct mesh_run *m)
 {
-    struct kernel_run *run = m.run;
-    if (!kernel_run_cut(run, &m.task.plan, KERNEL_TASK_PARTS / m.replicas)) return kernel_run_refuse_size(m.call, run);
+    struct kernel_run *run = m->run;
+    if (!kernel_run_cut(run, &m->task.plan, KERNEL_TASK_PARTS / m->replicas))
+        return kernel_run_refuse_size(m->call, run);
     if (run->undivided[0])
-        output_note(&m.call->out, "%s runs as one part, on one core or GPU: %s.", m.task.name, run->undivided);
-    m.stream = open_memstream(&m.digits, &m.size);
-    if (!m.stream) return fail(&m, CORE_ERR_NO_MEMORY, "out of memory");
-    int status = client_open(&m.client, m.call);
+        output_note(&m->call->out, "%s runs as one part, on one core or GPU: %s.", m->task.name, run->undivided);
+    m->stream = open_memstream(&m->digits, &m->size);
+    if (!m->stream) return fail(m, CORE_ERR_NO_MEMORY, "out of memory");
+    int status = client_open(&m->client, m->call);
     const bool is_open = !status;
-    if (!status) status = give_and_follow(&m);
-    if (!status) status = take_total(&m);
-    if (!status) kernel_record_keep(m.call, run, m.id);
-    if (m.id[0]) end_task(&m, !status);
-    if (is_open) client_close(&m.client);
+    if (!status) status = give_and_follow(m);
+    if (!status) status = take_total(m);
+    if (!status) kernel_record_keep(m->call, run, m->id);
+    if (m->id[0]) end_task(m, !status);
+    if (is_open) client_close(&m->client);
     json_decref(run->more);
-    if (!status && m.audits && !m.call->out.json) task_audits_note(&m.call->out, m.audits);
-    run->more = json_pack("{s:s, s:o*, s:o*}", "id", m.id, "audits", m.audits, "outvoted", m.outvoted);
-    fclose(m.stream);
-    free(m.digits);
-    *is_foreign = m.is_foreign;
+    if (!status && m->audits && !m->call->out.json) task_audits_note(&m->call->out, m->audits);
+    run->more = json_pack("{s:s, s:o*, s:o*}", "id", m->id, "audits", m->audits, "outvoted", m->outvoted);
+    fclose(m->stream);
+    free(m->digits);
     return status;
 }
 
@@ -434,7 +416,6 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
     static struct mesh_run m;
     const char *on = args_text(&call->args, "on", "both");
     const uint64_t replicas = args_number(&call->args, "replicas", DEFAULT_REPLICAS);
-    bool is_foreign = false;
     m = (struct mesh_run){.call = call, .run = run, .replicas = (uint32_t)replicas};
     m.task.on_cpus = strcmp(on, "gpu") != 0;
     m.task.on_gpus = strcmp(on, "cpu") != 0;
@@ -448,16 +429,12 @@ int kernel_run_on_mesh(struct call *call, struct kernel_run *run)
         kernel_run_warn(call, run, "%s isn't audited: it may call printf, whose buffer has no fixed bits", m.task.name);
         m.audit_percent = 0;
     }
-    int status = compile_for_members(&m, true);
+    const int status = compile_for_members(&m, true);
     if (status) return status;
     if (run->request.scalar[0] && m.task.on_cpus) output_note(&call->out, "not vectorised: %s", run->request.scalar);
     client_catch_interrupts();
     if (args_has(&call->args, "attached")) input_watch_begin();
-    status = run_task(m, &is_foreign);
-    if (!is_foreign) return status;
-    json_array_clear(run->devices);
-    status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
-    return status ? status : run_task(m, &is_foreign);
+    return run_task(&m);
 }
 
 int command_kernel_launcher(struct call *call)

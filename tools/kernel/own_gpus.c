@@ -45,7 +45,7 @@ static int run_on_list(struct call *call, struct kernel_run *run, const struct g
                                      .may_leave_out = gpus->count > 1 || with_cores};
     int status = cut_and_run(call, run, how);
     if (!how->is_foreign) return status;
-    status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
+    status = kernel_run_scatter_outs(call, run);
     return status ? status : cut_and_run(call, run, how);
 }
 

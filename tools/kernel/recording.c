@@ -82,11 +82,6 @@ int kernel_record_begin(struct call *call, struct kernel_run *run)
     client_catch_interrupts();
     const int status = record_draft_open(&r->draft, call, folder, "--record");
     if (status) return status;
-    // Verbs are looked up before their fields, so this tells whether the peer knows it.
-    json_t *answer = client_ask_once(call->home, "kernel_record", json_object(), CLIENT_PATIENCE_MS);
-    const bool is_old = strstr(field_text(answer, "message", ""), "knows no verb");
-    json_decref(answer);
-    if (is_old) return refuse(call, CORE_ERR_UNSUPPORTED, "this machine's peer is too old; restart it");
     const enum core_err err = kernel_sources_take(&r->sources, &run->request, why);
     return err ? refuse(call, err, why) : try_sources(call, run);
 }

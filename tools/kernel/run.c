@@ -169,12 +169,12 @@ int kernel_run_map_outs(const struct call *call, struct kernel_run *run, uint32_
     return fail_run(call, CORE_ERR_NO_MEMORY, why);
 }
 
-int kernel_run_turn_outs(const struct call *call, struct kernel_run *run, enum kernel_kind kind)
+int kernel_run_scatter_outs(const struct call *call, struct kernel_run *run)
 {
     char why[KERNEL_WHY_SIZE];
     unmap_outs(run);
     for (struct kernel_argument *a = run->launch.arguments; a < run->launch.arguments + run->launch.count; a++)
-        if ((a->kind == KERNEL_OUT || a->kind == KERNEL_SCATTERED) && a->type != KERNEL_OTHER) a->kind = kind;
+        if (a->kind == KERNEL_OUT && a->type != KERNEL_OTHER) a->kind = KERNEL_SCATTERED;
     if (kernel_launch_check(&run->launch, why)) return fail_run(call, CORE_ERR_USAGE, why);
     return kernel_run_map_outs(call, run, run->room);
 }

@@ -49,8 +49,8 @@ int kernel_run_read_source(struct call *call, struct kernel_run *run, uint32_t b
 int kernel_run_name_arguments(const struct call *call, struct kernel_run *run);
 int kernel_run_map_outs(const struct call *call, struct kernel_run *run,
                         uint32_t room);  // replaces each `out` and array
-// Makes each `out` of numbers KERNEL_OUT or KERNEL_SCATTERED, and replaces it.
-int kernel_run_turn_outs(const struct call *call, struct kernel_run *run, enum kernel_kind kind);
+// Makes each `out` of numbers KERNEL_SCATTERED, and replaces it.
+int kernel_run_scatter_outs(const struct call *call, struct kernel_run *run);
 // Adds the changes of these blocks to the arrays.
 int kernel_run_merge(const struct call *call, struct kernel_run *run, struct slice changes, uint32_t first,
                      uint32_t count);
@@ -87,9 +87,6 @@ int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t tim
 int kernel_run_try_shared(struct call *call, struct kernel_run *run);
 // Traces blocks for `limit_ms` of the processor's time, and reports a race in an array (hip/user/races.h).
 int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms);
-// For members of release 1.1: makes each `out` KERNEL_OUT again, if the launch then needs nothing newer and some blocks
-// keep to their own elements. A part may still end with KERNEL_FAULT_FOREIGN.
-int kernel_run_try_older(struct call *call, struct kernel_run *run);
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);
 

@@ -6,7 +6,7 @@
 //   arrays    Does the first block go outside of one of its own arrays, as a larger --block makes it do?
 //   shared    Does the first block give another result when it runs again? Then it reads what an earlier block left.
 //   races     Does a block read what another writes to an array (hip/user/races.h)? The merge sees only writes.
-//   parts     Does a block reach beyond its part's elements of an `out`? Then members of release 1.1 can't run it.
+//   parts     Does a block reach beyond its part's elements of an `out`? Then that is scattered.
 //
 // A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
 #include <errno.h>
@@ -23,7 +23,6 @@
 #include "tools/kernel/run.h"
 
 enum {
-    RUN_SAMPLES = 3,  // blocks, spread over the grid
     CHECK_SAMPLES = 24,
     GLANCE_MS = 50,  // of the processor's time
     ROW_MS = 5000,
@@ -272,14 +271,13 @@ bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, ui
     return launcher_plan_cut(plan, run->undivided[0] ? 1 : most);
 }
 
-// Tries blocks from the last one back, and then the `leading` first ones. `limit_ms` 0: a glance.
-static int try_parts(const struct call *call, struct kernel_run *run, uint32_t samples, uint32_t leading,
-                     uint64_t limit_ms)
+// Tries blocks from the last one back, and then the `leading` first ones.
+static int try_parts(const struct call *call, struct kernel_run *run, uint64_t limit_ms)
 {
     static struct launcher_plan plan;
-    const uint32_t blocks = kernel_launch_blocks(&run->launch);
-    if (!kernel_run_cut(run, &plan, KERNEL_TASK_PARTS) || (!limit_ms && plan.parts == 1)) return 0;
-    if (samples > blocks - leading) samples = blocks - leading;
+    const uint32_t blocks = kernel_launch_blocks(&run->launch), leading = run->blocks;
+    const uint32_t samples = blocks - leading < CHECK_SAMPLES ? blocks - leading : CHECK_SAMPLES;
+    if (!kernel_run_cut(run, &plan, KERNEL_TASK_PARTS)) return 0;
     for (uint32_t k = 0; k < samples + leading; k++) {
         const uint32_t block =
             k < samples ? blocks - 1 - (uint32_t)((uint64_t)(blocks - leading) * k / samples) : k - samples;
@@ -287,12 +285,12 @@ static int try_parts(const struct call *call, struct kernel_run *run, uint32_t s
         const struct trial t = try_block(run, (struct trial){.block = block,
                                                              .first = launcher_first_block(&plan, part),
                                                              .count = launcher_blocks(&plan, part),
-                                                             .limit_ms = limit_ms ? limit_ms : GLANCE_MS});
+                                                             .limit_ms = limit_ms});
         if (t.status == KERNEL_FAULT_FOREIGN && plan.parts > 1) {
-            const int status = kernel_run_turn_outs(call, run, KERNEL_SCATTERED);
-            return status || !limit_ms ? status : try_parts(call, run, samples, leading, limit_ms);
+            const int status = kernel_run_scatter_outs(call, run);
+            return status ? status : try_parts(call, run, limit_ms);
         }
-        if (t.late || t.why[0]) return limit_ms ? report_trial(call, run, &t) : 0;
+        if (t.late || t.why[0]) return report_trial(call, run, &t);
     }
     return 0;
 }
@@ -301,18 +299,7 @@ int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t tim
 {
     const int status = compile_for_trials(call, run);
     const uint64_t limit_s = timeout_s && timeout_s < UINT32_MAX ? timeout_s : UINT32_MAX;
-    return status ? status : try_parts(call, run, CHECK_SAMPLES, run->blocks, 1000 * limit_s);
-}
-
-int kernel_run_try_older(struct call *call, struct kernel_run *run)
-{
-    struct kernel_launch older = run->launch;
-    for (uint32_t i = 0; i < older.count; i++)
-        if (older.arguments[i].kind == KERNEL_SCATTERED) older.arguments[i].kind = KERNEL_OUT;
-    if (!kernel_launch_is_new(&run->launch) || kernel_launch_is_new(&older)) return 0;
-    int status = kernel_run_turn_outs(call, run, KERNEL_OUT);
-    if (!status) status = compile_for_trials(call, run);
-    return status ? status : try_parts(call, run, RUN_SAMPLES, 0, 0);
+    return status ? status : try_parts(call, run, 1000 * limit_s);
 }
 
 // ---- all of it ----

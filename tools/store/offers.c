@@ -312,7 +312,7 @@ int offers_ask(struct call *call, json_t *answer)
     if (args_has(&call->args, "all"))
         status = client_ask(call, "offers", json_pack("{s:b}", "all", true), CLIENT_MEMBER_MS, &found);
     else
-        found = client_ask_quietly(call->home, "offers", NULL, CLIENT_PATIENCE_MS);  // an older peer has none
+        found = client_ask_quietly(call->home, "offers", NULL, CLIENT_PATIENCE_MS);
     json_object_set(answer, "offers", json_object_get(found, "offers"));
     json_object_set(answer, "offered", json_object_get(found, "offered"));
     json_decref(found);

@@ -62,7 +62,7 @@ static void show_progress(struct meter *m, const struct output *out, const json_
                 field_number(progress, "wanted", 0));
     else
         fputs(stage, stderr);
-    if (copying && done == 0) return;  // of small ones, or by an older peer, the copies are all that is counted
+    if (copying && done == 0) return;  // of small ones, the copies are all that is counted
     const double seconds = (double)(now_ms - m->began_ms) / 1000,
                  rate = seconds > 0 ? (done - before - m->began_at) / seconds : 0;
     if (keeping)

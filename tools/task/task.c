@@ -292,7 +292,7 @@ static json_t *job_fields(const struct order *o)
     const struct args *args = &o->call->args;
     json_t *fields = request(o);
     json_object_update_new(fields, json_pack("{s:i, s:I, s:I, s:O, s:I, s:I, s:O}", "placeholders",
-                                             (int)task_command_rules(&o->command, &o->parts), "jobs",
+                                             (int)task_command_rules(&o->command), "jobs",
                                              (json_int_t)args_number(args, "jobs", 0), "halt",
                                              (json_int_t)args_number(args, "halt", 0), "after", o->after, "gpus",
                                              (json_int_t)args_number(args, "gpus", 0), "priority",
@@ -333,6 +333,7 @@ static void make_repeat_key(struct order *o, json_t *names)
     json_object_del(fields, "after");
     json_object_del(fields, "seconds");  // the peer adds the limit, since it knows the default
     json_object_set(fields, "names", names);
+    json_object_set_new(fields, "placeholders", json_integer(o->command.placeholders));  // stored keys lack the flag
     char *text = json_dumps(fields, JSON_COMPACT | JSON_SORT_KEYS);
     check(text);
     hash_begin(&state);

@@ -11,15 +11,6 @@ const char *task_audits_check_flags(const struct args *args)
     return NULL;
 }
 
-int task_audits_check_peer(const struct call *call, const json_t *answer)
-{
-    const json_t *task = json_object_get(answer, "task");
-    if (!task || json_object_get(task, "audits") || !args_number(&call->args, "audits", 0)) return 0;
-    output_error(&call->out, core_error_name(CORE_ERR_REFUSED),
-                 "this machine's peer is too old for --audits; restart it with this mycel");
-    return core_error_exit(CORE_ERR_REFUSED);
-}
-
 void task_audits_note(const struct output *out, const json_t *audits)
 {
     const json_t *devices = json_object_get(audits, "devices");

@@ -6,10 +6,7 @@
 
 #include "tools/cli/verbs.h"
 
-const char *task_audits_check_flags(const struct args *args);  // what is wrong; NULL: nothing
-// A peer of release 1.3 ignores the request for audits. If `answer` describes such a task, this says so, and returns
-// the exit status; the caller cancels the task.
-int task_audits_check_peer(const struct call *call, const json_t *answer);
+const char *task_audits_check_flags(const struct args *args);           // what is wrong; NULL: nothing
 void task_audits_note(const struct output *out, const json_t *audits);  // one line about the peer's `audits`
 
 #endif

@@ -162,7 +162,7 @@ static int cancel_one(struct cancelling *c, const char *id)
     return client_ask(c->call, "task_cancel", json_pack("{s:s}", "task", id), 2 * CLIENT_PATIENCE_MS, &c->answer);
 }
 
-// Returns the peer's answer for each task; NULL: it is older than 1.4, or doesn't answer.
+// Returns the peer's answer for each task; NULL: it doesn't answer.
 static json_t *ask_for_many(const struct call *call, json_t *fields)
 {
     json_t *answer = client_ask_quietly(call->home, "task_cancel_many", fields, MANY_MS);

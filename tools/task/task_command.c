@@ -2,10 +2,8 @@
 
 #include <regex.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "runs/task/task.h"
 #include "node/task/placeholders.h"
 #include "node/task/shell_script.h"
@@ -132,47 +130,24 @@ static int refuse_unused(const struct call *call, const struct part_row *row)
 
 // ---- trying it ----
 
-// The lowest level of the live members; this program's own if no peer answers.
-static uint32_t oldest_level(const struct call *call)
-{
-    json_t *answer = client_ask_quietly(call->home, "peers", NULL, CLIENT_PATIENCE_MS), *member;
-    uint32_t level = LEVEL_NOW;
-    size_t i;
-    json_array_foreach(json_object_get(answer, "peers"), i, member)
-    {
-        const bool is_alive = strcmp(field_text(member, "state", ""), "alive") == 0;
-        if (is_alive) level = MIN(level, (uint32_t)field_number(member, "level", LEVEL_NOW));
-    }
-    json_decref(answer);
-    return level;
-}
-
 static int try_parts(const struct call *call, const struct task_parts *parts, struct task_command *c,
                      struct part_command *tried)
 {
     char number[TEXT_SIZE], name[INPUT_NAME_MAX + 1];
     struct part_row row;
     size_t empty = 0, first_empty = 0;
-    bool prefers_1_2 = false, prefers_1_3 = false;
-    // Files that stay in a shared folder get other names later.
-    c->needs_1_2 = args_has(&call->args, "folder") || args_has(&call->args, "workdir");
     task_parts_row(parts, 0, number, &row);
     const int status = c->placeholders == TASK_PLACEHOLDERS_ALL ? check_all_braces(call, parts, &row) : 0;
     if (status) return status;
     // Numbers are plain text, and the last one is the longest.
     for (uint64_t i = parts->numbered ? parts->count - 1 : 0; i < parts->count; i++) {
         task_parts_row(parts, i, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), c->placeholders | TASK_PLACEHOLDERS_1_3, &row,
-                                  tried)) {
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c), &row, tried)) {
             task_parts_name(parts, i, name);
             output_line(name);
             return task_refuse(call, "part '%.100s': %s", name, tried->wrong);
         }
         if (!tried->replaced && !parts->single) return refuse_unused(call, &row);
-        c->needs_1_2 |= tried->needs_1_2;
-        prefers_1_2 |= tried->prefers_1_2;
-        prefers_1_3 |= tried->prefers_1_3;
-        c->needs_1_3 |= tried->needs_1_3;
         c->in_range |= tried->in_range;
         c->in_name |= tried->in_name;
         if (tried->has_empty && !empty++) first_empty = i + 1;
@@ -184,10 +159,6 @@ static int try_parts(const struct call *call, const struct task_parts *parts, st
         return task_refuse(call, "missing --each: give the parts as --each '*.wav', --each 1-240, --list a,b,c or "
                                  "--lines FILE (- for a pipe); for one command with braces, give --literal");
     c->numbered = tried->numbered;
-    // A variable is safer than a pasted word, but not worth shutting out the members that ran this command before.
-    const uint32_t level = prefers_1_2 || prefers_1_3 ? oldest_level(call) : LEVEL_NOW;
-    c->needs_1_2 |= prefers_1_2 && level >= LEVEL_1_2;
-    c->needs_1_3 |= prefers_1_3 && level >= LEVEL_1_3;
     return 0;
 }
 
@@ -212,11 +183,9 @@ int task_command_read(const struct call *call, const struct task_parts *parts, s
     return status;
 }
 
-enum task_placeholders task_command_rules(const struct task_command *c, const struct task_parts *parts)
+enum task_placeholders task_command_rules(const struct task_command *c)
 {
-    const bool suits_1_1 = !c->needs_1_2 && !parts->table.rows && c->placeholders != TASK_PLACEHOLDERS_NONE;
-    if (suits_1_1) return TASK_PLACEHOLDERS_1_1;
-    return c->needs_1_3 ? c->placeholders | TASK_PLACEHOLDERS_1_3 : c->placeholders;
+    return c->placeholders == TASK_PLACEHOLDERS_NONE ? c->placeholders : c->placeholders | TASK_PLACEHOLDERS_1_3;
 }
 
 // ---- showing it ----
@@ -241,8 +210,7 @@ void task_command_print(const struct task_command *c, const struct task_parts *p
     check(command);
     for (uint64_t p = 0; p < parts->count; p++) {
         task_parts_row(parts, p, number, &row);
-        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c, parts), &row, command))
-            continue;
+        if (!placeholders_replace(text_buffer_from(&c->words, 0), task_command_rules(c), &row, command)) continue;
         for (size_t i = 0; command->words[i]; i++) {
             print_word(command->words[i]);
             putchar(command->words[i + 1] ? ' ' : '\n');

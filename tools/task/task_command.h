@@ -9,14 +9,13 @@
 struct task_command {
     struct text_buffer words;  // each ends with a zero byte; the caller frees them
     enum task_placeholders placeholders;
-    bool needs_1_2, needs_1_3, in_range, in_name;  // in any part (node/task/placeholders.h)
-    bool numbered;                                 // it has {#}
+    bool in_range, in_name;  // in any part (node/task/placeholders.h)
+    bool numbered;           // it has {#}
 };
 
 // Tries the command on every part. Returns the exit status, after printing an error.
 int task_command_read(const struct call *call, const struct task_parts *parts, struct task_command *command);
-// The oldest rules that give the command its meaning, so that older members take part.
-enum task_placeholders task_command_rules(const struct task_command *command, const struct task_parts *parts);
+enum task_placeholders task_command_rules(const struct task_command *command);  // with their flag
 // Prints each part's command, quoted for a shell.
 void task_command_print(const struct task_command *command, const struct task_parts *parts);
 json_t *task_command_json(const struct task_command *command);  // a list of the words; NULL: they aren't UTF-8

@@ -105,20 +105,12 @@ void task_repeat_pass_over(const struct call *call, const struct task_repeat *r,
     }
 }
 
-int task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task)
+void task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task)
 {
     const char *id = field_text(task, "id", ""), *path = field_text(r->doubtful, id, NULL);
     struct output out = call->out;
-    if (json_object_get(r->outdated, id)) {
-        output_error(
-            &out, "REFUSED",
-            "your peer runs an older mycel, which can't run task %.8s anew; restart it, or 'mycel task cancel %.8s'",
-            id, id);
-        return core_error_exit(CORE_ERR_REFUSED);
-    }
     out.quiet &= !path;
     output_note(&out, "You get the results of an earlier run of this command, task %.8s; --anew runs it again.", id);
     if (path)
         output_note(&out, "'%s' has changed while that task runs. Unless the task has written it, give --anew.", path);
-    return 0;
 }

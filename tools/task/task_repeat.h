@@ -30,7 +30,7 @@ int task_repeat_find(struct call *call, const struct task_command *command, cons
 void task_repeat_free(struct task_repeat *r);
 // Takes the peer's list of equal tasks that it hasn't followed.
 void task_repeat_pass_over(const struct call *call, const struct task_repeat *r, const json_t *ids);
-// Says that the command follows an earlier task. Returns the exit status: a peer of 1.2 follows outdated ones, too.
-int task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task);
+// Says that the command follows an earlier task.
+void task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task);
 
 #endif

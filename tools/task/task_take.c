@@ -31,7 +31,7 @@ struct taking {
     uint64_t placed, failed, refused;
     uint64_t differing;  // two peers did a part, and came to different results
     bool lost;           // one could not be fetched, or printed
-    bool own;            // this peer gave the task; one of version 1.1 may follow another member's
+    bool own;            // this peer gave the task
     bool halted;
     bool goes_on;             // an earlier run of the command gave the task
     char empty[CORE_ID_HEX];  // the object of results without output and files, which needn't be fetched again
@@ -241,15 +241,6 @@ static void take_results(struct taking *t, json_t *results)
     take_held(t, t->halted);
 }
 
-static void say_older(const struct taking *t, const json_t *answer)
-{
-    size_t i;
-    json_t *name;
-    json_array_foreach(json_object_get(answer, "older"), i, name)
-        output_note(t->out, "%s takes no part: this task needs mycel %s or later there.", json_string_value(name),
-                    field_text(answer, "needs_version", "?"));
-}
-
 // Who meets the needs of the parts, and who doesn't.
 static void say_members(const struct taking *t, json_t *members)
 {
@@ -316,14 +307,13 @@ static void take_task(struct taking *t, json_t *task)
                     take->parts == 1 ? "" : "s");
 }
 
-// Returns the exit status.
-static int take_repeat(struct taking *t, const json_t *answer)
+static void take_repeat(struct taking *t, const json_t *answer)
 {
     const struct task_repeat *repeat = &t->take->repeat;
     const json_t *task = t->id[0] ? NULL : json_object_get(answer, "task");
     t->goes_on |= field_true(answer, "goes_on");
     task_repeat_pass_over(t->call, repeat, json_object_get(answer, "passed_over"));
-    return task && t->goes_on && repeat->outdated ? task_repeat_follow(t->call, repeat, task) : 0;
+    if (task && t->goes_on && repeat->outdated) task_repeat_follow(t->call, repeat, task);
 }
 
 static void take_answer(struct taking *t, json_t *answer)
@@ -332,7 +322,6 @@ static void take_answer(struct taking *t, json_t *answer)
     json_t *task = json_object_get(answer, "task"), *output = json_object_get(answer, "output");
     if (t->take->reduces) shown_total_take(&t->total, t->out, answer);
     if (!t->out->json) client_make_safe(answer);
-    say_older(t, answer);
     say_members(t, json_object_get(answer, "members"));
     if (task && !t->id[0]) take_task(t, task);
     say_warning(t, json_object_get(answer, "warning"));
@@ -463,9 +452,8 @@ static int follow(struct taking *t, struct client *c)
         json_t *answer;
         status = client_next(c, -1, &answer, &last, &final);
         if (!answer) break;
-        status = take_repeat(t, answer);
-        if (!status) take_answer(t, answer);
-        if (!status && !take->by_id) status = task_audits_check_peer(t->call, answer);
+        take_repeat(t, answer);
+        take_answer(t, answer);
         json_decref(answer);
         if (t->total.end && !t->lost) return finish_total(t, last);
         if (t->halted) shown_total_clear_line(&t->total);

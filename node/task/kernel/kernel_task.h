@@ -1,6 +1,6 @@
 // A user's kernel as a reduced task: its program's words, and its parts' values. Pure; any thread.
 //
-//   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h); +PLAN if it needs release 1.2
+//   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h); +PLAN in the form of 1.2
 //   files     the bundle and the inputs, sent along
 //   value     the part's totals (hip/user/results.h). If the kernel has an `out` or an array, a further field names an
 //             object of the store by its key: u8 0 | u32 part | hash

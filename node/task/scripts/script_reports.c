@@ -7,8 +7,6 @@
 #include "core/check.h"
 #include "core/text.h"
 #include "gossip/gossip.h"
-#include "gossip/level.h"
-#include "runs/description.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
@@ -19,7 +17,7 @@
 #include "node/task/scripts/scripts.h"
 
 enum { ANSWER_MS = 1500, STALE_MS = 30000, ANSWERS_A_SECOND = 32 };
-// From LEVEL_1_6 on, the `lines` of SCRIPT_TELL may go on with an annex: a zero byte, the revision, and the notes.
+// The `lines` of SCRIPT_TELL go on with an annex: a zero byte, the revision, and the notes.
 enum { ANNEX_MAX = 1 + SCRIPT_REVISION_MAX + 4 + SCRIPT_NOTES, LINES_MAX = 3072 };  // bytes; the latter with the annex
 
 static const struct {
@@ -119,15 +117,10 @@ static uint32_t list_members(const struct script *s, struct gossip_member member
     return count;
 }
 
-static bool can_answer(const struct gossip_member *m)
-{
-    return !m->self && m->level >= LEVEL_1_5;
-}
-
 static void ask(const struct script *s, const struct gossip_member *member)
 {
     const struct message m = {.type = MESSAGE_SCRIPT_ASK, .script_ask.run = s->run};
-    if (can_answer(member) && send_queue_may_link(s->parts->network, &member->id))
+    if (!member->self && send_queue_may_link(s->parts->network, &member->id))
         send_queue_send(s->parts->network, &member->id, &m);
 }
 
@@ -148,13 +141,10 @@ static struct slice write_lines(const struct script *s, const struct core_id *to
 {
     uint8_t annex_bytes[ANNEX_MAX];
     struct writer annex = writer_over(annex_bytes, sizeof annex_bytes), w = writer_over(bytes, LINES_MAX);
-    struct gossip_member member;
     const bool is_creator = id_equal(to, &s->creator);
-    if (gossip_member_find(peer_gossip(s->parts->protocol->peer), to, &member) && member.level >= LEVEL_1_6) {
-        write_u8(&annex, 0);
-        script_revision_write(&annex, &s->revision);
-        write_slice(&annex, slice_of(is_creator ? s->own.notes : ""));
-    }
+    write_u8(&annex, 0);
+    script_revision_write(&annex, &s->revision);
+    write_slice(&annex, slice_of(is_creator ? s->own.notes : ""));
     const struct slice lines = slice_of(is_creator ? s->own.lines : "");
     const size_t kept = MIN(lines.size, LINES_MAX - annex.size);
     write_bytes(&w, lines.data + lines.size - kept, kept);
@@ -194,7 +184,7 @@ void script_spread_revision(const struct script *s)
     for (uint32_t i = 0; s->revision.number && i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (m.self || m.helper || m.level < LEVEL_1_6 || !node_link_find(s->parts->network, &m.id)) continue;
+        if (m.self || m.helper || !node_link_find(s->parts->network, &m.id)) continue;
         const struct script_answer *answer = find_answer(s, &m.id);
         if (answer && answer->revision >= s->revision.number) continue;
         tell(s, &m.id);
@@ -274,29 +264,17 @@ static const char *advice_for(const char *lines)
     return NULL;
 }
 
-static bool can_read_run(const struct script *s, const struct gossip_member *m)
-{
-    const struct job *job = peer_job_find(s->parts->protocol->peer, &s->run, NULL);
-    return !job || m->level >= description_level(job->description);
-}
-
 static json_t *member_json(const struct script *s, const struct gossip_member *m)
 {
-    static const struct script_report too_old = {.why = "runs a mycel before 1.5"}, silent = {0};
-    static const struct script_report lacks_rules = {.state = SCRIPT_STAYS_OUT,
-                                                     .why = "its mycel is too old for this run's rules, so upgrade it"};
+    static const struct script_report silent = {0};
     const struct script_answer *answer = find_answer(s, &m->id);
     const struct script_report *r = &silent;
     char name[64], id[2 * CORE_ID_SIZE + 1], text[2 * SCRIPT_TEXT];
     if (m->self)
         r = &s->own;
-    else if (!can_answer(m))
-        r = &too_old;
-    else if (!can_read_run(s, m))
-        r = &lacks_rules;
     else if (answer && s->parts->rt->now_ms < answer->heard_ms + STALE_MS)
         r = &answer->report;
-    const char *does = r == &too_old ? "takes no part" : states[r->state].text;
+    const char *does = states[r->state].text;
     const char *joint = r->state == SCRIPT_STAYS_OUT ? ": " : ": it ";
     snprintf(text, sizeof text, "%s%s%s", r == &silent ? "hasn't answered" : does, r->why[0] ? joint : "", r->why);
     hex_encode(id, m->id.bytes, CORE_ID_SIZE);
@@ -330,7 +308,7 @@ static void answer_when_heard(struct session *session, uint64_t now_ms)
     const uint32_t count = list_members(s, members);
     for (uint32_t i = 0; i < count && now_ms < session->started_ms + ANSWER_MS; i++) {
         const struct script_answer *answer = find_answer(s, &members[i].id);
-        if (can_answer(&members[i]) && (!answer || answer->heard_ms < session->started_ms)) return;
+        if (!members[i].self && (!answer || answer->heard_ms < session->started_ms)) return;
     }
     json_t *rows = json_array();
     for (uint32_t i = 0; i < count; i++) json_array_append_new(rows, member_json(s, &members[i]));

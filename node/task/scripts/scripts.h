@@ -52,7 +52,7 @@ enum script_state {
     SCRIPT_STARTS,
     SCRIPT_TRAINS,
     SCRIPT_FAILED,
-    SCRIPT_STAYS_OUT,  // `why` has the cause; a peer of 1.5 reads VOTES
+    SCRIPT_STAYS_OUT,  // `why` has the cause
     SCRIPT_STATES
 };
 

@@ -39,17 +39,15 @@ def parts_reach_lent_folders(world):
     data, link, results = world.path("data"), world.path("link"), world.path("results")
     first = world.founder()
     plain = world.member("plain", first, "--lend", "tasks")
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level25"})
     lender = world.member("lender", first, "--lend", "tasks", "--lend-folder", link, "--lend-folder", f"{results}:rw")
-    ready(plain, older, lender)
-    until(lambda: sum(s == "alive" for s in first.states().values()) == 4, "all see each other")
+    ready(plain, lender)
+    until(lambda: sum(s == "alive" for s in first.states().values()) == 3, "all see each other")
 
     # The link that leads out of the folder is copied.
     done = first.run("task", "run", "--each", "link/*.txt", "--folder", "link", "--folder", "results:rw", "--", "sh", "-c",
                      f'{link}/bin/count "$0" > {results}/$(basename "$0" | tr -d " "); echo "$0"', "{}")
     equal(sorted(done.out.splitlines()), [f"{link}/a b.txt", "link/b.txt"], "the parts' names")
     equal({name: open(f"{results}/{name}").read() for name in os.listdir(results)}, {"ab.txt": "3\n", "b.txt": "5\n"}, "results")
-    expect("older takes no part: this task needs mycel 1.2" in done.err, f"the older member is named: {done.err}")
     task = detach(first, "--folder", "link", "--", "sleep", "60", "{}")
     until(lambda: f"doesn't lend {link}" in first.run("task", "show", task).out, "a member without the folder is named")
     first.run("task", "cancel", task)

@@ -134,7 +134,7 @@ def audits_add_up_or_give_no_total(world):
 
 @case
 def audits_are_refused_or_wait(world):
-    """Work with side effects can't be repeated. One worker isn't enough, and an older member is named."""
+    """Work with side effects can't be repeated. One worker isn't enough."""
     folder = shared_folder(world)
     first, _ = lenders(world, 2)
     for flags, words in ((["--network"], "would repeat"), (["--folder", f"{folder}:rw"], "would repeat"), (["--replicas", "2"], "every part already"),
@@ -143,10 +143,7 @@ def audits_are_refused_or_wait(world):
         expect(words in " ".join(ran.err.split()), f"{flags}: {ran.err}")
     expect("0 to 100" in first.run("task", "run", "--audits", "101", "--", "true", status=2).err, "a percentage")
     expect("--here runs once" in " ".join(first.run(*mix(world, "--here", "--audits", "5"), status=2).err.split()), "nobody could audit it")
-    world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     ran = first.run("task", "run", "--detach", "--audits", "5", "--each", "1-3", "--", "echo", "{}")
-    expect("older takes no part: this task needs mycel 1.4" in ran.err, ran.err)
     task = ran.out.strip()
     until(lambda: "--audits needs two peers" in " ".join(first.run("task", "show", task).out.split()), "it says what it waits for")
     world.member("p3", first, "--lend", "tasks")

@@ -38,21 +38,18 @@ def totals_are_exact(world: World) -> None:
 
 @case
 def parts_that_fail_are_named(world: World) -> None:
-    """A program's failure, no JSON and another shape each leave their part out; an older member hears nothing."""
+    """A program's failure, no JSON and another shape each leave their part out."""
     first, _ = lenders(world, 3)
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level24"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     script = 'case $0 in 2) echo broken >&2; exit 3;; 3) echo many;; 4) echo "[1, 2, 3]";; *) echo "[$0, 1]";; esac'
     done = reduce(first, "1-6", "sum", script, "--retries", "0", status=7)
     equal(json.loads(done.out), [12, 3], "the total")
-    for words in ("broken", "invalid JSON", "4: its value is a list of 3 numbers", "lacks 3 failed parts", "older takes no part: this task needs mycel 1.1"):
+    for words in ("broken", "invalid JSON", "4: its value is a list of 3 numbers", "lacks 3 failed parts"):
         expect(words in " ".join(done.err.split()), f"{words!r} is missing: {done.err}")
     last = json.loads(reduce(first, "1-6", "max", script, "--retries", "0", "--json", status=7).out.splitlines()[-1])
     equal((last["total"], last["parts"], sorted(last["failed"])), ([6, 1], 3, ["2", "3", "4"]), "the last line")
     dice = "test $0 = 2 && od -An -tu4 -N4 /dev/urandom || echo $0"
     equal(json.loads(reduce(first, "1-4", "sum", dice, "--replicas", "2", status=7).out), 8, "what two peers agree on")
     expect("top:K" in reduce(first, "1-2", "median", "echo $0", status=2).err, "the ways to reduce are listed")
-    equal((older.json("task", "ls")["tasks"], first.json("status")["refused_by"]["messages"]), ([], {}), "what the older one took, or refused")
 
 
 @case

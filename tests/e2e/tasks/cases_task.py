@@ -71,16 +71,12 @@ def brings_what_links_lead_to(world, peer):
 
 @case
 def task_runs_a_program_over_files(world):
-    """Each file's result comes here, nothing of the task stays with anybody, and a peer with an older program hears nothing."""
+    """Each file's result comes here, and nothing of the task stays with anybody."""
     first, rest = lenders(world, 3)
-    older = world.member("older", first, env={"MYCEL_FAULT": "older"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     wanted = letters(world, 5)
     world.file("work.sh", "#!/bin/sh\nsha256sum < \"$1\" > \"$1.sum\"\necho \"of $1\"\n")
     os.chmod(world.path("work.sh"), 0o755)
     done = first.run("task", "run", "--each", "letter*.txt", "--send", "work.sh", "--", "./work.sh", "{}")
-    expect("older takes no part: this task needs mycel " in done.err, f"whom to upgrade: {done.err}")
-    equal((older.json("task", "ls")["tasks"], first.json("status")["refused_by"]["messages"]), ([], {}), "what the older one took, or refused")
     equal(came(world, wanted), wanted, "results")
     equal(sorted(done.out.splitlines()), sorted(f"of {name[:-4]}" for name in wanted), "what the programs said")
     until(lambda: [(t["state"], t["counted"], t["failed"]) for t in first.json("task", "ls")["tasks"]] == [("done", 5, 0)],

@@ -32,7 +32,7 @@ def names_stay_text(world, run):
 
 @case
 def parts_come_from_lists_and_tables(world):
-    """Every source of parts, the placeholders, and a member of 1.1, which takes part only where it means the same."""
+    """Every source of parts, and the placeholders."""
     first, _ = lenders(world, 2)
 
     def run(*words, **rest):
@@ -58,20 +58,10 @@ def parts_come_from_lists_and_tables(world):
         said = run(*words, status=2).err
         expect(why in said, f"{words}: {said}")
 
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level25"})
-    until(lambda: first.states().get("older") == "alive", "the older member is there")
-    expect("older takes no part" not in first.run("task", "run", "--each", "in/a.b.txt", "--shell", "--", "wc < {}").err, "a file's name in shell code")
-    for words, is_new in ((("echo", "{}"), False), (("sh", "-c", "echo {}"), False), (("echo", "{.}"), True)):
-        said = first.run("task", "run", "--each", "1-1", "--", *words).err
-        equal("older takes no part" in said, is_new, f"{words} needs 1.2")
-        if not is_new:
-            task = last_task(first)
-            until(lambda t=task: [t] == [o["id"] for o in older.json("task", "ls")["tasks"] if o["id"] == t and o["counted"]], "it follows")
-
 
 @case
 def a_placeholder_means_the_same_from_every_source(world):
-    """Also after --resume, which turns a range into a table. A member of 1.2 is left out only where it would differ."""
+    """Also after --resume, which turns a range into a table."""
     first, _ = lenders(world, 2)
 
     def run(script, *parts, **rest):
@@ -84,13 +74,22 @@ def a_placeholder_means_the_same_from_every_source(world):
     equal([run("echo {1..{}}", "--resume", "--each", each).out for each in ("2-2", "2-3")], ["1 2\n", "1 2 3\n"], "resumed")
     equal(run("echo {x,{}}", "--each", "a,b").out, "x a,b\n", "a file's name in braces")
     expect("integers" in run("echo {1..{}}", "--list", "3,4.0", status=2).err, "a range to no integer")
-    world.member("older", first, env={"MYCEL_FAULT": "level26"})
-    until(lambda: first.states().get("older") == "alive", "the older member is there")
-    for script, is_new in (("echo {}", False), ("echo {1..{}}", True)):
-        equal("needs mycel 1.3" in run(script, "--list", "2", "--detach").err, is_new, f"'{script}' needs 1.3")
-    for value, is_new in (("a.txt", False), ("a b", True)):
-        done = run("cat <<E\n{}\nE", "--list", value)
-        equal((done.out, "needs mycel 1.3" in done.err), (f"{value}\n", is_new), f"'{value}' in a here-document, and whether that needs 1.3")
+    for value in ("a.txt", "a b"):
+        equal(run("cat <<E\n{}\nE", "--list", value).out, f"{value}\n", f"'{value}' in a here-document")
+
+
+@case
+def a_command_finds_its_task_under_stored_rules(world):
+    """A task that a home of 1.8 holds may have the first rules for placeholders, as a request without any has."""
+    first, _ = lenders(world, 2)
+    task = first.ask("task_run", program=["echo", "{}"], parts=3, first=1, detach=True)["id"]
+
+    def give(*flags):
+        return first.run("task", "run", "--detach", *flags, "--each", "1-3", "--", "echo", "{}").out.strip()
+
+    equal(give(), task, "the task that the same command gets")
+    equal(first.run("task", "get", "-k", task).out, "1\n2\n3\n", "its results")
+    expect(give() != give("--literal"), "other placeholders make another task")
 
 
 def shows_parts(peer, task, began_s):

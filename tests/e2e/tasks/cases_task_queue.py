@@ -294,29 +294,12 @@ def a_job_that_kills_its_workers_stops(world):
 
 @case
 def retries_let_a_job_lose_more_workers(world):
-    """It gets a queue that later jobs share. Once a member of 1.4 has joined, new jobs lose at most four."""
+    """It shares its queue with other jobs."""
     first, (worker,) = lenders(world, 2)
     before, job, after = submit(first, "--", "true"), submit(first, "--retries", "5", "--", "sleep", "300"), submit(first, "--", "echo")
     queues = [task_of(first, one)["queue"] for one in (before, job, after)]
-    expect(queues[0] != queues[1] == queues[2], f"their queues: {queues}")
+    expect(queues[0] == queues[1] == queues[2], f"their queues: {queues}")
     kill_until_cancelled(first, worker, job, 6)
-    world.member("older", first, env={"MYCEL_FAULT": "level28"})
-    until(lambda: [peer["version"] for peer in first.json("peers")["peers"]].count("1.4"), "its version is known")
-    kill_until_cancelled(first, worker, submit(first, "--retries", "5", "--", "sleep", "301"), 4)
-
-
-@case
-def jobs_queue_beside_a_member_of_1_3(world):
-    """Alike jobs get a queue that it can read, from the fifth on. That queue goes on once the member is upgraded."""
-    first = world.founder()
-    older = world.member("p2", first, env={"MYCEL_FAULT": "level27"})
-    until(lambda: list(first.states().values()) == ["alive"] * 2, "both see each other")
-    jobs = [submit(first, "--", "echo", str(n)) for n in range(10)]
-    queues = [task_of(first, job)["queue"] for job in jobs]
-    equal(queues, [None] * 4 + [queues[-1] or "a queue"] * 6, "their queues")
-    first.run("task", "cancel", *jobs[2:6])
-    restart([first], [older])
-    equal([first.run("task", "get", job).out for job in (*jobs[:2], *jobs[6:])], [f"{n}\n" for n in (0, 1, 6, 7, 8, 9)], "their outputs")
 
 
 @case

@@ -9,7 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect, until
+from harness import GUARD, ROOT, Skipped, World, c_compiler, case, equal, expect
 from support.apps import environment
 from support.kernels.fake_gpus import FAKE, fake
 from support.kernels.launches import gpu_lender, here, npy, run_kept_program
@@ -89,18 +89,15 @@ def check_bodies(world: World, out: str) -> str:
 
 @case
 def arrays_have_one_result_on_all_devices(world: World) -> None:
-    """What Python computes, with --here, on both emulated vendors and on the mesh, whose member of 1.1 is named."""
+    """What Python computes, with --here, on both emulated vendors and on the mesh."""
     fake()
     hashes = {check_bodies(world, here(world, *bodies(world)).good().out)}
     for vendor in ("CUDA", "HIP"):
         ran = here(world, *bodies(world, "--on", "gpu"), env={f"MYCEL_{vendor}_LIBRARY": FAKE, "MYCEL_FAKE_DEVICES": "1"})
         hashes.add(check_bodies(world, ran.good().out))
     first, _ = lenders(world, 2)
-    world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level25"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     ran = first.run("kernel", "run", *bodies(world, "--on", "cpu"), guard=10 * GUARD)
     hashes.add(check_bodies(world, ran.out))
-    expect("older runs a mycel that is too old" in " ".join(ran.err.split()) and '"older"' not in ran.out, ran.err + ran.out)
     equal(len(hashes), 1, "hashes")
 
 

@@ -20,20 +20,17 @@ LONG_CASES = ("published_results_with_one_and_five_peers", "examples_on_both_ven
 
 @case
 def a_kernel_has_one_result_on_cpus_and_gpus(world: World) -> None:
-    """A CPU, NVIDIA's real PTX and AMD's emulation each give what Python computes, alone and as replicas. Others take no part."""
+    """A CPU, NVIDIA's real PTX and AMD's emulation each give what Python computes, alone and as replicas."""
     first, (cpu,) = lenders(world, 2)
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level24"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     ran = first.run(*mix(world, "--json"))
     reference = json.loads(ran.out.splitlines()[-1])
     equal(check(world, reference), {("p2", "cpu")}, "devices")
-    expect("older runs a mycel that is too old" in " ".join(ran.err.split()), ran.err)
     gpu_lender(world, first, "red", "HIP", "--lend-gpu")
     green = gpu_lender(world, first, "green", "CUDA", "--lend-gpu")  # it gives the task: translating PTX for others would wait for every busy program
     until(lambda: green.states().get("red") == "alive", "the two know each other")
     done = json.loads(green.run(*mix(world, "--on", "gpu", "--replicas", "2", "--json")).out.splitlines()[-1])
     equal((check(world, done), done["hash"]), ({("green", "nvidia:0"), ("red", "amd:0")}, reference["hash"]), "both vendors ran every part")
-    equal((cpu.log().count("task.launcher"), older.json("task", "ls")["tasks"]), (1, []), "launchers of the CPU, and the older one's tasks")
+    equal(cpu.log().count("task.launcher"), 1, "launchers of the CPU")
     until(lambda: [(t["state"], t["order"]) for t in first.json("task", "ls")["tasks"]] == [("done", f"kernel mix over {OVER}")] * 2, "both are done")
     until(lambda: not objects(cpu) and not [name for name in os.listdir(f"{cpu.home}/tasks") if len(name) == 16], "their files are removed")
 

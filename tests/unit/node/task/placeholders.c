@@ -49,9 +49,8 @@ static void only_some_braces_count(void **state)
     const struct part_row table = {.number = 2, .columns = 2, .names = {"the id", "no."}, .cells = {"a/b.c", "{1}"}};
     const char *words = "{}|{#}{.}|${#}${}|{1}{x}{{}}|";
     assert_string_equal(replaced(words, TASK_PLACEHOLDERS_ALL, &text), "-1.5|7-1|${#}$-1.5|{1}{x}{-1.5}|");
-    assert_true(command.needs_1_2 && command.numbered);
+    assert_true(command.numbered);
     assert_string_equal(replaced(words, TASK_PLACEHOLDERS_NAME, &text), "-1.5|{#}{.}|${#}$-1.5|{1}{x}{-1.5}|");
-    assert_false(command.needs_1_2);
     assert_string_equal(replaced(words, TASK_PLACEHOLDERS_NONE, &text), words);
     assert_string_equal(replaced("{the id/.}|{no.}|{1.}|{2}|{3}${1}|", TASK_PLACEHOLDERS_ALL, &table),
                         "b|{1}|a/b|{1}|{3}${1}|");
@@ -87,11 +86,11 @@ static const char *output_of(const char *shell, const char *script, const char *
     return output_by(TASK_PLACEHOLDERS_ALL | TASK_PLACEHOLDERS_1_3, shell, script, value);
 }
 
-static void older_rules_serve_where_they_mean_the_same(void **state)
+static void the_rules_of_stored_tasks_keep_their_outputs(void **state)
 {
     static const struct {
         const char *script, *value, *output;
-        bool needs_1_2, needs_1_3;
+        bool needs_1_2, needs_1_3;  // the rules before give another output
     } cases[] = {
         {"echo {} '{1..{}}' \"{1..{}}\" {a,b{}} $((1<{}))", "2", "2 {1..2} {1..2} a b2 1\n", false, false},
         {"a=(x y z) s=abcd; echo ${a[{}]} ${s:{}:1} ${u:-{}} ${u-../{}}", "2", "z c 2 ../2\n", false, false},
@@ -112,8 +111,6 @@ static void older_rules_serve_where_they_mean_the_same(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const char *script = cases[i].script, *value = cases[i].value, *output = cases[i].output;
         assert_string_equal(output_of("bash", script, value), output);
-        assert_int_equal(command.needs_1_2, cases[i].needs_1_2);
-        assert_int_equal(command.needs_1_3, cases[i].needs_1_3);
         if (!cases[i].needs_1_2) assert_string_equal(output_by(TASK_PLACEHOLDERS_1_1, "bash", script, value), output);
         if (!cases[i].needs_1_3) assert_string_equal(output_by(TASK_PLACEHOLDERS_ALL, "bash", script, value), output);
     }
@@ -159,7 +156,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(paths_are_taken_apart),
         cmocka_unit_test(only_some_braces_count),
-        cmocka_unit_test(older_rules_serve_where_they_mean_the_same),
+        cmocka_unit_test(the_rules_of_stored_tasks_keep_their_outputs),
         cmocka_unit_test(shells_get_values_as_text),
         cmocka_unit_test(values_that_could_run_are_refused),
     };

@@ -9,6 +9,7 @@
 #include "core/sign.h"
 #include "runs/task/queue.h"
 #include "bench/sim/world.h"
+#include "queue_1_3.h"
 #include "unit_test.h"
 
 enum { PEERS = 5, MAKER = 0, JOBS_MOST = 2000, NOTICE_MS = 3000, SLOTS = 2, NEVER = UINT32_MAX >> 1 };
@@ -365,7 +366,7 @@ static struct mesh *open_mesh(uint64_t seed, struct lenders lenders)
     m->part_ms = 200;
     m->job = (struct task_spec){
         .parts = 1, .replicas = 1, .program = {(const uint8_t *)"job", 4}, .seconds = 3600, .tail.reach.network = 1};
-    struct task_spec queue = lenders.is_1_3 ? task_queue_spec_1_3(&m->job) : task_queue_spec();
+    struct task_spec queue = lenders.is_1_3 ? queue_spec_1_3(&m->job) : task_queue_spec();
     queue.tail.crash_retries = lenders.has_crash_retries;
     queue.member_count = 3;  // two peers only follow
     for (uint32_t i = 0; i < PEERS; i++) {
@@ -440,7 +441,7 @@ static struct submitted *submit_as(struct mesh *m, uint32_t at, struct submitted
     job.tail.reach.network = !wanted.is_free;
     if (wanted.seconds) job.seconds = wanted.seconds;
     if (wanted.is_held) job.tail.after = (struct slice){m->run.bytes, CORE_HASH_SIZE};
-    task_entry_write(&w, &m->queue, &job, &(struct task_entry_extras){0});
+    write_entry_for(&w, &m->queue, &job, &(struct task_entry_extras){0});
     struct submitted *s = &m->jobs[m->job_count++];
     *s = wanted;
     s->id = order(m, at, TASK_ORDER_ADD, (struct slice){body, w.size});
