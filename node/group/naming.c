@@ -43,7 +43,7 @@ enum core_err naming_make(struct groups *all, const struct frame_group_open *ask
                               .created_ms = peer_job_time(p->peer, &group_kind, node_wall_ms())};
     // A closed group has `ranks`, so it can't begin without its maker anyway.
     spec.deciders[0] = all->parts->self->key.id;
-    spec.decider_count = hosts.size ? 1 : peer_deciders(p->peer, GROUP_LEVEL, spec.deciders, GROUP_DECIDERS_MAX);
+    spec.decider_count = hosts.size ? 1 : peer_deciders(p->peer, spec.deciders, GROUP_DECIDERS_MAX);
     enum core_err err = CORE_ERR_EXISTS;
     for (; err == CORE_ERR_EXISTS; spec.created_ms++) {
         struct writer w = writer_over(bytes, sizeof bytes);

@@ -4,7 +4,6 @@
 #include <sys/param.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
@@ -79,7 +78,7 @@ static bool has_worker(const struct job *queue)
 static bool is_fit_for_more(const struct tasks *all, const struct task_queue_status *queue)
 {
     struct core_id ids[TASK_DECIDERS_MAX];
-    return queue->can_decide && queue->voters >= peer_deciders(all->protocol->peer, LEVEL_1_4, ids, TASK_DECIDERS_MAX);
+    return queue->can_decide && queue->voters >= peer_deciders(all->protocol->peer, ids, TASK_DECIDERS_MAX);
 }
 
 // The queue that can take a job; NULL: none. A stored queue of another form takes no more.

@@ -92,7 +92,7 @@ enum core_err task_spec_start(struct tasks *all, struct task_spec *spec, struct 
     struct protocol *protocol = all->protocol;
     uint8_t bytes[DESCRIPTION_ROOM];
     enum core_err err = CORE_ERR_EXISTS;
-    spec->member_count = peer_deciders(protocol->peer, task_spec_level(spec), spec->members, TASK_DECIDERS_MAX);
+    spec->member_count = peer_deciders(protocol->peer, spec->members, TASK_DECIDERS_MAX);
     for (spec->created_ms = peer_job_time(protocol->peer, &task_kind, node_wall_ms()); err == CORE_ERR_EXISTS;
          spec->created_ms++) {
         struct writer w = writer_over(bytes, sizeof bytes);

@@ -316,7 +316,7 @@ static void add_witness(const struct group_job *g, struct group_epoch *next, boo
 {
     const struct job_options *o = g->job->options;
     struct core_id able[RUN_MEMBERS_MAX];
-    const uint32_t count = o->members_of_level(o->context, GROUP_LEVEL, able, RUN_MEMBERS_MAX);
+    const uint32_t count = o->alive_members(o->context, able, RUN_MEMBERS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         const struct group_here *h = group_here_of(g, &able[i]);
         if (!group_spec_admits(&g->spec, &able[i])) continue;

@@ -68,9 +68,9 @@ static void mesh_place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
     memset(at, 0, TREE_AXES * sizeof *at);
 }
 
-static uint32_t mesh_members_of_level(void *context, uint32_t level, struct core_id *ids, uint32_t max)
+static uint32_t mesh_alive_members(void *context, struct core_id *ids, uint32_t max)
 {
-    (void)context, (void)level;
+    (void)context;
     for (uint32_t i = 0; i < MEMBERS && i < max; i++) ids[i] = mesh.members[i].key.id;
     return MEMBERS < max ? MEMBERS : max;
 }
@@ -217,7 +217,7 @@ static void mesh_open(const struct job_kind *kind, const struct core_hash *run, 
                                           .seed = 1 + mesh_index(m),
                                           .state_of = mesh_state_of,
                                           .place_of = mesh_place_of,
-                                          .members_of_level = mesh_members_of_level,
+                                          .alive_members = mesh_alive_members,
                                           .context = m,
                                           .counts = &m->counts};
         if (job_open(&m->job, kind, &m->options, run, description, mesh.now_ms)) abort();

@@ -91,9 +91,9 @@ static void place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
     memset(at, 0, TREE_AXES * sizeof *at);
 }
 
-static uint32_t nobody(void *context, uint32_t level, struct core_id *ids, uint32_t max)
+static uint32_t nobody(void *context, struct core_id *ids, uint32_t max)
 {
-    (void)context, (void)level, (void)ids, (void)max;
+    (void)context, (void)ids, (void)max;
     return 0;
 }
 

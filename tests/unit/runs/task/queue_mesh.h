@@ -88,7 +88,7 @@ static void place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
     memset(at, 0, TREE_AXES * sizeof *at);
 }
 
-static uint32_t nobody(void *context, uint32_t level, struct core_id *ids, uint32_t max)
+static uint32_t nobody(void *context, struct core_id *ids, uint32_t max)
 {
     return 0;
 }
@@ -381,7 +381,7 @@ static struct mesh *open_mesh(uint64_t seed, struct lenders lenders)
                                           .bytes_per_ms = 1000,
                                           .state_of = state_of,
                                           .place_of = place_of,
-                                          .members_of_level = nobody,
+                                          .alive_members = nobody,
                                           .context = h,
                                           .counts = &m->counts};
         sim_name(&m->sim, i, &h->key.id);

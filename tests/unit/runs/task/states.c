@@ -28,9 +28,9 @@ static void nowhere(void *context, uint64_t *site, int32_t at[TREE_AXES])
     memset(at, 0, TREE_AXES * sizeof *at);
 }
 
-static uint32_t nobody(void *context, uint32_t level, struct core_id *ids, uint32_t max)
+static uint32_t nobody(void *context, struct core_id *ids, uint32_t max)
 {
-    (void)context, (void)level, (void)ids, (void)max;
+    (void)context, (void)ids, (void)max;
     return 0;
 }
 
@@ -68,7 +68,7 @@ static void rig_open(struct rig *r)
                                       .bytes_per_ms = 1000,
                                       .state_of = all_are_here,
                                       .place_of = nowhere,
-                                      .members_of_level = nobody,
+                                      .alive_members = nobody,
                                       .may_command = is_founder,
                                       .counts = &r->counts};
     task_spec_encode(&w, &r->spec, &giver, &run);
