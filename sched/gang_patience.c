@@ -59,10 +59,10 @@ void gang_patience_review(struct gang_leader *l, struct gang_policy policy, uint
         free_spares += gang_is_free_spare(c, now_ms);
     }
     const bool runs = l->phase == GANG_PLACED;
-    const bool weighs_restart = policy.can_wait && policy.may_restart && missed;
+    const bool weighs_restart = policy.may_restart && missed;
     const bool has_hosts = kept - missed + free_spares >= l->shape.least;
     const bool can_recover = weighs_restart && (l->shape.takes_turns ? finds_units(l, now_ms) : has_hosts);
-    l->is_patient = runs && policy.can_wait && !can_recover;
+    l->is_patient = runs && !can_recover;
     if (!kept) return;  // A job without places has no spares.
     for (struct gang_candidate *c = l->candidates; c < l->candidates + l->shape.candidates; c++)
         if (c->want != GANG_KEEP) review_spare(c, runs && (weighs_restart || policy.grows), now_ms);

@@ -15,7 +15,6 @@
 enum { GANG_MISSED_MS = 2000 };
 
 struct gang_policy {
-    bool can_wait;     // all its hosts give it the long lease
     bool may_restart;  // it has a restart left
     bool grows;        // it wants further hosts
 };

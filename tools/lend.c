@@ -294,29 +294,24 @@ int command_lend(struct call *call)
 // The work that a drain still waits for.
 struct drain {
     bool awaits_own_jobs;  // a stop would end them, but a pause doesn't
-    bool has_begun;        // the peer takes no further work
     uint32_t parts;
     json_t *jobs;  // as in running_jobs.h
 };
 
-// Renews the drain, and looks at the peer's work. The first look only finds out whether the drain may begin.
+// Renews the drain, and looks at the peer's work.
 static int renew_drain(struct call *call, struct drain *d)
 {
     json_t *answer;
-    if (d->has_begun) {
-        const int status = client_ask(call, "task_drain", NULL, CLIENT_PATIENCE_MS, &answer);
-        d->parts = (uint32_t)field_number(answer, "parts", 0);
-        json_decref(answer);
-        if (status) return status;
-    }
-    const int status = client_ask(call, "status", NULL, CLIENT_PATIENCE_MS, &answer);
+    int status = client_ask(call, "task_drain", NULL, CLIENT_PATIENCE_MS, &answer);
+    d->parts = (uint32_t)field_number(answer, "parts", 0);
+    json_decref(answer);
+    if (status) return status;
+    status = client_ask(call, "status", NULL, CLIENT_PATIENCE_MS, &answer);
     if (!answer) return status;  // with an answer, the status only tells the peer's health
     json_object_clear(d->jobs);
     running_jobs_add(d->jobs, json_object_get(answer, "work"), d->awaits_own_jobs);
-    const bool begins = !d->has_begun && !running_jobs_end_by_drain(answer);
     json_decref(answer);
-    d->has_begun |= begins;
-    return begins ? renew_drain(call, d) : 0;
+    return 0;
 }
 
 // Waits until no part and no job runs on the peer, or until `end_ms`.

@@ -6,10 +6,9 @@
 //   row    8 bytes of ID | u8 runs | u64 numbers[BOARD_NUMBERS] | bytes: title | bytes: cause | u8 count | hosts
 //   host   id | u32 busy
 //
-// The cause of a running job with an idle limit is BOARD_IDLE and its idle minutes. Members of 1.7 show no such cause.
+// The cause of a running job with an idle limit is BOARD_IDLE and its idle minutes.
 //
-// From LEVEL_1_8 on, the rows may be followed by a mark and the counts of those that are sweeps. To an older member,
-// the mark is an invalid row, at which it stops.
+// The rows may be followed by a mark, which is no valid row, and the counts of those that are sweeps.
 //
 //   mark   BOARD_MARK_BYTES times 0xff
 //   sweep  8 bytes of ID | u32 counts[BOARD_COUNTS]

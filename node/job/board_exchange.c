@@ -298,7 +298,7 @@ void boards_second(struct ranks *all)
 {
     const struct work_parts *p = all->parts;
     boards_expire(all, p->rt->now_ms);
-    if (!is_cluster(all) || p->self->levels_behind || p->rt->now_ms < all->registry.own_board.earliest_ms) return;
+    if (!is_cluster(all) || p->rt->now_ms < all->registry.own_board.earliest_ms) return;
     struct work_list l = work_list_open(p, UINT32_MAX);
     registry_list_own(all, &l);
     json_t *listed = work_list_finish(&l);

@@ -6,7 +6,6 @@
 
 #include "client/refusal.h"
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
 #include "node/home/self.h"
@@ -22,10 +21,7 @@ static enum core_err answer_leader(struct ranks *all, const struct core_id *from
     struct ranks_answer answer;
     const enum core_err err = ranks_request_read(&request, from, &all->parts->self->key.id, ask);
     if (err) return err;
-    if (!warm_has_level(all->parts->tasks, from, LEVEL_1_7)) request.scope.lasting = request.scope.job;
     ranks_place_answer(all, from, &request, &answer);
-    if (answer.answer == GANG_CONTENDED && !warm_has_level(all->parts->tasks, from, LEVEL_1_7))
-        answer.answer = GANG_FREE;
     struct message m = {.type = MESSAGE_RANKS_TELL};
     m.ranks_tell = (struct message_ranks_tell){.number = ask->number,
                                                .serial = ask->serial,

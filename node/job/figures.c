@@ -20,13 +20,6 @@ void ranks_curves_keep(const struct ranks *all, const struct core_hash *job, con
         curves_add_json(&book->curves, json_object_get(recorded, "curves"));
         json_decref(recorded);
     }
-    // The command of 1.6 gives each attempt a new ID, and names the one before.
-    const char *digits = session_text(s, "continues");
-    struct core_hash attempt;
-    if (digits && hex_decode(attempt.bytes, CORE_HASH_SIZE, digits)) {
-        const struct logbook *earlier = logbook_read(all->parts->logbooks, attempt.bytes, self);
-        if (earlier && earlier != book) book->curves = earlier->curves;
-    }
     curves_add_json(&book->curves, json_object_get(s->request, "curves"));
 }
 

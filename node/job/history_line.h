@@ -14,7 +14,7 @@ enum { HISTORY_DAYS = 90, HISTORY_VENDORS = 2, HISTORY_NO_PERCENT = 255 };
 
 // These numbers are stored and sent, and never change.
 enum history_state {
-    HISTORY_ENDED,  // Its starter hasn't told how, as one of 1.7 can't.
+    HISTORY_ENDED,  // Its starter hasn't told how.
     HISTORY_DONE,
     HISTORY_FAILED,
     HISTORY_CANCELLED,

@@ -8,7 +8,6 @@
 #include "core/check.h"
 #include "core/json_values.h"
 #include "core/text.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
@@ -73,22 +72,12 @@ static void hear(struct ranks_job *j, uint32_t index)
     gang_leader_hear(&j->gang, index, j->gang.serial, told->answer, j->all->parts->rt->now_ms);
 }
 
-// All hosts of a job must order it alike, and those of 1.7 know no holdings.
-static bool can_tell_holdings(const struct ranks_job *j)
-{
-    for (uint32_t i = 0; j->gang.shape.most > 1 && i < j->gang.shape.candidates; i++) {
-        const bool is_old = !warm_has_level(j->all->parts->tasks, &j->hosts[i].id, LEVEL_1_8);
-        if (is_old && j->gang.candidates[i].share) return false;
-    }
-    return true;
-}
-
 static void add_turn(struct ranks_job *j, uint32_t index, struct message_ranks_ask *ask)
 {
     struct gang_request request = {.want = j->gang.candidates[index].want};
     gang_shares_request(&j->gang, index, &request);
     if (request.card_count) j->hosts[index].ranks = request.card_count;
-    j->needs.gang.holdings = can_tell_holdings(j) ? job_queue_holdings(&j->all->queue, &j->entry, request.reserves) : 0;
+    j->needs.gang.holdings = job_queue_holdings(&j->all->queue, &j->entry, request.reserves);
     ask->created_ms = j->entry.turn_ms;
     ask->want = ranks_want_pack(&request);
     ask->ranks = j->hosts[index].ranks;
@@ -114,7 +103,6 @@ static void ask(struct ranks_job *j, uint32_t index)
     size_t count = 0;
     for (uint32_t i = 0; i < j->gang.shape.candidates && j->gang.candidates[index].want == GANG_TAKE; i++)
         if (gang_is_chosen(&j->gang.candidates[i])) chosen[count++] = j->hosts[i].id;
-    const uint32_t level = j->needs.gang.gpu_memory || j->gang.shape.takes_turns ? LEVEL_1_7 : LEVEL_1_6;
     struct message m = {.type = MESSAGE_RANKS_ASK};
     m.ranks_ask = (struct message_ranks_ask){.number = j->number,
                                              .created_ms = j->created_ms,
@@ -126,7 +114,7 @@ static void ask(struct ranks_job *j, uint32_t index)
     if (j->gang.shape.takes_turns) add_turn(j, index, &m.ranks_ask);
     uint8_t bytes[RANKS_TITLE_SIZE + RANKS_TAIL_SIZE];
     struct writer title = writer_over(bytes, sizeof bytes);
-    ranks_title_write(&title, &j->needs, warm_has_level(parts->tasks, &host->id, LEVEL_1_8) ? LEVEL_1_8 : level);
+    ranks_title_write(&title, &j->needs);
     m.ranks_ask.title = (struct slice){bytes, title.size};
     if (id_equal(&host->id, &parts->self->key.id)) {
         struct ranks_request request;
@@ -138,7 +126,7 @@ static void ask(struct ranks_job *j, uint32_t index)
                !sits_out_drop(j, index)) {
         host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
-    } else if (warm_has_level(parts->tasks, &host->id, level) && send_queue_reach(parts->network, &host->id)) {
+    } else if (send_queue_reach(parts->network, &host->id)) {
         (void)warm_send(parts->tasks, &host->id, &m);
     }
 }
@@ -259,10 +247,6 @@ static void review_patience(struct ranks_job *j)
 {
     const struct work_parts *parts = j->all->parts;
     const bool was_patient = j->gang.is_patient;
-    j->policy.can_wait = warm_has_level(parts->tasks, &parts->self->key.id, LEVEL_1_7);
-    for (uint32_t i = 0; i < j->gang.shape.candidates; i++)
-        if (j->gang.candidates[i].want == GANG_KEEP)
-            j->policy.can_wait &= warm_has_level(parts->tasks, &j->hosts[i].id, LEVEL_1_7);
     gang_patience_review(&j->gang, j->policy, parts->rt->now_ms);
     if (j->gang.is_patient != was_patient) ranks_pins_renew(j->all);
     report_drops(j);

@@ -7,35 +7,16 @@
 
 #include "core/check.h"
 #include "node/job/mount/programs.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_command.h"
 #include "node/job/ranks.h"
 #include "node/task/scripts/scripts.h"
-#include "node/sandbox/fuse_mounts.h"
 
 enum { PIPE_BYTES = 1 << 20 };  // the most that Linux allows a user by default
 
-_Static_assert((int)SANDBOX_WHY_SIZE <= (int)TASK_WHY_SIZE, "a sandbox's reason becomes a worker's");
-
 // ---- the worker ----
-
-bool mount_is_ordered(struct slice program)
-{
-    struct ranks_words words;
-    return warm_role_of(program) == WARM_FOLDER || (ranks_words_read(program, &words) && words.mounts);
-}
-
-bool mount_worker_admit(const struct tasks *all, const struct core_id *member, const char *mounts,
-                        char why[TASK_WHY_SIZE])
-{
-    struct fuse_mount_points points;
-    if (warm_has_level(all, member, LEVEL_1_7)) return fuse_mounts_read(&points, mounts, why);
-    snprintf(why, TASK_WHY_SIZE, "mounts folders only for mycel 1.7 or newer");
-    return false;
-}
 
 // Closing a mounted file waits for the client, which a rank can stop. The sandbox's end also ends that wait.
 static void refuse_foreign_file(void *context, const struct job_scope *scope)

@@ -53,11 +53,6 @@ struct mount_cache_sweep {
 };
 
 // ---- mount_worker.c ----
-// Does a worker with these words need level 31?
-bool mount_is_ordered(struct slice program);
-// False: `why` the member's worker can't have these mount points.
-bool mount_worker_admit(const struct tasks *all, const struct core_id *member, const char *mounts,
-                        char why[TASK_WHY_SIZE]);
 void mount_worker_adopt(struct warm_channel *worker, struct slice program);  // `program`: as the member sent it
 bool mount_worker_prepare(struct warm_channel *worker);                      // False: it can't start
 // As script_worker_run, on the worker's thread.

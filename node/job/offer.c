@@ -5,7 +5,6 @@
 
 #include "client/refusal.h"
 #include "core/json_values.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -232,10 +231,6 @@ void verb_ranks_survey(void *own, struct session *s)
     const bool is_self = id_equal(&member, &all->parts->self->key.id);
     if (is_self && !session_flag(s, "has_network")) {
         session_end(s, 0, json_pack("{s:o}", "offer", offer_json(all, &member, "", false)));
-        return;
-    }
-    if (!warm_has_level(all->parts->tasks, &member, LEVEL_1_6)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "the member runs mycel 1.5 or older, and ranks need 1.6");
         return;
     }
     struct ranks_survey *survey = malloc(sizeof *survey);

@@ -135,7 +135,7 @@ bool registry_cancel(struct ranks *all, const char *digits, const struct core_id
     check(id_equal(by, &all->parts->self->key.id) || boards_may_cancel(all, by));
     struct registered_job *j = digits && strlen(digits) >= DIGITS_LEAST ? all->registry.jobs : NULL;
     while (j && !digits_begin(digits, j->id.bytes, CORE_HASH_SIZE)) j = j->next;
-    if (!j) return ranks_job_cancel(all, digits);  // The command of 1.6 registers nothing.
+    if (!j) return ranks_job_cancel(all, digits);  // A job also runs if its registration has failed.
     if (id_equal(&j->cancelled_by, by)) return true;
     j->cancelled_by = *by;
     j->cancelled_ms = all->parts->rt->now_ms;

@@ -3,19 +3,15 @@
 //
 // A lender pins its links to the leader and to the other hosts while the job uses its place. The leader pins its own
 // only while it is patient (sched/gang_patience.h), so it alone decides when a host is lost.
-#include "gossip/level.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/job/ranks.h"
 
 _Static_assert((int)GANG_PATIENCE_MS == (int)LINKS_PATIENCE_MS, "a job waits as long as its links");
 
-bool ranks_place_can_wait(const struct ranks *all, const struct ranks_place *p)
+bool ranks_place_can_wait(const struct ranks_place *p)
 {
-    const struct job_scope *scope = &p->request.scope;
-    for (uint32_t i = 0; i < scope->host_count; i++)
-        if (!warm_has_level(all->parts->tasks, &scope->hosts[i], LEVEL_1_7)) return false;
-    return p->is_used && !p->refusal[0] && warm_has_level(all->parts->tasks, &p->leader, LEVEL_1_7);
+    return p->is_used && !p->refusal[0];
 }
 
 // It dials before the ranks need the link, since no dial succeeds during a drop.
@@ -31,7 +27,7 @@ void ranks_pins_renew(const struct ranks *all)
     links_unpin_all(all->parts->network->links);
     ranks_jobs_pin(all);
     for (const struct ranks_place *p = all->places; p; p = p->next) {
-        if (id_equal(&p->leader, &all->parts->self->key.id) || !ranks_place_can_wait(all, p)) continue;
+        if (id_equal(&p->leader, &all->parts->self->key.id) || !ranks_place_can_wait(p)) continue;
         pin_host(all, &p->leader);
         for (uint32_t i = 0; i < p->request.scope.host_count; i++) pin_host(all, &p->request.scope.hosts[i]);
     }

@@ -9,7 +9,6 @@
 
 #include "client/refusal.h"
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
 #include "node/control/control_server.h"
@@ -211,17 +210,6 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
     return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
 }
 
-// A starter of 1.7 doesn't tell its holdings, so those on this host count.
-static uint32_t count_holdings(const struct ranks *all, const struct core_id *leader)
-{
-    uint64_t cards = 0;
-    for (const struct ranks_place *p = all->places; p; p = p->next) {
-        const struct gang_claim *c = gang_host_find(&all->claims, &p->request.scope.job);
-        if (c && id_equal(&p->leader, leader)) cards |= c->cards;
-    }
-    return sched_gpus_count(cards);
-}
-
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)
@@ -230,13 +218,11 @@ static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_r
     const uint64_t lent = gpus.usable | gpus.withdrawn;
     const bool lacks_cpus = tasks_slots(all->parts->tasks) < (uint32_t)__builtin_popcountll(lent);
     struct gang_request request = r->gang;
-    request.can_wait = ranks_place_can_wait(all, p);
+    request.can_wait = ranks_place_can_wait(p);
     request.usable = job_gpus_narrow(&gpus, request.usable);
     request.is_exclusive = !is_own(all, p) && (!request.card_count || lacks_cpus);
     ranks_size_weigh(all, p, &request);
     if (request.takes_turns) request.is_exclusive &= !request.card_count && !request.is_sized && holder_socket();
-    if (request.suffices && !warm_has_level(all->parts->tasks, &p->leader, LEVEL_1_8))
-        request.holdings = count_holdings(all, &p->leader);
     out->answer = answer_and_book(all, p, request);
     const struct gang_claim *c = gang_host_find(&all->claims, &request.job);
     if (out->answer == GANG_UNANSWERED) return;

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "core/text.h"
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
@@ -94,11 +93,10 @@ bool ranks_queue_next_member(const struct ranks *all, const struct session *s, u
     const json_t *later = json_object_get(s->request, "later");
     const json_t *unfit =
         all->parts->rt->now_ms < s->started_ms + UNFIT_MS ? json_object_get(s->request, "unfit") : NULL;
-    const uint32_t level = session_flag(s, "has_network") ? LEVEL_1_8 : LEVEL_1_7;
     while (*index < gossip_member_count(gossip)) {
         struct gossip_member m;
         gossip_member_at(gossip, (*index)++, &m);
-        if (m.self || m.helper || m.level < level || is_listed(unfit, &m.id)) continue;
+        if (m.self || m.helper || is_listed(unfit, &m.id)) continue;
         *out = m.id;
         if (json_is_true(later) ? member_is_trusted(all->parts->self, &m) : is_listed(later, &m.id)) return true;
     }

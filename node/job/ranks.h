@@ -116,16 +116,15 @@ struct ranks {
 // ---- request.c ---- pure
 struct core_hash ranks_job_id(const struct core_id *leader, uint64_t number);
 struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number);  // from any attempt's number
-// The field `title` of a RANKS_ASK, for a host of that level. It has the text, and from LEVEL_1_7 on it may have a
-// tail:
-//   u8 0 | u64 bytes of --gpu-memory | from LEVEL_1_8 on: u8 is_restart | u32 holdings | u32 cpus |
-//   u64 bytes of memory | u32 number in its sweep | u32 the sweep's jobs | u8 enum history_state | u8 status
-void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level);
+// The field `title` of a RANKS_ASK:
+//   text | u8 0 | u64 bytes of --gpu-memory | u8 is_restart | u32 holdings | u32 cpus | u64 bytes of memory |
+//   u32 number in its sweep | u32 the sweep's jobs | u8 enum history_state | u8 status
+void ranks_title_write(struct writer *w, const struct ranks_request *r);
 // For untrusted messages. MALFORMED.
 CORE_MUST_USE enum core_err ranks_request_read(struct ranks_request *out, const struct core_id *leader,
                                                const struct core_id *self, const struct message_ranks_ask *ask);
 void ranks_answer_read(struct ranks_answer *out, const struct message_ranks_tell *tell);
-// The field `want` of a RANKS_ASK, which from LEVEL_1_7 on has the flags of a job that takes turns.
+// The field `want` of a RANKS_ASK, which also has the flags of a job that takes turns.
 uint64_t ranks_want_pack(const struct gang_request *r);
 uint64_t ranks_room_pack(struct gang_room room);
 struct gang_room ranks_room_unpack(uint64_t field);
@@ -162,8 +161,7 @@ void verb_ranks_figures(void *own, struct session *s);
 json_t *ranks_job_overview(const struct ranks *all, const char *digits);  // NULL: this peer leads no such job
 
 // ---- pins.c ----
-// Is the place in use, and do its leader and all its hosts sit out drops?
-bool ranks_place_can_wait(const struct ranks *all, const struct ranks_place *p);
+bool ranks_place_can_wait(const struct ranks_place *p);  // It sits out drops while it is in use.
 void ranks_pins_renew(const struct ranks *all);  // each second, and when a leader's patience changes
 
 // ---- figures.c ----

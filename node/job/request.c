@@ -1,7 +1,6 @@
 // Decoders for the messages and words of jobs of ranks (ranks.h).
 #include <string.h>
 
-#include "gossip/level.h"
 #include "node/job/network/job_network.h"
 #include "node/job/ranks.h"
 #include "node/task/scripts/scripts.h"
@@ -42,13 +41,11 @@ struct core_hash ranks_lasting_id(const struct core_id *leader, uint64_t number)
     return ranks_job_id(leader, number & ~RANKS_ATTEMPT_MASK);
 }
 
-void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t level)
+void ranks_title_write(struct writer *w, const struct ranks_request *r)
 {
     write_bytes(w, r->title, strlen(r->title));
-    if (!r->gang.gpu_memory && level < LEVEL_1_8) return;
     write_u8(w, 0);
     write_u64(w, r->gang.gpu_memory);
-    if (level < LEVEL_1_8) return;
     write_u8(w, r->gang.is_restart);
     write_u32(w, r->gang.holdings);
     write_u32(w, r->size.cpus);
@@ -59,15 +56,14 @@ void ranks_title_write(struct writer *w, const struct ranks_request *r, uint32_t
     write_u8(w, r->claim.status);
 }
 
-// False: it is cut short. Further bytes are left for later releases.
+// False: it is cut short.
 static bool read_title(struct ranks_request *out, struct slice field)
 {
     const size_t size = field.size ? strnlen((const char *)field.data, field.size) : 0;
     script_text_copy(out->title, sizeof out->title, (struct slice){field.data, size}, false);
-    if (size == field.size) return true;
+    if (size == field.size) return false;
     struct reader tail = reader_over(field.data + size + 1, field.size - size - 1);
     out->gang.gpu_memory = read_u64(&tail);
-    if (tail.at == tail.size) return !tail.failed;
     out->gang.is_restart = read_u8(&tail);
     out->gang.holdings = read_u32(&tail);
     out->size.cpus = read_u32(&tail);

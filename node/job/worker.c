@@ -22,11 +22,14 @@
 #include "node/job/network/job_network.h"
 #include "node/job/job_gpus.h"
 #include "node/job/ranks.h"
+#include "node/sandbox/fuse_mounts.h"
 #include "node/task/scripts/script_command.h"
 #include "node/task/scripts/scripts.h"
 #include "node/task/workers/warm_routes.h"
 
 enum { LAST_SAVE_MS = 60000 };  // after the longest time, at which a job's supervisor stops it
+
+_Static_assert((int)SANDBOX_WHY_SIZE <= (int)TASK_WHY_SIZE, "a sandbox's reason becomes a worker's");
 
 // ---- on the worker's thread ----
 
@@ -86,7 +89,7 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
         return;
     }
     check(ranks_words_read(order->program, &asked));  // they have given it its role
-    if (asked.mounts && !mount_worker_admit(tasks, &order->member, asked.mounts, why)) return;
+    if (asked.mounts && !fuse_mounts_read(&(struct fuse_mount_points){0}, asked.mounts, why)) return;
     if (!python && closed_lab_entered()) python = asked.python;
     if (asked.python && strcmp(asked.python, SCRIPT_ANY_PYTHON) == 0) python = asked.python;
     if (!folders.count || (python != NULL) != (folders.count == 1)) {

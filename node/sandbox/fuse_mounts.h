@@ -19,7 +19,7 @@
 
 enum { FUSE_MOUNTS_MAX = 96, FUSE_MOUNTS_FD = 5 };  // the program finds its descriptors in this socket
 
-// Marks a list's last lines, from 1.8 on: the home of the overlay, and then further folders of its lower layer.
+// Marks a list's last lines: the home of the overlay, and then further folders of its lower layer.
 #define FUSE_MOUNTS_WATCHED "?"
 
 struct fuse_mount_points {

@@ -91,7 +91,7 @@ uint32_t task_slots_lent(struct task *t, const struct task_spec *spec, char why[
     const enum task_builtin builtin = task_builtin_of(spec->program);
     why[0] = 0;
     if (builtin ? !builtin_slots(all, builtin) : !t->offered && (!o->lend_percent || !kind->is_lent(o))) return 0;
-    if (warm_replaces(all, spec->program) || (spec->tail.queue && kind->begin)) return 0;
+    if (spec->tail.queue && kind->begin) return 0;
     if (!task_names_this_host(all, spec, why)) return 0;
     if (spec->tail.mixed && all->rt->state >= NODE_GOING) {  // so the end of its parts counts as no crash
         snprintf(why, TASK_WHY_SIZE, "is stopping");

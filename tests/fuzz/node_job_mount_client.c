@@ -56,7 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct folder_node *found = NULL;
     struct folder_client *c = folder_client_open(
         &(struct folder_client_options){.cache = cache, .context = &found, .answer = answer, .revoke = drop});
-    send_message(c, (struct folder_message){.type = FOLDER_HELLO, .flags = size % 2 ? HELLO_LEVEL_32 : 0},
+    send_message(c, (struct folder_message){.type = FOLDER_HELLO},
                  &(struct folder_entry){.mode = S_IFDIR, .name = "/m"});
     for (struct reader in = reader_over(data, size); folder_client_run(c, in.at, 0) && !in.failed;) {
         const uint8_t choice = read_u8(&in);

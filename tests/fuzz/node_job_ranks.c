@@ -31,7 +31,9 @@ static void check_scope(const struct job_scope *scope, struct slice suffix)
 static void ask_host(struct gang_host *host, struct reader *in, struct slice text, uint64_t now_ms)
 {
     static const struct core_id hosts[GANG_HOSTS_MAX + 1] = {{{1}}, {{2}}}, *self = &hosts[1];
-    struct message_ranks_ask ask = {.title = text};
+    uint8_t title[RANKS_TITLE_SIZE + RANKS_TAIL_SIZE] = {0};  // Zeros complete a text that lacks its tail.
+    if (text.size) memcpy(title, text.data, text.size < sizeof title ? text.size : sizeof title);
+    struct message_ranks_ask ask = {.title = text.size % 4 ? (struct slice){title, sizeof title} : text};
     uint64_t *const numbers[] = {&ask.number, &ask.created_ms, &ask.serial, &ask.want, &ask.ranks, &ask.usable};
     struct ranks_request r;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) *numbers[i] = read_u8(in);

@@ -6,6 +6,7 @@ import pytest
 from job_flags import parse_job
 
 from mycel import Error, LimitReached
+from mycel._base import _version
 from mycel._ranks import _arguments, _environment, _plan, _probe, _survey, _wording
 
 GIB = 1 << 30
@@ -21,12 +22,12 @@ class Members:
 
     def add(self, name, gpus=(), torch="2.16.0", vendor="nvidia", offer=None, **row):
         """`gpus` has the GiB of each."""
-        self.rows.append({"id": name, "name": name, "self": not self.rows, "site": "lab", "state": "alive", "level": 31,
-                          "version": "1.7", "trusted": True, "helper": False, "same_host": False} | row)
+        self.rows.append({"id": name, "name": name, "self": not self.rows, "site": "lab", "state": "alive",
+                          "version": _version.read(), "trusted": True, "helper": False, "same_host": False} | row)
         cards = [{"name": "Card", "device": f"{vendor}:{index}", "pci": f"0000:{index:02x}:00.0", "bit": 1 << index,
                   "memory_bytes": size * GIB, "capacity_bytes": size * GIB} for index, size in enumerate(gpus)]
         self.offers[name] = {"why": "", "may_return": False, "no_mount": "", "no_card": "", "may_rest": False,
-                             "cpus": 4, "memory_bytes": GIB, "cards": cards,
+                             "cpus": 4, "memory_bytes": GIB, "cards": cards, "spare_cards": [], "withdrawn_cards": [],
                              "python": {"Python": "3.11", "torch": torch}} | (offer or {})
 
     def command(self, verb, member="", reach=""):
@@ -103,12 +104,16 @@ def test_peers_of_one_machine_give_a_gpu_once(mesh):
     assert [[card.bit for card in host.cards] for host in mesh.torchrun().hosts] == [[1], [2]]
 
 
+def test_a_peer_that_has_not_restarted_after_an_upgrade_is_refused(mesh):
+    mesh.rows[0]["version"] = "1.8.0"
+    with pytest.raises(Error, match="peer runs mycel 1.8.0.*'mycel down' and 'mycel up --detach'"):
+        mesh.job()
+
+
 @pytest.mark.parametrize("member, flags, cause, may_return", [
     ({"trusted": False}, "", "isn't trusted", False),
     ({"state": "dead"}, "", "is offline", True),
     ({"site": "far"}, "", "is at another site", False),
-    ({"level": 29, "version": "1.5"}, "", "runs mycel 1.5, and ranks need 1.6", False),
-    ({"level": 30, "version": "1.6"}, "--mount .", "runs mycel 1.6, and --mount needs 1.7", False),
     ({"torch": "2.3.1"}, "--trust ben", "has PyTorch 2.3.1", False),
     ({"offer": {"python": {"torch": "2.16.0"}}}, "", "lends a Python before 3.10", False),
     ({"offer": {"no_mount": "lacks FUSE"}}, "--mount .", "lacks FUSE", False),

@@ -15,7 +15,6 @@
 #include "tools/cli/help.h"
 #include "tools/cli/tour_build.h"
 #include "tools/cli/verbs.h"
-#include "tools/job/from_1_7.h"
 
 static void find_program(struct call *call, const char *fallback)
 {
@@ -156,8 +155,6 @@ int tools_main(int argc, char **argv, int (*lab)(struct call *call))
         return sign_start() ? core_error_exit(CORE_ERR_FAILED) : own_mount_main(argv + 2);
     if (strcmp(argv[1], GPU_PROBE_VERB) == 0)
         return sign_start() ? core_error_exit(CORE_ERR_FAILED) : gpu_probe_main(argc - 2, argv + 2);
-    if (argc > 1 && strcmp(argv[1], "job-waiter") == 0 && !job_from_1_7_rewrite(&argc, &argv))
-        return core_error_exit(CORE_ERR_USAGE);
     if (argc > 2 && strcmp(argv[1], "cc") == 0 && strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0) {
         call.out = output_choose(false, false, false, "auto");  // its flags are those of a compiler
         find_program(&call, argv[0]);

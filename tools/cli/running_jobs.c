@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "gossip/level.h"
 #include "tools/cli/client.h"
 
 enum { STATUS_PATIENCE_MS = 1000 };
@@ -19,15 +18,6 @@ void running_jobs_add(json_t *jobs, const json_t *rows, bool with_own)
         const bool counts = field_true(row, "own") ? with_own : field_number(row, "busy_here", 0) > 0;
         if (is_job && runs && counts) json_object_set(jobs, field_text(row, "id", ""), row);
     }
-}
-
-bool running_jobs_end_by_drain(const json_t *status)
-{
-    json_t *jobs = json_object();
-    running_jobs_add(jobs, json_object_get(status, "work"), false);
-    const bool has_jobs = json_object_size(jobs) > 0;
-    json_decref(jobs);
-    return has_jobs && field_number(status, "level", 0) < LEVEL_1_7;
 }
 
 const char *running_work_text(char out[RUNNING_TEXT_SIZE], uint32_t parts, json_t *jobs)

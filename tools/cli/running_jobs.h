@@ -13,8 +13,6 @@ enum { RUNNING_TEXT_SIZE = 1024 };
 
 // Adds the running jobs among `rows` that have ranks on their peer, and `with_own` also those that it leads.
 void running_jobs_add(json_t *jobs, const json_t *rows, bool with_own);
-// Would a drain of the peer with this status end ranks? Before 1.7 it does, so its caller must wait for them first.
-bool running_jobs_end_by_drain(const json_t *status);
 // "2 running parts and anna's job 1a2b3c4d (torchrun train.py)", safe for a terminal; "": nothing. `jobs` may be NULL.
 const char *running_work_text(char out[RUNNING_TEXT_SIZE], uint32_t parts, json_t *jobs);
 // Names the jobs that a stop of the call's peer is about to end. A peer that doesn't answer delays it by a second.

@@ -384,8 +384,7 @@ static uint32_t count_parts(const json_t *status)
 static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains, json_t *jobs)
 {
     json_t *status = remote_ask(r, peer, "status"), *answer = NULL;
-    const bool is_too_early = r->plan->awaits_jobs && running_jobs_end_by_drain(status);
-    if (*drains && !is_too_early) {
+    if (*drains) {
         answer = remote_ask(r, peer, "lend drain --timeout 1s");
         *drains = answer;
     }

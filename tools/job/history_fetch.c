@@ -28,7 +28,6 @@ struct fetch {
     struct job_history *history;
     char since[2 * sizeof(uint64_t) + 1];
     uint32_t next_host;
-    bool has_old_peer;  // this machine's
     struct ask asks[ASKS];
 };
 
@@ -60,12 +59,9 @@ static bool has_error(const json_t *answer, enum core_err err)
 
 static void take_error(struct fetch *f, struct ask *ask, const json_t *answer)
 {
-    f->has_old_peer |= has_error(answer, CORE_ERR_USAGE);
     const bool may_be_dropped = has_error(answer, CORE_ERR_TIMED_OUT) && ask->pages && !ask->has_retried;
     if (may_be_dropped)
         ask->has_retried = true;
-    else if (has_error(answer, CORE_ERR_UNSUPPORTED))
-        give_up(f, ask, "must upgrade to mycel 1.8 to keep a history");
     else if (has_error(answer, CORE_ERR_IO))
         give_up(f, ask, "can't read the folder job-history");
     else
@@ -151,13 +147,13 @@ int job_history_fetch(struct call *call, uint64_t since_s, struct job_history *o
     json_decref(answer);
     write_u64(&w, since_s);
     hex_encode(f.since, since, sizeof since);
-    const bool is_kept = job_history_is_kept(call);
-    for (bool goes_on = is_kept; goes_on;) goes_on = advance(&f);
-    if (is_kept && !f.has_old_peer) return 0;
+    if (job_history_is_kept(call)) {
+        while (advance(&f)) continue;
+        return 0;
+    }
     job_history_close(out);
-    output_error(&call->out, "REFUSED", "%s",
-                 is_kept ? "the running peer is older than 1.8; run `mycel down` and `mycel up --detach`"
-                         : "only a cluster's hosts keep a history of jobs; 'mycel job ls --all' lists your own");
+    output_error(&call->out, "REFUSED",
+                 "only a cluster's hosts keep a history of jobs; 'mycel job ls --all' lists your own");
     return core_error_exit(CORE_ERR_REFUSED);
 }
 

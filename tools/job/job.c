@@ -183,7 +183,6 @@ static void take_note(struct job *j, const json_t *note)
         s->is_planned = true;
         step(j, JOB_LACKS_HOSTS);
     } else {
-        job_line_send(&s->outer, note, -1);
         recorder_take_note(j->record, note);
         if (json_object_get(note, "start")) take_start(j, json_object_get(note, "start"));
     }
@@ -363,11 +362,7 @@ void job_begin(struct job *j, struct job_policy policy, const struct job *plan, 
         replace(&j->findings, plan->findings);
         replace(&j->held_lines, plan->held_lines);
     }
-    const unsigned effects = job_machine_begin(&j->machine, policy, plan, is_blocked);
-    j->machine.restarts = j->earlier_restarts;
-    if (j->places.session.fd >= 0) j->machine.places = JOB_PLACES_HELD;  // by a waiter of 1.7
-    j->submission->placed += j->machine.places == JOB_PLACES_HELD;
-    carry_out(j, effects);
+    carry_out(j, job_machine_begin(&j->machine, policy, plan, is_blocked));
 }
 
 // "": the job's Python has explained it.
@@ -411,11 +406,6 @@ int job_finish(struct job *j)
     const char *cause = explain_end(j), *advice = job_access_judge_failure(&j->submission->access);
     if (m->status && advice) job_say(j, "%s", advice);
     if (cause[0] && (!j->number || !j->own_row)) job_say(j, "%s", cause);
-    if (cause[0]) {
-        json_t *note = json_pack("{s:s}", "cause", cause);
-        job_line_send(&j->submission->outer, note, -1);
-        json_decref(note);
-    }
     if (!m->policy.only_plans || m->status)
         recorder_end(j->record, job_machine_state_name(m), m->status, cause[0] ? cause : NULL);
     const bool was_signalled = WIFSIGNALED(j->ending) && m->status == JOB_SIGNALLED + WTERMSIG(j->ending);

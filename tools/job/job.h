@@ -42,7 +42,6 @@ struct job {
     json_t *held_lines;  // of the plan, which the user gets if the job has to wait
     int ending;          // of the latest Python, as waitpid gives it
     uint64_t created_ms;
-    uint32_t earlier_restarts;  // under 1.7
     char run_id[17];
     char cause[SUBMISSION_CAUSE_SIZE];  // of its end, if the supervisor has decided that
     char hosts_limit[SUBMISSION_CAUSE_SIZE];

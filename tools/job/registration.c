@@ -16,14 +16,6 @@ static void connect_to_peer(struct registration *r)
     r->connect_ms = node_clock_ms() + CONNECT_MS;
 }
 
-static json_t *explain_refusal(const json_t *answer)
-{
-    const char *message = field_text(answer, "message", "this machine's peer doesn't answer");
-    if (strcmp(field_text(answer, "error", ""), core_error_name(CORE_ERR_USAGE)) == 0)
-        message = "the running peer is older than 1.7; run `mycel down` and `mycel up --detach`";
-    return json_pack("{s:s}", "error", message);
-}
-
 json_t *registration_open(struct registration *r, const char *home, json_t *facts)
 {
     r->home = home;
@@ -35,7 +27,7 @@ json_t *registration_open(struct registration *r, const char *home, json_t *fact
         json_object_set(facts, "job_number", json_object_get(answer, "job_number"));
         return answer;
     }
-    json_t *refusal = explain_refusal(answer);
+    json_t *refusal = json_pack("{s:s}", "error", field_text(answer, "message", "this machine's peer doesn't answer"));
     json_decref(answer);
     registration_close(r);
     return refusal;

@@ -7,7 +7,6 @@
 #include "core/check.h"
 #include "sched/gang.h"
 #include "tools/cli/verbs.h"
-#include "tools/job/from_1_7.h"
 #include "tools/job/supervisor.h"
 
 static struct supervisor supervisor;
@@ -19,7 +18,6 @@ static int supervise(struct call *call, const char *const *words, bool may_detac
         output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
         return core_error_exit(CORE_ERR_FAILED);
     }
-    if (job_is_from_1_7()) job_from_1_7_adopt(&supervisor);
     supervisor_run(&supervisor);
 }
 
@@ -110,7 +108,7 @@ static int read_shape(const struct call *call, json_t *flags)
     if (gpus && gpus < most) most = gpus;
     if (args_has(args, "grow") && least == most)
         return task_refuse(call, "--grow needs a range of hosts, such as --nnodes 2:4");
-    if (args_has(args, "grow") && gpus && !job_is_from_1_7())
+    if (args_has(args, "grow") && gpus)
         fputs("mycel: ignoring --grow, since a job with --gpus never shrinks: a restart waits for all its GPUs\n",
               stderr);
     json_object_update_new(flags,
@@ -221,5 +219,5 @@ int command_job_run(struct call *call)
                             .timeout_ms = 1000 * args_seconds(args, "timeout", 0)};
     json_object_set_new(flags, "freeze", json_boolean(is_frozen(args, sweep_is_asked(args))));
     if (sweep_is_asked(args)) return run_sweep(call);
-    return supervise(call, (const char *const *)args->rest, args_has(args, "detach") && !job_is_from_1_7());
+    return supervise(call, (const char *const *)args->rest, args_has(args, "detach"));
 }

@@ -129,7 +129,7 @@ static int await_attempt(struct call *call, const struct stream_job *job, json_t
         deaf_looks = is_running(call, job) ? deaf_looks + 1 : 0;
         if (deaf_looks == DEAF_LOOKS) {
             output_error(&call->out, "REFUSED",
-                         "this job can't be entered: it is ending, or another user or mycel 1.7 has started it");
+                         "this job can't be entered: it is ending, or another user has started it");
             return core_error_exit(CORE_ERR_REFUSED);
         }
         if (!deaf_looks && !has_told) output_note(&call->out, "mycel: waiting for the job to start");

@@ -33,7 +33,7 @@ static json_t *list_usual_mounts(const char *home)
 void submission_init(struct submission *s, const char *home, const char *verb, json_t *flags)
 {
     *s = (struct submission){
-        .home = home, .row = json_object(), .created_ms = node_wall_ms(), .registration.peer.fd = -1, .outer.fd = -1};
+        .home = home, .row = json_object(), .created_ms = node_wall_ms(), .registration.peer.fd = -1};
     recorder_init(&s->record);
     job_interpreter_find(&s->interpreter, verb);
     s->interpreter.home = home;

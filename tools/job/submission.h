@@ -26,7 +26,6 @@ struct submission {
     struct job_access access;
     struct registration registration;
     struct recorder record;
-    struct control_client outer;  // to a supervisor of 1.7, which has the last two (from_1_7.h)
     bool detaches, prints_json;
     bool is_planned;                    // The first planner has no more words for the user.
     uint32_t placed;                    // jobs that hold places

@@ -7,8 +7,6 @@
 //
 // Each request has a tag and its host's epoch, and gets one REPLY with that tag and a Linux errno. Paths are the
 // starter's absolute ones, without links. The client chooses the numbers of its handles.
-//
-// Either end may be of mycel 1.7. That ignores unknown flags, and a client sends it nothing that needs HELLO_LEVEL_32.
 #ifndef NODE_JOB_MOUNT_WIRE_H
 #define NODE_JOB_MOUNT_WIRE_H
 
@@ -49,10 +47,9 @@ enum folder_type {
     FOLDER_UPDATE,    // a folder's path, id and mtime_ns, and one entry
     FOLDER_SYNC,      // id; the client sends ACK once its kernel has dropped all that was revoked before
     FOLDER_REPLY,
-    // ---- a request that needs HELLO_LEVEL_32 ----
+    // ---- further requests ----
     FOLDER_LINK,  // the new name's path; target and id: the existing file; the reply has an entry
-    // ---- a request in a job with a network, whose hosts all have level 32 ----
-    FOLDER_SETTLE,  // id: the handle whose provisional save is final; or flags
+    FOLDER_SETTLE,  // in a job with a network; id: the handle whose provisional save is final; or flags
     FOLDER_TYPE_COUNT,
 };
 
@@ -78,10 +75,7 @@ enum {
 enum { SETTLE_FAILED = 1 };              // All provisional saves of the host give their paths back.
 enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
-enum {
-    HELLO_ALONE = 1,     // The job has no other host.
-    HELLO_LEVEL_32 = 2,  // The server knows LINK, SHOW_LOCKED and a folder's FSYNC, and itself forgives a REMOVE.
-};
+enum { HELLO_ALONE = 1 };  // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
 
 // Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).

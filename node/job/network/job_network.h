@@ -36,7 +36,7 @@
 #include "node/control/job_scope.h"
 #include "node/task/workers/warm.h"
 
-// As MOUNTED_RANKS_WORD. It needs level 32.
+// As MOUNTED_RANKS_WORD.
 #define NETWORKED_RANKS_WORD "mycel-networked-ranks"
 
 #define NETWORK_PIPE_IN  "tmp/network-in"  // to the carrier

@@ -25,7 +25,6 @@ struct kernel_command {
     const char *cache, *sent;                    // folders of one file system; the former is made if it is missing
     const char *device, *pci, *calls, *answers;  // as for launcher_main
     const char *holder_memory;      // bytes, for a holder of arrays (hip/arrays/holder/holder.h); NULL: a launcher
-    const char *holder_release;     // of a holder's caller, if that is an older one; else NULL
     const char *opened_library;     // a pattern for one that the program opens at run time; may be NULL
     const char *setting;            // NAME=VALUE for the launcher; may be NULL or empty
     const char *const *arguments;   // at most 8, in place of a launcher's; end with NULL. May be NULL

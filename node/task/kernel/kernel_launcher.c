@@ -31,7 +31,6 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
     char memory[24];
     snprintf(memory, sizeof memory, "%llu", (unsigned long long)c->limits.memory_bytes);
     if (warm_holds_arrays(c)) command.holder_memory = memory;
-    if (c->role == WARM_HOLDER_1_3) command.holder_release = "1.3";
     const enum core_err err = kernel_command_make(&command);
     if (err) {
         snprintf(end->why, sizeof end->why, "can't get the launcher's files: %s", core_error_text(err));

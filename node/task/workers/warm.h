@@ -70,9 +70,6 @@ enum {
     WARM_CHANNELS_PER_SLOT = 3,  // on a host where that is more; one member gets two
 };
 
-// The last word of a task's program that is only for members without warm workers.
-#define WARM_OLDER_WORD "--without-warm-workers"
-
 // Numbers of WORKER_STATE and of notices. All after STARTED are ends.
 enum warm_state {
     WARM_WAITS = 1,  // value: the number of such workers that the lender runs at a time
@@ -89,7 +86,7 @@ enum warm_state {
 
 // By the words of its order (core/warm_frames.h, node/job/ranks.h). The last two have routes, as has a network
 // channel (node/job/network/job_network.h), which nobody orders.
-enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_NETWORK, WARM_HOLDER_1_3, WARM_HOLDER, WARM_KEEPER };
+enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_NETWORK, WARM_HOLDER, WARM_KEEPER };
 
 // The task of all workers of one key, connection and order.
 struct warm_task {
@@ -157,7 +154,7 @@ struct warm_channel {
     uint32_t gpu_holders;          // so many holders of its loop share this peer, with a GPU each; 0: it is alone
     uint64_t launches;             // at both ends: those that a holder's program has noted
     char device_name[STANDING_DEVICE_SIZE];  // at both ends: a running holder's
-    char idle_capacity[24];                  // at the lender: a holder's, in decimal; empty for an asker before 1.6
+    char idle_capacity[24];                  // at the lender: a holder's, in decimal
     struct warm_routes *routes;              // NULL: no roster has come
     struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
     // ---- the lender's, for a job's mounted folders (node/job/mounts.h) ----
@@ -206,7 +203,7 @@ struct warm {
 
 static inline bool warm_holds_arrays(const struct warm_channel *c)
 {
-    return c->role == WARM_HOLDER || c->role == WARM_HOLDER_1_3;
+    return c->role == WARM_HOLDER;
 }
 
 static inline bool warm_serves_ranks(const struct warm_channel *c)
@@ -235,7 +232,6 @@ void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t valu
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value);
 struct warm_letter *warm_letter_new(const struct message *m);                                // NULL: no memory
 bool warm_send(struct tasks *all, const struct core_id *to, const struct message *m);        // false: it wasn't sent
-bool warm_has_level(const struct tasks *all, const struct core_id *member, uint32_t level);  // or a higher one
 bool warm_is_alive(const struct tasks *all, const struct core_id *member);
 
 // ---- warm_asker.c ----
@@ -254,8 +250,6 @@ struct warm_channel *warm_worker_find(struct tasks *all, const struct core_id *m
 // amount, the others end after their call.
 void warm_lender_review(struct tasks *all, bool anew);
 void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
-// Is the task only for members without warm workers, and this peer none of them?
-bool warm_replaces(const struct tasks *all, struct slice program);
 json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
 
 // ---- warm_holder.c ----

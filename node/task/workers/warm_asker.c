@@ -5,14 +5,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "gossip/level.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
-#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_calls.h"
 #include "node/task/workers/warm_keeper.h"
@@ -80,7 +78,6 @@ void verb_worker_open(struct tasks *all, struct session *s)
 {
     struct order o;
     struct core_id member;
-    char name[64];
     const char *wrong = read_order(s, &o), *who = session_text(s, "member");
     if (!wrong && !who) wrong = "name a member";
     if (!wrong && (!s->has_file || !is_stream_socket(s->file))) wrong = "send one end of a stream socket along";
@@ -90,27 +87,6 @@ void verb_worker_open(struct tasks *all, struct session *s)
     }
     if (!member_resolve(all->protocol->peer, s, who, &member)) return;
     const enum warm_role role = warm_role_of(o.message.bulk);
-    struct ranks_words words;
-    if (ranks_words_read(o.message.bulk, &words) && words.has_network && !warm_has_level(all, &member, LEVEL_1_8)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.7 or older, and a job's network needs 1.8",
-                     member_name(all->protocol->peer, &member, name));
-        return;
-    }
-    if (mount_is_ordered(o.message.bulk) && !warm_has_level(all, &member, LEVEL_1_7)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.6 or older, and mounts need 1.7",
-                     member_name(all->protocol->peer, &member, name));
-        return;
-    }
-    if (role >= WARM_HOLDER && !warm_has_level(all, &member, LEVEL_1_4)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.3 or older, and arrays need 1.4",
-                     member_name(all->protocol->peer, &member, name));
-        return;
-    }
-    if (!warm_has_level(all, &member, LEVEL_1_1)) {
-        session_fail(s, CORE_ERR_UNSUPPORTED, "upgrade it", "%s runs mycel 1.0 or older, and warm workers need 1.1",
-                     member_name(all->protocol->peer, &member, name));
-        return;
-    }
     if (!all->warm.numbers) random_bytes(&all->warm.numbers, sizeof all->warm.numbers);
     o.message.worker_open.number = ++all->warm.numbers;
     struct warm_channel *c = warm_channel_add(all, &member, all->warm.numbers, true);

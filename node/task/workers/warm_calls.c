@@ -199,7 +199,6 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
                                                                             : WORK_IDLE,
                                          .created_s = caller->created_s,
                                          .done = w.role == WARM_PROGRAM ? caller->done : caller->launches,
-                                         .uncounted = w.role == WARM_HOLDER_1_3,
                                          .total = left ? caller->done + left : 0,
                                          .left_s = caller->pace > 0 ? (double)left / caller->pace : 0,
                                          .cause = cause});

@@ -30,12 +30,6 @@ static bool is_self(const struct tasks *all, const struct core_id *id)
     return id_equal(id, &all->self->key.id);
 }
 
-bool warm_has_level(const struct tasks *all, const struct core_id *member, uint32_t level)
-{
-    struct gossip_member m;
-    return gossip_member_find(peer_gossip(all->protocol->peer), member, &m) && m.level >= level;
-}
-
 bool warm_is_alive(const struct tasks *all, const struct core_id *member)
 {
     struct gossip_member m;
@@ -376,7 +370,7 @@ static enum core_err take_state(struct warm_channel *c, const struct message *m)
     const uint32_t value = m->worker_state.value < UINT32_MAX ? (uint32_t)m->worker_state.value : UINT32_MAX;
     char text[WARM_TEXT];
     snprintf(text, sizeof text, "%.*s", (int)m->bulk.size, m->bulk.size ? (const char *)m->bulk.data : "");
-    if (state > WARM_STARTED) {  // a newer member may know more ends
+    if (state > WARM_STARTED) {
         const bool known = c->asks ? state < WARM_CLOSED : state == WARM_CLOSED;
         end_silently(c, known ? (enum warm_state)state : WARM_LOST, value, text);
         return CORE_ERR_OK;

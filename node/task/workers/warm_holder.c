@@ -1,13 +1,12 @@
 // Holders of arrays (hip/arrays/holder/holder.h) as warm workers of a member's program. The lender starts its own
 // mycel, as for a launcher, with all processors that are free. A second word of the order asks for a GPU: "gpu", or
 // "all" if the cores will do otherwise. A loop gets one holder for each usable GPU, and these divide the processors and
-// the memory; a caller of release 1.3 gets one with all of both. Everything else is as for any worker (warm.h).
+// the memory. Everything else is as for any worker (warm.h).
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "core/holder_capacity.h"
-#include "gossip/level.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
@@ -28,7 +27,6 @@ enum warm_role warm_role_of(struct slice program)
     if (ranks_words_read(program, &words)) return WARM_RANKS;
     if (HAS_WORDS(program, FOLDER_WORD)) return WARM_FOLDER;
     if (IS_HOLDER(program, ARRAY_HOLDER_WORD)) return WARM_HOLDER;
-    if (IS_HOLDER(program, ARRAY_HOLDER_1_3_WORD)) return WARM_HOLDER_1_3;
     return HAS_WORDS(program, ARRAY_KEEPER_WORD) ? WARM_KEEPER : WARM_PROGRAM;
 }
 
@@ -83,7 +81,7 @@ uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *wh
     const char *wish = first < order->program.size ? (const char *)order->program.data + first : "";
     const struct kernel_wish gpus = {.on_gpus = true, .needs_all_gpus = true};
     const struct slot_set usable = wish[0] ? kernel_slots_for(all, &gpus, why) : (struct slot_set){{0}};
-    const uint32_t gpu_holders = warm_role_of(order->program) == WARM_HOLDER ? slot_set_count(&usable) : 0;
+    const uint32_t gpu_holders = slot_set_count(&usable);
     const uint32_t device = choose_gpu(all, &usable, order);
     if (strcmp(wish, "gpu") != 0 || !tasks_slots(all)) why[0] = 0;
     if (gpu_holders && !device) snprintf(why, TASK_WHY_SIZE, "has no further GPU for this loop");
@@ -109,8 +107,7 @@ void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, u
     c->gpu_holders = gpu_holders;
     c->run = kernel_launcher_run;
     snprintf(c->device_name, sizeof c->device_name, "%s", c->all->devices->device[c->device].name);
-    if (warm_has_level(c->all, &c->peer, LEVEL_1_6))
-        snprintf(c->idle_capacity, sizeof c->idle_capacity, "%llu", (unsigned long long)idle_capacity_of(c));
+    snprintf(c->idle_capacity, sizeof c->idle_capacity, "%llu", (unsigned long long)idle_capacity_of(c));
 }
 
 uint32_t warm_holder_started(struct warm_channel *c, const char *device)

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/compute/devices.h"
 #include "node/control/names.h"
 #include "node/home/self.h"
@@ -202,7 +201,7 @@ static struct warm_channel *open_worker(struct tasks *all, struct warm_order *or
     uint8_t bytes[TASK_PROGRAM_MAX];
     struct writer words = writer_over(bytes, sizeof bytes);
     if (role == WARM_RANKS && !all->stopping) ranks_worker_order(all->ranks, order, &words, why);
-    const uint32_t gpu_holders = role >= WARM_HOLDER_1_3 ? warm_holder_order(all, order, why) : 0;
+    const uint32_t gpu_holders = role == WARM_HOLDER ? warm_holder_order(all, order, why) : 0;
     struct task *t = why[0] ? NULL : admit(all, order, why);
     struct warm_channel *c = t ? add_worker(t, o->number, (uint32_t)MIN(o->idle_s, WARM_IDLE_S)) : NULL;
     if (!c) return NULL;
@@ -306,13 +305,6 @@ void warm_lender_withdraw(struct tasks *all)
     for (struct warm_channel *c = all->warm.first; c; c = c->next)
         if (c->task && c->task->warm)
             warm_channel_end(c, WARM_WITHDRAWN, 0, "no longer lends its GPUs, a folder or its network");
-}
-
-bool warm_replaces(const struct tasks *all, struct slice program)
-{
-    static const char word[] = "\0" WARM_OLDER_WORD;
-    return program.size > sizeof word && memcmp(program.data + program.size - sizeof word, word, sizeof word) == 0 &&
-           warm_has_level(all, &all->self->key.id, LEVEL_1_1);
 }
 
 json_t *warm_workers_json(const struct tasks *all)

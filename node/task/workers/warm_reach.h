@@ -1,11 +1,11 @@
-// A worker's reach (runs/task/reach.h), which stands before its program's words, from level 26 on:
+// A worker's reach (runs/task/reach.h), which stands before its program's words:
 //
 //   mycel:reach   {"folders": ["/data", "/results:rw"], "network": true, "env": {"A": "b"}, "gpu_folders": 1}   WORDS
 //
 // The fields are those of a task's request (node/task/reach_order.h). `gpu_folders`: so many of the worker's stored
 // folders, the last ones, are only for a lender whose programs have a GPU. `spared` names the folders that some lenders
 // needn't fetch, since their workers find the same files installed: {"0123abcd": 5} means the first and the third, for
-// the lender whose id begins with these digits. Lenders up to 1.3 ignore it. Loop's thread.
+// the lender whose id begins with these digits. Loop's thread.
 #ifndef NODE_TASK_WORKERS_WARM_REACH_H
 #define NODE_TASK_WORKERS_WARM_REACH_H
 

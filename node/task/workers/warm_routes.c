@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "core/check.h"
-#include "gossip/level.h"
 #include "node/home/self.h"
 #include "node/look/map_exchanges.h"
 #include "node/net/network.h"
@@ -275,7 +274,6 @@ enum core_err warm_routes_carry(struct tasks *all, const struct core_id *to, con
     struct link_stats dial;
     if (is_lossy(&m->worker_routed)) return carry_lossy(net->links, to, m);
     if (!may_dial) return links_send(net->links, to, m);
-    if (!warm_has_level(all, to, LEVEL_1_4)) return CORE_ERR_UNSUPPORTED;
     if (!send_queue_may_link(net, to)) {
         runtime_refused(all->rt, NODE_LINKS_MAX * 3 / 4, "links for the holders of a loop", "let it use fewer members");
         return CORE_ERR_LIMIT;

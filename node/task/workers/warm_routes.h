@@ -8,7 +8,7 @@
 //   UNUSED   --a frame, and there is no link yet---------------------------------> WAITING  its frames are kept
 //   UNUSED, WAITING   --a message is sent or received----------------------------> USED
 //   USED     --the link's queue is full------------------------------------------> USED     its frames are kept
-//   any      --a gap, a failed dial, an empty rank, a member below level 1.4-----> BROKEN
+//   any      --a gap, a failed dial, or an empty rank----------------------------> BROKEN
 //   USED     --the link ends, or the receiving worker leaves too much unread-----> BROKEN
 //   any      --a roster of another epoch-----------------------------------------> UNUSED
 //

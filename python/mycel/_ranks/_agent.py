@@ -39,7 +39,7 @@ from mycel._ranks._network._layout import Place
 from mycel._ranks._replica import Replica
 
 PUBLISH_SECONDS = 2
-STOP_FENCE_SECONDS = 1  # A mount of 1.7 asks the starter, which may be out of reach.
+STOP_FENCE_SECONDS = 1  # The stop goes on even if the mount's client doesn't answer.
 
 
 def _free_port() -> int:

@@ -12,7 +12,7 @@ from mycel._ranks._paths import shorten
 from mycel._scripts import _launch_hub, _launch_secrets
 from mycel._workers._world import is_within
 
-MAX_MOUNTS = 32  # without the user's environment and tools; a lender of 1.7 takes no more with them
+MAX_MOUNTS = 32  # without the user's environment and tools
 MAX_POINTS = 96  # with them, as in node/job/mount/programs.h
 # A sandbox has its own files there (node/sandbox/fuse_mounts.c).
 SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64")

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from mycel._base._errors import LimitReached
 from mycel._ranks import _environment, _gpu_plan, _sizes, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
-from mycel._ranks._mounts import MAX_MOUNTS, MAX_POINTS
+from mycel._ranks._mounts import MAX_POINTS
 from mycel._ranks._payload import Payload
-from mycel._ranks._survey import LEVEL_1_8, MAX_WORD_BYTES, Host, judge_torch, reach_of
+from mycel._ranks._survey import MAX_WORD_BYTES, Host, judge_torch, reach_of
 from mycel._ranks._wording import MAX_NAMED, Alert, counted, list_some
 from mycel._scripts._launch import amount
 
@@ -196,12 +196,9 @@ def fit_tools(plan: Plan, payload: Payload, options: Options) -> str:
     """Drops the user's tools that not all lenders have room for. Returns a warning, or an empty text."""
     lenders = [host for host in plan.hosts if not host.is_local]
     unable = [host for host in lenders if not host.can_mount]
-    old = [host for host in lenders if host.level < LEVEL_1_8]
     most, cause = MAX_POINTS, "a job has no room for further folders"
     if unable:
         most, cause = 0, f"{names_of(unable)} can't mount"
-    elif old:
-        most, cause = MAX_MOUNTS, f"mycel 1.7 on {names_of(old)} mounts only {MAX_MOUNTS} folders"
     room = MAX_WORD_BYTES - len(os.fsencode(reach_of(options) + os.path.expanduser("~"))) - WATCHED_BYTES
     dropped = payload.mounts.fit_tools(most, room)
     if len(payload.mounts.points) > most:
@@ -327,8 +324,6 @@ def describe_surroundings(plan: Plan, payload: Payload, options: Options) -> Ite
     for host in lenders:
         if not payload.list_watched():
             causes["the job mounts no folder" if not payload.mounts else "the home is copied or lent"].append(host)
-        elif host.level < LEVEL_1_8:
-            causes["that needs mycel 1.8"].append(host)
         elif not host.watches_homes:
             causes["that needs Linux 5.11, and a disk that can hold an overlay"].append(host)
     for cause, hosts in causes.items():

@@ -1,6 +1,6 @@
 """A job's processors, memory and time on a host. The peers' side is node/job/size.c."""
 from mycel._ranks._arguments import Options
-from mycel._ranks._survey import LEVEL_1_8, Host
+from mycel._ranks._survey import Host
 from mycel._ranks._wording import counted
 
 GIB, MIB = 1 << 30, 1 << 20
@@ -21,8 +21,6 @@ def describe_seconds(seconds: int) -> str:
 def judge(host: Host, options: Options) -> str:
     """The reason why a host can never give what --cpus, --memory and --timeout ask for; else an empty text."""
     verb = "has" if host.is_local else "lends"
-    if (options.cpus or options.memory) and host.level < LEVEL_1_8:
-        return "runs mycel 1.7, and --cpus and --memory need 1.8"
     if options.cpus > host.cpus:
         return f"{verb} {counted(host.cpus, 'processor')}, too few for --cpus {options.cpus}"
     if options.memory > host.memory_bytes:

@@ -5,19 +5,10 @@
 import importlib
 import importlib.machinery
 import importlib.util
-import os
 import pathlib
 import sys
 
 MODULES = {"planner": "_command", "agent": "_agent"}
-
-
-def _leave_to_supervisor() -> None:
-    """A waiter of mycel 1.7 has started us, after an upgrade (tools/job/from_1_7.h)."""
-    if "MYCEL_JOB_HISTORY" not in os.environ:
-        sys.exit("mycel: this mycel is older than its Python package: install both from one release")
-    program = os.environ["MYCEL_PROGRAM"]
-    os.execv(program, [program, "job-waiter", "-", "-", sys.executable, *sys.argv])
 
 
 def _import_package() -> None:
@@ -34,8 +25,9 @@ def _import_package() -> None:
 if __name__ == "__main__":
     if sys.hexversion < 0x030A0000:
         sys.exit(f"mycel: torchrun needs Python 3.10 or newer, and {sys.executable} is older")
-    if sys.argv[1] == "command":
-        _leave_to_supervisor()
+    if sys.argv[1] not in MODULES:
+        sys.exit("mycel: this mycel is older than its Python package: install both from one release, and start the "
+                 "job again")
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]
     if "mycel" not in sys.modules:

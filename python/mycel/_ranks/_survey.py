@@ -13,6 +13,7 @@ import time
 from typing import Any
 
 from mycel._base import _refusals
+from mycel._base import _version
 from mycel._base._errors import Error, NotFound
 from mycel._mesh import Mesh
 from mycel._ranks import _environment, _own_mount, _probe, _torch_version
@@ -22,8 +23,6 @@ from mycel._ranks._log import log
 from mycel._scripts._launch_member import LIBRARIES
 from mycel._shipping import _reach
 
-LEVEL = 30  # of members that run ranks (gossip/level.h)
-LEVEL_1_7, LEVEL_1_8 = 31, 32
 MAX_WORD_BYTES = 7000  # of a worker's reach and mounts; all its words have 8192 (runs/task/task.h)
 DRIVER_FILES = ("/dev/nvidiactl", "/dev/kfd", "/dev/dxg")
 MEASURE_SECONDS = 1.5  # after these, no further host's bandwidth is measured
@@ -70,7 +69,6 @@ class Host:
     needs_packages: bool = False  # it gets the user's Python and packages through the store
     lends_python: bool = False
     lent_cause: str = ""  # the reason why `job run` takes that in place of the user's environment
-    level: int = 0
     can_mount: bool = False
     watches_homes: bool = False  # it reports the paths that a job misses in its home
     may_rest: bool = False  # it stops lending while its owner needs the machine
@@ -123,10 +121,10 @@ def _own_cards() -> list[Card]:
 
 
 def _list_offered(offer: dict[str, Any]) -> list[dict[str, Any]]:
-    """Returns the rows of all GPUs in an offer, in their peer's order. A peer of 1.7 has only "cards"."""
+    """Returns the rows of all GPUs in an offer, in their peer's order."""
     rows = list(offer["cards"])
-    rows += [row | {"is_spare": True} for row in offer.get("spare_cards", [])]
-    rows += [row | {"is_withdrawn": True} for row in offer.get("withdrawn_cards", [])]
+    rows += [row | {"is_spare": True} for row in offer["spare_cards"]]
+    rows += [row | {"is_withdrawn": True} for row in offer["withdrawn_cards"]]
     return sorted(rows, key=lambda row: int(row["bit"]))
 
 
@@ -275,15 +273,11 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
         host.why = "sent an invalid offer"
 
 
-def _name_novelty(options: Options) -> str:
-    """Names a feature of the job that members of 1.6 lack, or returns an empty text."""
-    if options.runs_once:
-        return "job run"
-    if options.gpu_memory:
-        return "--gpu-memory"
-    if options.mounts:
-        return "--mount"
-    return ""
+def _check_own_peer(version: str) -> None:
+    """Raises an error if the peer is of another release than this package, as it is until its restart after an upgrade."""
+    if version.split(".")[:2] != _version.read().split(".")[:2]:
+        raise Error(f"this machine's peer runs mycel {version}, and the job's Python package is {_version.read()}: "
+                    "restart the peer with 'mycel down' and 'mycel up --detach'")
 
 
 def find_member_id(mesh: Mesh, options: Options, name: str) -> str:
@@ -304,16 +298,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
     as offline unless they are known to be alive.
     """
     answer = mesh.command("peers")
-    if answer["peers"][0]["level"] < LEVEL:
-        raise Error("this machine's peer runs mycel 1.5 or older: restart it with 'mycel down' and 'mycel up --detach'")
-    novelty = _name_novelty(options)
-    if novelty and answer["peers"][0]["level"] < LEVEL_1_7:
-        raise Error(f"{novelty} needs a peer of mycel 1.7: restart it with 'mycel down' and 'mycel up --detach'")
-    if options.per and answer["peers"][0]["level"] < LEVEL_1_8:
-        raise Error("--per needs a peer of mycel 1.8: restart it with 'mycel down' and 'mycel up --detach'")
-    if (options.cpus or options.memory or options.priority) and answer["peers"][0]["level"] < LEVEL_1_8:
-        raise Error("--cpus, --memory and --priority need a peer of mycel 1.8: restart it with 'mycel down' and "
-                    "'mycel up --detach'")
+    _check_own_peer(answer["peers"][0]["version"])
     named = {find_member_id(mesh, options, name) for name in options.host}
     hosts = []
     for row in answer["peers"]:
@@ -327,7 +312,7 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
         if row["helper"] and not row["self"] and row["id"] not in trusted | named:  # another person's peer
             continue
         host = Host(row["id"], plain(row["name"]), plain(row["site"]), is_local=row["self"] and not options.per,
-                    is_starter=row["self"], level=row["level"])
+                    is_starter=row["self"])
         host.shares_machine = row["same_host"] and not row["self"]
         if named and host.id not in named:
             if not host.is_starter:
@@ -338,12 +323,6 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = "isn't named in --trust" if row["trusted"] else "isn't trusted"
         elif options.standalone and not host.is_local:
             host.why = "can't take part, since --standalone keeps the job on this machine"
-        elif row["level"] < LEVEL:
-            host.why = f"runs mycel {row['version']}, and ranks need 1.6"
-        elif options.per and row["level"] < LEVEL_1_8:
-            host.why = f"runs mycel {row['version']}, and --per needs 1.8: its owner must upgrade it"
-        elif novelty and row["level"] < LEVEL_1_7:
-            host.why = f"runs mycel {row['version']}, and {novelty} needs 1.7"
         elif row["state"] in ("dead", "left") or (row["id"] in lost and row["state"] != "alive"):
             host.why, host.may_return = "is offline", True
         hosts.append(host)

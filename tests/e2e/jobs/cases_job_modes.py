@@ -125,16 +125,15 @@ def the_first_failure_ends_all(world: World) -> None:
 
 @case
 def hosts_without_a_network_are_left_out(world: World) -> None:
-    """Each with its remedy: a starter that doesn't lend, a host without the device, and one of 1.7."""
+    """Each with its remedy: a starter that doesn't lend, and a host without the device."""
     python, anna, ben = start_lenders(world)
     cleo = world.member("cleo", anna, *lends(python)[:-2], env={"NO_TUN": "1"})
-    dora = world.member("dora", anna, *lends(python)[:-2], env={"MYCEL_FAULT": "level31"})
     await_mounts(ben, cleo)
-    await_mesh([anna, ben, cleo, dora])
-    flags = "--trust=ben,cleo,dora", "--per=host"
+    await_mesh([anna, ben, cleo])
+    flags = "--trust=ben,cleo", "--per=host"
     Job(world, anna, python, *flags, "--nnodes=2", "--", "true", verb="job run").ends(
         4, "anna lends no tasks (mycel lend tasks), and with --per this machine takes part only as a lender",
-        "cleo has no /dev/net/tun (modprobe tun", "dora runs mycel", "--per needs 1.8: its owner must upgrade it")
+        "cleo has no /dev/net/tun (modprobe tun")
     anna.run("lend", "tasks", "--rest", "never")
     await_mounts(anna)
     text = Job(world, anna, python, *flags, "--nnodes=2", "--", "python3", "-c",

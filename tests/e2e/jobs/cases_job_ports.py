@@ -10,13 +10,11 @@ import subprocess
 from harness import Skipped, World, case, equal, expect, free_port, until
 from support.rank_jobs import await_mesh
 from support.reach_world import USER
-from support.releases import as_released
 from support.shells import PROMPT, Desk
 
 COVERS = ("python/mycel/_ranks", "tools/job")
 MAIN_CASES = ()
 GATE_CASES = ("ports_admit_only_their_user", "ssh_enters_a_job")
-RELEASES_NEEDED = {"a_lender_of_1_7_can_be_entered": "1.7"}
 # It answers each connection with the reverse of its bytes, and its restarts. "die" ends it, and "flood" never ends.
 SERVER = """
     import os, socketserver, sys
@@ -195,26 +193,3 @@ def a_mounted_home_hides_the_jobs_keys(world: World) -> None:
         subprocess.run(["test", "-e", path], check=True)
         text = desk.run(f"mycel job shell {job} -- cat {path}", 1)
         expect("Permission denied" in text, f"a lender's look at {path}: {text}")
-
-
-@case
-def a_lender_of_1_7_can_be_entered(world: World) -> None:
-    """A terminal, a port and ssh need only the starter's release."""
-    desk = prepare(Desk(world))
-    program = world.path("bin/mycel")
-    desk.anna = world.founder("anna")
-    os.rename(program, f"{program}-new")
-    shutil.copy(as_released(world, "1.7").binary, program)
-    desk.ben = world.member("ben", desk.anna, *desk.lending)
-    await_mesh([desk.anna, desk.ben])
-    os.link(program, f"{program}-old")
-    os.rename(f"{program}-new", program)
-    versions = {row["name"]: row["version"] for row in desk.anna.json("peers")["peers"]}
-    expect(versions["ben"].startswith("1.7"), f"the lender's release among {versions}")
-    desk.install_entry()
-    terminal = desk.open_terminal(f"mycel job shell --trust ben --host ben --port {free_port()}:8000")
-    port, job = terminal.shows(r"localhost:(\d+)")[1], terminal.shows(r"([0-9a-f]{8})" + PROMPT)[1]
-    terminal.type("python3 server.py 8000\r").shows("it serves")
-    equal((ask(desk, port), desk.run(f"ssh {job}.mycel pwd")), ("cba+", str(desk.project)), "the port and the login")
-    terminal.type("\x03").shows(PROMPT)
-    terminal.type("exit 0\r").ends(0)

@@ -146,7 +146,7 @@ def a_spare_replaces_a_dropped_host_whose_writes_stay_out(world: World) -> None:
 
 @case
 def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
-    """Without --grow it stays small, and says so at its end. With a host of 1.6, it doesn't wait."""
+    """Without --grow it stays small, and says so at its end."""
     python = stand_in(world)
     anna, ben = mesh_on_hosts(world, 2, python)
     flags = "--trust=ben", "--nnodes=1:2", "--max-restarts=1", script(world, LOOPS)
@@ -163,15 +163,10 @@ def a_job_shrinks_at_a_drop_and_grows_again(world: World) -> None:
     job = Job(world, anna, python, *flags).says("of 2 is up", 2)
     ben.run("down")
     job.says("rank 0 of 1 is up")
-    on_host(world, "ben", "up", "--detach", *lends(python), MYCEL_FAULT="level30")
+    on_host(world, "ben", "up", "--detach", *lends(python))
     await_mesh([anna, ben])
     stop.touch()
     expect("has shrunk from 2 to 1 rank" in job.ends(0).partition("of 1 is up")[2], job.text)
-
-    stop.unlink()
-    job = Job(world, anna, python, "--trust=ben", "script.py").says("of 2 is up", 2)
-    network(world, "cut", "2")
-    expect(AWAITED not in job.ends(1), job.text)
 
 
 @case

@@ -43,7 +43,7 @@ def lend_two_gpus(world: World) -> tuple[Peer, Peer, str]:
 
 @case
 def an_idle_peer_takes_no_share(world: World) -> None:
-    """One that lends nothing takes it while it trains. A peer of 1.6 counts every peer, so then all do."""
+    """One that lends nothing takes it while it trains."""
     anna, ben, _ = lend_two_gpus(world)
     world.member("sam", anna, "--lend", "none")
     until(lambda: ben.states().get("sam") == "alive", "ben knows sam")
@@ -53,8 +53,6 @@ def an_idle_peer_takes_no_share(world: World) -> None:
     until(lambda: count_gpus(ben) == 1, "anna takes her share")
     anna.run("runs", "cancel", run["run"])
     until(lambda: count_gpus(ben) == 2, "anna gives it back", guard=2 * GUARD)
-    world.member("old", anna, "--lend", "none", env={"MYCEL_FAULT": "level30"})
-    until(lambda: count_gpus(ben) < 2, "all peers count")
 
 
 @case

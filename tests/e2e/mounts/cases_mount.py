@@ -215,12 +215,9 @@ def mounted_jobs_leave_out_hosts_that_cannot_mount(world: World) -> None:
     python = stand_in(world)
     allow_mounts(world, "600")
     peers = mesh(world, 2, python)
-    world.env["MYCEL_FAULT"] = "level30"
-    await_mesh([*peers, world.member("cleo", peers[0], *lends(python))])
-    del world.env["MYCEL_FAULT"]
     program = script(world, "print('of', os.environ['WORLD_SIZE'])")
-    Job(world, peers[0], python, "--trust", "ben,cleo", "--mount", ".", program).ends(
-        0, "left out: ben may not open /dev/fuse (chmod 666", "--mount needs 1.7", "of 1")
+    Job(world, peers[0], python, "--trust", "ben", "--mount", ".", program).ends(
+        0, "left out: ben may not open /dev/fuse (chmod 666", "of 1")
 
 
 @case

@@ -206,7 +206,7 @@ def a_lender_refuses_bad_mount_points(world: World) -> None:
 
 @case
 def a_lender_says_why_it_cannot_mount(world: World) -> None:
-    """The remedy counts without a restart. A member of 1.6 is named."""
+    """The remedy counts without a restart."""
     python = prepare(world, mode="600")
     anna, ben = mesh(world, 2, python)
     expect("chmod 666 /dev/fuse" in obstacle(anna), obstacle(anna))
@@ -217,9 +217,6 @@ def a_lender_says_why_it_cannot_mount(world: World) -> None:
     until(lambda: not obstacle(anna), "a survey repeats the trial")
     os.chmod(own_node, 0o600)
     until(lambda: "chmod 666" in ben.run("doctor", status=None).out, "doctor repeats the trial")
-    ben.run("down")
-    ben.up(*lends(python), env={"MYCEL_FAULT": "level30"})
-    until(lambda: "mounts need 1.7" in str(Channel(anna, "00" * 32, ["mycel-folder"], []).opened), "ben is too old")
 
 
 @case

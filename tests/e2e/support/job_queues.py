@@ -73,16 +73,15 @@ class QueueMesh:
         return job
 
     def find_waiters(self, peer: Peer) -> list[int]:
-        """The process IDs of the supervisors that have a record and no Python, and of the waiters of 1.7."""
+        """The process IDs of the supervisors that have a record and no Python."""
         found = []
         for process in pathlib.Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
                 words = (process / "cmdline").read_text(errors="replace").split("\0")
-                is_waiter = words[1:3] == ["job-waiter", peer.home]
-                if not is_waiter and words[1:5] != ["--home", peer.home, "job", "run"]:
+                if words[1:5] != ["--home", peer.home, "job", "run"]:
                     continue
                 has_record = any("job-logs" in os.readlink(file) for file in (process / "fd").iterdir())
-                if is_waiter or (has_record and not _has_child(process.name)):
+                if has_record and not _has_child(process.name):
                     found.append(int(process.name))
         return found
 

@@ -65,15 +65,14 @@ def a_plan_says_who_is_left_out(world: World) -> None:
     python = stand_in(world)
     anna, ben = mesh(world, 2, python)
     cleo = world.member("cleo", anna, *lends(stand_in(world, "old", "2.3.1")))
-    dora = world.member("dora", anna, *lends(python), env={"MYCEL_FAULT": "level29"})
     world.member("emil", anna)
-    await_mesh([anna, ben, cleo, dora])
-    until(lambda: len(anna.states()) == 5, "anna knows all")
+    await_mesh([anna, ben, cleo])
+    until(lambda: len(anna.states()) == 4, "anna knows all")
     name = script(world, "Path('ran').touch()")
     write(world, "rows.csv", "1")
-    Job(world, anna, python, "--dry-run", name).ends(0, "1 rank on 1 host", "--trust ben,cleo,dora,emil", "any code")
-    Job(world, anna, python, "--dry-run", "--trust", "ben,cleo,dora,emil", name, "--rows=rows.csv").ends(
-        0, "rank 1 on ben", "torch 2.16.0", "cleo has PyTorch 2.3.1", "dora runs mycel 1.5", "emil lends no tasks",
+    Job(world, anna, python, "--dry-run", name).ends(0, "1 rank on 1 host", "--trust ben,cleo,emil", "any code")
+    Job(world, anna, python, "--dry-run", "--trust", "ben,cleo,emil", name, "--rows=rows.csv").ends(
+        0, "rank 1 on ben", "torch 2.16.0", "cleo has PyTorch 2.3.1", "emil lends no tasks",
         "add --send rows.csv")
     for flags, status, said in (("--node-rank 1", 2, "--node-rank 1 isn't"), ("--nnodes 2:65", 4, "at most 64"),
                                 ("--nnodes 3", 4, "needs 3 hosts"), ("--nproc-per-node gpu", 4, "0 usable cards"),

@@ -189,7 +189,7 @@ static void draw_job(struct sim_job *j, uint8_t number)
     j->request.usable = j->request.card_count ? (1 << GPUS) - 1 : 0;
     j->request.is_exclusive = !j->request.card_count;
     if (j->shape.takes_turns) j->shape.gpus = j->request.card_count * j->shape.least;
-    j->policy = (struct gang_policy){.can_wait = true, .may_restart = draw(2)};
+    j->policy = (struct gang_policy){.may_restart = draw(2)};
     j->may_grow = !j->shape.gpus && draw(2);
     j->work_ms = STEP_MS * (1 + draw(80));
     begin_attempt(j);

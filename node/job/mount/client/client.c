@@ -158,7 +158,6 @@ static bool take_hello(struct folder_client *c, const struct folder_message *m)
 {
     if (c->mount_count || m->size > FOLDER_RANKS_MAX) return false;
     c->is_alone = m->flags & HELLO_ALONE;
-    c->has_level_32 = m->flags & HELLO_LEVEL_32;
     c->epoch.ranks = (uint32_t)m->size;
     for (struct reader r = reader_over(m->data.data, m->data.size); r.at < r.size; c->mount_count++) {
         struct folder_entry entry;

@@ -274,7 +274,8 @@ int folder_call_write(struct folder_client *c, struct folder_call *call)
 
 static int finish_fsync(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
 {
-    if (!reply->error && c->has_level_32 && folder_is_draft(q->node)) q->node->file->is_synced = true;
+    (void)c;
+    if (!reply->error && folder_is_draft(q->node)) q->node->file->is_synced = true;
     return (int)reply->error;
 }
 
@@ -288,8 +289,8 @@ int folder_call_fsync(struct folder_client *c, struct folder_call *call)
     folder_publish_closed(c, node);
     if (node->listing) {
         // The server syncs only a folder that it watches.
-        const int result = c->has_level_32 ? folder_call_open_folder(c, call) : 0;
-        return result || !c->has_level_32 ? result : folder_ask_about(c, node, NULL, q);
+        const int result = folder_call_open_folder(c, call);
+        return result ? result : folder_ask_about(c, node, NULL, q);
     }
     if (!has_handle) return ask_handle(c, call, 0);
     q.request.handle = node->file->handle;
@@ -369,7 +370,7 @@ static void share_draft(struct folder_client *c, struct folder_call *call, struc
 {
     const bool is_writers_flock = draft->writers && !call->flags && call->mode == F_WRLCK;
     if (is_writers_flock && draft->is_locked) return;
-    if (!is_writers_flock || !c->has_level_32 || draft->was_shown_for_lock) {
+    if (!is_writers_flock || draft->was_shown_for_lock) {
         folder_publish(c, draft);
         return;
     }

@@ -193,7 +193,6 @@ int folder_call_link(struct folder_client *c, struct folder_call *call)
 {
     char source[PATH_MAX];
     struct folder_node *child, *file = call->other;
-    if (!c->has_level_32) return EPERM;  // as from a disk without hard links
     int result = folder_need_child(c, call, call->node, call->name, &child);
     if (!result) result = folder_node_path(file, NULL, source);
     if (result) return result;
@@ -221,7 +220,7 @@ static void discard_draft(struct folder_client *c, struct folder_node *node)
     folder_file_close_unused(c, node);
 }
 
-// The server knows whether a rank of this job has just removed the name, which is forgiven. One of 1.7 doesn't.
+// The server knows whether a rank of this job has just removed the name, which is forgiven.
 static int finish_remove(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
 {
     const bool is_missing = reply->error == ENOENT || reply->error == ESTALE;
@@ -231,7 +230,7 @@ static int finish_remove(struct folder_client *c, const struct folder_question *
         discard_draft(c, q->node);
         folder_node_delete(c, q->node);
     }
-    return is_missing && c->has_level_32 ? ENOENT : 0;
+    return is_missing ? ENOENT : 0;
 }
 
 int folder_call_remove(struct folder_client *c, struct folder_call *call)

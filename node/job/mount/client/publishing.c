@@ -188,8 +188,7 @@ static void publish_leftovers(struct folder_client *c)
     for (struct folder_file *draft = TAILQ_FIRST(&c->drafts), *next; draft; draft = next) {
         next = TAILQ_NEXT(draft, link);
         const bool is_killed = draft->writers || !is_orderly(draft->end_signal);
-        const bool is_wanted = !draft->writers || c->has_level_32;  // An older server would take it for finished.
-        if (is_wanted && !draft->is_suspect && !draft->node->is_busy)
+        if (!draft->is_suspect && !draft->node->is_busy)
             publish_with(c, draft, is_killed ? PUBLISH_KILLED : PUBLISH_INTERRUPTED);
     }
 }

@@ -61,7 +61,6 @@ struct folder_client {
     uint64_t now_ms;
     bool is_alone, is_broken;
     bool has_network;   // A carrier passes its first fence before any program starts.
-    bool has_level_32;  // the server
     uint32_t refusals;  // a bit for each that the user has heard of
     struct folder_node *mounts[FOLDER_MOUNTS_MAX];
     uint32_t mount_count;

@@ -268,7 +268,7 @@ int folder_server_events(const struct folder_server *s)
 struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks)
 {
     struct writer mounts = {0};
-    const uint32_t flags = HELLO_LEVEL_32 | (s->options.is_alone ? HELLO_ALONE : 0);
+    const uint32_t flags = s->options.is_alone ? HELLO_ALONE : 0;
     check(s->host_count < FOLDER_HOSTS_MAX && folder_name_is_valid(name));
     struct folder_host *host = &s->hosts[s->host_count];
     *host = (struct folder_host){.number = (int)s->host_count++, .name = folder_copy_text(name)};

@@ -254,7 +254,7 @@ class Server:
         """Keeps the mounts from filling the link from now on, since a key's echo would wait behind a checkpoint."""
         attempt, self._unpaced = self._unpaced, ""
         if attempt:
-            with contextlib.suppress(Error):  # A peer of 1.7 lacks the verb.
+            with contextlib.suppress(Error):  # The session works without it.
                 await asyncio.to_thread(self._mesh.command, "ranks_pace", job=attempt)
 
     async def _serve_session(self, client: socket.socket, node: Node, request: dict[str, Any]) -> None:

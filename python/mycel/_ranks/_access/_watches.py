@@ -91,8 +91,7 @@ class IdleWatch:
         text = (f"warning: the job has been idle for {describe_seconds(clock.limit - clock.notice)}, and ends in "
                 f"{describe_seconds(clock.notice)}. A keystroke, a written file or a computation keeps it")
         if self._blind:
-            text += (f". The use of a GPU doesn't, since {', '.join(sorted(self._blind))} has no reading of it, or "
-                     "must upgrade to mycel 1.8")
+            text += f". The use of a GPU doesn't, since {', '.join(sorted(self._blind))} has no reading of it"
         say(text)
         for node in self._nodes:
             node.line.tell("announce", text=text)

@@ -273,7 +273,7 @@ static void other_workers_and_programs_have_no_such_frames(void **state)
     rig_turn();
     rig_expect_notice(ranks[1].program, WARM_EXCEEDED);
     assert_null(all.warm.first);
-    for (uint32_t i = 0; i < 2; i++) close(ranks[i].program), close(ranks[i].worker), open_rank(i, WARM_HOLDER_1_3);
+    for (uint32_t i = 0; i < 2; i++) close(ranks[i].program), close(ranks[i].worker), open_rank(i, WARM_PROGRAM);
     send_roster(0, EPOCH, far, far);
     say(1, EPOCH, 0, "a");
     rig_turn();
