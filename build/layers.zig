@@ -89,7 +89,7 @@ pub const runtime = [_]Module{
         .parts = &.{ "film", "gpus", "kernel", "scripts", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node", "node/runs", "node/job" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node", "node/runs" },
     },
     // Users' jobs, in the workers of node/task.
     .{

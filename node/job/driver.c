@@ -94,7 +94,8 @@ static void open_ranks(void *own, struct work_parts *p)
 {
     ((struct ranks *)own)->parts = p;
     ((struct ranks *)own)->history.home = p->rt->home.path;
-    p->tasks->ranks = own;
+    p->tasks->job_hooks = &ranks_task_hooks;
+    p->tasks->jobs = own;
 }
 
 static void second(void *own)

@@ -95,7 +95,7 @@ void ranks_kept_expire(struct ranks *all)
 {
     const struct tasks *tasks = all->parts->tasks;
     for (const struct warm_channel *c = tasks->warm.first; c; c = c->next)
-        if (c->role == WARM_RANKS && c->runs) ranks_kept_note(all, &c->peer);
+        if (c->role->runs_ranks && c->runs) ranks_kept_note(all, &c->peer);
     for (struct ranks_kept *k = all->kept; k < all->kept + RANKS_KEPT_MAX; k++) {
         if (!k->used_ms) continue;
         const bool is_room_needed = !tasks_disk_left(tasks) || tasks_disk_is_full(tasks);

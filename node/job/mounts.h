@@ -57,9 +57,8 @@ void mount_worker_adopt(struct warm_channel *worker, struct slice program);  // 
 bool mount_worker_prepare(struct warm_channel *worker);                      // False: it can't start
 // As script_worker_run, on the worker's thread.
 enum core_err mount_worker_run(struct warm_channel *worker, const struct program_order *order, struct sandbox_end *end);
-// NULL: `why` it is refused.
-struct warm_channel *mount_channel_open(struct tasks *all, const struct core_id *member,
-                                        const struct message_worker_open *order, char why[TASK_WHY_SIZE]);
+void mount_worker_release(struct warm_channel *worker);
+extern const struct warm_role mount_channel_role;
 void mount_channel_start(struct warm_channel *worker);  // once both are there, and the worker runs
 
 // ---- mount_supervisor.c ---- the sandbox's program; `words`: the cache's size in bytes, the address of its

@@ -83,14 +83,15 @@ void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *wh
 static void report_eviction(struct ranks *all, const struct ranks_place *p)
 {
     const struct task_part *part = ranks_find_evicting_part(all->parts->tasks);
+    struct job_eviction *eviction = &all->parts->tasks->eviction;
     char name[64], id[TASKS_DIGITS + 1];
     check(part);
     if (!p->is_used || p->refusal[0]) return;
     hex_encode(id, p->request.scope.lasting.bytes, TASKS_DIGITS / 2);
-    snprintf(all->eviction.text, sizeof all->eviction.text, "%s's job %s (%s)",
+    snprintf(eviction->text, sizeof eviction->text, "%s's job %s (%s)",
              member_name(all->parts->protocol->peer, &p->leader, name), id, p->request.title);
-    all->eviction.task = part->id;
-    all->eviction.count++;
+    eviction->task = part->id;
+    eviction->count++;
     event_emit(&all->parts->rt->events, "task.evicted_ranks", EV_HASH("job", &p->request.scope.job),
                EV_ID("peer", &p->leader), EV_HASH("task", &part->id));
 }

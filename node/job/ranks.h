@@ -86,6 +86,21 @@ struct ranks_place {
     char refusal[TASK_WHY_SIZE];  // it has ended, and stays until its leader knows; "": it hasn't
 };
 
+// The state of a place's worker at the lender, as its channel's `own`.
+struct ranks_worker {
+    char *mounts;        // its mount points; NULL: none
+    int mount_pipes[2];  // with mounts: from and to its client, until its folder channel takes them; -1: none
+    bool wants_network;
+    uint32_t address;                       // in the job's network; 0: it has none
+    struct warm_channel *folder, *network;  // its side channels; NULL: there is none, or one of the two has ended
+};
+
+// The state of a folder channel or a network channel at the lender, as its `own`.
+struct ranks_side {
+    struct warm_channel *worker;  // NULL: one of the two has ended
+    struct warm_channel **slot;   // that worker's pointer to this channel
+};
+
 struct ranks {
     const struct work_parts *parts;
     struct gang_host claims;
@@ -97,12 +112,6 @@ struct ranks {
     struct ranks_survey *surveys;  // that wait for an answer
     uint32_t offers;               // that a thread is completing
     int ready;                     // epoll, over the places' listeners; 0: none yet
-    // The latest job that a task of the owner's has ended, for the clients that follow this task.
-    struct ranks_eviction {
-        struct core_hash task;
-        uint32_t count;  // of all evictions so far
-        char text[2 * RANKS_TITLE_SIZE];
-    } eviction;
     struct ranks_kept {
         struct core_id member;
         uint64_t used_ms;  // 0: unused
@@ -162,7 +171,7 @@ json_t *ranks_job_overview(const struct ranks *all, const char *digits);  // NUL
 
 // ---- pins.c ----
 bool ranks_place_can_wait(const struct ranks_place *p);  // It sits out drops while it is in use.
-void ranks_pins_renew(const struct ranks *all);  // each second, and when a leader's patience changes
+void ranks_pins_renew(const struct ranks *all);          // each second, and when a leader's patience changes
 
 // ---- figures.c ----
 // Adds the request's `curves` to the job's logbook, which begins with those of its record.
@@ -188,14 +197,17 @@ void ranks_size_weigh(const struct ranks *all, const struct ranks_place *p, stru
 struct ranks_size ranks_size_granted(const struct ranks *all, const struct ranks_place *p, const struct gang_claim *c);
 
 // ---- worker.c ----
-// Makes a member's order that of a script in its place. Its words are then in `words`. `why` gets a text if it must be
-// refused.
-void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writer *words, char why[TASK_WHY_SIZE]);
-void ranks_worker_adopt(struct warm_channel *c);
-bool ranks_worker_prepare(struct warm_channel *c);  // its folder and limits are set. False: it can't start
+extern const struct warm_role ranks_worker_role;
+struct ranks_worker *ranks_worker_state(struct warm_channel *worker);
+// Ties a new side channel to the worker, whose `slot` for it is `folder` or `network`. The two end together.
+void ranks_side_attach(struct warm_channel *side, struct warm_channel *worker, struct warm_channel **slot);
+void ranks_side_kill(struct warm_channel *side, const char *loss);  // It ends the worker, which has had that loss.
 struct warm_channel *ranks_worker_of(const struct ranks *all, const struct ranks_place *p);  // NULL: none
 void verb_ranks_pace(void *own, struct session *s);  // Somebody types in the job (node/task/workers/warm_pace.h).
 void verb_ranks_bind(void *own, struct session *s);
+
+// ---- task_hooks.c ----
+extern const struct job_hooks ranks_task_hooks;
 
 // ---- kept_files.c ----
 // On the worker's thread, before and after its process. The first returns the worker's limit of disk space.

@@ -31,6 +31,12 @@ enum { LAST_SAVE_MS = 60000 };  // after the longest time, at which a job's supe
 
 _Static_assert((int)SANDBOX_WHY_SIZE <= (int)TASK_WHY_SIZE, "a sandbox's reason becomes a worker's");
 
+struct ranks_worker *ranks_worker_state(struct warm_channel *worker)
+{
+    check(worker->role == &ranks_worker_role);
+    return (struct ranks_worker *)worker->own;
+}
+
 // ---- on the worker's thread ----
 
 // The starter's library may be built for another processor, or for a newer system.
@@ -62,7 +68,7 @@ static enum core_err run_agent(struct warm_channel *c, const struct program_orde
 
     copy_own_library(c->folder);
     order.limits.disk_bytes = ranks_kept_lend(c);
-    const enum core_err err = (c->mounts ? mount_worker_run : script_worker_run)(c, &order, end);
+    const enum core_err err = (ranks_worker_state(c)->mounts ? mount_worker_run : script_worker_run)(c, &order, end);
     ranks_kept_take_back(c);
     return err;
 }
@@ -72,13 +78,20 @@ static enum core_err run_agent(struct warm_channel *c, const struct program_orde
 struct warm_channel *ranks_worker_of(const struct ranks *all, const struct ranks_place *p)
 {
     for (struct warm_channel *c = all->parts->tasks->warm.first; c; c = c->next)
-        if (c->role == WARM_RANKS && !c->asks && hash_equal(&c->content, &p->request.scope.job)) return c;
+        if (c->role->runs_ranks && !c->asks && hash_equal(&c->content, &p->request.scope.job)) return c;
     return NULL;
 }
 
-void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writer *words, char why[TASK_WHY_SIZE])
+static bool is_for(struct slice program)
 {
-    const struct tasks *tasks = all->parts->tasks;
+    struct ranks_words words;
+    return ranks_words_read(program, &words);
+}
+
+// Makes a member's order that of a script in its place.
+static void admit(struct tasks *tasks, struct warm_order *order, struct writer *words, char *why)
+{
+    const struct ranks *all = tasks->jobs;
     const struct ranks_place *p = ranks_place_find(all, &order->connection);
     const struct gang_claim *claim = p ? gang_host_find(&all->claims, &order->connection) : NULL;
     struct script_folders folders = {.count = (uint32_t)(order->folders.size / CORE_HASH_SIZE), .own_count = 1};
@@ -106,9 +119,10 @@ void ranks_worker_order(struct ranks *all, struct warm_order *order, struct writ
                                  .is_script = true};
 }
 
-void ranks_worker_adopt(struct warm_channel *c)
+static void adopt(struct warm_channel *c, const struct warm_order *order, struct slice asked)
 {
-    struct ranks *all = c->all->ranks;
+    (void)order;
+    struct ranks *all = c->all->jobs;
     struct ranks_place *p = ranks_place_find(all, &c->content);
     const uint32_t longest_s = all->parts->self->options->job_seconds;
     p->is_used = true;
@@ -118,17 +132,18 @@ void ranks_worker_adopt(struct warm_channel *c)
     c->run = run_agent;
     c->task->outlasts_drain = true;
     c->has_normal_priority = all->parts->rest_control->rules.never;  // all hosts of a job wait for its slowest rank
+    mount_worker_adopt(c, asked);
 }
 
-bool ranks_worker_prepare(struct warm_channel *c)
+static bool prepare(struct warm_channel *c)
 {
-    struct ranks *all = c->all->ranks;
+    struct ranks *all = c->all->jobs;
     struct ranks_place *p = ranks_place_find(all, &c->content);
     check(p && !p->refusal[0]);  // a place's end ends its worker
     if (!gang_host_find(&all->claims, &c->content)) return false;
     const int listener = program_listen(c->folder, "socket", SOCK_STREAM, SOMAXCONN);
     if (listener < 0 || !ranks_place_listen(all, p, listener) || !mount_worker_prepare(c)) return false;
-    if (c->wants_network && !network_channel_open(c, &p->request.scope)) return false;
+    if (ranks_worker_state(c)->wants_network && !network_channel_open(c, &p->request.scope)) return false;
     // Jobs that take turns may share a slot, or fill only a part of theirs.
     const struct gang_claim *claim = gang_host_find(&all->claims, &c->content);
     if (p->request.gang.takes_turns && (claim->cards || claim->request.is_sized))
@@ -138,6 +153,56 @@ bool ranks_worker_prepare(struct warm_channel *c)
     ranks_kept_note(all, &c->peer);
     return true;
 }
+
+// ---- its end ----
+
+void ranks_side_attach(struct warm_channel *side, struct warm_channel *worker, struct warm_channel **slot)
+{
+    check(!*slot);
+    *slot = side;
+    *(struct ranks_side *)side->own = (struct ranks_side){.worker = worker, .slot = slot};
+}
+
+// Returns its worker; NULL: it has none.
+static struct warm_channel *detach_side(struct warm_channel *side)
+{
+    struct ranks_side *own = (struct ranks_side *)side->own;
+    struct warm_channel *worker = own->worker;
+    if (worker) *own->slot = NULL;
+    own->worker = NULL;
+    return worker;
+}
+
+void ranks_side_kill(struct warm_channel *side, const char *loss)
+{
+    struct warm_channel *worker = detach_side(side);
+    if (worker) warm_channel_end(worker, WARM_LOST, 0, loss);
+}
+
+// The folder channel repeats its worker's end, so the job learns the cause from whichever it hears first. The side
+// channels end before the turn does, since that may start other work.
+static void kill_worker(struct warm_channel *c)
+{
+    struct warm_channel *const sides[] = {ranks_worker_state(c)->folder, ranks_worker_state(c)->network};
+    for (size_t i = 0; i < sizeof sides / sizeof *sides; i++) {
+        if (!sides[i]) continue;
+        (void)detach_side(sides[i]);
+        warm_channel_end(sides[i], c->end, c->value, c->text);
+    }
+    warm_lender_kill(c);
+}
+
+const struct warm_role ranks_worker_role = {.is_for = is_for,
+                                            .size = sizeof(struct ranks_worker),
+                                            .runs_ranks = true,
+                                            .sits_out_drops = true,
+                                            .open = warm_lender_open_worker,
+                                            .kill = kill_worker,
+                                            .admit = admit,
+                                            .adopt = adopt,
+                                            .prepare = prepare,
+                                            .started = mount_channel_start,
+                                            .release = mount_worker_release};
 
 // ---- its folder channel, at the starter ----
 
@@ -151,7 +216,7 @@ void verb_ranks_pace(void *own, struct session *s)
         return;
     }
     for (struct warm_channel *c = all->parts->tasks->warm.first; c; c = c->next)
-        if (c->role == WARM_FOLDER && c->asks && hash_equal(&c->content, &job)) c->pace.is_on = true;
+        if (c->role == &mount_channel_role && c->asks && hash_equal(&c->content, &job)) c->pace.is_on = true;
     session_end(s, 0, NULL);
 }
 
@@ -218,7 +283,7 @@ void verb_ranks_bind(void *own, struct session *s)
         session_fail(s, CORE_ERR_USAGE, "use mycel torchrun", "only a job's own socket takes this verb");
         return;
     }
-    const struct warm_channel *worker = ranks_worker_of(all, p);
+    struct warm_channel *worker = ranks_worker_of(all, p);
     const struct gang_claim *claim = gang_host_find(&all->claims, &s->scope->job);
     const bool is_owners = claim && id_equal(ranks_place_borrower(p), &all->parts->self->key.id);
     if (session_flag(s, "check") && is_owners) {
@@ -234,10 +299,8 @@ void verb_ranks_bind(void *own, struct session *s)
         return;
     }
     if (session_flag(s, "traffic")) {
-        const bool has_network = worker && worker->network;
-        session_end(
-            s, 0,
-            json_pack("{s:o}", "traffic", has_network ? warm_routes_traffic_json(worker->network) : json_array()));
+        const struct warm_channel *network = worker ? ranks_worker_state(worker)->network : NULL;
+        session_end(s, 0, json_pack("{s:o}", "traffic", network ? warm_routes_traffic_json(network) : json_array()));
         return;
     }
     const char *pci = session_text(s, "pci");

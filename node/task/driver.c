@@ -92,7 +92,7 @@ static bool needs_share(const void *own)
     if (tasks->claimed_gpus || tasks->shard_bytes) return true;
     for (const struct warm_channel *c = tasks->warm.first; c; c = c->next) {
         const bool is_running_worker = c->runs && c->task && c->task->warm;
-        const bool is_needed = c->is_script || warm_holds_arrays(c) || !c->frozen;
+        const bool is_needed = c->is_script || c->role->holds_arrays || !c->frozen;
         if (is_running_worker && is_needed) return true;
     }
     return false;

@@ -12,7 +12,6 @@
 #include "node/store/keeper.h"
 #include "node/store/shared_files.h"
 #include "node/store/transfers.h"
-#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 #include "node/task/unpacked_folders.h"
 #include "node/sandbox/pack.h"
@@ -44,10 +43,9 @@ static void unfold_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct fetching *f = (struct fetching *)job;
-    mount_cache_evict(f->all, pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home)));
     char trouble[256], tasks[TASKS_PATH];
     const uint64_t needed = pack_disk_bytes(f->fd, disk_space_block(&f->all->rt->home));
-    if (needed > tasks_disk_left(f->all)) ranks_kept_remove_all(f->all);
+    if (f->all->job_hooks) f->all->job_hooks->free_disk(f->all, needed);
     const bool fits = needed <= tasks_disk_left(f->all);
     job->err = unlink(f->path) ? core_error_from_errno(errno)
                : fits          ? pack_unfold(f->fd, f->path, trouble)

@@ -8,7 +8,7 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/card_holders.h"
-#include "node/job/ranks.h"
+#include "node/look/work_list.h"
 
 enum { HEAD_START_MS = 2500 };  // several times what an idle member needs to steal a part (runs/task/owners.c)
 
@@ -48,8 +48,8 @@ static uint64_t held_for_days(const struct tasks *all)
 // Parts and the jobs that take turns alternate on a GPU, so that neither starve. The owner's parts go first.
 static uint64_t kept_for_jobs(const struct task *t)
 {
-    const struct ranks *jobs = t->all->ranks;
-    return jobs && !task_is_own(t) ? jobs->awaited_gpus & jobs->parts_gpus : 0;
+    const struct tasks *all = t->all;
+    return all->job_hooks && !task_is_own(t) ? all->job_hooks->gpus_due(all->jobs) : 0;
 }
 
 // No other member can take a warm worker over, and a kernel's batch has its slot's GPU.
@@ -169,16 +169,15 @@ static enum work_item_kind kind_of(const struct task_part *p)
 {
     if (!p->task->warm) return p->batch ? WORK_OF_KERNEL : WORK_OF_TASK;
     if (p->is_script) return p->claimed_gpus ? WORK_OF_RANKS : WORK_OF_RUN;
-    return p->worker->is_local || warm_holds_arrays(p->worker) ? WORK_OF_LOOP : WORK_OF_CALLS;
+    return p->worker->is_local || p->worker->role->holds_arrays ? WORK_OF_LOOP : WORK_OF_CALLS;
 }
 
 static struct core_hash id_of_work(const struct task_part *p)
 {
     const struct task *t = p->task;
     if (!t->warm) return p->id;
-    const bool is_job = kind_of(p) == WORK_OF_RANKS && t->all->ranks;
-    const struct ranks_place *place = is_job ? ranks_place_find(t->all->ranks, &t->warm->connection) : NULL;
-    return place ? place->request.scope.lasting : t->warm->connection;
+    if (kind_of(p) != WORK_OF_RANKS) return t->warm->connection;
+    return t->all->job_hooks->lasting_id(t->all->jobs, &t->warm->connection);
 }
 
 struct gpu_holder part_gpus_holder(const struct task_part *p)
@@ -217,7 +216,7 @@ bool part_gpus_book(struct task_part *p, uint64_t reserved)
 
 // ---- bookings ----
 
-static void add_holder(struct gpu_holder holders[SCHED_MAX_DEVICES], uint64_t gpus, struct gpu_holder holder)
+void part_gpus_add_holder(struct gpu_holder holders[SCHED_MAX_DEVICES], uint64_t gpus, struct gpu_holder holder)
 {
     for (; gpus; gpus &= gpus - 1) holders[__builtin_ctzll(gpus)] = holder;
 }
@@ -228,16 +227,8 @@ void part_gpus_note_holders(struct tasks *all)
     if (all->stopping) return;  // the bookings end with the peer
     for (const struct task *t = all->first; t; t = t->next)
         for (const struct task_part *p = t->parts; p; p = p->next)
-            if (p->has_slots && p->gpus) add_holder(holders, p->gpus, part_gpus_holder(p));
-    for (const struct ranks_place *p = all->ranks ? all->ranks->places : NULL; p; p = p->next) {
-        const struct gpu_holder job = {SCHED_BOOKED_ALONE, WORK_OF_RANKS, p->request.scope.lasting, p->leader};
-        const struct gang_claim *claim = gang_host_find(&all->ranks->claims, &p->request.scope.job);
-        if (claim) add_holder(holders, claim->cards, job);
-    }
-    for (uint32_t i = 0; all->ranks && i < SCHED_MAX_DEVICES; i++) {
-        if (holders[i].booking) all->ranks->parts_gpus |= UINT64_C(1) << i;
-        if (holders[i].kind == WORK_OF_RANKS) all->ranks->parts_gpus &= ~(UINT64_C(1) << i);
-    }
+            if (p->has_slots && p->gpus) part_gpus_add_holder(holders, p->gpus, part_gpus_holder(p));
+    if (all->job_hooks) all->job_hooks->add_gpu_holders(all->jobs, holders);
     gpu_bookings_set_programs(all->devices, holders);
 }
 

@@ -34,6 +34,7 @@ bool part_gpus_are_out_of_reach(const struct task_part *p);
 // Chooses and books the GPUs of a part that is about to start. False: another peer of the host was faster.
 bool part_gpus_book(struct task_part *p, uint64_t reserved);
 struct gpu_holder part_gpus_holder(const struct task_part *p);
+void part_gpus_add_holder(struct gpu_holder holders[SCHED_MAX_DEVICES], uint64_t gpus, struct gpu_holder holder);
 // Call it when a part or a job of ranks has taken or left GPUs.
 void part_gpus_note_holders(struct tasks *all);
 void part_gpus_second(struct tasks *all);

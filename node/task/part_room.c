@@ -137,7 +137,7 @@ static bool is_same(const struct task *t, const struct task *other)
 
 static bool runs_ranks(const struct task_part *p)
 {
-    return p && p->worker && p->worker->role == WARM_RANKS && p->worker->phase != CHANNEL_ENDING;
+    return p && p->worker && p->worker->role->runs_ranks && p->worker->phase != CHANNEL_ENDING;
 }
 
 // Do the slots of a running part count against the work of `t`? A script's do so only for its own member's scripts, and

@@ -12,7 +12,6 @@
 #include "node/task/carried_objects.h"
 #include "node/task/kernel/kernel_report.h"
 #include "node/task/live_output.h"
-#include "node/job/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/task_rows.h"
 #include "node/task/total/total_report.h"
@@ -53,7 +52,7 @@ struct following {
     uint64_t fit_ms;              // until then a detached submission waits to hear whether one can; 0: it doesn't
     uint64_t refusal_ms;          // when a new task with --gpu-memory is refused if it can't fit; 0: it isn't
     bool told_halt, told_shared_gpu;
-    uint32_t told_eviction;  // its count, as in struct ranks_eviction
+    uint32_t told_eviction;  // its count, as in struct job_eviction
     struct verdicts_told verdicts;
     bool needs_objects;   // the client may fetch carried results from the store
     bool awaits_objects;  // some results weren't reported for that reason
@@ -242,7 +241,7 @@ static void warn(const struct following *f, struct session *s, const struct task
 
 static void tell_eviction(struct following *f, struct session *s)
 {
-    const struct ranks_eviction *eviction = &f->all->ranks->eviction;
+    const struct job_eviction *eviction = &f->all->eviction;
     if (eviction->count == f->told_eviction || !hash_equal(&eviction->task, &f->run)) return;
     f->told_eviction = eviction->count;
     session_send(s, json_pack("{s:o}", "evicted", json_path(eviction->text)));

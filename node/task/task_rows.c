@@ -359,7 +359,7 @@ static void note_doing(struct device *d, const struct task_part *p)
 {
     const struct task *t = p->task;
     const bool is_lent = t->warm && p->worker && !p->worker->is_local,
-               is_call = is_lent && !warm_holds_arrays(p->worker);
+               is_call = is_lent && !p->worker->role->holds_arrays;
     d->programs.doing = work_kind_name(is_call    ? WORK_OF_CALLS
                                        : t->warm  ? WORK_OF_LOOP
                                        : p->batch ? WORK_OF_KERNEL

@@ -29,6 +29,8 @@
 #include "node/sandbox/reused.h"
 #include "sched/parts.h"
 
+struct gpu_holder;
+
 enum { TASKS_PATH = HOME_PATH_SIZE + 512, TASKS_DIGITS = 8 };
 enum { TASKS_SLOT_FILES = 16 };  // open files that this peer needs for a slot's sandbox and worker
 
@@ -155,6 +157,25 @@ struct slot_thread {
     uint64_t used_ms;                // when its last part ended; 0: the thread was told to close the sandbox
 };
 
+// The hooks of users' jobs (node/job), which use the same workers, GPUs and disk as tasks. Each gets `tasks.jobs`. Sets
+// of GPUs are as task_part.gpus.
+struct job_hooks {
+    const struct warm_role *const *roles;  // that an order's words may choose; it ends with NULL
+    // Adds the jobs' claims to the holders of the GPUs, which has those of the running parts.
+    void (*add_gpu_holders)(void *jobs, struct gpu_holder *holders);
+    uint64_t (*gpus_due)(const void *jobs);  // those on which it is the turn of a waiting job, and not of a part
+    struct core_hash (*lasting_id)(const void *jobs, const struct core_hash *attempt);  // the ID that users see
+    // Deletes the jobs' cached files that are in the way of so many bytes. On any thread that may block.
+    void (*free_disk)(const struct tasks *all, uint64_t needed);
+};
+
+// The latest job that a task of the owner's has ended, for the clients that follow this task.
+struct job_eviction {
+    struct core_hash task;
+    uint32_t count;  // of all evictions so far
+    char text[192];
+};
+
 struct tasks {
     bool stopping;
     struct runtime *rt;
@@ -198,13 +219,15 @@ struct tasks {
     struct known_fits fits;
     uint32_t lent_version;  // as in task_reply
     struct warm warm;
-    struct ranks *ranks;          // ranks/ranks.h, and ..
-    uint64_t claimed_gpus;        // .. the cards of its jobs, as task_part.gpus
-    uint32_t running_scripts;     // parts with slots that are scripts
-    uint64_t shard_bytes;         // of the lent memory, which node/steps holds
-    struct slot_scheduler turns;  // decides which part gets the next thread
-    uint32_t folders;             // number of folders created
-    uint64_t drains_ms;           // until then no part begins
+    const struct job_hooks *job_hooks;  // NULL: this peer has no jobs. Otherwise node/job sets ..
+    void *jobs;                         // .. its state, ..
+    uint64_t claimed_gpus;              // .. the cards of its jobs, as task_part.gpus, ..
+    struct job_eviction eviction;       // .. and this
+    uint32_t running_scripts;           // parts with slots that are scripts
+    uint64_t shard_bytes;               // of the lent memory, which node/steps holds
+    struct slot_scheduler turns;        // decides which part gets the next thread
+    uint32_t folders;                   // number of folders created
+    uint64_t drains_ms;                 // until then no part begins
     uint64_t look_ms, second_ms, sweep_ms;
     uint64_t used_ms, read_ms;  // processor time of its programs, and when that was read (task_rows.h)
     bool is_reading;            // a thread reads it

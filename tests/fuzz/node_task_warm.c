@@ -35,7 +35,7 @@ static struct runtime runtime;
 static struct self self;
 static uint8_t room[WARM_READ_MAX];
 static const struct core_id far = {{9}};
-static enum warm_role role;
+static const struct warm_role *role;
 static enum core_err line;  // the answer of the link to `far`
 
 static enum core_err carry(struct tasks *tasks, const struct core_id *to, const struct message *m, bool may_dial,
@@ -58,12 +58,11 @@ static struct warm_channel *find(bool asks)
 static struct warm_channel *add(bool asks, struct outside *outside)
 {
     int ends[2];
-    struct warm_channel *c = warm_channel_add(&all, &self.key.id, NUMBER, asks);
+    struct warm_channel *c = warm_channel_add(&all, &self.key.id, NUMBER, asks, role);
     if (!c || socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) ||
         !warm_stream_attach(&c->stream, ends[0], ends[0]))
         abort();
     *outside = (struct outside){.fd = ends[1], .gets_notices = asks};
-    warm_channel_assign(c, role);
     c->phase = CHANNEL_WAITING;
     return c;
 }
@@ -76,7 +75,7 @@ static void add_lender(struct outside *worker)
     struct warm_channel *c = add(false, worker);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, c->steer)) abort();
     const struct core_id hosts[] = {self.key.id, far};
-    if (role == WARM_NETWORK) check(!warm_routes_open_lossy(c, 0, 0, (struct slice){hosts[0].bytes, sizeof hosts}));
+    if (role->is_lossy) check(!warm_routes_open_lossy(c, 0, 0, (struct slice){hosts[0].bytes, sizeof hosts}));
     c->task = &task;
     c->part = &part;
     c->phase = CHANNEL_RUNNING;
@@ -100,7 +99,7 @@ static void drain(struct outside *o)
             o->left = read_u32(&r);
             o->head_size = 0;
             o->lasts += o->head[4] == WARM_LAST;
-            const bool has_routes = !o->gets_notices && role != WARM_PROGRAM;
+            const bool has_routes = !o->gets_notices && role != &warm_program_role;
             check(o->left <= WARM_FRAME_MAX - WARM_HEAD);
             check(o->head[4] <= (o->gets_notices ? WARM_NOTICE : WARM_NOTE) ||
                   (has_routes && (o->head[4] == WARM_ROUTED || o->head[4] == WARM_ROSTER)));
@@ -152,7 +151,7 @@ static void route(struct reader *in, const struct outside ends[2])
     if (what == 5) warm_routes_second(&all);
     if (what < 6) return;
     struct message m = {.type = MESSAGE_WORKER_ROUTED, .worker_routed = {self.key.id, epoch, .serial = how / 8 % 8}};
-    if (role == WARM_NETWORK && how / 8 % 8) m.worker_routed.serial += WARM_SERIAL_LOSSY;
+    if (role->is_lossy && how / 8 % 8) m.worker_routed.serial += WARM_SERIAL_LOSSY;
     m.worker_routed.from = input_number(in, 1);
     m.worker_routed.to = input_number(in, 0);
     void *bulk = memcpy(malloc(frames.size), room, frames.size);  // nothing lies behind it
@@ -201,7 +200,7 @@ static void turn(void)
         check(c->stream.credit <= WARM_WINDOW && c->stream.routed <= c->stream.pending.size &&
               c->stream.pending.size - c->stream.routed <= WARM_WINDOW + 3 * (size_t)WARM_FRAME_MAX &&
               c->stream.unsent.size < 2 * (size_t)WARM_READ_MAX);
-        check(warm_routes_kept(c) <= (role == WARM_NETWORK ? WARM_LOSSY_BYTES : WARM_KEPT_MAX + 2 * WARM_READ_MAX));
+        check(warm_routes_kept(c) <= (role->is_lossy ? WARM_LOSSY_BYTES : WARM_KEPT_MAX + 2 * WARM_READ_MAX));
     }
 }
 
@@ -210,7 +209,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct control_server control = {.pools[SESSION_PROGRAMS].most = CONTROL_PROGRAMS_MAX};
     static struct node_options options;
     static struct network network;
-    static const enum warm_role roles[] = {WARM_PROGRAM, WARM_HOLDER, WARM_NETWORK, WARM_HOLDER};
+    static const struct warm_role lossy = {.is_lossy = true, .kill = warm_lender_kill};  // as a job's network
+    static const struct warm_role *const roles[] = {&warm_program_role, &warm_holder_role, &lossy, &warm_holder_role};
     struct reader in = reader_over(data, size);
     struct outside ends[2];  // the program and the worker
     signal(SIGPIPE, SIG_IGN);
@@ -230,7 +230,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (frames.size) (void)!write(ends[(i + how / 8) % 2].fd, frames.data, frames.size);
         if (how % 8 == 3) runtime.now_ms += (uint64_t)read_u8(&in) << how / 8 % 16;
         if (how % 8 == 4 && how > 200) (void)shutdown(ends[how / 8 % 2].fd, SHUT_RDWR);
-        if (how % 8 > 4 && role != WARM_PROGRAM && how < 192)
+        if (how % 8 > 4 && role != &warm_program_role && how < 192)
             route(&in, ends);
         else if (how % 8 > 4)
             send_false(&in, how);

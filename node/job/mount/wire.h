@@ -48,7 +48,7 @@ enum folder_type {
     FOLDER_SYNC,      // id; the client sends ACK once its kernel has dropped all that was revoked before
     FOLDER_REPLY,
     // ---- further requests ----
-    FOLDER_LINK,  // the new name's path; target and id: the existing file; the reply has an entry
+    FOLDER_LINK,    // the new name's path; target and id: the existing file; the reply has an entry
     FOLDER_SETTLE,  // in a job with a network; id: the handle whose provisional save is final; or flags
     FOLDER_TYPE_COUNT,
 };
@@ -75,7 +75,7 @@ enum {
 enum { SETTLE_FAILED = 1 };              // All provisional saves of the host give their paths back.
 enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
-enum { HELLO_ALONE = 1 };  // The job has no other host.
+enum { HELLO_ALONE = 1 };                // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
 
 // Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).

@@ -43,7 +43,8 @@
 #define NETWORK_PIPE_OUT "tmp/network-out"
 
 // ---- channel.c ----
-// Makes the worker's network channel, and sets its `job_address`. The worker's folder exists. False: it can't start.
+extern const struct warm_role network_channel_role;
+// Makes the worker's network channel, and sets its `address`. The worker's folder exists. False: it can't start.
 bool network_channel_open(struct warm_channel *worker, const struct job_scope *scope);
 
 // ---- carrier.c ----

@@ -129,7 +129,7 @@ enum core_err kernel_command_make(struct kernel_command *c)
     c->words[count++] = c->search_path;
     c->words[count++] = KERNEL_COMMAND_FOLDER "/" KERNEL_COMMAND_PROGRAM;
     const char *verb = c->holder_memory ? "holder" : "launcher";
-    const char *const usual[] = {"kernel",          verb, c->device, c->pci, c->calls, c->answers, c->holder_memory, NULL};
+    const char *const usual[] = {"kernel", verb, c->device, c->pci, c->calls, c->answers, c->holder_memory, NULL};
     for (const char *const *word = c->arguments ? c->arguments : usual; *word; word++) c->words[count++] = *word;
     check(count < sizeof c->words / sizeof *c->words);
     c->words[count] = NULL;

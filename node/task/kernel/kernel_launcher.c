@@ -30,7 +30,7 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
                                      .cancelled = order->cancelled};
     char memory[24];
     snprintf(memory, sizeof memory, "%llu", (unsigned long long)c->limits.memory_bytes);
-    if (warm_holds_arrays(c)) command.holder_memory = memory;
+    if (c->role->holds_arrays) command.holder_memory = memory;
     const enum core_err err = kernel_command_make(&command);
     if (err) {
         snprintf(end->why, sizeof end->why, "can't get the launcher's files: %s", core_error_text(err));
@@ -48,7 +48,7 @@ enum core_err kernel_launcher_run(struct warm_channel *c, const struct program_o
                                                .own = task_is_own(c->task),
                                                .dedicated = atomic_load(&c->all->dedicated),
                                                .gpus = c->device != DEVICE_CPU,
-                                               .maps_sparsely = c->role == WARM_HOLDER,
+                                               .maps_sparsely = c->role->holds_arrays,
                                                .cancelled = order->cancelled,
                                                .asker = order->asker},
                        end);

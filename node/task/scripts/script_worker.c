@@ -106,7 +106,7 @@ enum core_err script_worker_run(struct warm_channel *c, const struct program_ord
     order.affinity = &affinity;
     order.words = (const char *const *)command.words;
     // A job's launcher divides the processors among its ranks, unless that variable is set.
-    order.threads = c->role == WARM_RANKS ? 0 : order.limits.cpus;
+    order.threads = c->role->runs_ranks ? 0 : order.limits.cpus;
     order.used_bytes = &c->used_bytes;
     order.maps_sparsely = true;  // CUDA reserves far more addresses than the machine has memory
     const enum core_err err = command.has_failed ? CORE_ERR_TOO_LARGE : program_run(&order, end);

@@ -29,12 +29,14 @@
 //   6. Channels are freed only by warm_tick, and messages to this peer itself wait for it: handlers never nest.
 //
 // Files: warm_stream.c moves frames, warm_channel.c has both ends' messages, warm_asker.c the verb, warm_lender.c who
-// gets a worker, warm_turns.c when it runs, warm_worker.c its process. The workers of a loop over arrays are holders
-// (warm_holder.c) and keepers (warm_keeper.h), and send each other frames (warm_routes.h). Loop's thread.
+// gets a worker, warm_turns.c when it runs, warm_worker.c its process. Channels differ only by their role
+// (warm_role.h). The workers of a loop over arrays are holders (warm_holder.c) and keepers (warm_keeper.h), and send
+// each other frames (warm_routes.h). Loop's thread.
 #ifndef NODE_TASK_WORKERS_WARM_H
 #define NODE_TASK_WORKERS_WARM_H
 
 #include <jansson.h>
+#include <stddef.h>
 
 #include "core/message.h"
 #include "core/standings.h"
@@ -42,6 +44,7 @@
 #include "node/compute/worker.h"
 #include "node/home/home.h"
 #include "node/task/workers/warm_pace.h"
+#include "node/task/workers/warm_role.h"
 #include "node/task/workers/warm_stream.h"
 #include "node/sandbox/sandbox.h"
 
@@ -84,10 +87,6 @@ enum warm_state {
     WARM_CLOSED,     // by the program
 };
 
-// By the words of its order (core/warm_frames.h, node/job/ranks.h). The last two have routes, as has a network
-// channel (node/job/network/job_network.h), which nobody orders.
-enum warm_role { WARM_PROGRAM, WARM_RANKS, WARM_FOLDER, WARM_NETWORK, WARM_HOLDER, WARM_KEEPER };
-
 // The task of all workers of one key, connection and order.
 struct warm_task {
     struct core_hash order;       // hash of all three
@@ -104,7 +103,7 @@ struct warm_channel {
     uint64_t number;
     bool asks;      // this is the asker's end
     bool is_local;  // this peer itself calls the worker, for `peer`; no messages travel
-    enum warm_role role;
+    const struct warm_role *role;
     enum { CHANNEL_DIALLING, CHANNEL_WAITING, CHANNEL_RUNNING, CHANNEL_ENDING } phase;
     struct warm_stream stream;
     uint64_t sent, received;  // serials of DATA
@@ -157,14 +156,6 @@ struct warm_channel {
     char idle_capacity[24];                  // at the lender: a holder's, in decimal
     struct warm_routes *routes;              // NULL: no roster has come
     struct warm_folder *keeps;               // a keeper's folder while `runs`; its socket is steer[1]
-    // ---- the lender's, for a job's mounted folders (node/job/mounts.h) ----
-    char *mounts;                  // a worker's mount points; NULL: none
-    int mount_pipes[2];            // from and to its client, until its folder channel takes them; -1: none
-    struct warm_channel *partner;  // a worker's folder channel, and the reverse; NULL once they end
-    // ---- the lender's, for a job's network (node/job/network/job_network.h) ----
-    bool wants_network;
-    uint32_t job_address;          // a worker's; 0: it has no network
-    struct warm_channel *network;  // a worker's network channel, and the reverse; NULL once they end
     // ---- a local worker's ----
     const struct warm_user *user;  // NULL: nobody wants callbacks
     void *context;
@@ -176,6 +167,8 @@ struct warm_channel {
     struct writer answer;
     uint64_t answer_most;
     uint64_t reported[2];  // bytes of its output and error output that earlier parts have taken
+    // ---- its role's ----
+    max_align_t own[];
 };
 
 // A message with a copy of its bytes.
@@ -201,16 +194,6 @@ struct warm {
     struct warm_deposit *deposits;
 };
 
-static inline bool warm_holds_arrays(const struct warm_channel *c)
-{
-    return c->role == WARM_HOLDER;
-}
-
-static inline bool warm_serves_ranks(const struct warm_channel *c)
-{
-    return c->role == WARM_RANKS || c->role == WARM_FOLDER || c->role == WARM_NETWORK;
-}
-
 // ---- warm_channel.c ----
 // MALFORMED.
 CORE_MUST_USE enum core_err warm_message(struct tasks *all, const struct core_id *from, const struct message *m);
@@ -223,15 +206,15 @@ void warm_stop(struct tasks *all);  // ends all channels; before the parts' thre
 void warm_close(struct tasks *all);
 
 // NULL: no memory, or a limit, which is reported.
-struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks);
-void warm_channel_assign(struct warm_channel *c, enum warm_role role);
+struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks,
+                                      const struct warm_role *role);
 void warm_channel_route(struct warm_channel *c, struct slice frames);  // gives its worker ROUTED frames
 // The first end counts. It kills a worker; what that has written still arrives.
 void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text);
 // Tells the other end of a state that is no end.
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value);
-struct warm_letter *warm_letter_new(const struct message *m);                                // NULL: no memory
-bool warm_send(struct tasks *all, const struct core_id *to, const struct message *m);        // false: it wasn't sent
+struct warm_letter *warm_letter_new(const struct message *m);                          // NULL: no memory
+bool warm_send(struct tasks *all, const struct core_id *to, const struct message *m);  // false: it wasn't sent
 bool warm_is_alive(const struct tasks *all, const struct core_id *member);
 
 // ---- warm_asker.c ----
@@ -240,6 +223,9 @@ void warm_asker_dial(struct warm_channel *c);
 
 // ---- warm_lender.c ----
 CORE_MUST_USE enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, const struct message *m);
+// The `open` of each role whose channel has a worker.
+struct warm_channel *warm_lender_open_worker(struct tasks *all, const struct warm_role *role, struct warm_order *order,
+                                             const struct message_worker_open *sent, char *why);
 // A local worker, WAITING; NULL: no memory, or a limit.
 struct warm_channel *warm_worker_add(struct task *t, const struct core_hash *content, const struct warm_user *user,
                                      uint32_t idle_s);
@@ -249,17 +235,10 @@ struct warm_channel *warm_worker_find(struct tasks *all, const struct core_id *m
 // Ends the workers that the owner's rules no longer allow. `anew`: the rules have changed; if the peer lends another
 // amount, the others end after their call.
 void warm_lender_review(struct tasks *all, bool anew);
-void warm_lender_withdraw(struct tasks *all);  // ends all workers, since the owner has taken the GPUs back
+void warm_lender_withdraw(struct tasks *all);        // ends all workers, since the owner has taken the GPUs back
 json_t *warm_workers_json(const struct tasks *all);  // those that run here, for `status`
 
 // ---- warm_holder.c ----
-enum warm_role warm_role_of(struct slice program);
-// Makes the order of a holder one for this peer's own program and its part of the free processors. Returns the number
-// of its loop's holders that have a GPU here, or 0. `why`, of TASK_WHY_SIZE bytes, gets a text if it must be refused.
-uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *why);
-void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders);
-// At the asker: takes the untrusted name of a holder's device, and returns the value of the notice of its start.
-uint32_t warm_holder_started(struct warm_channel *c, const char *device);
 void warm_holder_audited(struct warm_channel *c, struct slice note);  // at both ends: a note of the loop's program
 void warm_holder_heard(struct warm_channel *c, struct slice frames);
 json_t *warm_holders_json(void *own, const struct core_id *only);  // as a driver's `arrays`

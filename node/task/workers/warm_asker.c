@@ -12,8 +12,6 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
-#include "node/task/workers/warm_calls.h"
-#include "node/task/workers/warm_keeper.h"
 
 struct order {
     struct message message;
@@ -86,20 +84,18 @@ void verb_worker_open(struct tasks *all, struct session *s)
         return;
     }
     if (!member_resolve(all->protocol->peer, s, who, &member)) return;
-    const enum warm_role role = warm_role_of(o.message.bulk);
+    const struct warm_role *role = warm_role_of(all, o.message.bulk);
     if (!all->warm.numbers) random_bytes(&all->warm.numbers, sizeof all->warm.numbers);
     o.message.worker_open.number = ++all->warm.numbers;
-    struct warm_channel *c = warm_channel_add(all, &member, all->warm.numbers, true);
+    struct warm_channel *c = warm_channel_add(all, &member, all->warm.numbers, true, role);
     if (!c) {
         session_fail(s, CORE_ERR_LIMIT, "run fewer Python programs at a time", "this peer has too many warm workers");
         return;
     }
     c->content = o.message.worker_open.connection;
-    warm_channel_assign(c, role);
-    if (!warm_serves_ranks(c)) warm_calls_opened(c, s);
-    if (role == WARM_KEEPER) warm_deposit_opened(c, s);
+    if (role->asker_opened) role->asker_opened(c, s);
     const int file = session_take_file(s);
-    if (role == WARM_FOLDER) (void)setsockopt(file, SOL_SOCKET, SO_SNDBUF, &(int){WARM_FOLDER_WINDOW}, sizeof(int));
+    if (role->window) (void)setsockopt(file, SOL_SOCKET, SO_SNDBUF, &(int){(int)role->window}, sizeof(int));
     if (warm_stream_attach(&c->stream, file, file) && (c->order = warm_letter_new(&o.message)))
         warm_asker_dial(c);
     else

@@ -42,7 +42,7 @@ static bool belongs_to(const struct warm_channel *c, bool asks, const struct cor
 
 // ---- the record ----
 
-void warm_calls_opened(struct warm_channel *c, const struct session *s)
+void warm_calls_opened(const struct warm_channel *c, const struct session *s)
 {
     struct tasks *all = c->all;
     struct warm_caller *caller = caller_of(all, &c->content);
@@ -148,7 +148,7 @@ void warm_calls_close(struct tasks *all)
 // The workers of one connection, at one end.
 struct workers {
     uint32_t count, busy;  // without keepers
-    enum warm_role role;   // the highest among them, with keepers
+    bool is_loop, has_keeper;
     uint64_t launches;
     bool lately;                         // one has answered
     const struct warm_channel *waiting;  // one that has no slot yet
@@ -162,10 +162,11 @@ static struct workers workers_of(const struct tasks *all, bool asks, const struc
     for (const struct warm_channel *c = all->warm.first; c; c = c->next) {
         if (!belongs_to(c, asks, connection) || (member && !id_equal(&c->peer, member))) continue;
         const bool runs = c->phase == CHANNEL_RUNNING;
-        w.role = MAX(w.role, c->role);
-        if (c->role == WARM_KEEPER) continue;
+        w.is_loop |= c->role->is_of_loop;
+        w.has_keeper |= c->role->is_of_loop && !c->role->takes_calls;
+        if (!c->role->takes_calls) continue;
         w.count++;
-        w.busy += runs && (c->open || (warm_holds_arrays(c) && c->in_call));
+        w.busy += runs && (c->open || (c->role->holds_arrays && c->in_call));
         w.launches = MAX(w.launches, c->launches);
         w.lately |= runs && c->answers && all->rt->now_ms < (asks ? c->answered_ms : c->since_ms) + WORK_RECENT_MS;
         if (!runs) w.waiting = c;
@@ -184,13 +185,13 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
     char cause[REFUSAL_SIZE], name[64];
     const struct workers w = workers_of(all, true, &caller->connection, NULL);
     const bool runs = w.busy || w.lately, is_refused = !w.count && caller->refusal[0];
-    if (!w.count && !is_refused && w.role != WARM_KEEPER) return;
+    if (!w.count && !is_refused && !w.has_keeper) return;
     snprintf(cause, sizeof cause, "%s", is_refused ? caller->refusal : "its program has no calls at present");
     if (w.waiting)
         snprintf(cause, sizeof cause, "%s %s", member_name(all->protocol->peer, &w.waiting->peer, name),
                  explain_wait(w.waiting));
     const uint64_t left = knows_total(caller, all->rt->now_ms) ? caller->total - caller->done : 0;
-    work_list_add(l, &(struct work_item){.kind = w.role != WARM_PROGRAM ? WORK_OF_LOOP : WORK_OF_CALLS,
+    work_list_add(l, &(struct work_item){.kind = w.is_loop ? WORK_OF_LOOP : WORK_OF_CALLS,
                                          .id = {caller->connection.bytes, WORK_ID_SIZE},
                                          .owner = &all->self->key.id,
                                          .title = caller->title,
@@ -198,7 +199,7 @@ static void add_asked(const struct tasks *all, const struct warm_caller *caller,
                                                   : w.waiting || is_refused ? WORK_WAITING
                                                                             : WORK_IDLE,
                                          .created_s = caller->created_s,
-                                         .done = w.role == WARM_PROGRAM ? caller->done : caller->launches,
+                                         .done = w.is_loop ? caller->launches : caller->done,
                                          .total = left ? caller->done + left : 0,
                                          .left_s = caller->pace > 0 ? (double)left / caller->pace : 0,
                                          .cause = cause});
@@ -213,11 +214,11 @@ static void add_lent(const struct tasks *all, const struct warm_channel *c, stru
 {
     const struct workers w = workers_of(all, false, &c->content, &c->peer);
     const bool runs = w.busy || w.lately;
-    work_list_add(l, &(struct work_item){.kind = w.role != WARM_PROGRAM ? WORK_OF_LOOP : WORK_OF_CALLS,
+    work_list_add(l, &(struct work_item){.kind = w.is_loop ? WORK_OF_LOOP : WORK_OF_CALLS,
                                          .id = {c->content.bytes, WORK_ID_SIZE},
                                          .partial = true,
                                          .done = w.launches,
-                                         .is_told = w.role >= WARM_HOLDER,
+                                         .is_told = w.is_loop,
                                          .owner = &c->peer,
                                          .state = runs        ? WORK_RUNNING
                                                   : w.waiting ? WORK_WAITING
@@ -231,5 +232,5 @@ void warm_calls_list(const struct tasks *all, struct work_list *l)
 {
     for (const struct warm_caller *caller = all->warm.callers; caller; caller = caller->next) add_asked(all, caller, l);
     for (const struct warm_channel *c = all->warm.first; c; c = c->next)
-        if (belongs_to(c, false, &c->content) && c->role != WARM_KEEPER && !warm_serves_ranks(c)) add_lent(all, c, l);
+        if (belongs_to(c, false, &c->content) && c->role->takes_calls) add_lent(all, c, l);
 }

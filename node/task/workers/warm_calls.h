@@ -8,7 +8,7 @@
 #include "node/task/workers/warm.h"
 
 // ---- at the asker ----
-void warm_calls_opened(struct warm_channel *c, const struct session *s);
+void warm_calls_opened(const struct warm_channel *c, const struct session *s);
 void warm_calls_answered(struct warm_channel *c, uint32_t answers);
 void warm_calls_ended(const struct warm_channel *c);
 void verb_calls_left(struct tasks *all, struct session *s);  // a program says how many calls are unfinished

@@ -6,7 +6,6 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "core/text.h"
 #include "gossip/gossip.h"
 #include "node/control/control_server.h"
 #include "node/home/self.h"
@@ -76,10 +75,7 @@ static void lose(struct warm_channel *c, const char *why)
 
 void warm_channel_say(struct warm_channel *c, enum warm_state state, uint32_t value)
 {
-    const char *text = "";
-    if (c->role == WARM_PROGRAM && state == WARM_WAITS) text = c->text;
-    if (c->role == WARM_HOLDER && state == WARM_WAITS) text = c->idle_capacity;
-    if (c->role == WARM_HOLDER && state == WARM_STARTED) text = c->device_name;
+    const char *text = c->role->say ? c->role->say(c, state == WARM_STARTED) : "";
     if (!send_state(c, state, value, text)) lose(c, "the link's queue is full");
 }
 
@@ -94,7 +90,8 @@ static void send_data(struct warm_channel *c, struct slice frames)
 
 // ---- a channel's life ----
 
-struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks)
+struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *peer, uint64_t number, bool asks,
+                                      const struct warm_role *role)
 {
     struct warm *w = &all->warm;
     const uint32_t usual =
@@ -108,36 +105,31 @@ struct warm_channel *warm_channel_add(struct tasks *all, const struct core_id *p
         return NULL;
     }
     if (w->ready <= 0) w->ready = epoll_create1(EPOLL_CLOEXEC);
-    struct warm_channel *c = w->ready > 0 ? malloc(sizeof *c) : NULL;
+    struct warm_channel *c = w->ready > 0 ? calloc(1, sizeof *c + role->size) : NULL;
     if (!c) return NULL;
     *c = (struct warm_channel){.next = w->first,
                                .all = all,
                                .peer = *peer,
                                .number = number,
                                .asks = asks,
+                               .role = role,
                                .phase = asks ? CHANNEL_DIALLING : CHANNEL_WAITING,
                                .stream = warm_stream_new(w->ready, c),
                                .since_ms = all->rt->now_ms,
                                .steer = {-1, -1},
-                               .mount_pipes = {-1, -1},
                                .listener = -1,
                                .memory = -1};
+    if (role->window) c->stream.window = c->stream.credit = role->window;
+    if (role->is_of_loop) c->stream.also = asks ? WARM_ROSTER : WARM_ROUTED;
+    if (role->is_lossy) c->stream.also = WARM_ROUTED;
     w->first = c;
     return c;
-}
-
-void warm_channel_assign(struct warm_channel *c, enum warm_role role)
-{
-    c->role = role;
-    if (role == WARM_FOLDER) c->stream.window = c->stream.credit = WARM_FOLDER_WINDOW;
-    if (role >= WARM_HOLDER) c->stream.also = c->asks ? WARM_ROSTER : WARM_ROUTED;
-    if (role == WARM_NETWORK) c->stream.also = WARM_ROUTED;
 }
 
 // Has it a process, which takes turns?
 static bool takes_turns(const struct warm_channel *c)
 {
-    return c->phase == CHANNEL_RUNNING && !c->asks && c->role != WARM_KEEPER && !warm_serves_ranks(c);
+    return c->phase == CHANNEL_RUNNING && !c->asks && c->role->takes_calls;
 }
 
 // A notice takes nothing of the window. False: the program has ended.
@@ -156,24 +148,6 @@ static bool notify(struct warm_channel *c, enum warm_state state, uint32_t value
     return written;
 }
 
-// A folder channel repeats its worker's end, so the job learns the cause from whichever it hears first.
-static void end_partner(struct warm_channel *c)
-{
-    struct warm_channel *partner = c->partner;
-    c->partner = partner->partner = NULL;
-    if (c->role == WARM_FOLDER)
-        warm_channel_end(partner, WARM_LOST, 0, "has lost the job's mounted folders");
-    else
-        warm_channel_end(partner, c->end, c->value, c->text);
-}
-
-static void end_network(struct warm_channel *c)
-{
-    struct warm_channel *other = c->network;
-    c->network = other->network = NULL;
-    warm_channel_end(other, WARM_LOST, 0, "has lost the job's network");
-}
-
 void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t value, const char *text)
 {
     if (c->phase == CHANNEL_ENDING) return;
@@ -183,13 +157,12 @@ void warm_channel_end(struct warm_channel *c, enum warm_state end, uint32_t valu
     c->end = end;
     c->value = value;
     snprintf(c->text, sizeof c->text, "%s", text);
-    if (c->partner) end_partner(c);
-    if (c->network) end_network(c);
-    if (c->asks) (c->role == WARM_KEEPER ? warm_deposit_ended : warm_calls_ended)(c);
-    if (!c->asks)
-        (c->role == WARM_KEEPER ? warm_keeper_kill : warm_lender_kill)(c);
-    else if (end == WARM_CLOSED || !notify(c, end, value, c->text))
-        warm_stream_close(&c->stream);
+    if (!c->asks) {
+        c->role->kill(c);
+        return;
+    }
+    if (c->role->asker_ended) c->role->asker_ended(c);
+    if (end == WARM_CLOSED || !notify(c, end, value, c->text)) warm_stream_close(&c->stream);
 }
 
 // The other end knows it, or can't be told.
@@ -220,7 +193,7 @@ static bool reads(const struct warm_channel *c)
 static enum core_err hear_program(struct warm_channel *c, struct slice frames)
 {
     enum core_err err = CORE_ERR_OK;
-    while (c->role >= WARM_HOLDER && frames.size && !err) {
+    while (c->role->is_of_loop && frames.size && !err) {
         enum warm_frame_kind kind;
         const struct slice bytes = warm_frames_next(&frames, &kind);
         if (kind == WARM_ROSTER && !c->asks) err = warm_routes_roster(c, bytes);
@@ -239,7 +212,7 @@ static void send_frames(struct warm_channel *c, const struct warm_frames *frames
     if (c->stream.in < 0) return;  // that has failed, and the frames may be gone
     if (c->asks && (frames->lasts || frames->in_call)) c->open += frames->lasts, c->in_call = frames->in_call;
     if (c->asks) (void)hear_program(c, frames->bytes);
-    if (warm_holds_arrays(c) && !c->asks) warm_holder_heard(c, frames->bytes);
+    if (c->role->holds_arrays && !c->asks) warm_holder_heard(c, frames->bytes);
     if (takes_turns(c) && !c->is_local) warm_lender_answered(c, frames);
 }
 
@@ -358,7 +331,7 @@ static enum core_err take_data(struct warm_channel *c, const struct message *m)
         lose(c, err == CORE_ERR_MALFORMED ? "its program sent an invalid roster" : "has no memory for a roster");
         return CORE_ERR_OK;
     }
-    if (c->role != WARM_KEEPER && c->asks) warm_calls_answered(c, frames.lasts);
+    if (c->role->takes_calls && c->asks) warm_calls_answered(c, frames.lasts);
     if (takes_turns(c)) warm_lender_called(c, &frames);
     deliver(c, m->bulk);
     return CORE_ERR_OK;
@@ -367,7 +340,7 @@ static enum core_err take_data(struct warm_channel *c, const struct message *m)
 static enum core_err take_state(struct warm_channel *c, const struct message *m)
 {
     const uint64_t state = m->worker_state.state;
-    const uint32_t value = m->worker_state.value < UINT32_MAX ? (uint32_t)m->worker_state.value : UINT32_MAX;
+    uint32_t value = m->worker_state.value < UINT32_MAX ? (uint32_t)m->worker_state.value : UINT32_MAX;
     char text[WARM_TEXT];
     snprintf(text, sizeof text, "%.*s", (int)m->bulk.size, m->bulk.size ? (const char *)m->bulk.data : "");
     if (state > WARM_STARTED) {
@@ -379,13 +352,9 @@ static enum core_err take_state(struct warm_channel *c, const struct message *m)
     if (!state || !c->asks || c->phase != CHANNEL_WAITING || (state == WARM_WAITS && c->waits))
         return CORE_ERR_MALFORMED;
     c->waits = true;
-    if (c->role == WARM_PROGRAM && strlen(text) < TASK_WHY_SIZE && text_is_plain(text, strlen(text)))
-        snprintf(c->text, sizeof c->text, "%s", text);
     if (state == WARM_STARTED) c->phase = CHANNEL_RUNNING;
-    const bool is_holder_up = state == WARM_STARTED && c->role == WARM_HOLDER;
-    const uint32_t told = is_holder_up ? warm_holder_started(c, text) : value;
-    const bool has_capacity = state == WARM_WAITS && c->role == WARM_HOLDER;
-    if (!notify(c, (enum warm_state)state, told, has_capacity ? text : c->device_name)) stream_failed(c, CORE_ERR_IO);
+    const char *notice = c->role->hear ? c->role->hear(c, text, &value) : "";
+    if (!notify(c, (enum warm_state)state, value, notice)) stream_failed(c, CORE_ERR_IO);
     return CORE_ERR_OK;
 }
 
@@ -407,7 +376,7 @@ void warm_gone(struct tasks *all, const struct core_id *peer)
     for (struct warm_channel *c = all->warm.first; c; c = c->next) {
         if (c->is_local || c->phase == CHANNEL_DIALLING || !id_equal(&c->peer, peer)) continue;
         const bool is_pinned = links_is_pinned(all->network->links, peer);
-        if (is_pinned && warm_serves_ranks(c)) continue;
+        if (is_pinned && c->role->sits_out_drops) continue;
         if (links_is_up(all->network->links, peer))
             lose(c, is_pinned ? "the link to it has stalled" : "a message was lost");
         else
@@ -423,7 +392,7 @@ static bool wind_up(struct warm_channel *c)
 {
     struct warm_stream *s = &c->stream;
     if (c->runs) return false;
-    if (c->role == WARM_NETWORK) warm_stream_close(s);  // Nobody waits for its last packets.
+    if (c->role->is_lossy) warm_stream_close(s);  // Nobody waits for its last packets.
     while (!c->asks && s->in >= 0 && s->credit >= WARM_FRAME_MAX)
         if (pass_on(c)) warm_stream_close(s);
     if ((c->asks && !s->pending.size) || c->all->rt->now_ms >= c->since_ms + ENDING_MS) warm_stream_close(s);
@@ -438,14 +407,14 @@ static void channel_free(struct warm_channel *c)
 {
     warm_stream_close(&c->stream);
     warm_routes_free(c);
-    const int opened[] = {c->steer[0], c->steer[1], c->listener, c->memory, c->mount_pipes[0], c->mount_pipes[1]};
+    if (c->role->release) c->role->release(c);
+    const int opened[] = {c->steer[0], c->steer[1], c->listener, c->memory};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0) close(opened[i]);
     if (c->folder[0] && !c->all->stopping) tasks_clear(c->all, c->folder);
     free(c->program.data);
     free(c->answer.data);
     free(c->order);
-    free(c->mounts);
     free(c);
 }
 

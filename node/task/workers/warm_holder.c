@@ -15,19 +15,13 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_launcher.h"
 #include "node/task/kernel/kernel_slots.h"
-#include "node/job/ranks.h"
+#include "node/task/workers/warm_calls.h"
+#include "node/task/workers/warm_worker.h"
 
-#define HAS_WORDS(program, words) ((program).size == sizeof(words) && memcmp((program).data, words, sizeof(words)) == 0)
-#define IS_HOLDER(program, word) \
-    (HAS_WORDS(program, word) || HAS_WORDS(program, word "\0gpu") || HAS_WORDS(program, word "\0all"))
-
-enum warm_role warm_role_of(struct slice program)
+static bool is_for(struct slice program)
 {
-    struct ranks_words words;
-    if (ranks_words_read(program, &words)) return WARM_RANKS;
-    if (HAS_WORDS(program, FOLDER_WORD)) return WARM_FOLDER;
-    if (IS_HOLDER(program, ARRAY_HOLDER_WORD)) return WARM_HOLDER;
-    return HAS_WORDS(program, ARRAY_KEEPER_WORD) ? WARM_KEEPER : WARM_PROGRAM;
+    return WARM_HAS_WORDS(program, ARRAY_HOLDER_WORD) || WARM_HAS_WORDS(program, ARRAY_HOLDER_WORD "\0gpu") ||
+           WARM_HAS_WORDS(program, ARRAY_HOLDER_WORD "\0all");
 }
 
 // Slots that a waiting part would get at once (warm_turns.c).
@@ -74,7 +68,8 @@ static uint32_t choose_cpu_count(struct tasks *all, const struct warm_order *ord
     return MAX(MIN(unused + yielding_slots(all), tasks_slots(all)) / MAX(gpu_holders, 1), 1);
 }
 
-uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *why)
+// Makes the order one for this peer's own program and its part of the free processors.
+static void admit(struct tasks *all, struct warm_order *order, struct writer *words, char *why)
 {
     static const uint8_t program[] = "env\0" ARRAY_HOLDER_WORD;  // as a launcher begins
     const size_t first = strlen((const char *)order->program.data) + 1;
@@ -87,9 +82,10 @@ uint32_t warm_holder_order(struct tasks *all, struct warm_order *order, char *wh
     if (gpu_holders && !device) snprintf(why, TASK_WHY_SIZE, "has no further GPU for this loop");
     *order =
         (struct warm_order){.member = order->member, .connection = order->connection, .gpu = device, .device = device};
-    order->program = (struct slice){program, sizeof program};
+    write_bytes(words, program, sizeof program);
+    order->program = (struct slice){words->data, words->size};
     order->cpus = choose_cpu_count(all, order, gpu_holders);
-    return gpu_holders;
+    order->gpu_holders = gpu_holders;
 }
 
 // The holder's capacity if this peer and its GPU had no other work, which is an upper bound.
@@ -101,24 +97,46 @@ static uint64_t idle_capacity_of(const struct warm_channel *c)
     return holder_capacity_of(budget);
 }
 
-void warm_holder_adopt(struct warm_channel *c, const struct warm_order *order, uint32_t gpu_holders)
+static void adopt(struct warm_channel *c, const struct warm_order *order, struct slice asked)
 {
+    (void)asked;
     c->device = order->device;
-    c->gpu_holders = gpu_holders;
+    c->gpu_holders = order->gpu_holders;
     c->run = kernel_launcher_run;
     snprintf(c->device_name, sizeof c->device_name, "%s", c->all->devices->device[c->device].name);
     snprintf(c->idle_capacity, sizeof c->idle_capacity, "%llu", (unsigned long long)idle_capacity_of(c));
 }
 
-uint32_t warm_holder_started(struct warm_channel *c, const char *device)
+static const char *say(const struct warm_channel *c, bool has_started)
 {
-    const size_t size = strlen(device);
-    const bool is_name =
-        size && size < sizeof c->device_name && strspn(device, "abcdefghijklmnopqrstuvwxyz0123456789:") == size;
-    snprintf(c->device_name, sizeof c->device_name, "%s", is_name ? device : "unknown");
-    const struct standing standing = standings_of(&c->all->rt->standings, &c->peer, c->device_name);
-    return 2 * MIN(standing.confirmed, INT32_MAX) + standing.was_wrong;
+    return has_started ? c->device_name : c->idle_capacity;
 }
+
+// A waiting holder's capacity goes to the program as it is. The notice of its start has its device and its standing.
+static const char *hear(struct warm_channel *c, const char *text, uint32_t *value)
+{
+    if (c->phase != CHANNEL_RUNNING) return text;
+    const size_t size = strlen(text);
+    const bool is_name =
+        size && size < sizeof c->device_name && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789:") == size;
+    snprintf(c->device_name, sizeof c->device_name, "%s", is_name ? text : "unknown");
+    const struct standing standing = standings_of(&c->all->rt->standings, &c->peer, c->device_name);
+    *value = 2 * MIN(standing.confirmed, INT32_MAX) + standing.was_wrong;
+    return c->device_name;
+}
+
+const struct warm_role warm_holder_role = {.is_for = is_for,
+                                           .takes_calls = true,
+                                           .is_of_loop = true,
+                                           .holds_arrays = true,
+                                           .open = warm_lender_open_worker,
+                                           .kill = warm_lender_kill,
+                                           .admit = admit,
+                                           .adopt = adopt,
+                                           .say = say,
+                                           .asker_opened = warm_calls_opened,
+                                           .hear = hear,
+                                           .asker_ended = warm_calls_ended};
 
 // A note comes through the holder's own channel, so a lender hears only of work that it has really done for that peer.
 void warm_holder_audited(struct warm_channel *c, struct slice note)
@@ -128,7 +146,7 @@ void warm_holder_audited(struct warm_channel *c, struct slice note)
     struct reader r = reader_over(note.data, note.size);
     (void)read_u64(&r);
     const uint8_t outcome = read_u8(&r);
-    if (r.failed || c->role != WARM_HOLDER || c->phase != CHANNEL_RUNNING) return;
+    if (r.failed || !c->role->holds_arrays || c->phase != CHANNEL_RUNNING) return;
     if (outcome == WARM_AUDIT_PASSED && c->asks)
         standings_confirm(standings, &c->peer, c->device_name, 1, node_wall_ms());
     if (outcome == WARM_AUDIT_OUTVOTED)

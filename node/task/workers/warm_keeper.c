@@ -19,6 +19,8 @@
 #include "node/protocol.h"
 #include "node/runtime.h"
 #include "node/task/tasks.h"
+#include "node/task/workers/warm_calls.h"
+#include "node/task/workers/warm_worker.h"
 #include "node/sandbox/folder.h"
 #include "node/sandbox/usage.h"
 
@@ -181,7 +183,7 @@ static void keeper_returned(struct worker_job *job)
     remove_if_doomed(f);
 }
 
-void warm_keeper_kill(struct warm_channel *c)
+static void kill_keeper(struct warm_channel *c)
 {
     struct warm_folder *f = c->keeps;
     if (!f) return;
@@ -236,15 +238,12 @@ static bool prepare_keeper(struct warm_channel *c, struct warm_folder *f)
     return warm_stream_attach(&c->stream, ends[0], ends[0]) && tasks_start_thread(c->all, &f->thread);
 }
 
-struct warm_channel *warm_keeper_open(struct tasks *all, const struct core_id *owner,
-                                      const struct message_worker_open *order, char *why)
+static struct warm_channel *open_keeper(struct tasks *all, const struct warm_role *role, struct warm_order *order,
+                                        const struct message_worker_open *sent, char *why)
 {
-    struct warm_folder *f = admit_keeper(all, owner, &order->connection, why);
-    struct warm_channel *c = f ? warm_channel_add(all, owner, order->number, false) : NULL;
-    if (c) {
-        c->content = order->connection;
-        warm_channel_assign(c, WARM_KEEPER);
-    }
+    struct warm_folder *f = admit_keeper(all, &order->member, &order->connection, why);
+    struct warm_channel *c = f ? warm_channel_add(all, &order->member, sent->number, false, role) : NULL;
+    if (c) c->content = order->connection;
     if (!c || !prepare_keeper(c, f)) {
         if (c) warm_channel_end(c, WARM_REFUSED, 0, "has no folder or descriptors for a keeper");
         if (f) remove_if_doomed(f);
@@ -326,3 +325,23 @@ json_t *warm_keepers_json(void *own, const struct core_id *only)
     }
     return rows;
 }
+
+// ---- the role ----
+
+static bool is_for(struct slice program)
+{
+    return WARM_HAS_WORDS(program, ARRAY_KEEPER_WORD);
+}
+
+static void note_opening(const struct warm_channel *c, const struct session *s)
+{
+    warm_calls_opened(c, s);
+    warm_deposit_opened(c, s);
+}
+
+const struct warm_role warm_keeper_role = {.is_for = is_for,
+                                           .is_of_loop = true,
+                                           .open = open_keeper,
+                                           .kill = kill_keeper,
+                                           .asker_opened = note_opening,
+                                           .asker_ended = warm_deposit_ended};

@@ -32,10 +32,6 @@ enum {
 
 // ---- warm_keeper.c: at the lender ----
 void warm_keepers_open(struct tasks *all);  // finds the folders of earlier runs of this peer
-// Returns the new channel, which has told its state. NULL: `why`, of TASK_WHY_SIZE bytes, says why it is refused.
-struct warm_channel *warm_keeper_open(struct tasks *all, const struct core_id *owner,
-                                      const struct message_worker_open *order, char *why);
-void warm_keeper_kill(struct warm_channel *c);  // the channel has ended
 // The owner's program needs the folder no more. `connection`: untrusted hex digits.
 void warm_keeper_release(struct tasks *all, const struct core_id *owner, struct slice connection);
 void warm_keepers_review(struct tasks *all);  // applies the owner's rules

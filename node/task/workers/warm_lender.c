@@ -13,7 +13,6 @@
 #include "node/task/card_holders.h"
 #include "node/task/offered_files.h"
 #include "node/task/part_gpus.h"
-#include "node/job/ranks.h"
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_keeper.h"
@@ -181,9 +180,9 @@ static struct task *admit(struct tasks *all, const struct warm_order *order, cha
     return task_for(all, order);
 }
 
-static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t idle_s)
+static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t idle_s, const struct warm_role *role)
 {
-    struct warm_channel *c = warm_channel_add(t->all, &t->owner, number, false);
+    struct warm_channel *c = warm_channel_add(t->all, &t->owner, number, false, role);
     if (!c) return NULL;
     c->task = t;
     c->idle_s = idle_s;
@@ -191,27 +190,20 @@ static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t
     return c;
 }
 
-// NULL: `why` it is refused.
-static struct warm_channel *open_worker(struct tasks *all, struct warm_order *order,
-                                        const struct message_worker_open *o, char why[TASK_WHY_SIZE])
+struct warm_channel *warm_lender_open_worker(struct tasks *all, const struct warm_role *role, struct warm_order *order,
+                                             const struct message_worker_open *sent, char *why)
 {
     const struct slice asked = order->program;
-    const enum warm_role role = warm_role_of(asked);
-    if (role == WARM_FOLDER) return mount_channel_open(all, &order->member, o, why);
     uint8_t bytes[TASK_PROGRAM_MAX];
     struct writer words = writer_over(bytes, sizeof bytes);
-    if (role == WARM_RANKS && !all->stopping) ranks_worker_order(all->ranks, order, &words, why);
-    const uint32_t gpu_holders = role == WARM_HOLDER ? warm_holder_order(all, order, why) : 0;
+    if (role->admit && !all->stopping) role->admit(all, order, &words, why);
     struct task *t = why[0] ? NULL : admit(all, order, why);
-    struct warm_channel *c = t ? add_worker(t, o->number, (uint32_t)MIN(o->idle_s, WARM_IDLE_S)) : NULL;
+    struct warm_channel *c = t ? add_worker(t, sent->number, (uint32_t)MIN(sent->idle_s, WARM_IDLE_S), role) : NULL;
     if (!c) return NULL;
-    c->seconds = (uint32_t)o->seconds;
-    c->content = o->connection;
-    warm_channel_assign(c, role);
-    if (role == WARM_RANKS) ranks_worker_adopt(c);
-    if (role == WARM_RANKS) mount_worker_adopt(c, asked);
-    if (warm_holds_arrays(c)) warm_holder_adopt(c, order, gpu_holders);
-    const uint32_t count = role == WARM_HOLDER ? MAX(gpu_holders, 1) : part_room_count(all, &t->warm->spec, why);
+    c->seconds = (uint32_t)sent->seconds;
+    c->content = sent->connection;
+    if (role->adopt) role->adopt(c, order, asked);
+    const uint32_t count = role->holds_arrays ? MAX(c->gpu_holders, 1) : part_room_count(all, &t->warm->spec, why);
     if (order->gpu && !part_gpus_count_now(t, 0)) (void)card_holder_name(all, UINT64_MAX, t, c->text);
     warm_channel_say(c, WARM_WAITS, count);
     if (c->phase == CHANNEL_WAITING) warm_turn_ask(c);
@@ -231,8 +223,8 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
     if (!is_valid(&order) || o->cpus > TASK_CPUS_MAX || !o->seconds || o->seconds > TASK_SECONDS_MAX)
         return CORE_ERR_MALFORMED;
     char why[TASK_WHY_SIZE] = "";
-    const bool keeps = warm_role_of(order.program) == WARM_KEEPER;
-    if (keeps ? warm_keeper_open(all, from, o, why) : open_worker(all, &order, o, why)) return CORE_ERR_OK;
+    const struct warm_role *role = warm_role_of(all, order.program);
+    if (role->open(all, role, &order, o, why)) return CORE_ERR_OK;
     struct message no = {.type = MESSAGE_WORKER_STATE, .bulk = {(const uint8_t *)why, strlen(why)}};
     no.worker_state = (struct message_worker_state){.number = o->number, .state = WARM_REFUSED};
     (void)warm_send(all, from, &no);
@@ -242,7 +234,7 @@ enum core_err warm_lender_open(struct tasks *all, const struct core_id *from, co
 struct warm_channel *warm_worker_add(struct task *t, const struct core_hash *content, const struct warm_user *user,
                                      uint32_t idle_s)
 {
-    struct warm_channel *c = add_worker(t, 0, idle_s);
+    struct warm_channel *c = add_worker(t, 0, idle_s, &warm_program_role);
     if (!c) return NULL;
     c->is_local = true;
     c->content = *content;
@@ -255,7 +247,7 @@ struct warm_channel *warm_worker_find(struct tasks *all, const struct core_id *m
                                       uint32_t index)
 {
     for (struct warm_channel *c = all->warm.first; c; c = c->next) {
-        if (!c->is_local || c->role == WARM_NETWORK) continue;
+        if (!c->is_local || !c->task) continue;
         const bool is_free = c->phase != CHANNEL_ENDING && (c->task->warm || !c->part);
         if (is_free && c->index == index && id_equal(&c->peer, member) && hash_equal(&c->content, content)) return c;
     }

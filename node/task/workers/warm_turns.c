@@ -3,7 +3,6 @@
 #include <sys/socket.h>
 
 #include "node/runtime.h"
-#include "node/job/mounts.h"
 #include "node/task/tasks.h"
 #include "node/task/workers/warm_worker.h"
 
@@ -33,13 +32,13 @@ static void begin_turn(struct task_part *p)
     if (c->has_affinity) p->affinity = c->affinity, p->limits.cpus = SANDBOX_CPUS;
     const uint64_t memory = c->is_script ? part_room_memory(c->all) : part_room_memory_left(c->all);
     // Without control groups the peer's memory that a worker maps counts as its own. A GPU's driver needs much, too.
-    if ((c->is_local && c->all->watched[0]) || (c->device && (c->is_local || warm_holds_arrays(c))))
+    if ((c->is_local && c->all->watched[0]) || (c->device && (c->is_local || c->role->holds_arrays)))
         p->limits.memory_bytes = memory / (c->gpu_holders ? c->gpu_holders : 1);
     if (c->task->offered) p->limits.memory_bytes = part_room_memory(c->all);  // it has a copy of the files
     if (!warm_worker_start(c)) return;
     event_emit(&c->all->rt->events, "task.worker_started", EV_ID("peer", &c->peer), EV_U64("slot", p->slot));
     if (!c->is_local) warm_channel_say(c, WARM_STARTED, 0);
-    mount_channel_start(c);
+    if (c->role->started) c->role->started(c);
 }
 
 const struct part_kind warm_part_kind = {.begin = begin_turn};
@@ -56,7 +55,7 @@ void warm_turn_ask(struct warm_channel *c)
     c->part->device = c->device;
     c->part->is_script = c->is_script;
     if (c->is_script && c->device) c->part->need.gpus = 1;
-    if (c->role == WARM_RANKS) {
+    if (c->role->runs_ranks) {
         c->part->claimed_gpus = c->gpus;
         c->part->need.gpus = (uint32_t)__builtin_popcountll(c->gpus);
     }
@@ -190,7 +189,7 @@ void warm_lender_answered(struct warm_channel *c, const struct warm_frames *fram
     c->answers += answers;
     c->since_ms = c->all->rt->now_ms;
     c->due_ms = c->since_ms + c->seconds * UINT64_C(1000);
-    if (c->open >= WARM_HOLD_CALLS && frames->bytes.size < WARM_FRAME_MAX / 2 && c->role != WARM_HOLDER)
+    if (c->open >= WARM_HOLD_CALLS && frames->bytes.size < WARM_FRAME_MAX / 2 && !c->role->holds_arrays)
         c->hold_ms = c->since_ms + WARM_HOLD_MS;
     if (c->retires)
         warm_channel_end(c, WARM_WITHDRAWN, 0, "its owner needs it, or lends something else");

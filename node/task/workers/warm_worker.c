@@ -9,7 +9,6 @@
 
 #include "core/check.h"
 #include "node/runtime.h"
-#include "node/job/ranks.h"
 #include "node/task/tasks.h"
 
 enum { WORDS_MAX = 256, ANSWER_KEPT = 1 << 20 };  // a larger buffer is freed after its answer
@@ -85,7 +84,7 @@ static bool open_descriptors(struct warm_channel *c)
         c->listener = program_listen(c->folder, "memory", SOCK_SEQPACKET, 1);  // an error shows at the first use
     return warm_stream_attach(&c->stream, answers, calls) &&
            !socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, c->steer) &&
-           (c->role != WARM_RANKS || ranks_worker_prepare(c));
+           (!c->role->prepare || c->role->prepare(c));
 }
 
 // The process inherits its thread's priority, and only root could raise that again.

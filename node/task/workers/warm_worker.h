@@ -57,6 +57,7 @@ struct warm_order {
     bool gpu;
     bool is_script;   // its turn never ends, so others' work runs beside it (part_room.c); the caller checks its cards
     uint32_t device;  // with `gpu`: its index in node/compute/devices.h; 0: any
+    uint32_t gpu_holders;                     // as in struct warm_channel
     const struct sandbox_affinity *affinity;  // NULL: the scheduler chooses its processors
     struct offered_files *offered;            // that it sees. The caller has checked the member's right; may be NULL
     uint32_t idle_s;                          // it ends after so long without calls; 0: never

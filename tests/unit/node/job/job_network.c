@@ -1,4 +1,5 @@
 // A job's network: the packets that a carrier accepts, and lossy routes to two members whose links the test plays.
+#include "node/job/network/job_network.h"
 #include "node/job/network/packet.h"
 #include "node/task/workers/warm_routes.h"
 #include "unit/node/task/warm_rig.h"
@@ -139,7 +140,7 @@ static int setup(void **state)
     all.warm.carry = carry;
     memset(lines, 0, sizeof lines);
     hosts[0] = self.key.id;
-    channel = rig_channel(0, false, WARM_NETWORK, &carrier);
+    channel = rig_channel(0, false, &network_channel_role, &carrier);
     channel->is_local = true;
     channel->phase = CHANNEL_RUNNING;
     return warm_routes_open_lossy(channel, JOB, 0, (struct slice){hosts[0].bytes, sizeof hosts}) != CORE_ERR_OK;

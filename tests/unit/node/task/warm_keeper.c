@@ -39,7 +39,7 @@ static void settle(void)
 static int ask(uint8_t connection)
 {
     int program;
-    struct warm_channel *c = rig_channel(++all.warm.numbers, true, WARM_KEEPER, &program);
+    struct warm_channel *c = rig_channel(++all.warm.numbers, true, &warm_keeper_role, &program);
     struct message m = {.type = MESSAGE_WORKER_OPEN,
                         .bulk = {(const uint8_t *)ARRAY_KEEPER_WORD, sizeof ARRAY_KEEPER_WORD},
                         .worker_open = {.number = c->number, .connection = {{connection}}, .seconds = 1}};

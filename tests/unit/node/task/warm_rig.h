@@ -95,13 +95,12 @@ static inline void rig_turn(void)
 }
 
 // Adds one end of a channel, WAITING. `outside` gets the other end of its socket.
-static inline struct warm_channel *rig_channel(uint64_t number, bool asks, enum warm_role role, int *outside)
+static inline struct warm_channel *rig_channel(uint64_t number, bool asks, const struct warm_role *role, int *outside)
 {
     int ends[2];
-    struct warm_channel *c = warm_channel_add(&all, &self.key.id, number, asks);
+    struct warm_channel *c = warm_channel_add(&all, &self.key.id, number, asks, role);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     assert_true(c && warm_stream_attach(&c->stream, ends[0], ends[0]));
-    warm_channel_assign(c, role);
     c->phase = CHANNEL_WAITING;
     *outside = ends[1];
     return c;

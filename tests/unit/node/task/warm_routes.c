@@ -87,7 +87,7 @@ static void arrive(const struct core_id *from, struct message m)
 }
 
 // Its worker runs, and never loses its turn.
-static void open_rank(uint32_t number, enum warm_role role)
+static void open_rank(uint32_t number, const struct warm_role *role)
 {
     static struct task task = {.all = &all};
     struct rank *r = &ranks[number];
@@ -106,7 +106,7 @@ static int setup(void **state)
     if (rig_open(state)) return 1;
     all.warm.carry = carry;
     memset(&line, 0, sizeof line);
-    for (uint32_t i = 0; i < 2; i++) open_rank(i, WARM_HOLDER), enrol(i, EPOCH);
+    for (uint32_t i = 0; i < 2; i++) open_rank(i, &warm_holder_role), enrol(i, EPOCH);
     return 0;
 }
 
@@ -273,7 +273,7 @@ static void other_workers_and_programs_have_no_such_frames(void **state)
     rig_turn();
     rig_expect_notice(ranks[1].program, WARM_EXCEEDED);
     assert_null(all.warm.first);
-    for (uint32_t i = 0; i < 2; i++) close(ranks[i].program), close(ranks[i].worker), open_rank(i, WARM_PROGRAM);
+    for (uint32_t i = 0; i < 2; i++) close(ranks[i].program), close(ranks[i].worker), open_rank(i, &warm_program_role);
     send_roster(0, EPOCH, far, far);
     say(1, EPOCH, 0, "a");
     rig_turn();
