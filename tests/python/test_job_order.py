@@ -37,6 +37,6 @@ def test_missing_and_unknown_fields_are_harmless():
     assert read_order({"version": 1, "findings": {"later": 1}}).findings == Findings()
 
 
-def test_another_version_is_refused():
+def test_a_supervisor_that_needs_a_later_package_is_refused():
     with pytest.raises(Error, match="one release"):
-        read_order({"version": 2})
+        read_order({"version": 3})

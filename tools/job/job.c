@@ -16,13 +16,13 @@
 
 // ---- effects ----
 
-static void tell_python(struct job *j, json_t *message)
+static void tell_python(struct supervised_job *j, json_t *message)
 {
     job_line_send(&j->line, message, -1);
     json_decref(message);
 }
 
-static void send_order(struct job *j)
+static void send_order(struct supervised_job *j)
 {
     json_t *order = json_pack("{s:O?, s:s, s:i, s:i, s:b, s:b, s:b}", "findings", j->findings, "run_id", j->run_id,
                               "number", (int)j->number, "restarts", (int)j->machine.restarts, "has_places",
@@ -34,20 +34,20 @@ static void send_order(struct job *j)
 }
 
 // A failure counts as the Python's end, at the next job_serve.
-static void start_python(struct job *j)
+static void start_python(struct supervised_job *j)
 {
     struct submission *s = j->submission;
     const int err = j->streams[CONSOLE_ERR].command_end;
     const int out = s->console.is_shared ? err : j->streams[CONSOLE_OUT].command_end;
     if (j->own_row) (void)recorder_open(j->record, s->home, j->own_row);
     j->own_row = NULL;
-    j->python = job_python_start(&s->interpreter, (const char *const *)j->words, out, err, &j->line.fd);
+    j->python = s->system->start_python(&s->interpreter, (const char *const *)j->words, out, err, &j->line.fd);
     if (j->python < 0) snprintf(j->cause, sizeof j->cause, "cannot start the job: %s", strerror(errno));
     send_order(j);
     j->is_asking = false;
 }
 
-static void complete_request(struct job *j)
+static void complete_request(struct supervised_job *j)
 {
     const json_t *order = j->submission->order;
     json_object_set_new(j->places.request, "created_ms", json_integer((json_int_t)j->created_ms));
@@ -59,17 +59,16 @@ static void complete_request(struct job *j)
 }
 
 // A job's end may be decided while its planner still lives.
-static void tell_end(struct job *j)
-{
-    struct job_machine ended = j->machine;
-    ended.state = JOB_ENDED;
-    places_tell_end(&j->places, ended.ending ? job_machine_state_name(&ended) : "restarted", ended.status);
-}
-
-static void carry_out(struct job *j, unsigned effects)
+static void tell_end(struct supervised_job *j)
 {
     const struct job_machine *m = &j->machine;
-    if (effects & JOB_KILL_PLANNER && j->python > 0) (void)kill(j->python, SIGKILL);
+    places_tell_end(&j->places, m->ending ? job_machine_ending_name(m) : "restarted", m->status);
+}
+
+static void carry_out(struct supervised_job *j, unsigned effects)
+{
+    const struct job_machine *m = &j->machine;
+    if (effects & JOB_KILL_PLANNER && j->python > 0) (void)j->submission->system->kill(j->python, SIGKILL);
     if (effects & JOB_STOP_ATTEMPT)
         tell_python(j, json_pack("{s:s, s:i, s:s}", "state", "stop", "status", m->status, "why",
                                  m->ending == JOB_BY_CANCELLATION ? "the job was cancelled" : ""));
@@ -83,7 +82,7 @@ static void carry_out(struct job *j, unsigned effects)
     if (effects & JOB_START_PYTHON) start_python(j);
 }
 
-static void note_restart(struct job *j)
+static void note_restart(struct supervised_job *j)
 {
     job_say(j, "restart %u of %u", j->machine.restarts, j->machine.policy.max_restarts);
     recorder_add_event(j->record, "restarting",
@@ -91,11 +90,12 @@ static void note_restart(struct job *j)
                                  json_object_get(j->record->row, "cause")));
 }
 
-void job_step(struct job *j, struct job_event event)
+void job_step(struct supervised_job *j, struct job_event event)
 {
     const struct job_machine before = j->machine;
-    if (event.kind == JOB_UNBLOCKED && before.is_blocked) j->created_ms = node_wall_ms();  // Its turn begins now.
-    const unsigned effects = job_machine_step(&j->machine, event, node_clock_ms());
+    if (event.kind == JOB_UNBLOCKED && before.is_blocked)
+        j->created_ms = j->submission->system->wall_ms();  // Its turn begins now.
+    const unsigned effects = job_machine_step(&j->machine, event, j->submission->system->clock_ms());
     j->submission->placed += (j->machine.places == JOB_PLACES_HELD) - (before.places == JOB_PLACES_HELD);
     if (j->machine.restarts != before.restarts) note_restart(j);
     if (j->machine.state == JOB_RESTARTING && before.state != JOB_RESTARTING)
@@ -105,22 +105,23 @@ void job_step(struct job *j, struct job_event event)
     carry_out(j, effects);
 }
 
-static void step(struct job *j, enum job_event_kind kind)
+static void step(struct supervised_job *j, enum job_event_kind kind)
 {
     job_step(j, (struct job_event){.kind = kind});
 }
 
-void job_cancel(struct job *j, const char *cause)
+void job_cancel(struct supervised_job *j, const char *cause)
 {
     if (j->machine.ending) return;
     snprintf(j->cause, sizeof j->cause, "%s", cause);
     step(j, JOB_CANCEL);
 }
 
-void job_signal(struct job *j, int number)
+void job_signal(struct supervised_job *j, int number)
 {
     const bool has_attempt = j->machine.state == JOB_RUNNING, ends = job_process_is_ended_by(number);
-    if (j->python > 0 && (has_attempt || !ends)) (void)kill(j->python, number == SIGTSTP ? SIGSTOP : number);
+    if (j->python > 0 && (has_attempt || !ends))
+        (void)j->submission->system->kill(j->python, number == SIGTSTP ? SIGSTOP : number);
     if (!ends) return;
     if (!has_attempt && !j->machine.ending)
         snprintf(j->cause, sizeof j->cause, "the job was ended by signal %d (%s)", number, strsignal(number));
@@ -136,8 +137,34 @@ static void replace(json_t **kept, json_t *value)
     *kept = json_incref(value);
 }
 
-static void take_start(struct job *j, const json_t *start)
+static void take_submit(struct supervised_job *j, const json_t *note)
 {
+    const json_t *submit = json_object_get(note, "submit");
+    const uint32_t max_restarts = (uint32_t)MIN(field_number(submit, "max_restarts", 0), INT32_MAX);
+    job_step(j, (struct job_event){.kind = JOB_SUBMITTED, .max_restarts = max_restarts});
+    tell_python(j, submission_register(j->submission, submit));
+}
+
+static void take_place(struct supervised_job *j, const json_t *note)
+{
+    replace(&j->findings, json_object_get(note, "findings"));
+    replace(&j->places.request, json_object_get(note, "place"));
+    replace(&j->held_lines, json_object_get(note, "held_lines"));
+    j->submission->is_planned = true;
+    step(j, JOB_PLANNED);
+}
+
+static void take_wait(struct supervised_job *j, const json_t *note)
+{
+    registration_update(&j->submission->registration, json_pack("{s:O}", "why", json_object_get(note, "why")));
+    j->submission->is_planned = true;
+    step(j, JOB_LACKS_HOSTS);
+}
+
+static void take_start(struct supervised_job *j, const json_t *note)
+{
+    json_t *start = json_object_get(note, "start");
+    recorder_note_start(j->record, start);
     struct registration *registration = &j->submission->registration;
     json_t *facts = json_pack("{s:O, s:n}", "gpus", json_object_get(start, "gpus"), "why");
     if (!json_object_get(registration->facts, "started_s"))
@@ -149,46 +176,66 @@ static void take_start(struct job *j, const json_t *start)
     step(j, JOB_STARTED);
 }
 
-static void open_access(struct job *j, const json_t *note)
+static void take_access(struct supervised_job *j, const json_t *note)
 {
     struct submission *s = j->submission;
     char record[PATH_MAX];
     job_drain(j);
     s->console.may_be_raw = s->access.has_terminal;
-    job_access_begin(&s->access, job_record_path(record, s->home, submission_id(s), ""), field_true(note, "is_local"));
+    job_access_begin(&s->access, job_record_path(record, s->home, submission_id(s), ""),
+                     field_true(json_object_get(note, "access"), "is_local"));
     recorder_update(j->record, json_pack("{s:o}", "ports", job_ports_json(&s->access.ports)));
     tell_python(j, json_pack("{s:s}", "state", "accessible"));
 }
 
-static void take_note(struct job *j, const json_t *note)
+static void take_idle(struct supervised_job *j, const json_t *note)
 {
-    struct submission *s = j->submission;
-    const json_t *submit = json_object_get(note, "submit"), *why = json_object_get(note, "why");
-    replace(&j->findings, json_object_get(note, "findings"));
-    replace(&j->outcome, json_object_get(note, "outcome"));
-    if (submit) {
-        j->machine.policy.max_restarts = (uint32_t)MIN(field_number(submit, "max_restarts", 0), INT32_MAX);
-        tell_python(j, submission_register(s, submit));
-    } else if (json_object_get(note, "place")) {
-        replace(&j->places.request, json_object_get(note, "place"));
-        replace(&j->held_lines, json_object_get(note, "held_lines"));
-        s->is_planned = true;
-        step(j, JOB_PLANNED);
-    } else if (json_object_get(note, "access")) {
-        open_access(j, json_object_get(note, "access"));
-    } else if (json_object_get(note, "idle_s")) {
-        registration_update(&s->registration, json_deep_copy(note));
-    } else if (why) {
-        registration_update(&s->registration, json_pack("{s:O}", "why", why));
-        s->is_planned = true;
-        step(j, JOB_LACKS_HOSTS);
-    } else {
-        recorder_take_note(j->record, note);
-        if (json_object_get(note, "start")) take_start(j, json_object_get(note, "start"));
-    }
+    registration_update(&j->submission->registration, json_pack("{s:O}", "idle_s", json_object_get(note, "idle_s")));
 }
 
-static void take_notes(struct job *j)
+static void take_facts(struct supervised_job *j, const json_t *note)
+{
+    if (recorder_is_open(j->record)) recorder_update(j->record, json_incref(json_object_get(note, "facts")));
+}
+
+static void take_figures(struct supervised_job *j, const json_t *note)
+{
+    recorder_note_figures(j->record, json_object_get(note, "figures"), json_object_get(note, "curves"));
+}
+
+static void take_hidden_output(struct supervised_job *j, const json_t *note)
+{
+    if (recorder_is_open(j->record)) recorder_add_output(j->record, text_slice(field_text(note, "output", "")));
+}
+
+static void take_cause(struct supervised_job *j, const json_t *note)
+{
+    if (recorder_is_open(j->record)) json_object_set(j->record->row, "cause", json_object_get(note, "cause"));
+}
+
+static void take_outcome(struct supervised_job *j, const json_t *note)
+{
+    replace(&j->findings, json_object_get(note, "findings"));
+    replace(&j->outcome, json_object_get(note, "outcome"));
+}
+
+// python/mycel/_ranks/_recorder.py has each kind's fields.
+static const struct {
+    const char *kind;
+    void (*take)(struct supervised_job *j, const json_t *note);
+} note_kinds[] = {{"submit", take_submit}, {"place", take_place},     {"wait", take_wait},
+                  {"start", take_start},   {"access", take_access},   {"idle", take_idle},
+                  {"facts", take_facts},   {"figures", take_figures}, {"output", take_hidden_output},
+                  {"cause", take_cause},   {"outcome", take_outcome}};
+
+// A later package may have further kinds, which are ignored.
+static void take_note(struct supervised_job *j, const json_t *note)
+{
+    for (size_t i = 0; i < sizeof note_kinds / sizeof *note_kinds; i++)
+        if (strcmp(note_kinds[i].kind, field_text(note, "kind", "")) == 0) note_kinds[i].take(j, note);
+}
+
+static void take_notes(struct supervised_job *j)
 {
     for (json_t *note; (note = job_line_receive(&j->line, 0)); json_decref(note))
         if (j->machine.python == JOB_PYTHON_WORKS) take_note(j, note);
@@ -201,7 +248,7 @@ static enum job_sequel read_sequel(const json_t *outcome)
     return strcmp(sequel, "retry") == 0 ? JOB_RETRY : JOB_FINAL;
 }
 
-void job_reap(struct job *j, int ending)
+void job_reap(struct supervised_job *j, int ending)
 {
     j->python = 0;
     take_notes(j);
@@ -224,7 +271,7 @@ void job_reap(struct job *j, int ending)
 // ---- its peer's answers ----
 
 // A sweep says why it waits only while none of its jobs has places.
-static void tell_wait(struct job *j, const char *why)
+static void tell_wait(struct supervised_job *j, const char *why)
 {
     struct submission *s = j->submission;
     if (s->placed || strcmp(s->cause, why) == 0) return;
@@ -237,7 +284,7 @@ static void tell_wait(struct job *j, const char *why)
 }
 
 // Returns the shortest of the hosts' longest times, in ms; 0: they have none.
-static uint64_t find_hosts_limit(struct job *j, const json_t *hosts)
+static uint64_t find_hosts_limit(struct supervised_job *j, const json_t *hosts)
 {
     const json_t *limits = json_object_get(j->places.request, "longest_times");
     double shortest_s = 0;
@@ -253,7 +300,7 @@ static uint64_t find_hosts_limit(struct job *j, const json_t *hosts)
     return (uint64_t)(1000 * shortest_s);
 }
 
-static void take_placement(struct job *j, json_t *news)
+static void take_placement(struct supervised_job *j, json_t *news)
 {
     const uint64_t limit_ms = find_hosts_limit(j, json_object_get(news, "hosts"));
     json_object_set_new(news, "home", json_string(j->places.folder));
@@ -261,7 +308,7 @@ static void take_placement(struct job *j, json_t *news)
     job_step(j, (struct job_event){.kind = JOB_PLACED, .limit_ms = limit_ms});
 }
 
-static void take_news(struct job *j, json_t *news)
+static void take_news(struct supervised_job *j, json_t *news)
 {
     const char *state = field_text(news, "state", ""), *why = field_text(news, "why", "");
     const bool has_ended = strcmp(state, "ended") == 0, has_lost_peer = field_true(news, "has_lost_peer");
@@ -282,17 +329,17 @@ static void take_news(struct job *j, json_t *news)
     }
 }
 
-static bool is_peer_up(const char *home)
+static bool is_peer_up(const struct submission *s)
 {
     struct control_client peer;
-    if (control_connect(&peer, home)) return false;
+    if (s->system->connect(&peer, s->home)) return false;
     control_close(&peer);
     return true;
 }
 
 // ---- its life ----
 
-void job_list_polls(const struct job *j, struct pollfd out[JOB_POLLS])
+void job_list_polls(const struct supervised_job *j, struct pollfd out[JOB_POLLS])
 {
     for (int side = 0; side < CONSOLE_SIDES; side++) {
         const bool has_room = console_has_room(&j->submission->console, side);
@@ -304,7 +351,7 @@ void job_list_polls(const struct job *j, struct pollfd out[JOB_POLLS])
     out[CONSOLE_SIDES + 2] = (struct pollfd){.fd = listeners > 0 ? listeners : -1, .events = POLLIN};
 }
 
-void job_serve(struct job *j)
+void job_serve(struct supervised_job *j)
 {
     const char *home = j->submission->home;
     char record[PATH_MAX];
@@ -315,7 +362,7 @@ void job_serve(struct job *j)
     job_ports_accept(&j->submission->access.ports, job_record_path(record, home, submission_id(j->submission), ""),
                      NULL);
     for (json_t *news; (news = places_hear(&j->places)); json_decref(news)) take_news(j, news);
-    if (j->machine.state == JOB_RESTARTING && is_peer_up(home)) step(j, JOB_PEER_IS_BACK);
+    if (j->machine.state == JOB_RESTARTING && is_peer_up(j->submission)) step(j, JOB_PEER_IS_BACK);
     step(j, JOB_TICK);
 }
 
@@ -332,18 +379,18 @@ static char **copy_words(const char *const *words)
     return copy;
 }
 
-struct job *job_new(struct submission *s, uint32_t number, const char *const *words)
+struct supervised_job *job_new(struct submission *s, uint32_t number, const char *const *words)
 {
-    struct job *j = malloc(sizeof *j);
+    struct supervised_job *j = malloc(sizeof *j);
     uint8_t run_id[sizeof j->run_id / 2];
     if (!j) return NULL;
-    *j = (struct job){.submission = s, .number = number, .words = copy_words(words), .line.fd = -1};
-    j->created_ms = number ? node_wall_ms() : s->created_ms;
+    *j = (struct supervised_job){.submission = s, .number = number, .words = copy_words(words), .line.fd = -1};
+    j->created_ms = number ? s->system->wall_ms() : s->created_ms;
     j->record = number ? &j->own_record : &s->record;
     random_bytes(run_id, sizeof run_id);
     hex_encode(j->run_id, run_id, sizeof run_id);
     recorder_init(&j->own_record);
-    places_init(&j->places, s->home);
+    places_init(&j->places, s->system, s->home);
     for (int side = 0; side < CONSOLE_SIDES; side++) j->streams[side] = (struct console_stream){-1, -1, false};
     for (int side = 0; side < (s->console.is_shared ? 1 : CONSOLE_SIDES); side++) {
         if (console_stream_open(&s->console, side, &j->streams[side])) continue;
@@ -355,7 +402,7 @@ struct job *job_new(struct submission *s, uint32_t number, const char *const *wo
     return j;
 }
 
-void job_begin(struct job *j, struct job_policy policy, const struct job *plan, bool is_blocked)
+void job_begin(struct supervised_job *j, struct job_policy policy, const struct supervised_job *plan, bool is_blocked)
 {
     if (plan) {
         j->places.request = json_copy(plan->places.request);
@@ -366,13 +413,16 @@ void job_begin(struct job *j, struct job_policy policy, const struct job *plan, 
 }
 
 // "": the job's Python has explained it.
-static const char *explain_end(struct job *j)
+static const char *explain_end(struct supervised_job *j)
 {
     const struct job_machine *m = &j->machine;
     char time[TEXT_SIZE];
     if (m->ending == JOB_BY_HOSTS_LIMIT) return j->hosts_limit;
     if (m->ending == JOB_BY_CANCELLATION && !j->cause[0]) return j->has_started ? "" : "the job was cancelled";
     if (!m->status) return "";
+    if (m->ending == JOB_BY_LOST_OUTPUT)
+        snprintf(j->cause, sizeof j->cause, "the job has ended well, but its output couldn't be written: %s",
+                 strerror(j->submission->console.write_error));
     if (j->cause[0]) return j->cause;
     if (m->ending == JOB_BY_TIMEOUT)
         snprintf(j->cause, sizeof j->cause, "the job has reached its time limit of %s (--timeout)",
@@ -385,19 +435,16 @@ static const char *explain_end(struct job *j)
     return j->cause;
 }
 
-// A job whose output is incomplete mustn't end well. A sweep's jobs have theirs in their records.
-static void judge_console(struct job *j)
+// A sweep's jobs have their output in their records.
+static void judge_console(struct supervised_job *j)
 {
     struct console *console = &j->submission->console;
     if (j->number) return;
     console_flush(console, true);
-    if (j->machine.status || !console->write_error) return;
-    j->machine.status = 1;
-    snprintf(j->cause, sizeof j->cause, "the job has ended well, but its output couldn't be written: %s",
-             strerror(console->write_error));
+    if (console->write_error) step(j, JOB_OUTPUT_LOST);
 }
 
-int job_finish(struct job *j)
+int job_finish(struct supervised_job *j)
 {
     const struct job_machine *m = &j->machine;
     check(m->state == JOB_ENDED);
@@ -412,7 +459,7 @@ int job_finish(struct job *j)
     return was_signalled ? j->ending : W_EXITCODE(m->status, 0);
 }
 
-void job_free(struct job *j)
+void job_free(struct supervised_job *j)
 {
     for (int side = 0; side < CONSOLE_SIDES; side++) {
         console_stream_close(&j->streams[side]);

@@ -6,12 +6,13 @@
 //   submit     --> <-- the ID       --ranks_register-->             only the first planner
 //   place      -->                  --ranks_place-->
 //              <-- each answer      <-- placed, silent, failed ..   "waiting" ends the Python of `job run`
-//   start, figures, output, cause --> the record
+//   wait, idle -->                  --its registration-->
+//   start, facts, figures, output, cause --> the record
 //   access     --> <-- ready        opens the ports and the terminal (access.h)
 //              <-- stop             after a cancellation, or at a time limit
 //   outcome    --> and its exit
 //
-// `place` and `outcome` have the job's *findings*, which the next Python's order repeats. They stay off the disk, as do
+// The left column has the notes' kinds. `place` and `outcome` have the job's *findings*, which the next Python's order repeats. They stay off the disk, as do
 // its variables.
 #ifndef TOOLS_JOB_JOB_H
 #define TOOLS_JOB_JOB_H
@@ -22,8 +23,8 @@
 
 enum { JOB_POLLS = CONSOLE_SIDES + 3 };
 
-struct job {
-    struct job *next;
+struct supervised_job {
+    struct supervised_job *next;
     struct submission *submission;
     uint32_t number;  // in its sweep; 0: it is the submission's only job, or a sweep's planner
     char **words;     // for its Python
@@ -48,18 +49,18 @@ struct job {
 };
 
 // Copies `words`, which end with NULL. NULL with errno.
-struct job *job_new(struct submission *s, uint32_t number, const char *const *words);
+struct supervised_job *job_new(struct submission *s, uint32_t number, const char *const *words);
 // With a `plan`, it takes that job's request and findings, and begins in the queue.
-void job_begin(struct job *j, struct job_policy policy, const struct job *plan, bool is_blocked);
-void job_step(struct job *j, struct job_event event);
-void job_cancel(struct job *j, const char *cause);
-void job_signal(struct job *j, int number);
-void job_list_polls(const struct job *j, struct pollfd out[JOB_POLLS]);
-void job_serve(struct job *j);
-void job_reap(struct job *j, int ending);  // Its Python has exited.
-void job_drain(struct job *j);             // reads the output that it has written so far
+void job_begin(struct supervised_job *j, struct job_policy policy, const struct supervised_job *plan, bool is_blocked);
+void job_step(struct supervised_job *j, struct job_event event);
+void job_cancel(struct supervised_job *j, const char *cause);
+void job_signal(struct supervised_job *j, int number);
+void job_list_polls(const struct supervised_job *j, struct pollfd out[JOB_POLLS]);
+void job_serve(struct supervised_job *j);
+void job_reap(struct supervised_job *j, int ending);  // Its Python has exited.
+void job_drain(struct supervised_job *j);             // reads the output that it has written so far
 // Prints the cause of an ENDED job, and records its end. Returns its ending, as waitpid would give it.
-int job_finish(struct job *j);
-void job_free(struct job *j);
+int job_finish(struct supervised_job *j);
+void job_free(struct supervised_job *j);
 
 #endif

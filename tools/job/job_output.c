@@ -22,7 +22,7 @@ static void drop_overwritten(struct text_buffer *line)
     memmove(line->data, last + 1, line->size);
 }
 
-static void end_line(struct job *j, enum console_side side)
+static void end_line(struct supervised_job *j, enum console_side side)
 {
     struct text_buffer *line = &j->lines[side];
     char prefix[TEXT_SIZE];
@@ -34,7 +34,7 @@ static void end_line(struct job *j, enum console_side side)
     line->size = 0;
 }
 
-static void take_output(struct job *j, enum console_side side, struct slice data)
+static void take_output(struct supervised_job *j, enum console_side side, struct slice data)
 {
     if (!j->number) {
         job_access_hear_output(&j->submission->access, data);
@@ -53,7 +53,7 @@ static void take_output(struct job *j, enum console_side side, struct slice data
 }
 
 // If the user's pipe has no reader, as behind `head`, the ranks' pipe breaks, too.
-bool job_output_copy(struct job *j, enum console_side side)
+bool job_output_copy(struct supervised_job *j, enum console_side side)
 {
     struct console_stream *s = &j->streams[side];
     uint8_t bytes[READ_BYTES];
@@ -66,19 +66,19 @@ bool job_output_copy(struct job *j, enum console_side side)
     return false;
 }
 
-void job_drain(struct job *j)
+void job_drain(struct supervised_job *j)
 {
     for (int side = 0; side < CONSOLE_SIDES; side++)
         for (int reads = 0; reads < DRAIN_READS && job_output_copy(j, side); reads++) continue;
 }
 
-void job_output_flush(struct job *j)
+void job_output_flush(struct supervised_job *j)
 {
     job_drain(j);
     for (int side = 0; side < CONSOLE_SIDES; side++) end_line(j, side);
 }
 
-void job_say(struct job *j, const char *format, ...)
+void job_say(struct supervised_job *j, const char *format, ...)
 {
     char *text, *line;
     va_list list;

@@ -5,9 +5,9 @@
 
 #include "tools/job/job.h"
 
-bool job_output_copy(struct job *j, enum console_side side);  // false: the stream has nothing now
-void job_output_flush(struct job *j);                         // ends the unfinished lines
+bool job_output_copy(struct supervised_job *j, enum console_side side);  // false: the stream has nothing now
+void job_output_flush(struct supervised_job *j);                         // ends the unfinished lines
 // Prints a line of ours, behind the output so far. Others' text in it stays text.
-__attribute__((format(printf, 2, 3))) void job_say(struct job *j, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void job_say(struct supervised_job *j, const char *format, ...);
 
 #endif

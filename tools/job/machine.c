@@ -126,7 +126,7 @@ static unsigned follow_python(struct job_machine *m, struct job_event e, uint64_
     if (was_killed) return follow_killed_planner(m);
 
     // An attempt that has done its work wins against a late reason to stop it.
-    if (e.sequel == JOB_FINAL && !e.status) m->ending = JOB_GOES_ON;
+    if (e.sequel == JOB_FINAL && !e.status) m->ending = JOB_UNDECIDED;
     if (e.sequel == JOB_FINAL && m->ending == JOB_BY_SIGNAL) m->status = e.status;
     const bool has_no_restart = e.sequel == JOB_RESTART && m->restarts == m->policy.max_restarts;
     if (e.sequel == JOB_FINAL || has_no_restart) decide(m, JOB_BY_PYTHON, e.status);
@@ -155,9 +155,20 @@ static unsigned unblock(struct job_machine *m)
     return has_waited ? enter_queue(m) : 0;
 }
 
+// A job whose output is incomplete mustn't end well.
+static unsigned take_lost_output(struct job_machine *m)
+{
+    check(m->state == JOB_ENDED);
+    if (m->status) return 0;
+    m->ending = JOB_BY_LOST_OUTPUT;
+    m->status = 1;
+    return 0;
+}
+
 static unsigned take_event(struct job_machine *m, struct job_event e, uint64_t now_ms)
 {
     switch (e.kind) {
+    case JOB_SUBMITTED: m->policy.max_restarts = e.max_restarts; return 0;
     case JOB_PLANNED: return take_plan(m);
     case JOB_LACKS_HOSTS: return m->state == JOB_PLANNING ? release_places(m) : 0;
     case JOB_PLACED: return take_places(m, e.limit_ms, now_ms);
@@ -170,6 +181,7 @@ static unsigned take_event(struct job_machine *m, struct job_event e, uint64_t n
     case JOB_SIGNAL: return take_signal(m, e.status);
     case JOB_CANCEL: return stop(m, JOB_BY_CANCELLATION, JOB_CANCELLED_STATUS);
     case JOB_TICK: return check_limits(m, now_ms);
+    case JOB_OUTPUT_LOST: return take_lost_output(m);
     }
     return 0;
 }
@@ -194,7 +206,7 @@ unsigned job_machine_begin(struct job_machine *m, struct job_policy policy, bool
 
 unsigned job_machine_step(struct job_machine *m, struct job_event event, uint64_t now_ms)
 {
-    if (m->state == JOB_ENDED) return 0;
+    if (m->state == JOB_ENDED && event.kind != JOB_OUTPUT_LOST) return 0;
     const unsigned effects = take_event(m, event, now_ms);
     check_state(m);
     return effects;
@@ -209,7 +221,13 @@ uint64_t job_machine_due_ms(const struct job_machine *m)
 
 const char *job_machine_state_name(const struct job_machine *m)
 {
-    if (m->state != JOB_ENDED) return m->state == JOB_RUNNING ? "running" : "waiting";
+    if (m->state == JOB_ENDED) return job_machine_ending_name(m);
+    return m->state == JOB_RUNNING ? "running" : "waiting";
+}
+
+const char *job_machine_ending_name(const struct job_machine *m)
+{
+    check(m->ending);
     if (!m->status) return "done";
     const bool is_interrupted = m->ending == JOB_BY_SIGNAL && m->status == JOB_SIGNALLED + SIGINT;
     return m->ending == JOB_BY_CANCELLATION || is_interrupted ? "cancelled" : "failed";

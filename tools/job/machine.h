@@ -33,12 +33,13 @@ enum job_state { JOB_PLANNING, JOB_WAITING, JOB_RUNNING, JOB_RESTARTING, JOB_END
 
 // The reason of a job's end.
 enum job_ending {
-    JOB_GOES_ON,
+    JOB_UNDECIDED,
     JOB_BY_PYTHON,  // Its planner or its last attempt has decided the status.
     JOB_BY_SIGNAL,
     JOB_BY_CANCELLATION,
     JOB_BY_TIMEOUT,
     JOB_BY_HOSTS_LIMIT,  // the longest time that a host's owner has set
+    JOB_BY_LOST_OUTPUT,  // It would have ended well.
     JOB_BY_PEER,         // This machine's peer has refused it, or has stayed away.
 };
 
@@ -57,6 +58,7 @@ struct job_policy {
 };
 
 enum job_event_kind {
+    JOB_SUBMITTED,     // The first planner has read the flags; with `max_restarts`.
     JOB_PLANNED,       // The planner has sent its request for places.
     JOB_LACKS_HOSTS,   // The planner waits for members.
     JOB_PLACED,        // with `limit_ms`
@@ -69,6 +71,7 @@ enum job_event_kind {
     JOB_SIGNAL,   // with its number as `status`. The job's Python has got it, too.
     JOB_CANCEL,
     JOB_TICK,
+    JOB_OUTPUT_LOST,  // The ENDED job's output couldn't be written. No other event counts in that state.
 };
 
 struct job_event {
@@ -77,6 +80,7 @@ struct job_event {
     enum job_sequel sequel;
     bool has_lost_peer;
     uint64_t limit_ms;  // the shortest of its hosts' longest times; 0: none
+    uint32_t max_restarts;
 };
 
 // A set of effects is carried out in this order.
@@ -92,7 +96,7 @@ enum job_effect {
 enum job_python { JOB_NO_PYTHON, JOB_PYTHON_WORKS, JOB_PYTHON_DIES };
 enum job_places { JOB_NO_PLACES, JOB_PLACES_ASKED, JOB_PLACES_QUEUED, JOB_PLACES_HELD };
 
-// The caller may change `policy` until the first PLANNED, and reads the rest.
+// Only the functions below write it.
 struct job_machine {
     struct job_policy policy;
     enum job_state state;
@@ -114,5 +118,6 @@ unsigned job_machine_step(struct job_machine *m, struct job_event event, uint64_
 uint64_t job_machine_due_ms(const struct job_machine *m);  // of the next TICK that matters; UINT64_MAX: none
 // "waiting", "running", "done", "failed" or "cancelled", as users see it.
 const char *job_machine_state_name(const struct job_machine *m);
+const char *job_machine_ending_name(const struct job_machine *m);  // one of the last three, once it has an `ending`
 
 #endif

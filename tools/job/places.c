@@ -7,16 +7,15 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/clock.h"
 #include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/job/line.h"
 
 enum { RETRY_MS = 1000, FULL_RETRY_MS = 5000 };
 
-void places_init(struct places *p, const char *home)
+void places_init(struct places *p, const struct job_system *system, const char *home)
 {
-    *p = (struct places){.home = home, .session.fd = -1, .former.fd = -1, .is_closed = true};
+    *p = (struct places){.system = system, .home = home, .session.fd = -1, .former.fd = -1, .is_closed = true};
 }
 
 // Returns -1 with errno.
@@ -51,7 +50,7 @@ static void open_session(struct places *p, json_t *fields, int listener)
         control_close(&p->former);
         p->former = p->session;
     }
-    if (control_connect(&p->session, p->home)) p->session = (struct control_client){.fd = -1};
+    if (p->system->connect(&p->session, p->home)) p->session = (struct control_client){.fd = -1};
     job_line_send(&p->session, fields, listener);
     p->is_closed = false;
     json_decref(fields);
@@ -107,7 +106,7 @@ static json_t *take_error(struct places *p, const json_t *answer)
     const bool has_lost_peer = strcmp(error, core_error_name(CORE_ERR_NO_DAEMON)) == 0;
     control_close(&p->session);
     p->is_closed = true;
-    p->retry_ms = node_clock_ms() + (is_full ? FULL_RETRY_MS : RETRY_MS);
+    p->retry_ms = p->system->clock_ms() + (is_full ? FULL_RETRY_MS : RETRY_MS);
     if (p->stands_in && strcmp(error, core_error_name(CORE_ERR_USAGE)) != 0) return describe_wait(why);
     p->stands_in = false;
     return describe_end(why, has_lost_peer);
@@ -116,7 +115,7 @@ static json_t *take_error(struct places *p, const json_t *answer)
 static json_t *take_closing(struct places *p)
 {
     p->is_closed = true;
-    p->retry_ms = node_clock_ms() + RETRY_MS;
+    p->retry_ms = p->system->clock_ms() + RETRY_MS;
     if (!p->stands_in) return describe_end("it has stopped", true);
     if (access(p->home, F_OK) == 0 || errno != ENOENT)
         return describe_wait("this machine's peer doesn't run; 'mycel up --detach' starts it");
@@ -126,7 +125,7 @@ static json_t *take_closing(struct places *p)
 
 json_t *places_hear(struct places *p)
 {
-    if (p->stands_in && p->is_closed && node_clock_ms() >= p->retry_ms)
+    if (p->stands_in && p->is_closed && p->system->clock_ms() >= p->retry_ms)
         open_session(p, json_pack("{s:b, s:b}", "stands_in", true, "returns", true), -1);
     json_t *answer = job_line_receive(&p->session, 0);
     if (!answer) return p->session.fd < 0 && !p->is_closed ? take_closing(p) : NULL;

@@ -9,12 +9,13 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "client/control.h"
 #include "core/hash.h"
+#include "tools/job/system.h"
 
 #define PLACES_FOLDER "/tmp/mycel-ranks-XXXXXX"  // TMPDIR may be too long for a socket.
 
 struct places {
+    const struct job_system *system;
     const char *home;
     json_t *request;  // of the latest plan
     struct control_client session, former;
@@ -25,7 +26,7 @@ struct places {
     bool is_closed;                        // The session's end has been reported.
 };
 
-void places_init(struct places *p, const char *home);
+void places_init(struct places *p, const struct job_system *system, const char *home);
 void places_ask(struct places *p);  // for an attempt
 void places_queue(struct places *p);
 void places_tell_end(struct places *p, const char *state, int status);  // of their attempt, for the hosts' history

@@ -128,8 +128,9 @@ void recorder_update(struct recorder *r, json_t *fields)
     if (recorder_is_open(r)) (void)save(r, r->row, DRAFT, JOB_RECORD_ROW);
 }
 
-static void take_start(struct recorder *r, json_t *start)
+void recorder_note_start(struct recorder *r, json_t *start)
 {
+    if (!recorder_is_open(r)) return;
     if (!json_is_string(json_object_get(r->row, "started")))
         json_object_set_new(r->row, "started", json_time(node_wall_s()));
     json_object_update_existing(r->row, start);
@@ -138,25 +139,15 @@ static void take_start(struct recorder *r, json_t *start)
     recorder_add_event(r, "started", json_incref(start));
 }
 
-static void take_figures(struct recorder *r, const json_t *note)
+void recorder_note_figures(struct recorder *r, json_t *figures, const json_t *curves)
 {
+    if (!recorder_is_open(r)) return;
     json_decref(r->figures);
-    r->figures = json_incref(json_object_get(note, "figures"));
+    r->figures = json_incref(figures);
     json_object_del(r->figures, "absent");
     json_object_set(r->row, "progress", json_object_get(r->figures, "progress"));
-    curves_add_json(&r->curves, json_object_get(note, "curves"));
+    curves_add_json(&r->curves, curves);
     if (node_clock_ms() >= r->save_ms) save_figures(r);
-}
-
-void recorder_take_note(struct recorder *r, const json_t *note)
-{
-    const char *output = field_text(note, "output", NULL);
-    if (!recorder_is_open(r)) return;
-    if (output) recorder_add_output(r, text_slice(output));
-    if (json_object_get(note, "facts")) recorder_update(r, json_incref(json_object_get(note, "facts")));
-    if (json_object_get(note, "start")) take_start(r, json_object_get(note, "start"));
-    if (json_object_get(note, "figures")) take_figures(r, note);
-    json_object_set(r->row, "cause", json_object_get(note, "cause"));
 }
 
 void recorder_end(struct recorder *r, const char *state, int status, const char *cause)

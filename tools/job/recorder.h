@@ -25,7 +25,8 @@ bool recorder_is_open(const struct recorder *r);
 void recorder_add_output(struct recorder *r, struct slice data);
 void recorder_add_event(struct recorder *r, const char *event, json_t *fields);  // It takes `fields`, or NULL.
 void recorder_update(struct recorder *r, json_t *fields);                        // of the row; it takes them
-void recorder_take_note(struct recorder *r, const json_t *note);  // python/mycel/_ranks/_recorder.py has the notes
+void recorder_note_start(struct recorder *r, json_t *start);  // an attempt's hosts, GPUs and restarts
+void recorder_note_figures(struct recorder *r, json_t *figures, const json_t *curves);
 // Records the end, and frees the recorder. Without a `cause`, the last note's stays.
 void recorder_end(struct recorder *r, const char *state, int status, const char *cause);
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "node/clock.h"
 #include "tools/cli/client.h"
 #include "tools/job/line.h"
 
@@ -11,9 +10,9 @@ enum { CONNECT_MS = 1000, REGISTER_MS = 60000 };
 // The first line of a connection registers the job, and later ones renew its facts.
 static void connect_to_peer(struct registration *r)
 {
-    if (control_connect(&r->peer, r->home)) r->peer = (struct control_client){.fd = -1};
+    if (r->system->connect(&r->peer, r->home)) r->peer = (struct control_client){.fd = -1};
     job_line_send(&r->peer, r->facts, -1);
-    r->connect_ms = node_clock_ms() + CONNECT_MS;
+    r->connect_ms = r->system->clock_ms() + CONNECT_MS;
 }
 
 json_t *registration_open(struct registration *r, const char *home, json_t *facts)
@@ -41,7 +40,7 @@ void registration_update(struct registration *r, json_t *facts)
 
 void registration_hear(struct registration *r)
 {
-    if (r->facts && r->peer.fd < 0 && node_clock_ms() >= r->connect_ms) connect_to_peer(r);
+    if (r->facts && r->peer.fd < 0 && r->system->clock_ms() >= r->connect_ms) connect_to_peer(r);
     for (json_t *answer; (answer = job_line_receive(&r->peer, 0)); json_decref(answer)) {
         if (!json_object_get(answer, "cancelled_by")) continue;
         snprintf(r->cancelled_by, sizeof r->cancelled_by, "%s", field_text(answer, "cancelled_by", "?"));

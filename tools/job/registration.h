@@ -6,10 +6,11 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "client/control.h"
+#include "tools/job/system.h"
 
-// It starts zeroed, but for `peer.fd`.
+// It starts zeroed, but for `system` and `peer.fd`.
 struct registration {
+    const struct job_system *system;
     const char *home;
     json_t *facts;  // NULL: the job isn't registered
     struct control_client peer;

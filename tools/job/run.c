@@ -14,11 +14,9 @@ static struct sweep sweep;
 
 static int supervise(struct call *call, const char *const *words, bool may_detach)
 {
-    if (setenv("MYCEL_PROGRAM", call->program, 1) || !supervisor_open(&supervisor, words, may_detach)) {
-        output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
-        return core_error_exit(CORE_ERR_FAILED);
-    }
-    supervisor_run(&supervisor);
+    if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) supervisor_run(&supervisor, words, may_detach);
+    output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
+    return core_error_exit(CORE_ERR_FAILED);
 }
 
 // ---- torchrun ----
@@ -41,7 +39,7 @@ int command_torchrun(struct call *call)
     if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
     if (call->out.json && detaches) words[count++] = "--json";
     for (size_t i = 0; i < args->rest_count; i++) words[count++] = args->rest[i];
-    submission_init(&supervisor.submission, call->home, "torchrun", NULL);
+    submission_init(&supervisor.submission, &job_real_system, call->home, "torchrun", NULL);
     const int status = supervise(call, words, detaches);
     free(words);
     return status;
@@ -207,7 +205,7 @@ int command_job_run(struct call *call)
 {
     const struct args *args = &call->args;
     json_t *flags = read_flags(args);
-    submission_init(&supervisor.submission, call->home, "job", flags);
+    submission_init(&supervisor.submission, &job_real_system, call->home, "job", flags);
     int status = read_access(call, flags);
     if (!status) status = check_flags(call);
     if (!status) status = read_shape(call, flags);

@@ -6,14 +6,13 @@
 
 #include "core/check.h"
 #include "core/json_values.h"
-#include "node/clock.h"
 #include "tools/cli/client.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/conf.h"
 #include "tools/job/logout.h"
 #include "tools/job/process.h"
 
-enum { ORDER_VERSION = 1 };
+enum { ORDER_VERSION = 2 };  // of the package that the supervisor needs (python/mycel/_ranks/_order.py)
 
 // The lines of the key `mount` in mycel.conf.
 static json_t *list_usual_mounts(const char *home)
@@ -30,10 +29,14 @@ static json_t *list_usual_mounts(const char *home)
     return mounts;
 }
 
-void submission_init(struct submission *s, const char *home, const char *verb, json_t *flags)
+void submission_init(struct submission *s, const struct job_system *system, const char *home, const char *verb,
+                     json_t *flags)
 {
-    *s = (struct submission){
-        .home = home, .row = json_object(), .created_ms = node_wall_ms(), .registration.peer.fd = -1};
+    *s = (struct submission){.system = system,
+                             .home = home,
+                             .row = json_object(),
+                             .created_ms = system->wall_ms(),
+                             .registration = {.system = system, .peer.fd = -1}};
     recorder_init(&s->record);
     job_interpreter_find(&s->interpreter, verb);
     s->interpreter.home = home;

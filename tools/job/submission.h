@@ -8,13 +8,13 @@
 
 #include "tools/job/access.h"
 #include "tools/job/console.h"
-#include "tools/job/python.h"
 #include "tools/job/recorder.h"
 #include "tools/job/registration.h"
 
 enum { SUBMISSION_CAUSE_SIZE = 512 };
 
 struct submission {
+    const struct job_system *system;
     const char *home;
     struct job_interpreter interpreter;
     json_t *order;        // the fields of each Python's order that are the same (python/mycel/_ranks/_order.py)
@@ -33,7 +33,8 @@ struct submission {
 };
 
 // Takes `flags`, which are NULL if the planner reads them itself.
-void submission_init(struct submission *s, const char *home, const char *verb, json_t *flags);
+void submission_init(struct submission *s, const struct job_system *system, const char *home, const char *verb,
+                     json_t *flags);
 const char *submission_id(const struct submission *s);  // "": it has none
 // Registers it and begins its record. The caller releases the answer to the planner.
 json_t *submission_register(struct submission *s, const json_t *note);

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "node/clock.h"
 #include "tools/job/process.h"
 
 enum { TICK_MS = 1000, QUICK_TICK_MS = 200, OWN_POLLS = CONSOLE_SIDES + 2 };
@@ -26,7 +25,7 @@ static void note_stop(struct supervisor *s, int status, const char *cause)
 static void cancel_all(struct supervisor *s, const char *cause)
 {
     note_stop(s, JOB_CANCELLED_STATUS, cause);
-    for (struct job *j = s->jobs; j; j = j->next) job_cancel(j, cause);
+    for (struct supervised_job *j = s->jobs; j; j = j->next) job_cancel(j, cause);
 }
 
 // Without a peer, `job cancel` leaves a file in the record.
@@ -45,8 +44,9 @@ static void look_for_cancellation(struct supervisor *s)
 static void reap_pythons(struct supervisor *s)
 {
     int ending;
-    for (struct job *j = s->jobs; j; j = j->next)
-        if (j->python > 0 && waitpid(j->python, &ending, WNOHANG) == j->python) job_reap(j, ending);
+    for (struct supervised_job *j = s->jobs; j; j = j->next)
+        if (j->python > 0 && s->submission.system->waitpid(j->python, &ending, WNOHANG) == j->python)
+            job_reap(j, ending);
 }
 
 static void take_signal(struct supervisor *s, int number)
@@ -55,7 +55,7 @@ static void take_signal(struct supervisor *s, int number)
         reap_pythons(s);
         return;
     }
-    for (struct job *j = s->jobs; j; j = j->next) {
+    for (struct supervised_job *j = s->jobs; j; j = j->next) {
         for (int side = 0; number == SIGWINCH && side < CONSOLE_SIDES; side++)
             console_stream_resize(&s->submission.console, side, &j->streams[side]);
         if (number != SIGWINCH) job_signal(j, number);
@@ -97,7 +97,7 @@ static void follow_predecessors(struct supervisor *s)
         return;
     }
     registration_update(&s->submission.registration, json_pack("{s:n}", "why"));
-    for (struct job *j = s->jobs; j; j = j->next) job_step(j, (struct job_event){.kind = JOB_UNBLOCKED});
+    for (struct supervised_job *j = s->jobs; j; j = j->next) job_step(j, (struct job_event){.kind = JOB_UNBLOCKED});
 }
 
 // ---- a sweep ----
@@ -115,7 +115,7 @@ static void begin_sweep(struct supervisor *s)
 static bool has_room_for_job(const struct supervisor *s)
 {
     uint32_t live = 0;
-    for (const struct job *j = s->jobs; j; j = j->next, live++)
+    for (const struct supervised_job *j = s->jobs; j; j = j->next, live++)
         if (j->machine.places != JOB_PLACES_HELD) return false;
     return live < s->sweep->most_live;
 }
@@ -124,11 +124,11 @@ static void advance_sweep(struct supervisor *s)
 {
     if (s->stop_status) return;
     for (uint32_t number; (number = sweep_next_cancellation(s->sweep));)
-        for (struct job *j = s->jobs; j; j = j->next)
+        for (struct supervised_job *j = s->jobs; j; j = j->next)
             if (j->number == number) job_cancel(j, "the job was cancelled");
-    for (struct job *j = s->jobs; j && sweep_is_halted(s->sweep); j = j->next)
+    for (struct supervised_job *j = s->jobs; j && sweep_is_halted(s->sweep); j = j->next)
         if (!j->has_started) job_cancel(j, "the sweep has halted (--halt)");
-    struct job *j = has_room_for_job(s) && !s->after_count ? sweep_next_job(s->sweep) : NULL;
+    struct supervised_job *j = has_room_for_job(s) && !s->after_count ? sweep_next_job(s->sweep) : NULL;
     if (!j) return;
     j->next = s->jobs;
     s->jobs = j;
@@ -137,19 +137,16 @@ static void advance_sweep(struct supervisor *s)
 
 // ---- its course ----
 
-static _Noreturn void end(struct supervisor *s, int ending)
+static void end(struct supervisor *s, int ending)
 {
     registration_close(&s->submission.registration);
-    if (submission_id(&s->submission)[0]) job_records_sweep(s->submission.home);
-    job_process_restore();  // A signal ends the wait for a slow reader.
-    signal(SIGPIPE, SIG_IGN);
-    console_flush(&s->submission.console, true);
-    job_process_end_alike(ending);
+    s->has_ended = true;
+    s->ending = ending;
 }
 
 static void remove_ended_jobs(struct supervisor *s)
 {
-    for (struct job **link = &s->jobs, *j; (j = *link);) {
+    for (struct supervised_job **link = &s->jobs, *j; (j = *link);) {
         const bool has_ended = j->machine.state == JOB_ENDED;
         const int ending = has_ended ? job_finish(j) : 0;
         if (j->number) sweep_note_job(s->sweep, j);
@@ -165,31 +162,6 @@ static void remove_ended_jobs(struct supervisor *s)
     }
 }
 
-static int find_patience_ms(const struct supervisor *s)
-{
-    const uint64_t now_ms = node_clock_ms();
-    uint64_t due_ms = now_ms + (s->sweep || s->after_count ? QUICK_TICK_MS : TICK_MS);
-    for (const struct job *j = s->jobs; j; j = j->next) {
-        if (j->machine.state == JOB_ENDED) return 0;
-        due_ms = MIN(due_ms, job_machine_due_ms(&j->machine));
-    }
-    return due_ms > now_ms ? (int)(due_ms - now_ms) : 0;
-}
-
-static void await_news(const struct supervisor *s)
-{
-    static struct pollfd polls[OWN_POLLS + (SWEEP_LIVE_MAX + 1) * JOB_POLLS];
-    size_t count = 0;
-    polls[count++] = (struct pollfd){.fd = s->signals, .events = POLLIN};
-    polls[count++] = (struct pollfd){.fd = s->submission.registration.peer.fd, .events = POLLIN};
-    for (int side = 0; side < CONSOLE_SIDES; side++) polls[count++] = console_poll(&s->submission.console, side);
-    for (const struct job *j = s->jobs; j; j = j->next, count += JOB_POLLS) {
-        check(count + JOB_POLLS <= sizeof polls / sizeof *polls);
-        job_list_polls(j, polls + count);
-    }
-    (void)poll(polls, count, find_patience_ms(s));
-}
-
 static bool is_sweep_over(const struct supervisor *s)
 {
     const bool has_more = s->sweep->next < s->sweep->parts.count && !sweep_is_halted(s->sweep);
@@ -197,13 +169,13 @@ static bool is_sweep_over(const struct supervisor *s)
 }
 
 // The peer's word of a cancellation comes before the places', since it has the name.
-static void serve(struct supervisor *s)
+void supervisor_serve(struct supervisor *s)
 {
     struct submission *own = &s->submission;
-    for (int number; (number = job_process_next_signal());) take_signal(s, number);
+    for (int number; (number = own->system->next_signal());) take_signal(s, number);
     console_flush(&own->console, false);
     look_for_cancellation(s);
-    for (struct job *j = s->jobs; j; j = j->next) job_serve(j);
+    for (struct supervised_job *j = s->jobs; j; j = j->next) job_serve(j);
     if (own->is_planned && s->sweep && !s->has_begun_sweep) begin_sweep(s);
     follow_predecessors(s);
     if (own->is_planned && own->detaches) {
@@ -211,27 +183,60 @@ static void serve(struct supervisor *s)
         submission_detach(own);
     }
     remove_ended_jobs(s);
-    if (!s->has_begun_sweep) return;
+    if (s->has_ended || !s->has_begun_sweep) return;
     advance_sweep(s);
     if (is_sweep_over(s)) end(s, W_EXITCODE(sweep_end(s->sweep, s->stop_status, s->stop_cause), 0));
 }
 
-bool supervisor_open(struct supervisor *s, const char *const *words, bool may_detach)
-{
-    fflush(stdout);
-    console_open(&s->submission.console, !may_detach && !s->sweep);
-    s->signals = job_process_begin(may_detach);
-    s->first = s->jobs = s->signals < 0 ? NULL : job_new(&s->submission, 0, words);
-    return s->first;
-}
-
-_Noreturn void supervisor_run(struct supervisor *s)
+bool supervisor_begin(struct supervisor *s, const char *const *words)
 {
     struct job_policy policy = s->policy;
     policy.only_plans = s->sweep;
-    job_begin(s->first, policy, NULL, s->after_count > 0);
-    for (;;) {
-        await_news(s);
-        serve(s);
+    s->first = s->jobs = job_new(&s->submission, 0, words);
+    if (s->first) job_begin(s->first, policy, NULL, s->after_count > 0);
+    return s->first;
+}
+
+// ---- its process ----
+
+static int find_patience_ms(const struct supervisor *s)
+{
+    const uint64_t now_ms = s->submission.system->clock_ms();
+    uint64_t due_ms = now_ms + (s->sweep || s->after_count ? QUICK_TICK_MS : TICK_MS);
+    for (const struct supervised_job *j = s->jobs; j; j = j->next) {
+        if (j->machine.state == JOB_ENDED) return 0;
+        due_ms = MIN(due_ms, job_machine_due_ms(&j->machine));
     }
+    return due_ms > now_ms ? (int)(due_ms - now_ms) : 0;
+}
+
+static void await_news(const struct supervisor *s, int signals)
+{
+    static struct pollfd polls[OWN_POLLS + (SWEEP_LIVE_MAX + 1) * JOB_POLLS];
+    size_t count = 0;
+    polls[count++] = (struct pollfd){.fd = signals, .events = POLLIN};
+    polls[count++] = (struct pollfd){.fd = s->submission.registration.peer.fd, .events = POLLIN};
+    for (int side = 0; side < CONSOLE_SIDES; side++) polls[count++] = console_poll(&s->submission.console, side);
+    for (const struct supervised_job *j = s->jobs; j; j = j->next, count += JOB_POLLS) {
+        check(count + JOB_POLLS <= sizeof polls / sizeof *polls);
+        job_list_polls(j, polls + count);
+    }
+    (void)poll(polls, count, find_patience_ms(s));
+}
+
+void supervisor_run(struct supervisor *s, const char *const *words, bool may_detach)
+{
+    fflush(stdout);
+    console_open(&s->submission.console, !may_detach && !s->sweep);
+    const int signals = job_process_begin(may_detach);
+    if (signals < 0 || !supervisor_begin(s, words)) return;
+    while (!s->has_ended) {
+        await_news(s, signals);
+        supervisor_serve(s);
+    }
+    if (submission_id(&s->submission)[0]) job_records_sweep(s->submission.home);
+    job_process_restore();  // A signal ends the wait for a slow reader.
+    signal(SIGPIPE, SIG_IGN);
+    console_flush(&s->submission.console, true);
+    job_process_end_alike(s->ending);
 }

@@ -17,16 +17,20 @@ struct supervisor {
     struct job_watch *after;  // the jobs that must succeed first
     size_t after_count;
     // The functions below set the rest.
-    struct job *first;  // the only job, or a sweep's planner
-    struct job *jobs;   // that haven't ended
-    int signals;
+    struct supervised_job *first;  // the only job, or a sweep's planner
+    struct supervised_job *jobs;   // that haven't ended
     bool has_begun_sweep;
     int stop_status;  // after a cancellation or a signal
     char stop_cause[SUBMISSION_CAUSE_SIZE];
+    bool has_ended;
+    int ending;  // then: its own, as waitpid would give it
 };
 
-// Makes `first`, whose Python gets `words`. With a front, it returns only in the child. False with errno.
-bool supervisor_open(struct supervisor *s, const char *const *words, bool may_detach);
-_Noreturn void supervisor_run(struct supervisor *s);
+// Makes this process the supervisor, whose first Python gets `words`. It returns only if that fails, with errno.
+void supervisor_run(struct supervisor *s, const char *const *words, bool may_detach);
+
+// ---- the steps of supervisor_run, after the submission's console is open ----
+bool supervisor_begin(struct supervisor *s, const char *const *words);  // false with errno
+void supervisor_serve(struct supervisor *s);  // It takes all news that there are, until it `has_ended`.
 
 #endif

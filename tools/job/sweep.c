@@ -251,13 +251,13 @@ static json_t *make_row(const struct sweep *w, uint32_t number)
     return row;
 }
 
-struct job *sweep_next_job(struct sweep *w)
+struct supervised_job *sweep_next_job(struct sweep *w)
 {
     char id[JOB_ID_SIZE];
     skip_ended(w);
     if (w->next == w->parts.count || sweep_is_halted(w)) return NULL;
     const uint32_t number = w->numbers[w->next];
-    struct job *j = job_new(w->submission, number, make_words(w, w->next));
+    struct supervised_job *j = job_new(w->submission, number, make_words(w, w->next));
     if (!j) return NULL;
     j->own_row = make_row(w, number);
     w->next++;
@@ -291,7 +291,7 @@ static void note_state(struct sweep *w, uint32_t number, enum sweep_state state,
                                           (json_int_t)w->records_bytes));
 }
 
-void sweep_note_job(struct sweep *w, const struct job *j)
+void sweep_note_job(struct sweep *w, const struct supervised_job *j)
 {
     char id[JOB_ID_SIZE];
     const bool has_ended = j->machine.state == JOB_ENDED;

@@ -41,8 +41,8 @@ const char *const *sweep_next_words(struct sweep *w);  // They are valid until t
 bool sweep_begin(struct sweep *w);                     // after its submission. False with errno
 bool sweep_is_halted(const struct sweep *w);
 // Returns the next job, which hasn't begun. NULL: there is none, or no room for one.
-struct job *sweep_next_job(struct sweep *w);
-void sweep_note_job(struct sweep *w, const struct job *j);  // after it has started, and after its job_finish
+struct supervised_job *sweep_next_job(struct sweep *w);
+void sweep_note_job(struct sweep *w, const struct supervised_job *j);  // after it has started, and after its job_finish
 // Returns the number of the next job that a command has cancelled; 0: none. One that doesn't exist yet never will.
 uint32_t sweep_next_cancellation(struct sweep *w);
 // Records the end, and returns the exit status. `status` and `cause` are those of a cancellation or signal, or 0 and

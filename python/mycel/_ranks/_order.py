@@ -1,7 +1,8 @@
 """The supervisor's order to this Python (tools/job/job.h), and the findings that the job's later Pythons get.
 
-A job may wait through an upgrade, so an older supervisor's order and an older Python's findings must stay readable. New
-fields get a default, and unknown ones are ignored (tests/python/test_job_order.py).
+A job may wait through an upgrade, and its supervisor then starts the new package. So orders, notes and findings only
+gain fields: a new one gets a default, and an unknown one is ignored (tests/python/test_job_order.py). The order's
+`version` is the least VERSION of a package whose notes the supervisor understands.
 """
 import dataclasses
 import tempfile
@@ -17,7 +18,7 @@ from mycel._ranks._payload import Payload
 from mycel._ranks._unmounted import Unmounted
 from mycel._scripts._launch import say
 
-VERSION = 1
+VERSION = 2
 Record = TypeVar("Record")
 
 
@@ -45,7 +46,7 @@ class Order:
 
 
 def read_order(message: dict[str, Any]) -> Order:
-    if message.get("version") != VERSION:
+    if message["version"] > VERSION:
         raise Error("this mycel is newer than its Python package: install both from one release")
     findings = message.get("findings")
     return _read_fields(Order, message | {"findings": None if findings is None else _read_fields(Findings, findings)})

@@ -32,9 +32,10 @@ def connect(descriptor: int) -> None:
     _line.set_inheritable(False)
 
 
-def _send(**note: object) -> None:
-    """A path's bytes that aren't UTF-8 become question marks."""
+def _send(kind: str, **fields: object) -> None:
+    """Sends a note. A path's bytes that aren't UTF-8 become question marks."""
     if _line:
+        note = {"kind": kind, **fields}
         with contextlib.suppress(OSError):
             _line.sendall(json.dumps(note, ensure_ascii=False).encode(errors="replace") + b"\n")
 
@@ -103,58 +104,59 @@ def quote_command(options: Options) -> str:
 
 def submit(options: Options, gpus: int) -> Message:
     """Has the job registered and its record begun. The answer has its `id`, or an `error`, or both without a record."""
-    _send(submit={"title": title_of(options), "gpus": gpus, "command": quote_command(options), "folder": os.getcwd(),
-                  "max_restarts": options.max_restarts, "detach": options.detach, "json": options.json})
+    submission = {"title": title_of(options), "gpus": gpus, "command": quote_command(options), "folder": os.getcwd(),
+                  "max_restarts": options.max_restarts, "detach": options.detach, "json": options.json}
+    _send("submit", submit=submission)
     return receive()
 
 
 def ask_for_places(request: Message, findings: Findings, held_lines: list[str]) -> None:
     """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python ends."""
-    _send(place=request, findings=dataclasses.asdict(findings), held_lines=held_lines)
+    _send("place", place=request, findings=dataclasses.asdict(findings), held_lines=held_lines)
 
 
 def note_outcome(sequel: str, has_lost_peer: bool, findings: Findings, last_words: list[str]) -> None:
     """Advises the supervisor: "final", "restart" or "retry". The user gets `last_words` if the job ends."""
-    _send(outcome={"sequel": sequel, "has_lost_peer": has_lost_peer, "last_words": last_words},
+    _send("outcome", outcome={"sequel": sequel, "has_lost_peer": has_lost_peer, "last_words": last_words},
           findings=dataclasses.asdict(findings))
 
 
 def note_facts(facts: dict[str, object]) -> None:
     """Merges fields into the job's row."""
-    _send(facts=facts)
+    _send("facts", facts=facts)
 
 
 def ask_for_access(is_local: bool) -> None:
     """Has the supervisor open the ports and the terminal. It answers "accessible"."""
-    _send(access={"is_local": is_local})
+    _send("access", access={"is_local": is_local})
 
 
 def note_idle(seconds: int | None) -> None:
     """Shows the job's idle time to the mesh. None: it has no idle limit now."""
-    _send(idle_s=seconds)
+    _send("idle", idle_s=seconds)
 
 
 def note_wait(why: str) -> None:
     """Records why the planner waits for members, and gives up the places of the attempt before."""
-    _send(why=why)
+    _send("wait", why=why)
 
 
 def note_start(hosts: list[dict[str, object]], gpus: int, restarts: int) -> None:
-    _send(start={"hosts": hosts, "host_count": len(hosts), "gpus": gpus, "restarts": restarts})
+    _send("start", start={"hosts": hosts, "host_count": len(hosts), "gpus": gpus, "restarts": restarts})
 
 
 def note_figures(figures: dict[str, object], curves: list[dict[str, object]]) -> None:
-    _send(figures=figures, curves=curves)
+    _send("figures", figures=figures, curves=curves)
 
 
 def note_hidden_output(text: str) -> None:
     """Records output that the terminal doesn't get, as with --redirects."""
     if text:
-        _send(output=text)
+        _send("output", output=text)
 
 
 def note_cause(text: str) -> None:
     """Records why the attempt has ended. A long traceback loses its middle."""
     if len(text) > MAX_CAUSE:
         text = f"{text[:MAX_CAUSE // 4]}\n...\n{text[-3 * MAX_CAUSE // 4:]}"
-    _send(cause=text or None)
+    _send("cause", cause=text or None)

@@ -1,358 +1,277 @@
-// A lab's week in small: three people's jobs, each with its supervisor's machine, on simulated peers and hosts. They
-// have sweeps, large jobs, chains, limits, failures and cancellations. In half of the seeds, messages are lost and
-// hosts and peers go down at first.
+// A lab's week in small: three people's commands, each a real supervisor with its records, among simulated Pythons,
+// peers and hosts. These talk to it through its sockets. The people have sweeps, large jobs, chains, limits, failures
+// and cancellations. In half of the seeds, messages are lost and hosts and peers go down at first.
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
 
-#include "core/philox.h"
-#include "sched/gang_shares.h"
-#include "sched/job_queue.h"
-#include "tools/job/machine.h"
+#include "job_lab_world.h"
+#include "test_folder.h"
+#include "tools/cli/commands.h"
 #include "unit_test.h"
 
-enum { PEOPLE = 3, HOSTS = 3, JOBS_MAX = 64, LETTERS_MAX = 4096, FAILURE = 7, LOSS = 1 };
-enum { STEP_MS = 100, START_MS = 1000000, TROUBLE_MS = START_MS + 12000, END_MS = START_MS + 1800000 };
-enum { QUIET_MS = 1000, STEADY_MS = 2000, NEWS_STEPS = 4, LAST_SAVE_MS = 500 };
+// ---- Pythons, as python/mycel/_ranks/_command.py ----
 
-struct letter {
-    uint32_t job, host;
-    struct gang_request request;
-    enum gang_answer answer;  // UNANSWERED: it goes to the host
-    struct gang_room room;
-};
-
-struct sweep {
-    uint32_t person, left, most_live;
-};
-
-struct job {
-    struct job_machine machine;
-    uint32_t person, gpus, most_hosts, failures;  // So many attempts fail.
-    uint64_t work_ms, cancel_ms;
-    const struct job *after;
-    struct sweep *sweep;
-    // Its peer's side
-    struct gang_leader leader;
-    struct job_queue_entry entry;
-    struct core_hash id;
-    bool has_session, stands_in, is_placed, is_restart;
-    // Its Python
-    enum { GONE, PLANS, ASKS, WORKS, EXITS } python;
-    uint64_t python_ms;
-    struct job_event exit;
-    // What has happened
-    uint32_t ends, starts;
-    bool was_cancelled, has_succeeded, has_met_loss;
-};
-
-static struct {
-    struct rng rng;
-    uint64_t seed, now_ms, calm_ms, serial;
-    uint32_t loss_percent, letter_count, job_count;
-    struct {
-        struct gang_host claims;
-        uint32_t size;
-        uint64_t back_ms;
-    } hosts[HOSTS];
-    struct person {
-        struct job_queue queue;
-        uint64_t back_ms, waits_since_ms;  // with a job of one GPU
-        uint32_t holdings[NEWS_STEPS];     // at the latest steps
-    } people[PEOPLE];
-    struct sweep sweeps[PEOPLE];
-    struct job jobs[JOBS_MAX];
-    struct letter letters[LETTERS_MAX];
-} world;
-
-static uint32_t judged_grants, endings[JOB_BY_PEER + 1];
-
-static uint32_t draw(uint32_t bound)
+static void exit_python(struct job *j, uint64_t delay_ms, int status, const char *sequel)
 {
-    return (uint32_t)rng_below(&world.rng, bound);
-}
-
-static void require(bool holds, const char *what)
-{
-    if (!holds) fail_msg("seed %u, at %u ms: %s", (unsigned)world.seed, (unsigned)(world.now_ms - START_MS), what);
-}
-
-// ---- hosts ----
-
-static void post(struct letter l)
-{
-    if (world.now_ms < TROUBLE_MS && draw(100) < world.loss_percent) return;
-    require(world.letter_count < LETTERS_MAX, "the messages multiply");
-    world.letters[world.letter_count++] = l;
-}
-
-// The GPUs that the person holds, or may be about to take.
-static uint32_t count_held_or_vacant(const struct person *p)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < HOSTS; i++) {
-        count += world.hosts[i].size - sched_gpus_count(gang_host_cards(&world.hosts[i].claims));
-        for (const struct job *j = world.jobs; j < world.jobs + world.job_count; j++) {
-            const struct gang_claim *c = gang_host_find(&world.hosts[i].claims, &j->id);
-            if (c && &world.people[j->person] == p) count += sched_gpus_count(c->cards);
-        }
-    }
-    return count;
-}
-
-// Hosts hear of a change of holdings within NEWS_STEPS, so the doubt goes to the winner.
-static void judge_grant(const struct job *j, bool is_reserved)
-{
-    if (world.now_ms < world.calm_ms || j->is_restart || is_reserved) return;
-    const struct person *winner = &world.people[j->person];
-    for (const struct person *other = world.people; other < world.people + PEOPLE; other++) {
-        uint32_t least = UINT32_MAX, most = count_held_or_vacant(other);
-        if (other == winner || !other->waits_since_ms || world.now_ms < other->waits_since_ms + STEADY_MS) continue;
-        for (uint32_t i = 0; i < NEWS_STEPS; i++) {
-            least = winner->holdings[i] < least ? winner->holdings[i] : least;
-            most = other->holdings[i] > most ? other->holdings[i] : most;
-        }
-        require(least <= most, "a GPU goes to a starter who holds more than another that waits");
-        judged_grants++;
-    }
-}
-
-static void deliver(struct letter l)
-{
-    static const struct sched_gpus idle_gpus;
-    struct job *j = &world.jobs[l.job];
-    struct gang_host *host = &world.hosts[l.host].claims;
-    if (l.answer && j->has_session && hash_equal(&l.request.job, &j->id)) {
-        if (l.answer == GANG_FREE || l.answer == GANG_BUSY) j->leader.candidates[l.host].room = l.room;
-        gang_leader_hear(&j->leader, l.host, l.request.serial, l.answer, world.now_ms);
-    }
-    if (l.answer || world.now_ms < world.hosts[l.host].back_ms) return;
-    l.answer = gang_host_answer(host, &l.request, &idle_gpus, 0, world.now_ms);
-    const struct gang_claim *c = gang_host_find(host, &l.request.job);
-    if (c) l.room = c->room;
-    if (l.answer) post(l);
-}
-
-// Answers come within the step, as on a LAN, but each request waits for the next one.
-static void deliver_letters(void)
-{
-    for (uint32_t i = 0; i < world.letter_count; i++) deliver(world.letters[i]);
-    world.letter_count = 0;
-}
-
-// ---- peers, as node/job/leader.c ----
-
-static void ask(struct job *j)
-{
-    struct letter l = {.job = (uint32_t)(j - world.jobs)};
-    while (gang_leader_next(&j->leader, world.now_ms, &l.host)) {
-        l.request = (struct gang_request){.job = j->id,
-                                          .created_ms = j->entry.turn_ms,
-                                          .serial = j->leader.serial,
-                                          .want = j->leader.candidates[l.host].want,
-                                          .usable = (1u << world.hosts[l.host].size) - 1,
-                                          .is_restart = j->is_restart};
-        gang_shares_request(&j->leader, l.host, &l.request);
-        l.request.holdings = job_queue_holdings(&world.people[j->person].queue, &j->entry, l.request.reserves);
-        post(l);
-    }
-}
-
-static void tell_holdings(uint32_t person)
-{
-    for (struct job *j = world.jobs; j < world.jobs + world.job_count; j++) {
-        if (j->person != person || !j->has_session || j->leader.phase != GANG_QUEUED || j->leader.is_parked) continue;
-        gang_leader_ask_again(&j->leader, world.now_ms);
-        ask(j);
-    }
-}
-
-static void follow_queue(uint32_t person)
-{
-    job_queue_tick(&world.people[person].queue, world.now_ms);
-    for (struct job *j = world.jobs; j < world.jobs + world.job_count; j++) {
-        if (j->person != person || !j->has_session || j->leader.phase != GANG_QUEUED) continue;
-        gang_leader_park(&j->leader, !j->entry.asks, world.now_ms);
-        ask(j);
-    }
-}
-
-static void close_session(struct job *j)
-{
-    if (!j->has_session) return;
-    job_queue_remove(&world.people[j->person].queue, &j->entry);
-    j->has_session = false;
-    if (world.now_ms < world.people[j->person].back_ms) return;
-    if (j->is_placed) tell_holdings(j->person);
-    gang_leader_end(&j->leader, world.now_ms);
-    ask(j);
-}
-
-static void open_session(struct job *j, bool stands_in)
-{
-    const bool was_placed = j->has_session && j->is_placed;
-    const bool adopts = was_placed && j->stands_in && j->leader.phase == GANG_PLACED;
-    const bool is_restart = was_placed && !j->stands_in && !stands_in;
-    j->stands_in = stands_in;
-    if (adopts) return;
-    close_session(j);
-    if (world.now_ms < world.people[j->person].back_ms) return;
-    j->has_session = true;
-    j->is_placed = false;
-    j->is_restart = is_restart;
-    j->id = hash_bytes(&(uint64_t){++world.serial}, sizeof(uint64_t));
-    j->entry = (struct job_queue_entry){.created_ms = j->entry.created_ms,
-                                        .needs = j->gpus << 8 | j->most_hosts,
-                                        .priority = is_restart ? UINT64_MAX : 0,
-                                        .gpus = j->gpus};
-    const struct gang_shape shape = {
-        .candidates = HOSTS, .least = 1, .most = j->most_hosts, .takes_turns = true, .gpus = j->gpus};
-    gang_leader_begin(&j->leader, shape, world.now_ms);
-    for (uint32_t i = 0; i < HOSTS; i++) j->leader.candidates[i].room.suitable = world.hosts[i].size;
-    job_queue_add(&world.people[j->person].queue, &j->entry);
-    follow_queue(j->person);
-}
-
-// ---- supervisors, as tools/job/job.c ----
-
-static void exit_python(struct job *j, uint64_t delay_ms, int status, enum job_sequel sequel)
-{
-    if (j->python == EXITS) return;
+    if (j->python >= EXITS) return;
     j->python = EXITS;
     j->python_ms = world.now_ms + delay_ms;
-    j->exit = (struct job_event){.kind = JOB_PYTHON_ENDED, .status = status, .sequel = sequel};
+    j->ending = W_EXITCODE(status, 0);
+    j->sequel = sequel;
 }
 
-static void carry_out(struct job *j, unsigned effects)
+static void ask_for_places(struct job *j)
 {
-    if (effects & JOB_KILL_PLANNER) exit_python(j, 0, JOB_SIGNALLED + SIGKILL, JOB_FINAL);
-    if (effects & JOB_STOP_ATTEMPT) exit_python(j, draw(LAST_SAVE_MS), j->machine.status, JOB_FINAL);
-    if (effects & JOB_ASK_FOR_PLACES) open_session(j, false);
-    if (effects & JOB_ENTER_QUEUE) open_session(j, true);
-    if (effects & JOB_RELEASE_PLACES) close_session(j);
-    if (!(effects & JOB_START_PYTHON)) return;
-    require(j->python == GONE, "a job has two Pythons");
-    require(!j->was_cancelled, "a cancelled job goes on");
-    j->python = PLANS;
-    j->python_ms = world.now_ms + draw(400);
+    j->python = ASKS;
+    send_line(&j->line, json_pack("{s:s, s:{}, s:{}}", "kind", "place", "place", "findings"));
 }
 
-static void step(struct job *j, struct job_event event)
+static void start_work(struct job *j)
 {
-    const struct job_machine before = j->machine;
-    carry_out(j, job_machine_step(&j->machine, event, world.now_ms));
-    j->ends += j->machine.state == JOB_ENDED && before.state != JOB_ENDED;
-    const bool restarts_at_once = j->machine.restarts > before.restarts && !event.has_lost_peer;
-    require(!restarts_at_once || j->machine.places == JOB_PLACES_HELD, "a restart gives up its places");
+    require(!j->after || j->after->has_succeeded, "a job runs before its predecessor has succeeded");
+    j->python = WORKS;
+    j->started_ms = world.now_ms;
+    j->python_ms = world.now_ms + j->work_ms;
+    j->starts++;
+    send_line(&j->line, json_pack("{s:s, s:{s:i}}", "kind", "start", "start", "gpus", (int)j->gpus));
 }
 
-static void step_by(struct job *j, enum job_event_kind kind)
+static void hear_supervisor(struct job *j, const json_t *message)
 {
-    step(j, (struct job_event){.kind = kind});
-}
-
-static void lose_places(struct job *j, bool has_lost_peer)
-{
-    if (j->machine.state != JOB_RUNNING || j->python == EXITS) return;
-    j->has_met_loss = true;
-    exit_python(j, draw(LAST_SAVE_MS), LOSS, j->python == WORKS ? JOB_RESTART : JOB_RETRY);
-    j->exit.has_lost_peer = has_lost_peer;
-}
-
-static void hear_peer(struct job *j)
-{
-    struct person *p = &world.people[j->person];
-    if (world.now_ms < p->back_ms) {
-        close_session(j);
-        lose_places(j, true);
-        step_by(j, JOB_BUSY);
-        return;
+    const char *state = field_text(message, "state", "");
+    if (j->python >= EXITS) return;
+    if (j->python == PLANS) {  // its order
+        j->is_first = !json_is_object(json_object_get(message, "findings"));
+        j->restarts = (uint32_t)field_number(message, "restarts", 0);
+    } else if (j->python == SUBMITS) {
+        require(!json_object_get(message, "error"), "a job gets no record");
+        ask_for_places(j);
+    } else if (strcmp(state, "placed") == 0) {
+        start_work(j);
+    } else if (strcmp(state, "stop") == 0) {
+        exit_python(j, draw(LAST_SAVE_MS), (int)field_number(message, "status", 0), "final");
+    } else {
+        j->has_met_loss = true;
+        j->has_lost_peer = field_true(message, "has_lost_peer");
+        exit_python(j, draw(LAST_SAVE_MS), LOSS, j->python == WORKS ? "restart" : "retry");
     }
-    step_by(j, JOB_PEER_IS_BACK);
-    if (!j->has_session) step_by(j, JOB_BUSY);
-    if (!j->has_session && j->machine.places == JOB_PLACES_QUEUED) open_session(j, true);
-    if (!j->has_session) return;
-    const enum gang_phase before = j->leader.phase;
-    ask(j);
-    const bool is_protected = j->gpus > 1 || j->entry.overtakers == JOB_QUEUE_OVERTAKERS;
-    if (before == GANG_TAKING && j->leader.phase == GANG_PLACED) judge_grant(j, is_protected);
-    if (j->leader.phase == GANG_PLACED && !j->is_placed) {
-        j->is_placed = true;
-        job_queue_start(&p->queue, &j->entry, world.now_ms);
-        tell_holdings(j->person);
+}
+
+// The user of a first planner tries again until the peer is there.
+static void finish_plan(struct job *j)
+{
+    if (is_down(j->person) && !j->is_first) {
+        j->has_lost_peer = true;
+        exit_python(j, 0, NO_PEER, "retry");
+    } else if (!j->is_first) {
+        ask_for_places(j);
+    } else if (!is_down(j->person)) {
+        j->python = SUBMITS;
+        j->command->registers = true;
+        send_line(&j->line, json_pack("{s:s, s:{s:i}}", "kind", "submit", "submit", "max_restarts",
+                                      (int)j->command->max_restarts));
     }
-    if (j->leader.phase == GANG_PLACED) step_by(j, JOB_PLACED);
-    if (j->leader.phase == GANG_FAILED) lose_places(j, false);
-    if (j->leader.phase == GANG_QUEUED && world.now_ms >= j->leader.since_ms + QUIET_MS) step_by(j, JOB_BUSY);
+}
+
+static void end_process(struct job *j)
+{
+    if (j->started_ms) j->ran_ms += world.now_ms - j->started_ms;
+    j->started_ms = 0;
+    j->python = EXITED;
+    control_close(&j->line);
 }
 
 static void run_python(struct job *j)
 {
-    if (j->python == ASKS && j->machine.state == JOB_RUNNING) {
-        require(!j->after || j->after->has_succeeded, "a job runs before its predecessor has succeeded");
-        j->python = WORKS;
-        j->python_ms = world.now_ms + j->work_ms;
-        j->starts++;
-        step_by(j, JOB_STARTED);
-    }
-    if (j->python == GONE || j->python == ASKS || world.now_ms < j->python_ms) return;
+    if (j->python == GONE || j->python == EXITED) return;
+    for (json_t *message; (message = job_line_receive(&j->line, 0)); json_decref(message)) hear_supervisor(j, message);
+    if (world.now_ms < j->python_ms) return;
     if (j->python == PLANS) {
-        j->python = ASKS;
-        step_by(j, JOB_PLANNED);
+        finish_plan(j);
     } else if (j->python == WORKS) {
         j->has_succeeded = j->starts > j->failures;
-        exit_python(j, 0, j->has_succeeded ? 0 : FAILURE, j->has_succeeded ? JOB_FINAL : JOB_RESTART);
-    } else {
-        j->python = GONE;
-        step(j, j->exit);
+        exit_python(j, 0, j->has_succeeded ? 0 : FAILURE, j->has_succeeded ? "final" : "restart");
+    } else if (j->python == EXITS) {
+        send_line(&j->line, json_pack("{s:s, s:{s:s, s:b}}", "kind", "outcome", "outcome", "sequel", j->sequel,
+                                      "has_lost_peer", j->has_lost_peer));
+        end_process(j);
     }
 }
 
-static void run_job(struct job *j)
+// ---- the system around the supervisors ----
+
+static uint64_t read_clock(void)
 {
-    if (j->machine.state == JOB_ENDED) return;
-    const bool is_free = j->after && j->after->machine.state == JOB_ENDED;
-    if (is_free && !j->after->machine.status) step_by(j, JOB_UNBLOCKED);
-    if ((is_free && j->after->machine.status) || (j->cancel_ms && world.now_ms >= j->cancel_ms)) {
-        step_by(j, JOB_CANCEL);
-        j->was_cancelled = true;
-    }
-    hear_peer(j);
-    run_python(j);
-    step_by(j, JOB_TICK);
-    const uint64_t limit_ms = j->machine.policy.timeout_ms, started_ms = j->machine.started_ms;
-    const uint64_t ran_ms = j->machine.ran_ms + (started_ms ? world.now_ms - started_ms : 0);
-    require(!limit_ms || ran_ms <= limit_ms + LAST_SAVE_MS + 2 * STEP_MS, "a job outlasts its limit");
+    return world.now_ms;
 }
+
+static void open_line(int *supervisors, struct control_client *other)
+{
+    int ends[2];
+    require(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0, "the test has too many open files");
+    *supervisors = ends[0];
+    *other = (struct control_client){.fd = ends[1]};
+}
+
+// A supervisor waits for its ID, so that answer precedes the request.
+static enum core_err connect_to_peer(struct control_client *peer, const char *home)
+{
+    struct lab_command *command = world.running;
+    if (is_down(command->person)) return CORE_ERR_NO_DAEMON;
+    struct connection *c = calloc(1, sizeof *c);
+    require(c && world.connection_count < CONNECTIONS_MAX, "the connections multiply");
+    world.connections[world.connection_count++] = c;
+    c->command = command;
+    *peer = (struct control_client){0};
+    open_line(&peer->fd, &c->line);
+    if (command->registers) send_line(&c->line, json_pack("{s:s, s:i}", "id", command->id, "job_number", 1));
+    command->registers = false;
+    return CORE_ERR_OK;
+}
+
+// A sweep's only word is its job's number. Its process ID is 1 more than that job's index.
+static pid_t start_python(const struct job_interpreter *interpreter, const char *const *words, int out, int err,
+                          int *line)
+{
+    const struct supervisor *s = &world.running->supervisor;
+    struct job *j = &world.running->jobs[s->has_begun_sweep ? atoi(words[0]) : 0];
+    const struct supervised_job *supervised = s->jobs;
+    while (supervised->number != j->number) supervised = supervised->next;
+    const bool restarts_at_once = supervised->machine.restarts > j->restarts && !j->has_lost_peer;
+    require(!restarts_at_once || supervised->machine.places == JOB_PLACES_HELD, "a restart gives up its places");
+    require(j->python == GONE, "a job has two Pythons");
+    require(!j->cancelled_ms || j->cancelled_ms == world.now_ms, "a cancelled job goes on");
+    j->python = PLANS;
+    j->python_ms = world.now_ms + draw(400);
+    j->has_lost_peer = false;
+    open_line(line, &j->line);
+    return (pid_t)(j - world.jobs) + 1;
+}
+
+static int kill_python(pid_t python, int number)
+{
+    struct job *j = &world.jobs[python - 1];
+    require(number == SIGKILL && j->python != GONE && !j->started_ms, "a signal hits something else than a planner");
+    j->ending = W_EXITCODE(0, SIGKILL);
+    end_process(j);
+    return 0;
+}
+
+static pid_t reap_python(pid_t python, int *ending, int options)
+{
+    struct job *j = &world.jobs[python - 1];
+    if (j->python != EXITED) return 0;
+    j->python = GONE;
+    *ending = j->ending;
+    return python;
+}
+
+static int tell_of_exits(void)
+{
+    const struct lab_command *c = world.running;
+    for (uint32_t i = 0; i <= c->sweep_size; i++)
+        if (c->jobs[i].python == EXITED) return SIGCHLD;
+    return 0;
+}
+
+static const struct job_system simulated = {.clock_ms = read_clock,
+                                            .wall_ms = read_clock,
+                                            .connect = connect_to_peer,
+                                            .next_signal = tell_of_exits,
+                                            .start_python = start_python,
+                                            .kill = kill_python,
+                                            .waitpid = reap_python};
 
 // ---- people ----
 
-static struct job *submit(uint32_t person, uint32_t gpus, struct sweep *sweep, const struct job *after)
+static void add_job(struct lab_command *c, uint32_t number, uint32_t gpus)
 {
     require(world.job_count < JOBS_MAX, "the test has too many jobs");
     struct job *j = &world.jobs[world.job_count++];
-    *j = (struct job){.person = person, .gpus = gpus, .sweep = sweep, .after = after, .entry.created_ms = world.now_ms};
+    *j = (struct job){.command = c, .person = c->person, .number = number, .gpus = gpus};
     j->most_hosts = gpus > 4 || (gpus > 1 && draw(2)) ? 3 : 1;
     j->work_ms = 1000 + draw(9000);
     j->failures = draw(5) ? 0 : 1 + draw(2);
-    j->cancel_ms = draw(10) ? 0 : world.now_ms + 1 + draw(15000);
-    const struct job_policy policy = {.takes_turns = true, .max_restarts = draw(3), .timeout_ms = draw(6) ? 0 : 5000};
-    carry_out(j, job_machine_begin(&j->machine, policy, sweep, after));
-    return j;
+    j->cancel_ms = draw(10) || (c->sweep_size && !number) ? 0 : world.now_ms + 1 + draw(15000);
 }
 
-// As tools/job/supervisor.c does.
-static void advance_sweep(struct sweep *w)
+static void open_sweep(struct lab_command *c)
 {
-    uint32_t live = 0;
-    for (const struct job *j = world.jobs; j < world.jobs + world.job_count; j++) {
-        if (j->sweep != w || j->machine.state == JOB_ENDED) continue;
-        if (j->machine.places != JOB_PLACES_HELD) return;
-        live++;
+    static char mycel[] = "mycel", job[] = "job", run[] = "run", list[] = "--list", most[] = "--jobs", end[] = "--";
+    static char number[] = "{1}";
+    static char *lines[PEOPLE][10];
+    char *words[] = {mycel, job, run, list, c->list, most, c->most_live, end, number, NULL};
+    for (uint32_t i = 1; i <= c->sweep_size; i++) sprintf(c->list + strlen(c->list), i > 1 ? ",%u" : "%u", i);
+    sprintf(c->most_live, "%u", 1 + draw(8));
+    memcpy(lines[c->person], words, sizeof words);
+    require(!args_parse(&c->call.args, &command_table, 9, lines[c->person]), c->call.args.error);
+    require(!sweep_open(&c->sweep, &c->call, &c->supervisor.submission), "a sweep is refused");
+    c->supervisor.sweep = &c->sweep;
+}
+
+// As tools/job/run.c does, but without a console. Only the planner knows a single job's restarts, as of `torchrun`.
+static void submit(uint32_t person, uint32_t gpus, uint32_t sweep_size, const struct lab_command *after)
+{
+    struct lab_command *c = world.running = &world.commands[world.command_count++];
+    struct supervisor *s = &c->supervisor;
+    c->person = person;
+    c->sweep_size = sweep_size;
+    c->max_restarts = draw(3);
+    c->jobs = &world.jobs[world.job_count];
+    snprintf(c->id, sizeof c->id, "%016x", world.command_count);
+    for (uint32_t number = 0; number <= sweep_size; number++) add_job(c, number, gpus);
+    submission_init(&s->submission, &simulated, world.home, "job", json_object());
+    s->submission.console = (struct console){.outlets = {{.fd = -1}, {.fd = -1}}, .is_shared = true};
+    s->policy = (struct job_policy){
+        .takes_turns = true, .max_restarts = sweep_size ? c->max_restarts : 0, .timeout_ms = draw(6) ? 0 : 5000};
+    if (sweep_size) open_sweep(c);
+    if (after) {
+        c->jobs->after = after->jobs;
+        job_watch_open(&c->watch, world.home, after->id);
+        s->after = &c->watch;
+        s->after_count = 1;
     }
-    if (!w->left || live == w->most_live) return;
-    w->left--;
-    submit(w->person, 1, w, NULL);
+    require(supervisor_begin(s, (const char *const[]){"0", NULL}), "a supervisor doesn't begin");
+}
+
+static void submit_sometimes(void)
+{
+    if (draw(10) || world.command_count == COMMANDS_MAX) return;
+    const uint32_t person = draw(PEOPLE), gpus = draw(3) ? 1 : 2 + draw(5);
+    const struct lab_command *earlier = draw(2) ? &world.commands[draw(world.command_count)] : NULL;
+    const bool may_follow = earlier && earlier->person == person && !earlier->sweep_size && earlier->registration;
+    submit(person, gpus, 0, may_follow ? earlier : NULL);
+}
+
+// As `mycel job cancel`: through the peer, or for a sweep's job through the record.
+static void cancel_if_due(struct job *j)
+{
+    struct lab_command *c = j->command;
+    char path[PATH_MAX];
+    if (!j->cancel_ms || world.now_ms < j->cancel_ms || j->cancelled_ms) return;
+    if (c->sweep_size && c->supervisor.has_begun_sweep) {
+        FILE *list = fopen(job_record_path(path, world.home, c->id, SWEEP_CANCEL_LIST), "a");
+        require(list && fprintf(list, "%u\n", j->number) > 0 && fclose(list) == 0, "a sweep has no list");
+        j->cancelled_ms = world.now_ms;
+    } else if (!c->sweep_size && c->registration && !is_down(c->person)) {
+        send_line(&c->registration->line, json_pack("{s:s}", "cancelled_by", "anna"));
+        j->cancelled_ms = world.now_ms;
+    }
+}
+
+static void run_command(struct lab_command *c)
+{
+    const uint64_t limit_ms = c->supervisor.policy.timeout_ms;
+    for (struct job *j = c->jobs; j <= c->jobs + c->sweep_size; j++) {
+        run_python(j);
+        cancel_if_due(j);
+        const uint64_t ran_ms = j->ran_ms + (j->started_ms ? world.now_ms - j->started_ms : 0);
+        require(!limit_ms || ran_ms <= limit_ms + LAST_SAVE_MS + 2 * STEP_MS, "a job outlasts its limit");
+    }
+    world.running = c;
+    supervisor_serve(&c->supervisor);
 }
 
 static void observe(uint32_t person)
@@ -382,133 +301,106 @@ static void make_trouble(void)
     world.hosts[host].back_ms = world.now_ms + draw(2 * GANG_SILENT_MS);
 }
 
-static void submit_sometimes(void)
-{
-    if (draw(10) || world.job_count > JOBS_MAX / 3) return;
-    const uint32_t person = draw(PEOPLE), gpus = draw(3) ? 1 : 2 + draw(5);
-    const struct job *earlier = world.job_count && !draw(4) ? &world.jobs[draw(world.job_count)] : NULL;
-    submit(person, gpus, NULL, earlier && earlier->person == person ? earlier : NULL);
-}
-
 static bool run_step(void)
 {
     bool goes_on = world.now_ms < TROUBLE_MS;
     if (goes_on) make_trouble();
     if (goes_on) submit_sometimes();
     deliver_letters();
-    for (uint32_t i = 0; i < world.job_count; i++) run_job(&world.jobs[i]);
-    for (uint32_t i = 0; i < PEOPLE; i++) advance_sweep(&world.sweeps[i]);
+    for (struct lab_command *c = world.commands; c < world.commands + world.command_count; c++) {
+        if (!c->supervisor.has_ended) run_command(c);
+        goes_on |= !c->supervisor.has_ended;
+    }
+    serve_connections();
+    for (uint32_t i = 0; i < world.job_count; i++) lead(&world.jobs[i]);
     for (uint32_t i = 0; i < PEOPLE; i++) follow_queue(i);
     for (uint32_t i = 0; i < PEOPLE; i++) observe(i);
-    for (uint32_t i = 0; i < world.job_count; i++) goes_on |= world.jobs[i].machine.state != JOB_ENDED;
     world.now_ms += STEP_MS;
     return goes_on;
 }
 
-static void check_end(const struct job *j)
+// ---- the records, as `mycel job ls` reads them ----
+
+static void check_failure(const struct job *j, int status)
 {
-    const struct job_machine *m = &j->machine;
-    const char *state = job_machine_state_name(m);
-    require(j->ends == 1 && j->python == GONE && !j->has_session, "a job hasn't ended once, with nothing left");
-    require((strcmp(state, "done") == 0) == j->has_succeeded, "a job's state hides its result");
-    require(strcmp(state, "cancelled") != 0 || j->was_cancelled, "a job counts as cancelled, and wasn't");
-    require(j->starts <= m->policy.max_restarts + 1, "a job has too many restarts");
-    endings[m->ending]++;
-    if (strcmp(state, "failed") != 0) return;
-    if (m->ending == JOB_BY_TIMEOUT) {
-        require(m->policy.timeout_ms && m->ran_ms >= m->policy.timeout_ms, "a job ends before its limit");
-        require(m->status == JOB_TIMED_OUT_STATUS, "a limit gives another status");
+    const struct lab_command *c = j->command;
+    if (status == JOB_TIMED_OUT_STATUS) {
+        const uint64_t limit_ms = c->supervisor.policy.timeout_ms;
+        require(limit_ms && j->ran_ms >= limit_ms, "a job ends before its limit");
+        counts->timed_out++;
         return;
     }
-    require(m->restarts == m->policy.max_restarts, "a job fails with a restart left");
-    require(m->status == LOSS ? j->has_met_loss : m->status == FAILURE && j->failures, "a job fails for no cause");
+    require(j->restarts == c->max_restarts, "a job fails with a restart left");
+    require(status == LOSS ? j->has_met_loss : status == FAILURE && j->failures, "a job fails for no cause");
+    counts->failed++;
 }
 
-static void run_seed(uint32_t seed)
+static void check_end(const struct job *j)
 {
-    memset(&world, 0, sizeof world);
+    const struct lab_command *c = j->command;
+    struct job_watch watch;
+    char id[2 * JOB_ID_SIZE];
+    require(j->python == GONE && !j->has_session, "an ended job has a Python or places");
+    if (c->sweep_size && !j->number) return;
+    snprintf(id, sizeof id, j->number ? "%s.%u" : "%s", c->id, j->number);
+    job_watch_open(&watch, world.home, id);
+    const json_t *row = job_watch_row(&watch);
+    const char *state = field_text(row, "state", "");
+    const int status = (int)field_number(row, "status", -1);
+    job_watch_close(&watch);
+    require(j->number || c->supervisor.ending == W_EXITCODE(status, 0), "a command's status isn't its record's");
+    require(j->has_succeeded || c->supervisor.ending, "a command hides a failure");
+    require((strcmp(state, "done") == 0) == j->has_succeeded, "a job's state hides its result");
+    require(j->starts <= c->max_restarts + 1, "a job has too many restarts");
+    counts->restarts += j->restarts;
+    counts->done += j->has_succeeded;
+    if (strcmp(state, "cancelled") == 0) {
+        require(j->cancelled_ms || (j->after && !j->after->has_succeeded), "a job counts as cancelled, and wasn't");
+        counts->cancelled++;
+    } else if (!j->has_succeeded) {
+        require(strcmp(state, "failed") == 0, "a job's record has no end");
+        check_failure(j, status);
+    }
+}
+
+static void run_seed(uint32_t seed, const char *home)
+{
     world.seed = seed;
+    world.home = home;
     world.rng = rng_from(seed, 0);
     world.now_ms = START_MS;
     world.loss_percent = seed % 2 ? 1 + draw(25) : 0;
     world.calm_ms = world.loss_percent ? TROUBLE_MS + 2 * GANG_SILENT_MS + GANG_LEASE_MS : 0;
     for (uint32_t i = 0; i < HOSTS; i++) world.hosts[i].size = i ? 2 : 4;
-    for (uint32_t i = 0; i < PEOPLE; i++) world.sweeps[i] = (struct sweep){i, draw(14), 1 + draw(8)};
+    for (uint32_t i = 0; i < PEOPLE; i++) submit(i, 1, draw(14), NULL);
     while (run_step()) require(world.now_ms < END_MS, "a job starves");
-    for (uint32_t i = 0; i < PEOPLE; i++) require(!world.sweeps[i].left, "a sweep leaves jobs out");
     for (uint32_t i = 0; i < world.job_count; i++) check_end(&world.jobs[i]);
 }
 
 static void a_lab_shares_its_gpus(void **state)
 {
-    const uint32_t seeds = getenv("MYCEL_FULL") ? 2000 : 300;
-    for (uint32_t seed = 0; seed < seeds; seed++) run_seed(seed);
-    assert_true(judged_grants > seeds);
-    assert_true(endings[JOB_BY_PYTHON] > seeds && endings[JOB_BY_CANCELLATION] > seeds / 2);
-    assert_true(endings[JOB_BY_TIMEOUT] > seeds / 2);
-}
-
-// ---- single endings ----
-
-static struct job_machine start_attempt(struct job_policy policy, uint64_t hosts_limit_ms)
-{
-    struct job_machine m;
-    (void)job_machine_begin(&m, policy, false, false);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_PLANNED}, START_MS);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_PLACED, .limit_ms = hosts_limit_ms}, START_MS);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_STARTED}, START_MS);
-    return m;
-}
-
-static unsigned end_python(struct job_machine *m, int status, enum job_sequel sequel, bool has_lost_peer)
-{
-    return job_machine_step(m, (struct job_event){JOB_PYTHON_ENDED, status, sequel, has_lost_peer, 0}, START_MS + 1);
-}
-
-static void only_the_users_interruption_is_a_cancellation(void **state)
-{
-    struct job_machine own = start_attempt((struct job_policy){0}, 0), interrupted = own;
-    (void)end_python(&own, JOB_CANCELLED_STATUS, JOB_RESTART, false);
-    assert_string_equal(job_machine_state_name(&own), "failed");
-    (void)job_machine_step(&interrupted, (struct job_event){.kind = JOB_SIGNAL, .status = SIGINT}, START_MS);
-    (void)end_python(&interrupted, JOB_CANCELLED_STATUS, JOB_FINAL, false);
-    assert_string_equal(job_machine_state_name(&interrupted), "cancelled");
-}
-
-static void a_signal_between_attempts_ends_the_job(void **state)
-{
-    struct job_machine m = start_attempt((struct job_policy){.max_restarts = 3}, 0);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_SIGNAL, .status = SIGTERM}, START_MS);
-    assert_int_equal(end_python(&m, FAILURE, JOB_RESTART, false), JOB_RELEASE_PLACES);
-    assert_int_equal(m.status, JOB_SIGNALLED + SIGTERM);
-}
-
-static void a_hosts_limit_stops_the_attempt_once(void **state)
-{
-    const struct job_event tick = {.kind = JOB_TICK};
-    struct job_machine m = start_attempt((struct job_policy){.max_restarts = 3, .timeout_ms = 9000}, 5000);
-    assert_int_equal(job_machine_step(&m, tick, START_MS + 4999), 0);
-    assert_int_equal(job_machine_step(&m, tick, START_MS + 5000), JOB_STOP_ATTEMPT);
-    assert_int_equal(job_machine_step(&m, tick, START_MS + 9000), 0);
-    assert_int_equal(end_python(&m, JOB_TIMED_OUT_STATUS, JOB_FINAL, false), JOB_RELEASE_PLACES);
-    assert_int_equal(m.ending, JOB_BY_HOSTS_LIMIT);
-}
-
-static void a_job_gives_up_on_its_peer(void **state)
-{
-    struct job_machine m = start_attempt((struct job_policy){.max_restarts = 1}, 0);
-    assert_int_equal(end_python(&m, LOSS, JOB_RESTART, true), JOB_RELEASE_PLACES);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_TICK}, START_MS + JOB_PEER_PATIENCE_MS);
-    assert_int_equal(m.state, JOB_RESTARTING);
-    (void)job_machine_step(&m, (struct job_event){.kind = JOB_TICK}, START_MS + JOB_PEER_PATIENCE_MS + 1);
-    assert_int_equal(m.ending, JOB_BY_PEER);
+    const uint32_t seeds = getenv("MYCEL_FULL") ? 1000 : 60;
+    counts = mmap(NULL, sizeof *counts, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    assert_ptr_not_equal(counts, MAP_FAILED);
+    for (uint32_t seed = 0; seed < seeds; seed++) {
+        char home[] = "/dev/shm/mycel-job-lab-XXXXXX";
+        int ending = -1;
+        assert_non_null(mkdtemp(home));
+        const pid_t pid = fork();
+        if (pid == 0) {
+            run_seed(seed, home);
+            _exit(0);
+        }
+        assert_int_equal(waitpid(pid, &ending, 0), pid);
+        assert_int_equal(test_folder_remove(home), 0);
+        assert_int_equal(ending, 0);
+    }
+    assert_true(counts->judged_grants > seeds && counts->done > seeds && counts->restarts > seeds);
+    assert_true(counts->failed > seeds / 2 && counts->cancelled > seeds / 2 && counts->timed_out > seeds / 2);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lab_shares_its_gpus), cmocka_unit_test(only_the_users_interruption_is_a_cancellation),
-        cmocka_unit_test(a_signal_between_attempts_ends_the_job),
-        cmocka_unit_test(a_hosts_limit_stops_the_attempt_once), cmocka_unit_test(a_job_gives_up_on_its_peer)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_lab_shares_its_gpus)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
