@@ -48,7 +48,7 @@ def a_sweep_of_1_8_waits_through_an_upgrade(world: World) -> None:
         return [row["state"] for row in anna.json("job", "ls", sweep_id)["jobs"][0]["jobs"]]
 
     hold = write(world, "hold-b", "")
-    words = "--trust", "ben", "--host", "ben", "--list", "a,b,c,d", "--jobs", "1", "--", "sh", "-c", WORK, "{1}"
+    words = "--trust", "ben", "--host", "ben", "--list", "a,b,c,d", "--jobs", "1", "--", "sh", "-c", WORK, "{}"
     sweep = start(*words).says("[2] holds")
     sweep_id = anna.json("job", "ls")["jobs"][0]["id"]
     ben.run("down")

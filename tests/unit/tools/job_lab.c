@@ -200,7 +200,7 @@ static void add_job(struct lab_command *c, uint32_t number, uint32_t gpus)
 static void open_sweep(struct lab_command *c)
 {
     static char mycel[] = "mycel", job[] = "job", run[] = "run", list[] = "--list", most[] = "--jobs", end[] = "--";
-    static char number[] = "{1}";
+    static char number[] = "{}";
     static char *lines[PEOPLE][10];
     char *words[] = {mycel, job, run, list, c->list, most, c->most_live, end, number, NULL};
     for (uint32_t i = 1; i <= c->sweep_size; i++) sprintf(c->list + strlen(c->list), i > 1 ? ",%u" : "%u", i);
