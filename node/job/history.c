@@ -122,12 +122,11 @@ json_t *ranks_history_page_json(void *own, uint64_t since_s, uint64_t position)
 
 // ---- on the starter ----
 
-// A supervisor that tells its jobs' ends also gives `sweep_job`. If it then says nothing, it was killed.
+// A supervisor tells its job's end. If it says nothing, it was killed.
 struct history_claim history_claim_of(const struct session *s)
 {
-    return (struct history_claim){.number = session_count(s, "sweep_job", 0),
-                                  .total = session_count(s, "sweep_total", 0),
-                                  .state = json_object_get(s->request, "sweep_job") ? HISTORY_LOST : HISTORY_ENDED};
+    return (struct history_claim){
+        .number = session_count(s, "sweep_job", 0), .total = session_count(s, "sweep_total", 0), .state = HISTORY_LOST};
 }
 
 size_t history_claim_hear(struct history_claim *claim, const uint8_t *data, size_t size)

@@ -179,16 +179,20 @@ void ranks_side_kill(struct warm_channel *side, const char *loss)
     if (worker) warm_channel_end(worker, WARM_LOST, 0, loss);
 }
 
-// The folder channel repeats its worker's end, so the job learns the cause from whichever it hears first. The side
-// channels end before the turn does, since that may start other work.
+// A folder channel repeats its worker's end, so the job learns the cause from whichever it hears first.
+static void end_with_worker(struct warm_channel *side)
+{
+    const struct warm_channel *worker = detach_side(side);
+    check(worker && worker->phase == CHANNEL_ENDING);
+    warm_channel_end(side, worker->end, worker->value, worker->text);
+}
+
+// The side channels end before the turn does, since that may start other work.
 static void kill_worker(struct warm_channel *c)
 {
-    struct warm_channel *const sides[] = {ranks_worker_state(c)->folder, ranks_worker_state(c)->network};
-    for (size_t i = 0; i < sizeof sides / sizeof *sides; i++) {
-        if (!sides[i]) continue;
-        (void)detach_side(sides[i]);
-        warm_channel_end(sides[i], c->end, c->value, c->text);
-    }
+    const struct ranks_worker *own = ranks_worker_state(c);
+    if (own->folder) end_with_worker(own->folder);
+    if (own->network) end_with_worker(own->network);
     warm_lender_kill(c);
 }
 

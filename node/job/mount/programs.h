@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { FOLDER_MOUNTS_MAX = 96 };  // 32 in 1.7
+enum { FOLDER_MOUNTS_MAX = 96 };
 
 struct folder_mount_options {
     int devices[FOLDER_MOUNTS_MAX];  // mounted descriptors of /dev/fuse, in the order of the job's mounts; -1: left out

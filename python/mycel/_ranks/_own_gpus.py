@@ -44,10 +44,10 @@ def confine(home: str, hides_others: bool) -> tuple[list[str], dict[str, str]]:
     The ranks of `torchrun` don't need `hides_others`, since they get their GPUs by PyTorch's numbers.
     """
     with Mesh(home) as mesh:
-        gpus = mesh.command("ranks_bind", describe=True)["gpus"]
+        gpus = mesh.command("ranks_bind", describe=True).get("gpus", {})  # A place that has ended has none.
     words = _hide(gpus["other_nodes"]) if hides_others else []
     # Drivers number only the GPUs that they can open.
-    settings = gpus["with_nodes_hidden"] if words else gpus["with_all_nodes"]
+    settings = gpus["with_nodes_hidden"] if words else gpus.get("with_all_nodes", [])
     variables = {name: value for name, value in os.environ.items() if not (hides_others and name in VISIBILITY)}
     for setting in settings:
         name, _, value = setting.partition("=")

@@ -274,7 +274,7 @@ def _ask(mesh: Mesh, options: Options, is_own_machine: bool, host: Host) -> None
 
 
 def _check_own_peer(version: str) -> None:
-    """Raises an error if the peer is of another release than this package, as it is until its restart after an upgrade."""
+    """Raises an error if the peer is of another release than this package, as after an upgrade until its restart."""
     if version.split(".")[:2] != _version.read().split(".")[:2]:
         raise Error(f"this machine's peer runs mycel {version}, and the job's Python package is {_version.read()}: "
                     "restart the peer with 'mycel down' and 'mycel up --detach'")

@@ -8,7 +8,6 @@ import socket
 import subprocess
 
 from harness import Skipped, World, case, equal, expect, free_port, until
-from support.rank_jobs import await_mesh
 from support.reach_world import USER
 from support.shells import PROMPT, Desk
 

@@ -27,7 +27,7 @@ def swap(world: World, *paths: str) -> None:
 
 @case
 def a_sweep_of_1_8_waits_through_an_upgrade(world: World) -> None:
-    """Its waiting jobs run, and --resume repeats the one that its lender's stop has ended. A mixed installation is refused."""
+    """Its waiting jobs run, and --resume repeats the one that has failed. A mixed installation is refused."""
     prefix = pathlib.Path(as_released(world, "1.8").binary).parents[1]
     python = stand_in(world)
     allow_mounts(world, for_jobs=True)

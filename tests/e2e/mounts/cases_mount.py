@@ -8,11 +8,9 @@ from harness import World, case, equal, expect
 from support.mounts import allow_mounts
 from support.rank_jobs import (
     Job,
-    await_mesh,
     command_of,
     copy,
     hand_over,
-    lends,
     mesh,
     mesh_on_hosts,
     real_torch,
