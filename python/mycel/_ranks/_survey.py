@@ -323,6 +323,9 @@ def survey(mesh: Mesh, options: Options, trusted: set[str], lost: set[str]) -> l
             host.why = "isn't named in --trust" if row["trusted"] else "isn't trusted"
         elif options.standalone and not host.is_local:
             host.why = "can't take part, since --standalone keeps the job on this machine"
+        elif row["other_release"]:
+            host.why = f"runs mycel {plain(row['version'])}, and a job's hosts need one release: see 'mycel status'"
+            host.may_return = True
         elif row["state"] in ("dead", "left") or (row["id"] in lost and row["state"] != "alive"):
             host.why, host.may_return = "is offline", True
         hosts.append(host)
