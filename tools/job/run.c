@@ -7,7 +7,6 @@
 #include "core/check.h"
 #include "sched/gang.h"
 #include "tools/cli/verbs.h"
-#include "tools/job/from_1_7.h"
 #include "tools/job/supervisor.h"
 
 static struct supervisor supervisor;
@@ -15,12 +14,9 @@ static struct sweep sweep;
 
 static int supervise(struct call *call, const char *const *words, bool may_detach)
 {
-    if (setenv("MYCEL_PROGRAM", call->program, 1) || !supervisor_open(&supervisor, words, may_detach)) {
-        output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
-        return core_error_exit(CORE_ERR_FAILED);
-    }
-    if (job_is_from_1_7()) job_from_1_7_adopt(&supervisor);
-    supervisor_run(&supervisor);
+    if (setenv("MYCEL_PROGRAM", call->program, 1) == 0) supervisor_run(&supervisor, words, may_detach);
+    output_error(&call->out, core_error_name(CORE_ERR_FAILED), "cannot start the job: %s", strerror(errno));
+    return core_error_exit(CORE_ERR_FAILED);
 }
 
 // ---- torchrun ----
@@ -43,7 +39,7 @@ int command_torchrun(struct call *call)
     if (call->out.verbose) words[count++] = "--verbose";  // It stood before the verb.
     if (call->out.json && detaches) words[count++] = "--json";
     for (size_t i = 0; i < args->rest_count; i++) words[count++] = args->rest[i];
-    submission_init(&supervisor.submission, call->home, "torchrun", NULL);
+    submission_init(&supervisor.submission, &job_real_system, call->home, "torchrun", NULL);
     const int status = supervise(call, words, detaches);
     free(words);
     return status;
@@ -110,7 +106,7 @@ static int read_shape(const struct call *call, json_t *flags)
     if (gpus && gpus < most) most = gpus;
     if (args_has(args, "grow") && least == most)
         return task_refuse(call, "--grow needs a range of hosts, such as --nnodes 2:4");
-    if (args_has(args, "grow") && gpus && !job_is_from_1_7())
+    if (args_has(args, "grow") && gpus)
         fputs("mycel: ignoring --grow, since a job with --gpus never shrinks: a restart waits for all its GPUs\n",
               stderr);
     json_object_update_new(flags,
@@ -209,7 +205,7 @@ int command_job_run(struct call *call)
 {
     const struct args *args = &call->args;
     json_t *flags = read_flags(args);
-    submission_init(&supervisor.submission, call->home, "job", flags);
+    submission_init(&supervisor.submission, &job_real_system, call->home, "job", flags);
     int status = read_access(call, flags);
     if (!status) status = check_flags(call);
     if (!status) status = read_shape(call, flags);
@@ -221,5 +217,5 @@ int command_job_run(struct call *call)
                             .timeout_ms = 1000 * args_seconds(args, "timeout", 0)};
     json_object_set_new(flags, "freeze", json_boolean(is_frozen(args, sweep_is_asked(args))));
     if (sweep_is_asked(args)) return run_sweep(call);
-    return supervise(call, (const char *const *)args->rest, args_has(args, "detach") && !job_is_from_1_7());
+    return supervise(call, (const char *const *)args->rest, args_has(args, "detach"));
 }
