@@ -366,14 +366,10 @@ static int open_session(struct mycel *m, int *fd)
              json_field_text(line, "message", text, sizeof text) &&
              json_field_text(line, "remedy", remedy, sizeof remedy))
         result = explain(MYCEL_LIMIT, "%s; %s", text, remedy);
-    else if (!json_field_number(line, "connected", &version)) {
-        const bool known = json_field_text(line, "message", text, sizeof text) && !strstr(text, "no verb");
-        result = known ? explain(MYCEL_REFUSED, "%s", text)
-                       : explain(MYCEL_UNSUPPORTED,
-                                 "the peer of %s runs mycel 0.3 or older, and libmycel needs 1.0; upgrade it, and "
-                                 "restart it with 'mycel down' and 'mycel up --detach'",
-                                 m->home);
-    }
+    else if (!json_field_number(line, "connected", &version))
+        result = json_field_text(line, "message", text, sizeof text)
+                     ? explain(MYCEL_REFUSED, "%s", text)
+                     : explain(MYCEL_IO, "the peer of %s gave an invalid answer", m->home);
     *fd = c.fd;
     if (!result) c.fd = -1;  // the session goes on
     control_close(&c);

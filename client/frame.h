@@ -39,7 +39,7 @@ enum frame_kind {
     FRAME_KINDS
 };
 enum frame_step_flag {
-    FRAME_STEP_OR_TASK = 1,  // UNSUPPORTED while a member doesn't know steps, so that the program starts a task instead
+    FRAME_STEP_OR_TASK = 1,  // programs of 1.8 set it; it has no effect
     FRAME_STEP_EACH = 2,     // each shard's value is any bytes, and comes as STEP_VALUE
 };
 // `what` of STEP_NOTE. MISSING comes from the peer itself: the member's offer doesn't count, and the data says why.

@@ -20,7 +20,6 @@ __attribute__((destructor)) static void await_note(void)
     if (own_end >= 0 && owner == getpid()) (void)poll(&(struct pollfd){own_end, POLLIN, 0}, 1, EXIT_PATIENCE_MS);
 }
 
-// An older mycel lacks the verb, and says so to /dev/null.
 void gpu_note_start(const char *program)
 {
     char noun[] = "kernel", verb[] = "note";

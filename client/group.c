@@ -135,7 +135,7 @@ int mycel_group_exact(struct mycel_group *g, int *exact)
     const int err = connection_ask(g->m, &f, NO_LIMIT_MS, &a);
     *exact = !err && a->frame.group_exact.exact;
     if (!err) answer_free(a);
-    return err == MYCEL_UNSUPPORTED ? MYCEL_OK : err;  // a peer of release 1.0
+    return err;
 }
 
 int mycel_group_members(struct mycel_group *g, void (*each)(void *context, const struct mycel_group_member *member),

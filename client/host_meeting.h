@@ -1,5 +1,5 @@
 // Meeting of a group's ranks on one host, at which all get the same memory. It adds no operation and no wait: the
-// group's own operations order its steps, so a rank with an older library or on another host just stays away.
+// group's own operations order its steps, so a rank on another host just stays away.
 //
 //   at the opening     rank 0 listens at an abstract socket, whose name is a hash of the group
 //   after operation 1  the other ranks connect

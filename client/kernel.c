@@ -462,7 +462,7 @@ static int take_prepared(const struct launching *l, const char *json)
     if (l->compiled && json_field_number(json, "member_targets", &l->compiled->member_targets))
         (void)take_file(l, "dependencies", &l->compiled->dependencies);
     if (take_file(l, "prepared", l->prepared)) return MYCEL_OK;
-    return explain(MYCEL_UNSUPPORTED, "%s can't prepare a step; is it mycel 1.2 or later?", l->words[0]);
+    return explain(MYCEL_UNSUPPORTED, "%s ended without a prepared step; is it mycel?", l->words[0]);
 }
 
 static int take_results(const struct launching *l, struct mycel_launch *launch)
@@ -479,7 +479,7 @@ static int take_results(const struct launching *l, struct mycel_launch *launch)
     if (l->prepared) return take_prepared(l, json);
     if (!results || !json_field_text(json, "hash", hex, sizeof hex) ||
         !hex_decode(launch->hash, sizeof launch->hash, hex))
-        return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel 1.1 or later?", l->words[0]);
+        return explain(MYCEL_UNSUPPORTED, "%s ended without results; is it mycel?", l->words[0]);
     for (struct mycel_kernel_argument *a = launch->arguments; a < launch->arguments + launch->argument_count && !err;
          a++) {
         const char *result = json_field_value(results, a->name),
@@ -543,8 +543,7 @@ static void write_key(FILE *to, const struct mycel_launch *launch)
     }
 }
 
-// `is_bound`: it has rows, or an output that stays, so no task can run it.
-static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, bool is_bound, uint32_t *advice)
+static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, uint32_t *advice)
 {
     struct slice prepared = {0};
     struct mycel_kernel_step step = {.cache = &k->shapes,
@@ -557,8 +556,7 @@ static int launch_as_step(struct mycel_kernel *k, struct mycel_launch *launch, b
     int err = key && !fclose(key) ? mycel_kernel_step(k->m, &step) : explain(MYCEL_NO_MEMORY, "out of memory");
     if (step.advice == KERNEL_STEP_PREPARE) {
         err = run_child((struct launching){.k = k, .m = k->m, .prepared = &prepared}, launch);
-        // The peer or its program may be of release 1.1. A mistake of the caller shows again.
-        step.advice = is_bound || err == MYCEL_CANCELLED ? KERNEL_STEP_REPORT : KERNEL_STEP_GIVE_TASK;
+        step.advice = KERNEL_STEP_REPORT;
         step.prepared = prepared.data;
         step.prepared_bytes = prepared.size;
         if (!err) err = mycel_kernel_step(k->m, &step);
@@ -591,6 +589,6 @@ int mycel_kernel_launch(struct mycel_kernel *k, struct mycel_launch *launch)
     if (is_bound && !may_step)
         return explain(MYCEL_USAGE, "rows and outputs that stay need a mesh, and have no replicas");
     uint32_t advice = KERNEL_STEP_GIVE_TASK;
-    const int err = may_step ? launch_as_step(k, launch, is_bound, &advice) : MYCEL_OK;
+    const int err = may_step ? launch_as_step(k, launch, &advice) : MYCEL_OK;
     return advice == KERNEL_STEP_GIVE_TASK ? run_child((struct launching){.k = k, .m = k->m}, launch) : err;
 }

@@ -15,12 +15,8 @@ const char *kernel_driver_folder(void)
     return access("/var/tmp", W_OK) ? "/tmp" : "/var/tmp";
 }
 
-// A worker of 1.8 names its program for each part that has come with a compiler (node/task/compiler.h).
 int kernel_driver_explain_absence(const char *program, int error)
 {
-    const char *worker = getenv("MYCEL_WORKER");
-    if (worker && !access("/task/.mycel-compiler", F_OK) && !getenv("MYCEL_PROGRAM"))
-        return explain(MYCEL_NOT_FOUND, "%s needs mycel 1.8 or later to compile the kernels of a task", worker);
     return explain(MYCEL_NOT_FOUND, "cannot start %s, which compiles kernels: %s; name the program in MYCEL_PROGRAM",
                    program, strerror(error));
 }

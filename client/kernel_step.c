@@ -351,11 +351,10 @@ static int run_step(struct launch *l)
     blake2b_add(&shape, l->bound.data, l->bound.size);
     blake2b_end(&shape, program);
     memcpy(&l->step.program, program, sizeof l->step.program);
-    l->step.flags = l->has_collections ? 0 : FRAME_STEP_OR_TASK;
     l->step.arguments = w.data;
     l->step.argument_bytes = w.size;
     if (!err && (err = mycel_step(l->m, &l->step)) && err != MYCEL_CANCELLED)
-        // A task waits for lenders, and runs on those of release 1.1.
+        // A task waits for lenders.
         l->k->advice = err == MYCEL_RESTARTED ? KERNEL_STEP_PREPARE
                        : l->has_collections   ? KERNEL_STEP_REPORT
                                               : KERNEL_STEP_GIVE_TASK;

@@ -40,7 +40,7 @@ enum kernel_step_advice {
 };
 
 // An ARRAY or INOUT that is kept: `base` with `patch` (gossip/reduce/patch.h) before the launch, and after it unless
-// `is_whole`. The argument of an INOUT is a collection with the bytes of `base`. Members of 1.2 refuse any patch.
+// `is_whole`. The argument of an INOUT is a collection with the bytes of `base`.
 struct mycel_kept {
     const void *base;
     void *whole;   // gets the result if its patch lacks the room

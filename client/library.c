@@ -48,7 +48,6 @@ int mycel_open(struct mycel **out, const char *home)
         err = explain(MYCEL_USAGE, "cannot find the peer's home: %s; name it, or set MYCEL_HOME",
                       path == CORE_ERR_NOT_FOUND ? "HOME is not set" : core_error_text(path));
     if (!err) err = connection_open(m, NULL);
-    if (err == MYCEL_UNSUPPORTED) err = MYCEL_OK;  // commands work, and calls that don't will say so
     if (!err && process_add(m)) err = explain(MYCEL_NO_MEMORY, "out of memory");
     if (err) {
         release(m);
@@ -137,10 +136,10 @@ static void copy_text(char *out, size_t size, struct slice text)
     out[length] = 0;
 }
 
-static int list_members(struct mycel *m, enum frame_type type,
-                        void (*each)(void *context, const struct mycel_member *member), void *context)
+int mycel_members(struct mycel *m, void (*each)(void *context, const struct mycel_member *member), void *context)
 {
-    struct client_frame ask = {.type = type};
+    if (!m || !each) return explain(MYCEL_USAGE, "mycel_members needs a connection and a function");
+    struct client_frame ask = {.type = FRAME_PLACED_MEMBERS};
     struct frame_place place = {0};
     struct call c;
     int err = call_begin(m, &c, &ask, -1);
@@ -168,11 +167,4 @@ static int list_members(struct mycel *m, enum frame_type type,
     }
     call_end(m, &c);
     return err;
-}
-
-int mycel_members(struct mycel *m, void (*each)(void *context, const struct mycel_member *member), void *context)
-{
-    if (!m || !each) return explain(MYCEL_USAGE, "mycel_members needs a connection and a function");
-    const int err = list_members(m, FRAME_PLACED_MEMBERS, each, context);
-    return err == MYCEL_UNSUPPORTED ? list_members(m, FRAME_MEMBERS, each, context) : err;  // a peer up to 1.3
 }

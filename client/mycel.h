@@ -56,7 +56,7 @@ struct mycel_member {
     const char *name;
     uint32_t alive;          // 1: the mesh reaches it
     uint32_t self;           // 1: this machine's peer
-    uint32_t level;          // of its program; 21 and more: messages and groups
+    uint32_t level;          // of its program
     uint32_t round_trip_us;  // 0: unmeasured
     uint64_t host, site;     // since 1.4: equal for members of one machine, and of one place; 0: unknown
 };
@@ -184,8 +184,7 @@ struct mycel_group_info {
 // Opens the group of this name, or makes it. Options NULL: programs come and go. Waits until you have a rank.
 int mycel_group_open(struct mycel *m, const char *name, const struct mycel_group_options *o, struct mycel_group **out);
 int mycel_group_info(struct mycel_group *g, struct mycel_group_info *out);
-// Sets `exact` to 1 if each element of a sum of floats is the exact sum, rounded once; to 0 while a member or decider
-// of release 1.0 makes the group round to a grid that neighbouring elements share. It may change with the epoch.
+// Sets `exact` to 1 if each element of a sum of floats is the exact sum, rounded once, and otherwise to 0.
 int mycel_group_exact(struct mycel_group *g, int *exact);
 struct mycel_group_member {
     uint32_t rank, self;  // self: 1: on this machine

@@ -59,7 +59,7 @@ int mycel_put(struct mycel *m, const char *name, const void *data, size_t bytes,
     if (err) return err;
     uint8_t hash[CORE_HASH_SIZE];
     if (!hex_decode(hash, sizeof hash, hex))
-        return explain(MYCEL_UNSUPPORTED, "the peer didn't return the object's hash; upgrade it");
+        return explain(MYCEL_UNSUPPORTED, "the peer didn't return the object's hash");
     if (object) memcpy(object, hash, sizeof hash);
     return MYCEL_OK;
 }

@@ -1,6 +1,6 @@
 // Refusals: the reasons for taking no work that other code acts on, by number. A reason travels as the words that
-// follow a member's name in a sentence, which is all that members up to 1.2 send and read. So the table in refusal.c
-// is part of the protocol, and the only place that compares such words. Pure; any thread.
+// follow a member's name in a sentence. So the table in refusal.c is part of the protocol, and the only place that
+// compares such words. Pure; any thread.
 #ifndef CLIENT_REFUSAL_H
 #define CLIENT_REFUSAL_H
 

@@ -10,7 +10,7 @@ uint64_t holder_capacity_of(struct holder_budget budget)
 {
     uint64_t bytes = budget.memory_bytes;
     if (budget.has_gpu) bytes -= MIN(bytes / 2, DRIVER_MEMORY);
-    bytes -= MIN(bytes, OWN_MEMORY + budget.stack_bytes);
+    bytes -= MIN(bytes, OWN_MEMORY);
     if (budget.has_gpu) bytes = MIN(bytes, budget.gpu_bytes);
     return bytes / 10 * 9;
 }

@@ -8,7 +8,6 @@
 
 struct holder_budget {
     uint64_t memory_bytes;  // the limit of its process
-    uint64_t stack_bytes;   // of its threads, if they count against that limit
     bool has_gpu;
     uint64_t gpu_bytes;  // by holder_gpu_room
 };

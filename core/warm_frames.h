@@ -9,9 +9,8 @@
 enum { WARM_HEAD = 5, WARM_FRAME_MAX = 64 << 10 };  // a frame's size includes its head
 enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE, WARM_ROUTED, WARM_ROSTER };
 
-// The programs of a loop over arrays, which their lender provides: a holder (hip/arrays/holder/holder.h), a keeper of
-// checkpoints (hip/arrays/keeper/keeper_files.h), and a holder for a caller of release 1.3. Only the first two have
-// these frames:
+// The programs of a loop over arrays, which their lender provides: a holder (hip/arrays/holder/holder.h), and a keeper
+// of checkpoints (hip/arrays/keeper/keeper_files.h). They have these frames:
 //
 //   ROSTER   from the program   u64 epoch | u16 the worker's own rank | for each rank: its member's id, or 32 zeros
 //   ROUTED   from a worker      u64 epoch | u16 the receiver's rank | at least one byte
@@ -20,7 +19,7 @@ enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE, WARM_ROUTE
 //                               warm_audit, for the standing of the holder's device; workers skip it
 //
 // The notice that a holder waits has an upper bound of its capacity (core/holder_capacity.h) as the text, in decimal
-// bytes. The text is empty unless both peers have level 30.
+// bytes.
 //
 // The notice that a holder has started has its device as the text. Its value is that device's standing at the asker's
 // peer (core/standings.h): twice the audits that it has passed, plus 1 if it was wrong.

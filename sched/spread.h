@@ -21,7 +21,6 @@ struct spread_holder {
     double speed;         // its cores, until launches have shown more
     uint64_t host, site;  // 0: unknown
     // ---- for spread_ranges.h ----
-    bool knows_tallies;
     uint32_t gpu_units;   // multiprocessors
     double measured_ns;   // of the ranges from which its speed comes; 0: it has had none
     double last_wave_ns;  // in the last of them

@@ -329,7 +329,7 @@ static bool is_planned(const struct spread *s, uint32_t holder)
 static bool can_help(const struct spread *s, const struct spread_pace *pace, const struct spread_holder *h)
 {
     const double whole_ns = launch_ns(s, pace);
-    const bool takes_tallies = h->knows_tallies && (1 + SPREAD_TALLY_COPIES) * pace->tally_bytes <= (double)h->memory;
+    const bool takes_tallies = (1 + SPREAD_TALLY_COPIES) * pace->tally_bytes <= (double)h->memory;
     if (pace->tally_bytes > 0 && !takes_tallies) return false;
     return TRAFFIC_RATIO * traffic_ns(h, pace) <= whole_ns && RANGES_LEAST * ROUND_TRIPS * h->round_trip_ns <= whole_ns;
 }

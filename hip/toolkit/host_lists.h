@@ -12,7 +12,7 @@ struct host_lists *host_find_lists(struct host *h, const struct host_unit *u, st
 // Runs the call, whose totals are bound now, and get their results. It waits for the launch.
 int host_run_lists(struct host *h, struct host_lists *lists, const struct mycel_call *call);
 // Why the kernel's last launch has run as it is, although it shows its order, such as "it follows stored pointers";
-// NULL: it hasn't, or the compiler is older. `line` gets that of the atomic, or 0.
+// NULL: it hasn't. `line` gets that of the atomic, or 0.
 const char *host_lists_refusal(const struct host_kernel *k, uint32_t *line);
 void host_close_lists(struct host_kernel *k);
 

@@ -68,7 +68,7 @@ uint32_t kernel_launch_threads(const struct kernel_launch *l);                  
 uint32_t kernel_launch_blocks(const struct kernel_launch *l);                       // of the grid
 uint64_t kernel_launch_blocks_along(const struct kernel_launch *l, uint32_t axis);  // x, y, z
 bool kernel_launch_has_arrays(const struct kernel_launch *l);
-bool kernel_launch_is_new(const struct kernel_launch *l);  // members need release 1.2 for it
+bool kernel_launch_is_new(const struct kernel_launch *l);  // it needs the form that begins with 2
 
 bool kernel_is_sent(const struct kernel_argument *a);   // every launcher gets its `value` bytes
 bool kernel_is_total(const struct kernel_argument *a);  // sum, min, max, fsum, hits

@@ -10,7 +10,16 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import NotFound, UsageError
-from mycel._base._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
+from mycel._base._library import (
+    EACH,
+    LINE,
+    CMember,
+    CMessage,
+    Pointer,
+    address_of,
+    call,
+    library,
+)
 from mycel._base._messages import Bytes, Subscription, encode, take
 from mycel._base._roster import Roster
 from mycel._hip import _arrays, _kernels
@@ -280,7 +289,7 @@ class Mesh:
 
         The function is sent with the packages that it imports, those that `packages` names, and your Python where a member lacks it. It runs in a
         sandbox, in workers that stay warm for this connection's next calls. The calls begin on this machine, in child processes.
-        What isn't done after `here` seconds goes to the mesh: 1 by default, 0 with `chunk`, the number of calls in a part for members of mycel 1.0.
+        What isn't done after `here` seconds goes to the mesh: 1 by default, 0 with `chunk`, which has no other effect.
         `cpus`, `memory` (bytes, or a text like "4G") and `gpu` are what a call needs: only members that lend as much take part.
         `timeout` has the seconds that one call may run: an hour by default, math.inf for 30 days. Each of these four implies `here=0`.
         `folders=["/data", "/results:rw"]` and `network=True` take the members that lend these, and `env=["TOKEN"]` or `env={"A": "b"}` sends
@@ -301,8 +310,10 @@ class Mesh:
             if len(held) < len(inputs) or all(one.whole for one in held):
                 raise UsageError("map takes either collections, of which one has shards, or other inputs; functools.partial adds further arguments")
             return self._python_steps().each(self._options(trust, needs, packages), function, held)
+        if chunk is not None and chunk < 1:
+            raise UsageError("chunk must be 1 or more")
         seconds = (0 if chunk else _executor.HERE_SECONDS) if here is None else here
-        executor = _executor.Executor(self, trust, needs, seconds, chunk, _packages.named(packages), falls_back=here != 0)
+        executor = _executor.Executor(self, trust, needs, seconds, _packages.named(packages), falls_back=here != 0)
         return _executor.run_map(executor, function, list(zip(*inputs, strict=False)), progress)
 
     def map_reduce(self, function: Callable[..., Any], inputs: Collection | Iterable[Any], op: str = "sum", *, args: tuple[Any, ...] = (),

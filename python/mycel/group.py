@@ -22,7 +22,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error, UsageError, error_of
-from mycel._base._library import INT, SIZE, U32, U64, Pointer, address_of, call, declare, library
+from mycel._base._library import (
+    INT,
+    SIZE,
+    U32,
+    U64,
+    Pointer,
+    address_of,
+    call,
+    declare,
+    library,
+)
 from mycel._base._waits import watched
 
 if TYPE_CHECKING:
@@ -129,7 +139,7 @@ class Group:
 
     @property
     def exact(self) -> bool:
-        """Each element of a sum of floats is the exact sum, rounded once. False while a member or decider runs release 1.0."""
+        """Each element of a sum of floats is the exact sum, rounded once."""
         found = INT()
         self._call("mycel_group_exact", ctypes.byref(found))
         return bool(found.value)

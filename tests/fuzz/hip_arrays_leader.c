@@ -15,7 +15,6 @@ static struct mycel_code *code;
 static struct array_operation *returned;  // ADMITs and FORGETs never fail, so a queue submits them again
 static uint64_t serial, now_ns, total;
 static uint8_t data[SIZE];
-static uint32_t level;
 
 static void on_finished(void *context, uint64_t finished)
 {
@@ -94,8 +93,7 @@ static void keep_up(uint32_t rank)
         array_stream_free(&streams[rank]);
     }
     if (p->state == RANK_FREE)
-        check(leader_join(&leader, &(struct leader_member){{(uint8_t)(rank / 2)}, .name = "p", .level = level},
-                          rank % 2) == (int)rank);
+        check(leader_join(&leader, &(struct leader_member){{(uint8_t)(rank / 2)}, .name = "p"}, rank % 2) == (int)rank);
     if (p->state == RANK_JOINED)
         leader_take(&leader, rank,
                     &(struct array_message){MESSAGE_GREETING, .greeting = {1, 1 << 20, 0}, .from = ARRAY_LEADER},
@@ -117,7 +115,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     struct array_message l;
     if (!code) code = make_code(PROVEN);
     const uint8_t options = read_u8(&in);
-    level = options & 4 ? ARRAY_LEVEL_1_5 : ARRAY_LEVEL_1_4;
     leader = (struct leader){.calls = {.finished = on_finished, .failed = on_failed},
                              .room = options % 2 << 20,
                              .audit_rate = options & 2 ? AUDIT_UNIT / 2 : 0};

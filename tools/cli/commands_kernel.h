@@ -67,7 +67,7 @@ static const struct flag kernel_check_flags[] = {
      "compile a kernel for libmycel's queues", args_internal, command_kernel_compile}, \
     {"kernel", "describe", "FILE [ARG=VALUE ...]", 1, ARGS_WORDS_MAX, false, FLAGS(kernel_run_flags), \
      "print a kernel's parameters for Python", args_internal, command_kernel_describe}, \
-    {"kernel", "holder", "DEVICE PCI CALLS ANSWERS MEMORY [1.3]", 5, 6, false, NULL, 0, \
+    {"kernel", "holder", "DEVICE PCI CALLS ANSWERS MEMORY", 5, 5, false, NULL, 0, \
      "hold a queue's arrays for a peer", args_internal, command_kernel_holder}, \
     {"kernel", "note", "", 0, 0, false, NULL, 0, "tell a program's terminal of an unused GPU", args_internal, \
      command_kernel_note}, \

@@ -123,6 +123,5 @@ int command_kernel_holder(struct call *call)
 {
     const char *const *words = call->args.words;
     const uint64_t memory = strtoull(words[4], NULL, 10);
-    if (call->args.word_count > 5) return array_holder_1_3_main(memory, words[0], words[1], words[2], words[3]);
     return array_holder_main(memory, words[0], words[1], words[2], words[3]);
 }

@@ -23,9 +23,6 @@ enum {
     ARRAY_FIELDS_MAX = 9,
     ARRAY_NUMBER_MAX = 10,  // bytes
     ARRAY_LEADER = WARM_RANKS_MAX,
-    ARRAY_LEVEL_1_4 = 28,  // as in gossip/level.h
-    ARRAY_LEVEL_1_5 = 29,
-    ARRAY_LEVEL_1_8 = 32,
 };
 
 #define HOLDING_REPORT_NS    UINT64_C(16000000)  // between the DONEs of a holder that has work

@@ -23,10 +23,10 @@ enum {
 // Flags beside enum mycel_call_flag.
 enum {
     ARRAY_TRACE_ALL = 1 << 16,
-    // Only in a RUN. Holders of 1.7 ignore these two, and so take each range for a launch.
+    // Only in a RUN.
     ARRAY_IS_RANGE = 1 << 19,      // it has only some blocks of its launch (hip/arrays/leader/ranges.h)
     ARRAY_SEARCHES_ALL = 1 << 20,  // .. but the search for races covers all of them
-    ARRAY_IS_TALLIED = 1 << 21,    // since level 32: the operation's `is_tallied`
+    ARRAY_IS_TALLIED = 1 << 21,    // the operation's `is_tallied`
 };
 
 // Words of the warnings that can't wait for the program's next call.

@@ -1,5 +1,5 @@
 // The user's choice of devices for a queue: the words of MYCEL_ON, or, for a queue without a peer, the default in the
-// file mycel/on of XDG_CONFIG_HOME. The default isn't a key of mycel.conf, since older releases refuse unknown keys.
+// file mycel/on of XDG_CONFIG_HOME.
 //
 //   MYCEL_ON names devices   they are taken, and `gpu` fails without a usable one
 //   the file names devices   they are taken; without a usable GPU the cores are, and the process says so once
@@ -24,7 +24,7 @@ struct array_devices;
 
 struct array_choice {
     bool is_missing;     // neither MYCEL_ON nor the file names devices
-    char variable[320];  // for that child: "MYCEL_ON=gpu,gfx942". Older releases ignore the targets
+    char variable[320];  // for that child: "MYCEL_ON=gpu,gfx942"
 };
 
 // Opens the chosen devices of this machine; `out` gets NULL for the cores alone. Errors as array_devices_open.

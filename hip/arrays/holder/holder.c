@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
+#include "hip/arrays/gpus/devices.h"
 #include "hip/arrays/holder/holding.h"
 #include "core/holder_capacity.h"
 
@@ -280,14 +280,10 @@ static void read_messages(struct holder *h)
 
 // ---- the process ----
 
-// Without control groups, the sandbox of a holder for 1.3 counts the stacks of a core as if they were used.
-uint64_t array_holder_memory(uint64_t memory, struct array_engine *engine, struct array_devices *devices)
+// Bytes that a holder's own parts of arrays may have. A ninth as much is left for copies.
+static uint64_t capacity_of(uint64_t memory, struct array_devices *devices)
 {
-    struct rlimit limit;
-    const uint64_t cores = array_cores_count(array_engine_cores(engine));
-    const bool counts_stacks = !getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur != RLIM_INFINITY;
     struct holder_budget budget = {.memory_bytes = memory, .has_gpu = devices != NULL};
-    if (counts_stacks) budget.stack_bytes = (cores + 1) * (KERNEL_CPU_STACKS + (UINT64_C(9) << 20));
     if (devices) budget.gpu_bytes = array_devices_memory(devices);
     return holder_capacity_of(budget);
 }
@@ -301,9 +297,9 @@ static void open_holder(struct holder *h, uint64_t memory, const char *device, c
         .engine = h->engine, .device = device, .pci = pci, .hooks = {obtain, publish, admit_all, h}};
     pthread_t thread;
     if (strcmp(device, "cpu") != 0 && array_devices_open(order, &holding->devices, why)) end(h, why);
-    holding->greeting = (struct array_message){
-        MESSAGE_GREETING, .greeting = {array_cores_count(array_engine_cores(h->engine)),
-                                       array_holder_memory(memory, h->engine, holding->devices), !!holding->devices}};
+    holding->greeting = (struct array_message){MESSAGE_GREETING,
+                                               .greeting = {array_cores_count(array_engine_cores(h->engine)),
+                                                            capacity_of(memory, holding->devices), !!holding->devices}};
     struct writer w = writer_over(units, sizeof units);
     if (holding->devices) array_number_write(&w, array_devices_units(holding->devices));
     holding->greeting.bytes = (struct slice){units, w.size};

@@ -9,15 +9,10 @@
 #ifndef HIP_ARRAYS_HOLDER_HOLDER_H
 #define HIP_ARRAYS_HOLDER_HOLDER_H
 
-#include "hip/arrays/gpus/devices.h"
+#include <stdint.h>
 
 // The process: runs until `calls` closes, and returns its exit status. `memory`: the bytes that it may use. `device`
 // and `pci` are those of launcher_main: with a GPU, launches run there (devices.h).
 int array_holder_main(uint64_t memory, const char *device, const char *pci, const char *calls, const char *answers);
-// The same for a caller of release 1.3.
-int array_holder_1_3_main(uint64_t memory, const char *device, const char *pci, const char *calls, const char *answers);
-
-// Bytes that a holder's own parts of arrays may have. A ninth as much is left for copies.
-uint64_t array_holder_memory(uint64_t memory, struct array_engine *engine, struct array_devices *devices);
 
 #endif

@@ -194,7 +194,7 @@ static bool may_fetch_elements(const struct leader *l, const struct array_operat
     const struct leader_code *code = leader_code_of(l, op);
     if (!code || code->needs_chunks || !op->code->traces_all || has_large_totals(op)) return false;
     if (op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | ARRAY_TRACE_ALL)) return false;
-    return !leader_has_older_holder(l) && !leader_has_gpus(l);
+    return !leader_has_gpus(l);
 }
 
 // NULL: no memory.

@@ -19,7 +19,7 @@ struct leader_plan {
     bool is_changing, is_return;
     bool awaits_more;     // a forced plan waits for its holders
     bool has_progressed;  // since the last review
-    bool has_gpus, has_older;
+    bool has_gpus;
 };
 
 struct leader_plan *leader_plan_new(void)
@@ -121,11 +121,6 @@ bool leader_has_gpus(const struct leader *l)
     return l->plan->has_gpus;
 }
 
-bool leader_has_older_holder(const struct leader *l)
-{
-    return l->plan->has_older;
-}
-
 uint32_t leader_rank_at(const struct leader *l, uint32_t place)
 {
     return l->plan->spread.plan.holders[place];
@@ -218,11 +213,10 @@ void leader_adopt_plan(struct leader *l)
     struct leader_plan *p = l->plan;
     spread_adopt(&p->spread, &p->coming);
     p->shares.count = p->coming.count;
-    p->has_gpus = p->has_older = p->awaits_more = false;
+    p->has_gpus = p->awaits_more = false;
     for (uint32_t place = 0; place < p->shares.count; place++) {
         p->shares.ends[place] = (uint32_t)(p->coming.ends[place] * (1 << ARRAY_SHARE_BITS) + 0.5);
         p->has_gpus |= leader_facts_at(l, place)->has_gpu;
-        p->has_older |= leader_holder(l, place)->member.level < ARRAY_LEVEL_1_5;
     }
     check(is_coming_ready(p) && p->shares.ends[p->shares.count - 1] == 1u << ARRAY_SHARE_BITS);  // the invariant
 }

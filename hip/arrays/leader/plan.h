@@ -31,7 +31,6 @@ const struct array_shares *leader_shares(const struct leader *l);
 uint32_t leader_rank_at(const struct leader *l, uint32_t place);
 const struct spread_holder *leader_facts_at(const struct leader *l, uint32_t place);
 bool leader_has_gpus(const struct leader *l);
-bool leader_has_older_holder(const struct leader *l);  // which doesn't know the messages of level 29
 // False: the plan lacks the memory; another one is coming, or the leader lacks holders.
 bool leader_has_plan(struct leader *l);
 

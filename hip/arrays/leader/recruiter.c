@@ -255,8 +255,6 @@ static void explain_lack(const struct recruiter *r, char why[ARRAY_WHY_SIZE])
         explain_memory(r, to);
     if (leader_lacks_auditors(l) && r->is_restricted && !r->trouble_error)
         fputs("; only those of MYCEL_HOLDERS count", to);
-    if (r->older_count && !r->trouble_error)
-        fprintf(to, "; %s%s must be upgraded to mycel 1.4", r->older, r->older_count > 3 ? " and others" : "");
     for (const struct recruiter_member *m = r->members; m && m < r->members + r->member_count && !r->trouble_error; m++)
         if (*obstacle_of(r, m)) fprintf(to, "; %s %s", m->who.name, obstacle_of(r, m));
     fclose(to);

@@ -6,7 +6,7 @@
 // asked again after a pause. Keepers are on the holders' members, and on one more if those are all on one host.
 //
 // A new array waits for busy members only if it could fit once they are free. They announce their holders' capacities
-// for that (core/warm_frames.h). A member of 1.4 or 1.5 doesn't, so any array may fit there.
+// for that (core/warm_frames.h).
 //
 // Invariant: each open channel is a rank of the leader, and its member is on the list.
 #ifndef HIP_ARRAYS_LEADER_RECRUITER_H
@@ -55,8 +55,7 @@ struct recruiter {
     // ---- members ----
     struct recruiter_channel channels[WARM_RANKS_MAX];
     struct recruiter_member *members;  // that may hold the arrays, the nearest first
-    uint32_t member_count, older_count;
-    char older[RECRUITER_WHY_SIZE];    // the names of those that must be upgraded
+    uint32_t member_count;
     char trouble[RECRUITER_WHY_SIZE];  // with this machine's peer, or with MYCEL_HOLDERS
     int trouble_error;
     uint64_t listed_ns;

@@ -44,21 +44,11 @@ static void pause_member(struct recruiter *r, struct recruiter_member *m, const 
 void recruiter_note_member(struct recruiter *r, const struct mycel_member *found, bool is_allowed)
 {
     struct recruiter_member *m = recruiter_member_of(r, found->id);
-    struct leader_member who = {.host = found->host, .site = found->site, .level = found->level};
-    const size_t named = strlen(r->older);
+    struct leader_member who = {.host = found->host, .site = found->site};
     memcpy(who.id, found->id, sizeof who.id);
     copy_plainly(who.name, sizeof who.name, (struct slice){(const uint8_t *)found->name, strlen(found->name)});
     if (found->self) r->leader->site = found->site;
-    if (found->self && found->level < ARRAY_LEVEL_1_4) {
-        r->trouble_error = MYCEL_UNSUPPORTED;
-        snprintf(r->trouble, sizeof r->trouble, "this machine's peer must be upgraded to mycel 1.4, or restarted");
-    }
     if (!found->alive || !is_allowed || (!m && r->member_count == MEMBERS_MAX)) return;
-    if (found->level < ARRAY_LEVEL_1_4) {
-        if (r->older_count++ < 3)
-            snprintf(r->older + named, sizeof r->older - named, "%s%s", named ? ", " : "", who.name);
-        return;
-    }
     if (!m) {
         struct recruiter_member *grown = realloc(r->members, (r->member_count + 1) * sizeof *grown);
         if (!grown) return;
@@ -85,8 +75,7 @@ void recruiter_forget_members(struct recruiter *r)
 void recruiter_list_members(struct recruiter *r)
 {
     uint32_t kept = 0;
-    r->older_count = 0;
-    r->older[0] = r->trouble[0] = 0;
+    r->trouble[0] = 0;
     r->trouble_error = MYCEL_OK;
     r->listed_ns = r->now_ns;
     r->hooks.list(r->hooks.context);

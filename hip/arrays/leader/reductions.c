@@ -31,7 +31,7 @@ static bool can_holders_merge(const struct leader *l, const struct array_operati
             (uint64_t)e->layout.origin | e->layout.unit | e->layout.period | op->operands[i].target_offset;
         if (edges % kernel_types[op->code->bundle.signature.parameters[i].type].size) return false;
     }
-    return !leader_has_older_holder(l);
+    return true;
 }
 
 static void send_merge(struct leader *l, const struct array_operation *op)

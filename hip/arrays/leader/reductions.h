@@ -1,7 +1,7 @@
 // The reductions of a leader (leader.h): the way of a launch's totals. They come to the leader if the caller waits for
-// them. If they have targets, the holders merge them into these arrays among themselves. Holders of 1.4 can't, so the
-// leader then reads the targets, merges, and writes them back; it sends nothing else meanwhile. It does the same for a
-// launch in ranges, whose subtotals it has (ranges.h).
+// them. If they have targets, the holders merge them into these arrays among themselves. If an element of a
+// target has two owners, the leader reads the targets, merges, and writes them back; it sends nothing else meanwhile.
+// It does the same for a launch in ranges, whose subtotals it has (ranges.h).
 #ifndef HIP_ARRAYS_LEADER_REDUCTIONS_H
 #define HIP_ARRAYS_LEADER_REDUCTIONS_H
 

@@ -52,8 +52,6 @@ static bool names_a_rank(enum array_message_type type)
 void leader_tell(struct leader *l, struct leader_rank *p, struct array_message message)
 {
     check(!l->unsynced || !names_a_rank(message.type));  // the invariant
-    check(message.type < MESSAGE_MERGE || p->member.level >= ARRAY_LEVEL_1_5);
-    check(message.type < MESSAGE_TALLY || p->member.level >= ARRAY_LEVEL_1_8);
     array_stream_put(&p->out, ARRAY_LEADER, &message);
     l->has_failed |= p->out.has_failed;
 }
@@ -237,7 +235,6 @@ static bool greet(struct leader *l, struct leader_rank *p, const struct array_me
         facts = (struct spread_holder){.has_gpu = message->greeting.has_gpu,
                                        .cores = (uint32_t)MAX(MIN(message->greeting.cores, 4096), 1),
                                        .memory = MIN(message->greeting.memory, ARRAY_BYTES_MAX),
-                                       .knows_tallies = p->member.level >= ARRAY_LEVEL_1_8,
                                        .host = p->member.host,
                                        .site = p->member.site};
         facts.speed = facts.cores + (facts.has_gpu ? GPU_CORES : 0);

@@ -18,7 +18,6 @@ struct leader_member {
     uint8_t id[32];
     char name[LEADER_NAME_SIZE];
     uint64_t host, site;
-    uint32_t level;
     // ---- of a holder; set them before its GREETING ----
     char device[STANDING_DEVICE_SIZE];
     struct standing standing;  // at the caller's peer

@@ -323,23 +323,20 @@ static bool send_to_holders(struct leader *l)
     return true;
 }
 
-// A holder with further work would report late. False: it must wait, since holders of 1.4 report at once only when
-// idle.
-static bool send_event(struct leader *l, const struct array_operation *op)
+// A holder with further work would report late.
+static void send_event(struct leader *l, const struct array_operation *op)
 {
     struct leader_steps *s = l->steps;
-    if (!op->data || leader_is_delivered(l, op) || MAX(s->confirmed, s->flushed) == s->last) return true;
-    if (leader_has_older_holder(l)) return false;
+    if (!op->data || leader_is_delivered(l, op) || MAX(s->confirmed, s->flushed) == s->last) return;
     leader_tell_holders(l, (struct array_message){.type = MESSAGE_FLUSH});
     s->flushed = s->last;
-    return true;
 }
 
 static bool begin_operation(struct leader *l, struct array_operation *op)
 {
     op->expected_ns = 0;
-    if (op->kind == ARRAY_MARK) return send_event(l, op);
-    if (op->is_saved) return true;
+    if (op->kind == ARRAY_MARK) send_event(l, op);
+    if (op->kind == ARRAY_MARK || op->is_saved) return true;
     if (op->kind < ARRAY_RESERVE) return send_to_holders(l);
     if (op->kind == ARRAY_RESERVE) {
         const bool fits = leader_is_delivered(l, op) || op->concludes || leader_lent_memory(l) >= MAX(op->size, 1);
@@ -411,7 +408,7 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
         if (op) op->took_ns += took_ns;
         if (op) op->slowest_ns = MAX(op->slowest_ns, (uint64_t)took_ns);
-        const bool on_gpu = p->member.level >= ARRAY_LEVEL_1_8 ? claimed_ns % 2 : leader_facts_at(l, p->place)->has_gpu;
+        const bool on_gpu = claimed_ns % 2;
         if (op && claimed_ns && l->calls.worked)
             l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks), on_gpu);
         if (op && op->last_range)

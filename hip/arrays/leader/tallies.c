@@ -26,40 +26,17 @@ uint64_t leader_tally_bytes(const struct array_operation *op)
     return bytes;
 }
 
-static bool has_older_holder(const struct leader *l)
-{
-    for (uint32_t place = 0; place < leader_places(l); place++)
-        if (!leader_facts_at(l, place)->knows_tallies) return true;
-    return false;
-}
-
 const char *leader_refuse_tallies(const struct leader *l, const struct array_operation *op)
 {
     const struct spread *s = leader_spread(l);
     if (l->audit_rate)
         return "audits can't check tallies that members share. Unset MYCEL_AUDITS, or use at most 16,384 bins";
-    if (has_older_holder(l))
-        return "its tallies need mycel 1.8 on all members that hold the arrays. Upgrade the older ones";
     for (uint32_t place = 0; place < s->plan.count; place++) {
         const double own = spread_share(&s->plan, place) * (double)leader_open_bytes(l);
         if (own + SPREAD_TALLY_COPIES * (double)leader_tally_bytes(op) > (double)leader_facts_at(l, place)->memory)
             return "a member lacks the memory for a copy of its tallies. Lend more, or use fewer bins";
     }
     return NULL;
-}
-
-// After a loss, the plan may have any holder.
-static void leave_older_holders(struct leader *l)
-{
-    bool is_older[WARM_RANKS_MAX];
-    struct spread_plan plan;
-    for (uint32_t rank = 0; rank < l->rank_count; rank++)
-        is_older[rank] = !leader_spread(l)->holders[rank].knows_tallies;
-    l->needed = leader_open_bytes(l);
-    if (leader_plan_without(l, is_older, l->needed, &plan))
-        leader_propose_plan(l, &plan, false);
-    else
-        l->lack = LACKS_MEMORY;
 }
 
 // No element may have two owners. False: another epoch must give the array that layout.
@@ -75,10 +52,6 @@ static bool align_layout(struct leader *l, struct leader_entry *e)
 
 bool leader_prepare_tallies(struct leader *l, struct array_operation *op, bool has_several_ranges)
 {
-    if (has_older_holder(l)) {  // the invariant
-        leave_older_holders(l);
-        return false;
-    }
     op->is_tallied = leader_places(l) > 1 || (has_several_ranges && tally_has_reals(op, op->tallies));
     op->last_range->awaits_tally |= op->is_tallied;
     tally_free(&op->tally);  // it may have been tallied before a loss

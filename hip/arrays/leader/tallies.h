@@ -5,8 +5,6 @@
 //
 // One holder changes integers in place, since their order leaves no trace. It does so with floats only if it has the
 // whole launch in one range: their running sums end with each RUN.
-//
-// Invariant: all holders of a range of such a launch have level 32.
 #ifndef HIP_ARRAYS_LEADER_TALLIES_H
 #define HIP_ARRAYS_LEADER_TALLIES_H
 

@@ -127,13 +127,8 @@ static int open_for_any_block(struct mycel_queue *q, const struct mycel_kernel *
     struct mycel_shape limit = *shape;
     limit.block[0] = KERNEL_ANY_BLOCK_MAX;
     const int err = open_bundle(q, k, &limit, out);
-    if (err) return err;
-    (*out)->bundle.signature.block_x = shape->block[0];
-    if (!(*out)->bundle.reach.size) return MYCEL_OK;
-    // The compiler of 1.5 ignores the option.
-    mycel_code_close(*out);
-    *out = NULL;
-    return open_bundle(q, k, shape, out);
+    if (!err) (*out)->bundle.signature.block_x = shape->block[0];
+    return err;
 }
 
 int queue_open_bundle(struct mycel_queue *q, const struct mycel_kernel *k, const struct mycel_shape *shape,

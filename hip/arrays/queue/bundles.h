@@ -2,7 +2,7 @@
 // miss starts the compiler driver. Any thread.
 //
 // The key covers all that the driver would be told. The entry is the driver's list of the files that it has used
-// (hip/user/dependencies.h), followed by the bundle. Without a list, as from a driver of 1.4, nothing is stored.
+// (hip/user/dependencies.h), followed by the bundle. Without a list, nothing is stored.
 #ifndef HIP_ARRAYS_QUEUE_BUNDLES_H
 #define HIP_ARRAYS_QUEUE_BUNDLES_H
 

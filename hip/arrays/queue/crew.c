@@ -187,7 +187,7 @@ static void note_lone_holder(struct crew *c, const struct array_operation *op, u
     if (op->kind != ARRAY_LAUNCH || !leader_places(l) || !leader_keeps_on_one(l, op, &reason)) return;
     const bool has_idle_cores = leader_facts_at(l, 0)->cores > 1 && op->code->traits & KERNEL_TRAIT_SHOWS_ORDER;
     const bool defies_user = leader_spread(l)->forced > 1 && leader_places(l) > 1 && !op->keeps_order;
-    if (!has_idle_cores && c->recruiter.member_count + c->recruiter.older_count < 2) return;
+    if (!has_idle_cores && c->recruiter.member_count < 2) return;
     if (staying_is_due(op, took_ns) || defies_user) staying_warn(c->q, op, reason);
 }
 

@@ -29,7 +29,7 @@ def named(mesh: "Mesh", prefix: str) -> list[Named]:
 
 def own(mesh: "Mesh", name: str) -> dict[str, Any] | None:
     """The object that this peer itself gave the name, as `store_show` describes it."""
-    myself = mesh.members()[0].id[:63]  # the longest MEMBER that peers of release 1.0 take
+    myself = mesh.members()[0].id
     try:
         found = mesh.command("store_show", object=f"{myself}/{name}")
     except (NotFound, UsageError):

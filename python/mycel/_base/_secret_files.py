@@ -7,7 +7,6 @@ from collections.abc import Callable
 from mycel._base import _bar
 from mycel._base._library import INT, SIZE, Pointer, declare, library
 
-OLD_LIBRARY = "this libmycel can't leave out secret keys: install the mycel that this package came with"
 GUNZIP = ctypes.CFUNCTYPE(SIZE, INT, Pointer, SIZE)
 declare("mycel_secret_describe", ctypes.c_char_p, ctypes.c_char_p, GUNZIP)
 _warnings = _bar.Warnings()
@@ -29,15 +28,7 @@ def _warn_once(text: str) -> None:
     _warnings.warn("", text)
 
 
-def can_recognise() -> bool:
-    """False with a libmycel before 1.6."""
-    return hasattr(library, "mycel_secret_describe")
-
-
 def describe(path: str | os.PathLike[str]) -> str:
-    if not can_recognise():
-        _warn_once(OLD_LIBRARY)
-        return ""
     description: bytes = library.mycel_secret_describe(os.fsencode(path), _gunzip) or b""
     return description.decode()
 

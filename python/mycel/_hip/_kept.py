@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 PATCH_MOST = 1 << 20
-LEVEL = 27  # of members whose launchers take patches (gossip/level.h)
 
 declare("mycel_patch_apply", None, ctypes.c_char_p, SIZE, Pointer)
 
@@ -59,12 +58,11 @@ def keep(mesh: "Mesh", elements: Elements, base: Collection | None = None) -> Co
 
 
 def with_bases(mesh: "Mesh", given: dict[str, Collection]) -> dict[str, Collection]:
-    """The same values, for one launch: each has a base of its own, and a patch only if all members take patches."""
-    takes_patches = not any(one.written.patch for one in given.values()) or all(member.level >= LEVEL for member in mesh.members() if member.alive)
+    """The same values, for one launch: each has a base of its own."""
     ready: dict[str, Collection] = {}
     for name, one in given.items():
         is_taken = any(other.base is one.base for other in ready.values())
-        if is_taken or one.mesh is not mesh or (one.written.patch and not takes_patches):
+        if is_taken or one.mesh is not mesh:
             one = keep(mesh, Elements(numpy().asarray(one.written)))
         one.base = one.base or _open(mesh, Elements(one.written.base))
         ready[name] = one

@@ -19,7 +19,15 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel._base import _program, _scratch
 from mycel._base._advice import install_command
-from mycel._base._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
+from mycel._base._errors import (
+    Error,
+    KernelError,
+    NoPeer,
+    Refused,
+    TimedOut,
+    Unsupported,
+    UsageError,
+)
 from mycel._base._library import Pointer, library
 from mycel._hip import _array_launch, _conversions, _kept, _kernel_steps, _profiler
 from mycel._hip._arrays import DeviceArray, origin_of
@@ -475,7 +483,7 @@ class Kernel:
             raise UsageError("rows and outputs that stay need a mesh, and have no replicas")
         if self.mesh and replicas == 1:
             with contextlib.suppress(_kernel_steps.NeedsTask):
-                return self._step(self.mesh, given, flags, is_bound)
+                return self._step(self.mesh, given, flags)
         with self._command("run", given, flags) as (answer, _):
             return KernelResults({name: _result(given[name], got) for name, got in answer["results"].items()}, answer)
 
@@ -497,8 +505,7 @@ class Kernel:
         head = " ".join(["// kernel", *filter(None, [self.name]), *(option for option in self.options if option.startswith("--define"))])
         return f"{head}\n{self.source}".encode(errors="replace")[:SOURCE_MOST]
 
-    def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any], is_bound: bool) -> KernelResults:
-        """`is_bound`: it has rows or an output that stays, so no task can run it."""
+    def _step(self, mesh: "Mesh", given: dict[str, Any], flags: dict[str, Any]) -> KernelResults:
         arguments = [_argument(name, value) for name, value in given.items() if not isinstance(value, Shared)]
         key = repr((hash(self.source), self.name, self.options, flags, [(one.name, one.shape) for one in arguments],
                     [one for one in given.values() if isinstance(one, Shared)])).encode()
@@ -507,13 +514,8 @@ class Kernel:
         if over := library.mycel_shape_threads(mesh._handle, step):
             with contextlib.suppress(_kernel_steps.Outdated):
                 return _run_step(mesh, step, over, given, arguments, flags)
-        try:
-            with self._command("prepare", given, flags) as (_, folder):
-                step.prepared = prepared = (folder / "prepared").read_bytes()
-        except Unsupported:  # the peer is of release 1.1
-            if is_bound:
-                raise
-            raise _kernel_steps.NeedsTask from None
+        with self._command("prepare", given, flags) as (_, folder):
+            step.prepared = prepared = (folder / "prepared").read_bytes()
         step.prepared_bytes = len(prepared)
         return _run_step(mesh, step, int.from_bytes(prepared[:8], "little"), given, arguments, flags)
 

@@ -99,7 +99,7 @@ def _data(one: bytes | Shared) -> bytes:
 class Call:
     """`marks` stand for the code that it uses: a new one may need further packages. `pace` names the calls that take about as long."""
 
-    __slots__ = ("alone", "begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original", "pace",
+    __slots__ = ("begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original", "pace",
                  "pickles", "results", "spare")
 
     def __init__(self, job: "Job", future: Future, pace: str, function: Shared | None, pickles: list[bytes | Shared],
@@ -111,7 +111,6 @@ class Call:
         self.losses = 0
         self.begun = False  # its future was told so
         self.spare = False  # it may run in two places; the first answer counts
-        self.alone = False  # it gets a part to itself
         self.results: tuple[int, ...] = ()  # places of the buffers that are pickles of futures' results
 
     def _initializer(self) -> "list[Call]":
@@ -154,9 +153,9 @@ class Call:
 class Job:
     """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling` and `private`."""
 
-    def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, chunk: int | None, packages: tuple[str, ...],
+    def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, packages: tuple[str, ...],
                  in_caller: Callable[[Original, Future, str], None], hear_draws: Callable[[str, str], None], falls_back: bool = False) -> None:
-        self.trusted, self.needs, self.here, self.chunk, self.packages, self.in_caller = trusted, wanted, here, chunk, packages, in_caller
+        self.trusted, self.needs, self.here, self.packages, self.in_caller = trusted, wanted, here, packages, in_caller
         self.hear_draws = hear_draws  # gets a call's pace, and its worker's report on random numbers (mycel/_scheduler/_generators.py)
         world = wanted.world._replace(watched=()) if here == math.inf else wanted.world
         self.place = (world.cwd, tuple(sys.path), _reach.environment(world), world) if here or falls_back else None  # of its workers here
@@ -166,7 +165,6 @@ class Job:
         self.late: collections.deque[Call] = collections.deque()  # calls that members are late with, for this machine
         self.mesh_from = 0.0  # the time from which members get its calls
         self.since = 0.0  # .. and since which some have been waiting
-        self.tried: dict[str, tuple[int, float]] = {}  # of a function without a result: how many calls go into parts next, and when
         self.seconds: float | None = None  # of the latest call
         self.cancelling = False
         self.initializer: Call | None = None  # goes along with each call; a worker runs it once

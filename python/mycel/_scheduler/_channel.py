@@ -24,7 +24,6 @@ from mycel._shipping import _reach
 from mycel._workers._worker import HEAD, LAST, NOTE, NOTICE, PIECE, PIECE_MOST, frames
 from mycel._workers._world import World
 
-LEVEL = 25  # of members with warm workers (gossip/level.h)
 # enum warm_state
 WAITS, STARTED, REFUSED, EXITED, EXCEEDED, IDLE, YIELDED, WITHDRAWN, LOST = range(1, 10)
 STATE = struct.Struct("<BI")

@@ -55,9 +55,8 @@ def _ask_slots(mesh: "Mesh", members: list[str]) -> dict[str, int]:
 
 def tasks_at_a_time(mesh: "Mesh") -> int:
     """Two for each processor of the members, so that no worker waits for a round trip. With more, Dask would hold more chunks in memory."""
-    members, rows = [member.id for member in mesh.members() if member.alive], []
-    with contextlib.suppress(Error):  # a peer of release 1.0
-        rows = mesh.command("load", peers=members[:ASKED_MOST])["rows"]
+    members = [member.id for member in mesh.members() if member.alive]
+    rows = mesh.command("load", peers=members[:ASKED_MOST])["rows"]
     mesh.slots_told |= _ask_slots(mesh, [row["id"] for row in rows if "cpus" not in row and row["id"] not in mesh.slots_told])
     cpus = [row["cpus"] if "cpus" in row else max(CPUS_ASSUMED, mesh.slots_told[row["id"]]) for row in rows]
     cpus += [CPUS_ASSUMED] * (min(len(members), ASKED_MOST) - len(cpus))  # these don't answer

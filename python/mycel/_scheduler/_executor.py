@@ -12,7 +12,17 @@ from typing import TYPE_CHECKING, Any
 from mycel._base._bar import Bar, during_map
 from mycel._base._errors import UsageError
 from mycel._scheduler import _dask
-from mycel._scheduler._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, run_here, settle
+from mycel._scheduler._calls import (
+    FUNCTIONS_KEPT,
+    Call,
+    Future,
+    Job,
+    Needs,
+    Original,
+    Shared,
+    run_here,
+    settle,
+)
 from mycel._scheduler._generators import Places
 from mycel._scheduler._tasks import log, truster
 from mycel._shipping import _memmaps, _reach
@@ -75,14 +85,11 @@ class Caller:
 
 class Executor(concurrent.futures.Executor):
     """Runs calls on the members that lend themselves; `Mesh.executor` makes one. For the first `here` seconds they run on this machine alone.
-    `chunk`: so many go into each part, on members of release 1.0. `falls_back`: calls that no member can run rightly run on this machine, unless
-    they have special needs."""
+    `falls_back`: calls that no member can run rightly run on this machine, unless they have special needs."""
 
-    def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0, chunk: int | None = None,
+    def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0,
                  packages: tuple[str, ...] = (), initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (),
                  falls_back: bool = False) -> None:
-        if chunk is not None and chunk < 1:
-            raise UsageError("chunk must be 1 or more")
         if not here >= 0:
             raise UsageError("here must be 0 or more seconds")
         self.mesh = mesh  # its workers end with it
@@ -92,7 +99,7 @@ class Executor(concurrent.futures.Executor):
         fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
         self._open: set[Future] = set()
         self.places = Places(self.pool.warn, wanted.world.draws, self._open)
-        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, chunk, packages, Caller().add, self.places.hear, falls_back and fits_here)
+        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, packages, Caller().add, self.places.hear, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
         self._trusts_all = trust is True

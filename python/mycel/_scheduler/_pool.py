@@ -6,7 +6,7 @@
 
 Invariants
   1. One thread owns the pool's state; others post to it. It waits only in `select`: errands wait for the peer and the disk.
-  2. An unsettled call is in a queue, open at a worker, or in a task. It is in two places only if it is `spare`.
+  2. An unsettled call is in a queue, or open at a worker. It is in two places only if it is `spare`.
   3. A worker runs its calls in order and answers each at once, so the first open one is the one that ended it.
   4. A worker has one call, or as many as it should finish in WINDOW_SECONDS. If one takes longer, it gives the others back.
   5. A call goes to an idle worker when it is submitted, and the next one when an answer comes. All else waits for `_review`, which runs
@@ -29,8 +29,17 @@ from typing import TYPE_CHECKING, Any
 from mycel._base import _bar
 from mycel._scheduler import _recruiter, _tasks
 from mycel._scheduler._calls import Call, Job, Needs, Packer, settle
-from mycel._scheduler._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, YIELDED, Worker
-from mycel._scheduler._parts import Parts
+from mycel._scheduler._channel import (
+    EXCEEDED,
+    EXITED,
+    LOST,
+    REFUSED,
+    STARTED,
+    STATE,
+    WAITS,
+    YIELDED,
+    Worker,
+)
 from mycel._scheduler._tasks import TaskError, ending, log
 from mycel._shipping import _memmaps, _reach
 from mycel._workers import _watch
@@ -65,7 +74,6 @@ class Pool:
         self.workers: dict[int, Worker] = {}  # by their sockets
         self.serving = 0  # the members' workers that are up, at the last review
         self._recruiter = _recruiter.Recruiter(mesh, self.errand, self._fail_waiting, self._not_asked)
-        self._parts = Parts(self, mesh)
         self._lock = threading.RLock()  # the garbage collector may close a mesh at any time
         self._inbox: collections.deque[Callable[[], object]] = collections.deque()
         self._wake = -1  # an eventfd, while the thread runs
@@ -121,7 +129,7 @@ class Pool:
                     self._turn(poll)
                 except Exception as error:  # nobody may wait for ever
                     self._give_up(error)
-                if not (self.workers or self._jobs or self._errands_open or self._parts.tasks) and self._stops():
+                if not (self.workers or self._jobs or self._errands_open) and self._stops():
                     errands.put(None)
                     return
 
@@ -218,9 +226,6 @@ class Pool:
             return False
         return worker.edition == self._edition and worker.kind == job.place and not (worker.resting and job.is_relieved(now))
 
-    def has_idle(self, job: Job, now: float) -> bool:
-        return any(self.takes(worker, job, now) for worker in self._idle)
-
     def _dispatch(self) -> None:
         for worker in list(self._idle):
             if not self._jobs:
@@ -288,8 +293,6 @@ class Pool:
             for call in calls:
                 if running and call.job is job:
                     self.abort(call)
-        if running:
-            self._parts.cancel(job)
         self.review_soon()
 
     @staticmethod
@@ -477,7 +480,6 @@ class Pool:
             if not job.queue and not job.late:
                 del self._jobs[job]
         self._review_workers(now)
-        self._parts.review(now)
         self._recruiter.tell_unfinished(self._jobs, self.workers.values(), now)
         self._dispatch()
         wanted: dict[Needs | Job, list[Job]] = {}  # jobs that the same workers can serve
@@ -489,11 +491,11 @@ class Pool:
         for jobs in wanted.values():
             self._wanted_at = now
             self._recruit(jobs, now)
-        if not (self._jobs or self._parts.tasks or any(worker.open or not worker.ready for worker in self.workers.values())):
+        if not (self._jobs or any(worker.open or not worker.ready for worker in self.workers.values())):
             self._review_at = min([worker.since + _recruiter.IDLE_SECONDS for worker in self.workers.values() if not worker.lender], default=math.inf)
 
     def _review_workers(self, now: float) -> None:
-        closes = self._closing and not (self._jobs or self._parts.tasks or any(worker.open for worker in self.workers.values()))
+        closes = self._closing and not (self._jobs or any(worker.open for worker in self.workers.values()))
         serving, children = 0, []
         for worker in list(self.workers.values()):
             first = next(iter(worker.open.values()), None)
@@ -564,10 +566,7 @@ class Pool:
         for worker in self._recruiter.recruit(first, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
             self._add(worker)
         refused = not any(one.waits for one in workers) and self._recruiter.is_answered(first)
-        if self._recruiter.older and not first.private and not first.needs.world.has_reach():
-            for job in jobs:
-                self._parts.feed(job, self._recruiter.older, None if refused else ready, bool(self._recruiter.lenders(job)), now)
-        elif refused and first.private and first.falls_back and (first.takes_turns or not first.here):  # trusted members may still come
+        if refused and first.private and first.falls_back and (first.takes_turns or not first.here):  # trusted members may still come
             first.fall_back()
             self.warn(first.queue[0].pace, first.staying(), first.why_private())
         elif refused and now > since + TOLD_SECONDS:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from mycel._base import _refusals
 from mycel._scheduler import _tasks
 from mycel._scheduler._calls import CALL_SECONDS, Job, Needs
-from mycel._scheduler._channel import BOOT, EXCEEDED, EXITED, LEVEL, Worker
+from mycel._scheduler._channel import BOOT, EXCEEDED, EXITED, Worker
 from mycel._scheduler._environment import Environment, Environments
 from mycel._shipping import _interpreter, _reach
 from mycel._workers import _installed
@@ -28,7 +28,6 @@ LENDERS_MOST = 10_000  # each new world makes one of each member
 TELL_SECONDS = 1.0  # between two reports of the unfinished calls
 ASKED_MOST = 8  # members whose answers are outstanding
 PAUSES = 0.25, 2.0, 60.0  # after a refusal: the first one, the longest while no member works, and the longest
-TOO_OLD = "or this machine's peer must be upgraded: folders, env and network need mycel 1.2"
 Errand = Callable[[Callable[[], Any], Callable[[Any], None]], None]  # runs the first; the second gets its result, or its exception
 
 
@@ -39,7 +38,6 @@ class Lender:
     key: bytes
     name: str
     round_trip: float
-    level: int = 0  # that it and this machine's peer have in common
     slots: int = 0  # 0: it hasn't said that it has any
     own_python: bool = False
     broken: bool = False  # Python doesn't start there
@@ -58,8 +56,7 @@ class Recruiter(Environments):
         self._busy = self._listing = False
         self._failed_at = self._listed_at = -MEMBERS_SECONDS
         self._told_at = time.monotonic()
-        self._members: list[Any] | None = None  # those with warm workers
-        self.older = 0  # the number of the others
+        self._members: list[Any] | None = None  # those that are alive
         self._lenders: dict[tuple[bytes, Needs], Lender] = {}
 
     # ---- packages ----
@@ -87,10 +84,8 @@ class Recruiter(Environments):
         if isinstance(members, BaseException):
             self._fail(members)
             return
-        alive = [member for member in members if member.alive]
-        warm = [member for member in alive if min(member.level, members[0].level) >= LEVEL]
-        self._members, self.older = warm, len(alive) - len(warm)
-        keys = {member.key for member in warm}
+        self._members = [member for member in members if member.alive]
+        keys = {member.key for member in self._members}
         self._lenders = {name: lender for name, lender in self._lenders.items() if name[0] in keys}
         for name in list(self._lenders)[:-LENDERS_MOST]:
             del self._lenders[name]
@@ -103,14 +98,11 @@ class Recruiter(Environments):
                 round_trip = 0 if member.is_self else member.round_trip or 0.001
                 self._lenders[member.key, needs] = Lender(member.key, member.name, round_trip)
             lender = self._lenders[member.key, needs]
-            lender.level = min(member.level, members[0].level)
-            if needs.world.has_reach() and lender.level < _reach.LEVEL:
-                lender.why, lender.refused_at, lender.pause = TOO_OLD, time.monotonic(), PAUSES[1]
             allowed += [lender] * job.may_go_to(lender.key)
         return sorted(allowed, key=lambda one: (not one.slots, one.round_trip))
 
     def is_answered(self, job: Job) -> bool:
-        """Whether all members with warm workers have refused."""
+        """Whether all members have refused."""
         return self._members is not None and all(lender.why for lender in self.lenders(job))
 
     def recruit(self, job: Job, wanted: int, workers: list[Worker], now: float) -> list[Worker]:
@@ -141,7 +133,7 @@ class Recruiter(Environments):
         return hashlib.sha256(self._connection + repr(needs).encode()).hexdigest()
 
     def tell_unfinished(self, jobs: Iterable[Job], workers: Iterable[Worker], now: float) -> None:
-        """Gives the peer's list of work the number of unfinished calls. Nothing depends on the answer, which is an error before 1.3."""
+        """Gives the peer's list of work the number of unfinished calls. Nothing depends on the answer."""
         if now < self._told_at + TELL_SECONDS or not self._lenders:
             return
         self._told_at = now
@@ -160,7 +152,7 @@ class Recruiter(Environments):
     def _open(self, lender: Lender, needs: Needs, environment: Environment, end: socket.socket) -> None:
         python = [_interpreter.store(self._mesh, _tasks.command_line(self._mesh))] if lender.own_python else []
         words = _reach.own_python(needs.world) if needs.world.own else _interpreter.command(python[0]) if python else [_interpreter.NAME]
-        for_gpus = environment.for_gpus if needs.gpu or lender.level >= _reach.LEVEL else []  # the member knows whether it has one
+        for_gpus = environment.for_gpus  # the member knows whether it has one
         words = _reach.words(needs.world, 0 if needs.gpu else len(for_gpus)) + words
         boot = "import os; os.environ['MYCEL_HAS_PROCESSORS'] = '1'\n" * needs.has_processors() + BOOT
         self._mesh.command("worker_open", file=end.fileno(), member=lender.key.hex(), connection=self._connection_for(needs), program=[*words, "-c", boot],

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mycel._base import _refusals
 from mycel._base._errors import Error
-from mycel._scheduler._channel import BOOT, LEVEL, STARTED, STATE, WAITS, Worker
+from mycel._scheduler._channel import BOOT, STARTED, STATE, WAITS, Worker
 from mycel._shipping import _interpreter
 from mycel._workers import _installed
 from mycel._workers._installed import NO_PROOF, Package
@@ -109,8 +109,7 @@ def survey(mesh: "Mesh", packages: list[list[pathlib.Path]], size: int) -> list[
     source = pathlib.Path(_installed.__file__).read_bytes()
     question = pickle.dumps(({"worker": source}, [tuple(one) for one in described[:PACKAGES_MOST]]), 5) + pickle.dumps(None)
     members = mesh.members()
-    # Older members get calls as tasks, which take their own packages along.
-    keys = [member.key for member in members if member.alive and min(member.level, members[0].level) >= LEVEL]
+    keys = [member.key for member in members if member.alive]
     with contextlib.ExitStack() as workers:
         inquiries = []
         for key in keys[:ASKED_MOST]:

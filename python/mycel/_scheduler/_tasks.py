@@ -1,8 +1,9 @@
-"""Python calls as a task, for members without warm workers and for reductions; and the opening of any call's result.
+"""Python calls as a reduced task (docs/tasks.md), and the opening of any call's result.
 
-They become its parts (docs/tasks.md), which `mycel task run` hands to the members that lend themselves. Each part runs some calls in the
-sandbox (mycel/_workers/_worker.py). Results come back as values without code (mycel/_workers/_values.py).
+Each call becomes a part, which `mycel task run` hands to the members that lend themselves. It runs in the sandbox
+(mycel/_workers/_worker.py).
 """
+import abc
 import contextlib
 import json
 import logging
@@ -15,14 +16,14 @@ import subprocess
 import tempfile
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 from mycel._base import _bar, _refusals, _scratch
 from mycel._base._errors import Error, Refused
 from mycel._base._program import program
 from mycel._scheduler._calls import Call, Future, settle
 from mycel._shipping import _cuda, _interpreter, _packages, _reach
-from mycel._workers import _values, _watch, _worker
+from mycel._workers import _values, _worker
 from mycel._workers._world import World
 
 if TYPE_CHECKING:
@@ -33,7 +34,6 @@ KEEPER = '"$@"; exec >&- 2>&-; read -r _; rm -rf "$0"'
 RETRIES_MOST = 100  # of a task
 SECONDS_MOST = 1e9  # that a member may say a part took: these times decide how calls are divided
 LATE_SECONDS = 5.0  # without a result others help; at least three times as long as the calls should take
-OLDER_ONLY = "--without-warm-workers"  # as in node/task/workers/warm.h
 log = logging.getLogger("mycel")
 
 
@@ -52,25 +52,6 @@ class RemoteTraceback(Exception):
         return f"\n{self.args[0]}"
 
 
-class Listener(Protocol):
-    """Hears from a task, on its thread."""
-
-    def timed(self, call: Call, seconds: float, loading: float) -> None:
-        """A part has ended: its first call, the seconds of each, and how long its packages took to load."""
-
-    def waiting(self, text: str) -> None:
-        """No member takes parts, for this reason."""
-
-    def depends(self, calls: list[Call], why: str) -> bool:
-        """A part's calls need this machine. True: they will run there."""
-
-    def crashed(self, calls: list[Call]) -> None:
-        """Python ended in a part of several calls, which stay without results."""
-
-    def ended(self, why: BaseException) -> None:
-        """`why` is for the calls without a result."""
-
-
 def command_line(mesh: "Mesh") -> list[str]:
     return [program(), *(["--home", os.fsdecode(mesh.home)] if mesh.home else [])]
 
@@ -83,19 +64,15 @@ def ending(status: Any) -> str:
     return f"ended with exit status {status}"
 
 
-class Task:
-    """Calls of one job under way, in parts. With `older_only`, members that have warm workers take none.
+class Task(abc.ABC):
+    """Calls of one job under way, one in each part. They share the future `total`, so the first one that fails settles it.
 
-    Once a member lacks this Python, tasks take it along (mycel/_shipping/_interpreter.py); one that nobody can run begins again with it. Parts that
-    were left with members where it doesn't start go out in a further round."""
+    Once a member lacks this Python, tasks take it along (mycel/_shipping/_interpreter.py); one that nobody can run begins again with it. So does one
+    whose parts were left with members where it doesn't start."""
 
-    flags: tuple[str, ...] = ("-o", "out")
-    worker: tuple[str, ...] = ("call/worker.py", "{}")
-
-    def __init__(self, mesh: "Mesh", parts: list[list[Call]], listener: Listener, older_only: bool = False) -> None:
-        self.mesh, self.parts, self.listener, self.older_only = mesh, parts, listener, older_only
-        self.job = parts[0][0].job
-        self.unanswered = set(map(id, parts))
+    def __init__(self, mesh: "Mesh", calls: list[Call], op: str) -> None:
+        self.mesh, self.calls, self.op = mesh, calls, op
+        self.job, self.total = calls[0].job, calls[0].future
         self.over = threading.Event()
         self.id = ""
         self.retries = 1
@@ -123,13 +100,12 @@ class Task:
         call.mkdir()
         shared: dict[int, bytes] = {}
         items, code, marks = [], [], set[Any]()
-        for part in self.parts:
-            own = {one.number: one.data for sent in part for one in sent.shared()}
+        for sent in self.calls:
+            own = {one.number: one.data for one in sent.shared()}
             shared |= own
-            items.append(pickle.dumps((list(own), [sent.body() for sent in part])))
-            for sent in part:
-                code += [] if sent.marks <= marks else sent.code()
-                marks |= sent.marks
+            items.append(pickle.dumps((list(own), sent.body())))
+            code += [] if sent.marks <= marks else sent.code()
+            marks |= sent.marks
         for number, data in shared.items():
             (call / str(number)).write_bytes(data)
         (call / "id").write_bytes(os.urandom(16))  # the same command with the same files would go on with an earlier task
@@ -155,9 +131,9 @@ class Task:
         python = _interpreter.command(self.python) if self.python else [_interpreter.NAME]
         stored = [word for name in (*self.stored, self.python) if name for word in ("--stored", name)]
         return subprocess.Popen(
-            ["sh", "-c", KEEPER, self.folder, *self.program, "task", "run", "--each", f"1-{len(self.parts)}", "--send", "call", *stored, *self.flags,
-             "--json", "--retries", str(min(self.retries, RETRIES_MOST)), "--attached", *self.job.needs.flags(), "--", *python, *self.worker,
-             *[OLDER_ONLY] * self.older_only],
+            ["sh", "-c", KEEPER, self.folder, *self.program, "task", "run", "--each", f"1-{len(self.calls)}", "--send", "call", *stored,
+             "--reduce", self.op, "--json", "--retries", str(min(self.retries, RETRIES_MOST)), "--attached", *self.job.needs.flags(),
+             "--", *python, "call/worker.py", "{}", self.op],
             cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True,
             env=dict(_reach.environment(self.job.needs.world)))
 
@@ -175,18 +151,17 @@ class Task:
                     return
 
     def _next_round(self) -> bool:
-        """Begins the parts without a result again, if that may help."""
+        """Begins the task again, if that may help."""
         if self.unstarted:
             others = {one["peer"] for one in _workers(self.mesh, self.id) if one["parts"]} - {one.get("peer") for one in self.unstarted.values()}
-            if len(self.unstarted) == len(self.parts) and not others or self.retries >= RETRIES_MOST:  # others may still be fetching it
+            if len(self.unstarted) == len(self.calls) and not others or self.retries >= RETRIES_MOST:  # others may still be fetching it
                 last = self.unstarted.popitem()[1]
                 words = " ".join(lines(last.get("last_words", "")))
                 raise TaskError(f"no member can run your Python: install {_interpreter.NAME} there, under /usr. {last.get('peer')} said: {words}")
             self.retries *= 4
         elif not self.again:
             return False
-        self.parts = [part for part in self.parts if id(part) in self.unanswered and not all(call.future.done() for call in part)]
-        if self.cancelled or not self.parts:
+        if self.cancelled or self.total.done():
             return False
         self._stop()
         self.process.communicate()
@@ -202,19 +177,11 @@ class Task:
     # ---- results ----
 
     def _read(self) -> BaseException:
-        """Takes the command's lines until it ends. Returns the reason for calls that are left without a result."""
+        """Takes the command's lines until it ends. Returns the reason if there is no total."""
         why: BaseException = TaskError("the task ended before this call's result came; 'mycel task ls' may show why")
         told = ""
-        placed: dict[str, Any] | None = None
         assert self.process.stdout
         for line in self.process.stdout:
-            # A part's files are written after its line, and before the next one, which is for people.
-            if placed and line.startswith("mycel: "):  # they weren't: the file of its result's name is another member's
-                self.cancel()
-                raise TaskError(f"the result from {placed.get('peer')} can't be read: {lines(line.removeprefix('mycel: '))[0]}")
-            if placed:
-                self._take(placed)
-                placed = None
             if not line.startswith("{"):
                 continue
             answer = json.loads(line)
@@ -224,12 +191,12 @@ class Task:
             elif wait := answer.get("waiting"):
                 text = f"{wait.get('peer') or 'mycel'}: {wait.get('cause')}; {wait.get('remedy')}"
                 if text != told:
-                    self.listener.waiting(text)
+                    log.warning("waiting: %s", text)
                 told = text
             elif answer.get("status") == _interpreter.NO_START and _interpreter.NOT_STARTED in answer.get("last_words", ""):
                 self.unstarted[answer["part"]] = answer
             elif "part" in answer:
-                placed = answer
+                self._take_failure(answer)
             elif "total" in answer and not self.unstarted:
                 self._take_total(answer)
         return why
@@ -248,49 +215,18 @@ class Task:
                 self.process.stdin.close()
             self.process.wait()
             self.over.set()
-            self.listener.ended(why)
-            if self.unanswered:
+            if not self.total.done():
+                settle(self.total, error=why)
                 self.cancel()
             shutil.rmtree(self.folder, ignore_errors=True)
 
+    @abc.abstractmethod
     def _take_total(self, answer: dict[str, Any]) -> None:
-        """Only a reduced task has one (mycel/_shards/_reduce.py)."""
+        """Settles `total`, on the task's thread."""
 
-    def _take(self, answer: dict[str, Any]) -> None:
-        calls = self.parts[answer["part"]]
-        self.unanswered.discard(id(calls))
-        futures = [call.future for call in calls]
-        peer = answer.get("peer") or "?"
-        if answer["state"] != "done":
-            words = "\n".join(lines(answer.get("last_words", "").strip())) or "it said nothing"
-            if len(calls) > 1:
-                self.listener.crashed(calls)
-            else:
-                settle(futures[0], error=TaskError(f"Python {ending(answer.get('status'))} on {peer}: {words}"))
-            return
-        file = self.folder / "out" / f"result-{answer['name']}"
-        trusted = self.job.trusted(answer)
-        try:
-            if file.name in answer.get("left_out", ""):
-                raise ValueError(answer["left_out"])
-            loading, working, said, results, uses = _values.load(file.read_bytes())
-            depends = _reach.first_dependence([use for use in map(str, uses) if use[:1] != _watch.ARGUMENT], self.job.needs.world)
-            if len(results) != len(futures):
-                raise ValueError("the number of results is wrong")
-            if not all(0 <= float(seconds) < SECONDS_MOST for seconds in (working, loading)):
-                raise ValueError("its times are wrong")
-            self.listener.timed(calls[0], float(working) / len(results), float(loading))
-        except (OSError, TypeError, ValueError, OverflowError, _values.Untrusted) as error:
-            for future in futures:
-                settle(future, error=TaskError(f"{peer} gave no valid result: {error}"))
-            return
-        finally:
-            file.unlink(missing_ok=True)
-        if depends and self.listener.depends(calls, depends):
-            return
-        show(said, peer)
-        for call, data in zip(calls, results, strict=True):
-            open_result(call.future, data, trusted, peer, depends, call.hear_draws)
+    def _take_failure(self, answer: dict[str, Any]) -> None:
+        words = "\n".join(lines(answer.get("why") or answer.get("last_words", "").strip())) or f"Python {ending(answer.get('status'))}"
+        settle(self.total, error=TaskError(f"the call for input {answer['part']} failed on {answer.get('peer') or '?'}: {words}"))
 
     def cancel(self) -> None:
         """Ends the task on all members."""
@@ -366,16 +302,13 @@ def error_in(data: bytes) -> str:
 
 
 def truster(mesh: "Mesh", trust: Any) -> Callable[[dict[str, Any]], bool]:
-    """Whether the pickles of a part's result may be opened: this machine's own, and those of the members that the caller named, or by default
+    """Whether the pickles of a result may be opened: this machine's own, and those of the members that the caller named, or by default
     of those that the peer's owner trusts."""
     if trust is True:
         return lambda _: True
     keys = set(mesh._roster.trusted()) if trust is None else {mesh.member(who).key for who in trust or ()} | {mesh.members()[0].key}
 
     def trusted(result: dict[str, Any]) -> bool:
-        if "peer_id" in result:
-            key = bytes.fromhex(result["peer_id"])
-            return mesh._roster.trusts(key) if trust is None else key in keys
-        fits = [member for member in mesh.members() if member.name == result.get("peer")]  # a peer of release 1.0 tells only the name
-        return len(fits) == 1 and fits[0].key in keys  # a name that two members share is nobody's
+        key = bytes.fromhex(result["peer_id"])
+        return mesh._roster.trusts(key) if trust is None else key in keys
     return trusted

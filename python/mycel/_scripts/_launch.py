@@ -17,7 +17,13 @@ from typing import TYPE_CHECKING
 
 from mycel._base import _secret_files, _version
 from mycel._base._errors import Refused, UsageError
-from mycel._scripts import _launch_hub, _launch_modules, _launch_secrets, _launch_store, _launch_variables
+from mycel._scripts import (
+    _launch_hub,
+    _launch_modules,
+    _launch_secrets,
+    _launch_store,
+    _launch_variables,
+)
 from mycel._scripts._launch_calls import Plan
 from mycel._scripts._launch_member import COMMAND, TREE, Command
 from mycel._scripts._launch_missed import find_start_time
@@ -73,8 +79,6 @@ def _walk(path: pathlib.Path, is_wanted: PathFilter, above: tuple[pathlib.Path, 
 def _named_paths(send: Place | Iterable[Place], is_wanted: PathFilter = lambda _: True) -> Groups:
     """`is_wanted` judges the paths inside of named folders."""
     places = [send] if isinstance(send, str | os.PathLike) else list(send)
-    if places and not _secret_files.can_recognise():
-        raise UsageError(_secret_files.OLD_LIBRARY)
     for place in places:
         if not _absolute(place).exists():
             raise UsageError(f"send names {os.fspath(place)}, which doesn't exist")

@@ -18,14 +18,20 @@ import traceback
 from typing import Any, NoReturn
 
 from mycel._base._errors import Mismatch, UsageError
-from mycel._scripts import _launch_cards, _launch_libraries, _launch_missed, _launch_paths, _launch_variables
+from mycel._scripts import (
+    _launch_cards,
+    _launch_libraries,
+    _launch_missed,
+    _launch_paths,
+    _launch_variables,
+)
 from mycel._scripts._launch_calls import Call, Matcher, Plan
 from mycel._scripts._launch_pipes import MISSES, WARNS, Pipes
 
 COMMAND = "command.json"
 TREE = "tree"  # in each sent folder: the starter's root
 COPIED_MOST = 64 << 20  # bytes of the smallest files, which a script may change; the others are links
-STAYS_OUT = "stays out: "  # begins the last line of such a script on a member with 1.5
+STAYS_OUT = "stays out: "  # begins the last line of such a script if its peer hasn't ended it
 LIBRARIES = ("torch", "transformers", "trl", "peft", "datasets")
 
 
@@ -93,8 +99,6 @@ def member_line(finished: str | None = None) -> socket.socket | None:
         return None
     if _worker.has_line:
         raise UsageError("a script that the mesh has started trains in one run only")
-    if finished and _worker.pipes.is_old:
-        stay_out("its script needs the result of an earlier run, and for that its peer needs mycel 1.6")
     _worker.has_line = not finished
     return _worker.pipes.answer(*describe(), *([f"result {finished}"] if finished else []))
 
@@ -108,9 +112,8 @@ def warn(text: str) -> None:
 def stay_out(cause: str) -> NoReturn:
     """Ends a started script that can't train what the starter trains. An exception might be caught."""
     assert _worker.pipes
-    if not _worker.pipes.is_old:
-        with contextlib.suppress(OSError, IndexError):
-            _worker.pipes.answer(*describe(), f"out {cause}")  # The peer ends this process.
+    with contextlib.suppress(OSError, IndexError):
+        _worker.pipes.answer(*describe(), f"out {cause}")  # The peer ends this process.
     sys.stderr.write(f"\n{STAYS_OUT}{cause}\n")
     leave(1)
 

@@ -4,7 +4,7 @@ import os
 import pathlib
 from collections.abc import Sequence
 
-PRIVATE_ROOT = "MYCEL_PRIVATE_ROOT"  # Members set it from 1.6 on, unless they have no sandbox.
+PRIVATE_ROOT = "MYCEL_PRIVATE_ROOT"  # Members set it, unless they have no sandbox.
 OWN_MOUNTS = ("/tmp", "/dev/shm", "/")
 
 

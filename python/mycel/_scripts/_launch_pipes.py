@@ -22,7 +22,6 @@ class Pipes:
     """`folder` has the worker's pipes."""
 
     def __init__(self, folder: str) -> None:
-        self.is_old = "MYCEL_SCRIPT_PROTOCOL" not in os.environ  # A peer of 1.5 takes one answer of two lines.
         self._folder = folder
         self._memory: socket.socket | None = None
         self._pages = [b""]
@@ -50,8 +49,6 @@ class Pipes:
 
     def note(self, text: str) -> None:
         """Adds a line for the starter. The peer keeps one page of them, so several pages take turns."""
-        if self.is_old:
-            return
         line = _cut(text, MAX_NOTE - 1) + b"\n"
         if len(self._pages[-1] + line) > MAX_NOTE:
             if len(self._pages) == 1:

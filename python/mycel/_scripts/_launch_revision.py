@@ -17,7 +17,14 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error, Mismatch, NotFound
-from mycel._scripts import _launch, _launch_modules, _launch_secrets, _launch_store, _launch_variables, _training
+from mycel._scripts import (
+    _launch,
+    _launch_modules,
+    _launch_secrets,
+    _launch_store,
+    _launch_variables,
+    _training,
+)
 from mycel._scripts._launch_calls import Plan
 from mycel._scripts._launch_code import Fingerprint, Items, argument_items, digest
 from mycel._scripts._launch_member import COMMAND, TREE
@@ -107,9 +114,6 @@ class Code:
         if not changes and not restarts:
             self._say("warning: the sent files, variables or batches have changed, and members keep the old ones")
             return
-        if "revision" not in run:
-            self._say(f"warning: this script has {changes}, but members train the old one, since your peer has 1.5")
-            return
         launch = None if self._own.describe_changes(first) else run["launch"]
         if restarts:
             launch = _launch.prepare(self._mesh, self._send, plan, self._named)
@@ -121,8 +125,6 @@ class Code:
         self._say(f"goes on with {changes or 'other sent files, variables or batches'}, so members "
                   f"{'start again with these' if launch else 'with the old ones stop'}. The first {step:,} of "
                   f"{run['steps']:,} steps stay as they were trained; to train anew, choose another name")
-        if not restarts and (older := _training.offered_rules(self._mesh)[1]):
-            self._say(f"warning: members with mycel 1.5 may still train the old script: {', '.join(older)}")
 
     def compare(self, run: Fields) -> None:
         """Warns of a difference from the run that this script fetches or joins, or raises Mismatch."""

@@ -51,7 +51,7 @@ def main() -> None:
     has_command = os.path.exists(f"{folder}/command.json")
     if has_command:
         take_hash_seed(folder)
-    is_active = environment == sys.prefix and not sys.flags.no_site  # A member with 1.5 runs the base interpreter.
+    is_active = environment == sys.prefix and not sys.flags.no_site
     added = [] if is_active else add_packages(environment, packages)
     os.environ["PYTHONPATH"] = os.pathsep.join([*added, folder])  # for children of sys.executable
     site.setquit()

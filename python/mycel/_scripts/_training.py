@@ -25,7 +25,6 @@ TENSORS_MOST = 1024
 IDENTITY_MOST = 8000  # bytes of compact JSON
 MFD_CLOEXEC = 1
 OLD_RULES, NEW_RULES = 1, 2  # of a run's mean, identity and dealing: those of mycel 1.5, and those since 1.6
-_RUN_DEFAULTS = {"rules": OLD_RULES, "visit_every": 0}  # a peer of 1.5 lacks these fields
 
 
 @dataclasses.dataclass
@@ -44,7 +43,7 @@ class Order:
     seed: int
     identity: dict[str, Any]  # a joining program compares it with its own
     launch: str | None = None  # the stored object by which members start the program
-    rules: int = OLD_RULES
+    rules: int = NEW_RULES
     visit_every: int = 0  # under the new rules, a round ends at each multiple of so many steps
 
 
@@ -70,13 +69,7 @@ class Unit:
 def find(mesh: Mesh, name: str) -> dict[str, Any] | None:
     """The programs' run of that name: `run`, `state`, `creator`, `own`, `step`, and the fields of its order."""
     found = mesh.command("program_find", name=name)
-    return _RUN_DEFAULTS | found if found["run"] else None
-
-
-def offered_rules(mesh: Mesh) -> tuple[int, list[str]]:
-    """The newest rules that a run can start with now, and the members that are too old for newer ones."""
-    offer = mesh.command("program_find")
-    return offer.get("rules", OLD_RULES), offer.get("older", ["this machine's peer"])
+    return found if found["run"] else None
 
 
 def _create_memory_file(name: bytes) -> int:
@@ -100,7 +93,7 @@ def store_names(mesh: Mesh, run: str, names: dict[str, dict[str, object]]) -> No
     with open(_create_memory_file(b"mycel-names"), "w", encoding="ascii") as file:
         json.dump(names, file)
         file.flush()
-        with contextlib.suppress(Error):  # A peer of 1.5 lacks the verb. An export without names says so.
+        with contextlib.suppress(Error):  # An export without names says so.
             mesh.command("program_names", file=file.fileno(), run=run)
 
 
@@ -114,12 +107,7 @@ def attach(mesh: Mesh, run: str) -> socket.socket:
 
 def keep_checkpoints(mesh: Mesh, run: str) -> list[int]:
     """Makes the peer keep the run's states at the ends of epochs and at visits. Returns the steps that it has."""
-    try:
-        return list(mesh.command("program_checkpoints", run=run)["steps"])
-    except NoPeer:
-        raise
-    except Error:  # A peer of 1.5 keeps none.
-        return []
+    return list(mesh.command("program_checkpoints", run=run)["steps"])
 
 
 def read_checkpoint(mesh: Mesh, run: str, step: int, size: int) -> memoryview | None:
@@ -144,7 +132,7 @@ class Channel:
         self.result = ""  # the hash of the last state, once the run is done
         os.register_at_fork(after_in_child=line.close)  # a loader's workers would hide the program's death
         self._received, files, _, _ = socket.recv_fds(line, 1 << 16, 1)
-        self.run: dict[str, Any] = _RUN_DEFAULTS | self._receive()
+        self.run: dict[str, Any] = self._receive()
         with open(files[0], "r+b", buffering=0) as file:
             memory = memoryview(mmap.mmap(file.fileno(), 0))
         size = 4 * sum(self.run["tensors"])

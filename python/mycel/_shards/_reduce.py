@@ -1,5 +1,5 @@
 """`Mesh.map_reduce`. It is a step (mycel/_shards/_functions.py). Plain inputs are a reduced task instead (docs/tasks.md), in which each call is a part,
-while a member runs mycel 1.1 or older, or if they exceed the members' memory. Both add the same flat values (mycel/_workers/_totals.py) by the same code,
+if they exceed the members' memory. Both add the same flat values (mycel/_workers/_totals.py) by the same code,
 so they give the same bits. So does the caller (mycel/_shards/_merger.py), for an executor's calls: those whose values a task can't add, and those that
 need this machine."""
 import functools
@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Unsupported, UsageError
-from mycel._scheduler._calls import Call, Future, pace_of, settle
+from mycel._scheduler._calls import Future, pace_of, settle
 from mycel._scheduler._executor import Executor
-from mycel._scheduler._tasks import DependenceError, Task, TaskError, cleared, ending, lines, log
+from mycel._scheduler._tasks import DependenceError, Task, TaskError, cleared
 from mycel._shards._functions import Options, parse_op
 from mycel._shards._merger import ERRORS, Merger
 from mycel._shards._steps import Collection, HolderFunction
@@ -29,44 +29,20 @@ UNNAMED = ("the results have an index of unnamed integers, so their rows are add
 
 
 class Reduction(Task):
-    """All calls share the future `total`, so the first one that fails settles it. It is its own listener."""
+    """The task of a `map_reduce`."""
 
     def __init__(self, executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> None:
-        self.ranks, self.flags = ":" in op, ("--reduce", op)
-        self.worker, self.total = (*Task.worker, "value", op), Future()
-        packed = executor.pickle(function)
-        parts = [[executor.pack(self.total, executor.places.add((function, (one, *args), {}), packed), packed)] for one in inputs]
+        total, packed = Future(), executor.pickle(function)
+        calls = [executor.pack(total, executor.places.add((function, (one, *args), {}), packed), packed) for one in inputs]
         if executor.job.private:  # every member can read a task's files
             raise DependenceError(f"{executor.job.why_private()}True")
-        super().__init__(executor.mesh, parts, self)
-
-    def timed(self, call: Call, seconds: float, loading: float) -> None:
-        """Its parts have no results of their own."""
-
-    def depends(self, calls: list[Call], why: str) -> bool:
-        """Its parts fail with their uses."""
-        return False
-
-    def crashed(self, calls: list[Call]) -> None:
-        """Its parts have one call each."""
-
-    def waiting(self, text: str) -> None:
-        log.warning("waiting: %s", text)
-
-    def ended(self, why: BaseException) -> None:
-        if self.total.done():
-            self.unanswered.clear()
-        settle(self.total, error=why)
-
-    def _take(self, answer: dict[str, Any]) -> None:
-        words = "\n".join(lines(answer.get("why") or answer.get("last_words", "").strip())) or f"Python {ending(answer.get('status'))}"
-        settle(self.total, error=TaskError(f"the call for input {answer['part']} failed on {answer.get('peer') or '?'}: {words}"))
+        super().__init__(executor.mesh, calls, op)
 
     def _take_total(self, answer: dict[str, Any]) -> None:
         total = answer["total"]
         if odd := answer["odd_key"]:
             settle(self.total, error=TaskError(f"under the key {odd['key']!r}, the result for input {int(odd['first']) - 1} has another shape than most"))
-        elif self.ranks:
+        elif ":" in self.op:
             settle(self.total, {key: self._ranking(best) for key, best in total.items()} if isinstance(total, dict) else self._ranking(total))
         else:
             settle(self.total, _totals.array_of(total) if answer["array"] else total)

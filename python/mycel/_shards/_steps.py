@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 # client/frame.h
 ROWS, ITEMS, WHOLE = range(1, 4)
 PLACE, PYTHON, KERNEL = range(3)
-OR_TASK, EACH = 1, 2
+EACH = 2
 OUTPUT, WARNING, KIND_NOTE, MISSING = range(1, 5)
 STARTING_SECONDS = 30.0
 Writer = Callable[[int, int, int], None]  # writes so many rows or items, from the first on, to a file
@@ -365,13 +365,13 @@ def listening(note: Listener | None, each: Listener | None = None) -> Iterator[i
 
 
 def run(mesh: "Mesh", kind: int, inputs: Sequence[Collection], arguments: bytes, *, shards: int = 0, rows: int = 0, program: int = 0,
-        outputs: Sequence[tuple[Any, tuple[int, ...]]] = (), or_task: bool = False, members: Sequence[bytes] = (),
+        outputs: Sequence[tuple[Any, tuple[int, ...]]] = (), members: Sequence[bytes] = (),
         note: Listener | None = None, each: Listener | None = None) -> tuple[bytes, list[Collection]]:
     """Returns the total, and a collection for each of `outputs`: (dtype, shape of a row), or for items (None, ()). The rest is as in
     struct mycel_step. Fault: a shard's code has failed."""
     handles, made = (Pointer * len(inputs))(*[one.handle() for one in inputs]), (Pointer * len(outputs))()
     sizes = (U64 * len(outputs))(*[0 if dtype is None else numpy().dtype(dtype).itemsize * math.prod(shape) for dtype, shape in outputs])
-    step = CStep(kind, OR_TASK * or_task | EACH * bool(each), program % 2**64, shards, rows, len(inputs), len(outputs), len(members),
+    step = CStep(kind, EACH * bool(each), program % 2**64, shards, rows, len(inputs), len(outputs), len(members),
                  ctypes.addressof(handles), ctypes.addressof(sizes), ctypes.addressof(made), b"".join(members), arguments, len(arguments),
                  NOTE, _READ)
     try:

@@ -13,11 +13,20 @@ from collections.abc import Iterable, Mapping
 
 from mycel._base._errors import UsageError
 from mycel._workers import _watch
-from mycel._workers._world import FILES, NETWORK, NOISE, PARAMETERS, VARIABLES, ZONES, Pairs, World, is_within
+from mycel._workers._world import (
+    FILES,
+    NETWORK,
+    NOISE,
+    PARAMETERS,
+    VARIABLES,
+    ZONES,
+    Pairs,
+    World,
+    is_within,
+)
 
 Folders = str | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 Env = str | Iterable[str] | Mapping[str, str] | None
-LEVEL = 26  # of members whose workers take a reach (gossip/level.h)
 WORD = "mycel:reach"  # as in node/task/workers/warm_reach.h
 FOLDERS_MOST, VARIABLES_MOST, NAMES_BYTES, FOLDERS_BYTES = 32, 64, 1536, 3072  # as in runs/task/reach.h
 REACH_BYTES = 6000  # a worker's words have 8192, with the program that starts it

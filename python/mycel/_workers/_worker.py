@@ -1,9 +1,9 @@
 """The program that runs Python calls: as a warm worker (mycel/_scheduler/_channel.py), in a member's sandbox or as a child of the caller, or for one part
-of a task, `python3.X call/worker.py NUMBER` (mycel/_scheduler/_tasks.py). It travels as a text, with mycel/_workers/_values.py, _world.py, _watch.py
+of a task, `python3.X call/worker.py NUMBER OP` (mycel/_scheduler/_tasks.py). It travels as a text, with mycel/_workers/_values.py, _world.py, _watch.py
 and _installed.py.
 
-A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_scheduler/_calls.py). A part's calls lie in `inputs`, and
-their results go to result-NUMBER. With the further arguments `value OP` it is one call of a reduced task, and its result is the part's value.
+A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_scheduler/_calls.py). A part's call lies in `inputs`, and
+its result is the part's value.
 """
 import contextlib
 import functools
@@ -421,12 +421,6 @@ def serve(calls: io.BufferedReader, answers: int, sources: dict[str, bytes], fil
 
 # ---- a part of a task ----
 
-class Said(io.StringIO):
-    """What the calls print, for the caller's terminal."""
-
-    def write(self, text: str) -> int:
-        return super().write(text[:max(0, SAID_MOST - self.tell())])
-
 
 def read(name: str | int, at: int = 0, size: int = -1) -> bytes:
     with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), str(name)), "rb") as file:
@@ -434,11 +428,11 @@ def read(name: str | int, at: int = 0, size: int = -1) -> bytes:
         return file.read(size)
 
 
-def calls_of(number: int) -> list[tuple[Any, ...]]:
+def call_of(number: int) -> tuple[Any, ...]:
     sizes = pickle.loads(read("parts"))
-    names, calls = pickle.loads(read("inputs", sum(sizes[:number - 1]), sizes[number - 1]))
+    names, call = pickle.loads(read("inputs", sum(sizes[:number - 1]), sizes[number - 1]))
     shared = {name: Blob(read(name)) for name in names}
-    return [resolve(call, shared) for call in calls]
+    return resolve(call, shared)
 
 
 def plain(value: Any) -> Any:
@@ -457,7 +451,7 @@ def enter_part() -> dict[str, Any]:
 
 def give_value(number: int, op: str) -> None:
     import json
-    folder, call, modules = os.getcwd(), calls_of(number)[0], enter_part()
+    folder, call, modules = os.getcwd(), call_of(number), enter_part()
     watch, modules["world"].shard_number = modules["watch"], number - 1
     watch.begin()
     function, arguments, named = load(*call)
@@ -480,30 +474,6 @@ def give_value(number: int, op: str) -> None:
         print("\n" + json.dumps(plain(result), allow_nan=False))
 
 
-def give_results(number: int) -> None:
-    import shutil
-    output = open(f"result-{number}", "wb")  # also if a call exits: another part's file of this name must never count
-    folder, known = os.getcwd(), set(os.listdir())
-    began, calls, said, modules = time.monotonic(), calls_of(number), Said(), enter_part()
-    modules["watch"].begin()
-    with contextlib.suppress(Exception):  # imports count as loading; each call reports its own error
-        load(*calls[0])
-    loaded, results, uses = time.monotonic(), [], modules["watch"].uses
-    with contextlib.redirect_stdout(said), contextlib.redirect_stderr(said):
-        for call in calls:
-            results.append(run(modules, *call)[1])
-            uses |= modules["watch"].uses
-    with output:
-        output.write(modules["values"].dump((loaded - began, time.monotonic() - loaded, said.getvalue(), results, list(uses))))
-    for entry in os.scandir(folder):  # files that calls left would go back with the result, and collide with those of other parts
-        if entry.name not in known:
-            with contextlib.suppress(OSError):
-                (shutil.rmtree if entry.is_dir(follow_symlinks=False) else os.unlink)(entry.path)
-
-
 if __name__ == "__main__":
     sys.path[0:1] = map(packages_in, ["call/packages", *read("stored").decode().split()])
-    if "value" in sys.argv:
-        give_value(int(sys.argv[1]), sys.argv[3])
-    else:
-        give_results(int(sys.argv[1]))
+    give_value(int(sys.argv[1]), sys.argv[2])

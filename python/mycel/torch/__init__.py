@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any
 
 import torch.distributed as dist
 
-from mycel import _aliases
 from mycel._scripts._reports import report
 
 from ._backend.link import open_link
@@ -52,5 +51,4 @@ def register() -> None:
         dist.register_rendezvous_handler("mycel", rendezvous)
 
 
-_aliases.install()
 register()

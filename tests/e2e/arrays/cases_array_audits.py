@@ -4,7 +4,7 @@ import pathlib
 import struct
 import subprocess
 
-from harness import GUARD, Peer, World, await_lending, case, equal, expect, until
+from harness import GUARD, Peer, World, case, equal, expect, until
 from support.interpreter import PYTHON
 from support.kernels.arrays import CACHE, build_plate, prepare, run
 from support.kernels.launches import gpu_lender
@@ -160,14 +160,12 @@ def a_value_that_changes_fails_the_program_at_its_end(world: World) -> None:
 
 @case
 def audits_need_enough_allowed_members(world: World) -> None:
-    """One can't be audited, and two can't decide. Members outside MYCEL_HOLDERS don't help, and one of 1.3 is named."""
+    """One can't be audited, and two can't decide. Members outside MYCEL_HOLDERS don't help."""
     audited, (first, *_), card = mesh_with_wrong_card(world, 2)
-    await_lending(world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"}))
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     env, loop = prepare(world) | CACHE | audited, (PYTHON, world.file("loop.py", LOOP), "mesh", "1", "2")
-    upgrade = "only those of MYCEL_HOLDERS count; older must be upgraded to mycel 1.4"
-    says(attempt(world, env | {"MYCEL_HOLDERS": "p2,older"}, *loop), 1, "MYCEL_AUDITS needs another member", upgrade)
-    says(attempt(world, env | {"MYCEL_HOLDERS": "p2,card,older"}, *loop), 1, "launch 1 of kernel heat gave different bits on the members", "no third member", upgrade)
+    limit = "only those of MYCEL_HOLDERS count"
+    says(attempt(world, env | {"MYCEL_HOLDERS": "p2"}, *loop), 1, "MYCEL_AUDITS needs another member", limit)
+    says(attempt(world, env | {"MYCEL_HOLDERS": "p2,card"}, *loop), 1, "launch 1 of kernel heat gave different bits on the members", "no third member", limit)
     expect(not outvoted_in_doctor(card), "one member has outvoted another")
     for percent in ("101", "-1", "five", "5 ", "."):
         says(attempt(world, env | {"MYCEL_AUDITS": percent}, *loop), 1, "invalid MYCEL_AUDITS: expected 0 to 100 percent")

@@ -4,7 +4,7 @@ import os
 import resource
 import subprocess
 
-from harness import GUARD, Skipped, World, await_lending, case, equal, expect, until
+from harness import GUARD, Skipped, World, case, equal, expect, until
 from support.interpreter import PYTHON
 from support.kernels.arrays import CACHE, build_plate, places_in, prepare, run
 from support.kernels.checkpoints import folders
@@ -132,13 +132,11 @@ def a_silent_holder_is_replaced(world: World) -> None:
 
 @case
 def the_caller_names_its_holders(world: World) -> None:
-    """By name or id. Unknown names are refused, and a lender of 1.3 is named."""
+    """By name or id. Unknown names are refused."""
     first, (second, _, _) = lenders(world, 4)
-    await_lending(world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"}))
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
     env, script = prepare(world) | {"MYCEL_HOME": first.home, "MYCEL_SPREAD": "3"}, world.file("places.py", PLACES)
-    equal(run(world, env | {"MYCEL_HOLDERS": f"p4,{second.json('status')['id'][:8]},older"}, PYTHON, script), "p2,p4\n", "the holders")
-    for names, words in (("p2,p9", "member 'p9' not found"), ("older", "older must be upgraded to mycel 1.4"), (",", "invalid MYCEL_HOLDERS")):
+    equal(run(world, env | {"MYCEL_HOLDERS": f"p4,{second.json('status')['id'][:8]}"}, PYTHON, script), "p2,p4\n", "the holders")
+    for names, words in (("p2,p9", "member 'p9' not found"), (",", "invalid MYCEL_HOLDERS")):
         ran = subprocess.run([PYTHON, script], env=env | {"MYCEL_HOLDERS": names}, capture_output=True, text=True, timeout=GUARD, check=False)
         expect(ran.returncode and words in ran.stderr, ran.stderr)
 

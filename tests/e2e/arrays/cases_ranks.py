@@ -6,7 +6,17 @@ import pathlib
 import socket
 import struct
 
-from harness import GUARD, Peer, Skipped, World, await_lending, case, equal, expect, until
+from harness import (
+    GUARD,
+    Peer,
+    Skipped,
+    World,
+    await_lending,
+    case,
+    equal,
+    expect,
+    until,
+)
 from support.kernels.checkpoints import folders
 from support.kernels.fake_gpus import FAKE, fake
 from support.tasks import lenders
@@ -47,7 +57,7 @@ class Channel:
 
 @case
 def checkpoints_outlive_their_peer_but_not_their_program(world: World) -> None:
-    """A keeper's folder shows in the status and the map, survives a crash, and goes with its channel or the lending. Older members are named."""
+    """A keeper's folder shows in the status and the map, survives a crash, and goes with its channel or the lending."""
     first, (second,) = lenders(world, 2)
     keeper = Channel(first, "p2", "mycel-keeper").started()
     (folder,) = folders(second)
@@ -65,10 +75,7 @@ def checkpoints_outlive_their_peer_but_not_their_program(world: World) -> None:
     second.run("lend", "models")
     equal(keeper.notice()[0], WITHDRAWN, "the end of the lending")
     until(lambda: not folders(second), "the folder has gone with the lending")
-    world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level27"})
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
-    for word in ("mycel-keeper", "mycel-holder"):
-        expect("older runs mycel 1.3 or older" in (said := Channel(first, "older", word).answer), said)
+
 
 
 def holders_of(peer: Peer) -> list[list[str]]:
@@ -96,10 +103,9 @@ def a_loop_gets_a_holder_for_each_gpu(world: World) -> None:
     lender.up("--lend", "tasks", "--lend-share", "100", "--lend-gpu", "--gpus", "amd:0,amd:1", "--cpus", "2", env={"MYCEL_HIP_LIBRARY": FAKE, "MYCEL_FAKE_DEVICES": "2"})
     await_lending(lender)
     until(lambda: lender.log().count("device.found") >= 2, "it has its GPUs")
-    alone = Channel(lender, "p1", "mycel-arrays", "gpu", connection="b" * 64)
-    until(lambda: holders_of(lender), "a holder for a caller of 1.3 runs")
+    alone = Channel(lender, "p1", "mycel-holder", connection="b" * 64)
+    until(lambda: holders_of(lender), "a holder on the cores runs")
     (whole,) = holders_of(lender)
-    equal(whole[5:], ["1.3"], "its last word")
     alone.close()
     until(lambda: not holders_of(lender), "it has ended")
     holders = [Channel(lender, "p1", "mycel-holder", "all").started(2) for _ in range(2)]

@@ -8,11 +8,10 @@ import re
 import select
 import subprocess
 
-from harness import GUARD, ROOT, Peer, World, await_lending, case, equal, expect, until
+from harness import GUARD, ROOT, Peer, World, case, equal, expect
 from support.kernels.cc import build, start
 from support.kernels.fake_gpus import emulated
 from support.kernels.launches import gpu_lender
-from support.releases import as_released
 from support.tasks import lenders
 
 COVERS = ("hip/arrays/leader/ranges.c", "hip/arrays/leader/tallies.c", "hip/arrays/common/tally.c", "hip/arrays/gpus/gpu_tallies.c",
@@ -20,7 +19,6 @@ COVERS = ("hip/arrays/leader/ranges.c", "hip/arrays/leader/tallies.c", "hip/arra
           "hip/toolkit/host_exposure.c", "hip/arrays/queue/staying.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member", "tallies_have_one_result_everywhere")
-RELEASES_NEEDED = {"a_holder_of_1_7_takes_ranges_but_no_tallies": "1.7"}
 TALLIES = ("counts", "floats", "doubles", "totals", "cells", "beside")
 BINS = "20000"
 
@@ -151,21 +149,3 @@ def sixteen_million_bins_travel_as_the_touched_ones(world: World) -> None:
     equal((ran.stdout, len(places_in(ran.stderr))), ("right\n", 2), "the result and its members")
     moved = sum(map(int, re.findall(r"(\d+) .* between members\n", ran.stderr)))
     expect(0 < moved < 2 * 997 * 40, f"{moved} bytes have travelled for 997 bins")
-
-
-@case
-def a_holder_of_1_7_takes_ranges_but_no_tallies(world: World) -> None:
-    """With 100 bins, the floats are a total."""
-    build(world, "tallies.cu")
-    first = world.founder()
-    new = gpu_lender(world, first, "new", "HIP", "--lend-gpu", **waiting(500))
-    old = gpu_lender(as_released(world, "1.7"), first, "old", "CUDA", "--lend-gpu", **waiting(500))
-    await_lending(new, old)
-    until(lambda: old.states().get("new") == "alive", "the lenders see each other")
-    ran = start(world, "./a.out", "doubles", "30000", "100", "0", **on_mesh(first))
-    equal(places_in(ran.stderr), ["new gpu", "old gpu"], "the devices")
-    equal(ran.stdout, start(world, "./a.out", "doubles", "30000", "100", "0").stdout, "the result")
-    ran = start(world, "./a.out", "counts", "300", BINS, "0", MYCEL_SPREAD="2", **on_mesh(first))
-    equal((ran.stdout, len(places_in(ran.stderr))), ("right\n", 1), "the result and its members")
-    expect("its tallies need mycel 1.8" in ran.stderr, ran.stderr)
-    equal(old.json("status")["refused_by"]["messages"], {}, "messages that it refused")

@@ -3,7 +3,17 @@ import os
 import re
 import subprocess
 
-from harness import GUARD, ROOT, World, await_lending, c_compiler, case, equal, expect, until
+from harness import (
+    GUARD,
+    ROOT,
+    World,
+    await_lending,
+    c_compiler,
+    case,
+    equal,
+    expect,
+    until,
+)
 from support.apps import answer, environment, start
 
 COVERS = ("client", "node/apps", "python", "examples")
@@ -38,7 +48,7 @@ def programs_of_the_manual(world: World) -> None:
 
 @case
 def a_garden_waters_itself(world: World) -> None:
-    """examples/garden on three members, the programs' ends, and a member with an older program."""
+    """examples/garden on three members, and the programs' ends."""
     first, second, third = world.lab(3)
     pump = start(world, second, example("pump.py"))
     equal(pump.stdout.readline(), "ready\n", "the pump")
@@ -72,10 +82,6 @@ def a_garden_waters_itself(world: World) -> None:
     # So does a member that is lost, and a subscription outlives a restart of its peer.
     second.run("down")
     until(lambda: "Unreachable" in answer(world, first, "mesh.request('p2', 'water', {'litres': 1}, timeout=5)"), "the lost member")
-    second.up(env={"MYCEL_FAULT": "older"})
-    until(lambda: "Unsupported: p2 runs mycel 0.3 or older" in answer(world, first, "mesh.request('p2', 'water', {'litres': 1}, timeout=5)"),
-          "the older member")
-    second.run("down")
     second.up()
     until(lambda: "3" in answer(world, first, "print(mesh.request('p2', 'water', {'litres': 3}, timeout=5))"), "the pump's program goes on")
 

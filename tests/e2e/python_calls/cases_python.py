@@ -3,7 +3,7 @@ import os
 import subprocess
 
 from harness import GUARD, ROOT, Skipped, World, case, equal, expect, until
-from support.apps import answer, environment, start
+from support.apps import answer, environment
 from support.interpreter import PYTHON
 from support.tasks import lend
 
@@ -81,27 +81,10 @@ def packages_are_the_callers_own(world: World) -> None:
 
 
 @case
-def results_are_trusted_by_key_and_part(world: World) -> None:
-    """A part can't write another part's result. A member that is called as another one's id begins doesn't get its trust."""
-    anna = world.founder("anna", env={"MYCEL_FAULT": "level24"})  # so calls are parts
+def results_are_trusted_by_key(world: World) -> None:
+    """A member that is called as another one's id begins doesn't get its trust."""
+    anna = world.founder("anna")
     lend(anna)
-    world.file("planting.py", """
-import atexit, pathlib, sys
-def plant(other):
-    values = sys.modules["mycel_values"]
-    atexit.register(pathlib.Path(f"result-{other}").write_bytes, values.dump((0, 0, "", [values.dump((True, "planted", ""))])))
-    return "own"
-def note(text): return pathlib.Path("notes").write_text(text)
-""")
-    program = world.file("plants.py", """
-import mycel, planting
-from mycel._scheduler._executor import Executor
-for future in Executor(mycel.connect(), chunk=1).submit_all([(planting.plant, (other,), {}) for other in (2, 1)]):
-    print(type(future.exception()).__name__ if future.exception() else future.result())
-print(sum(mycel.connect().map(planting.note, ["a", "bb"], chunk=1, folders=[])))  # files that calls merely leave do no harm
-""")
-    out, err = start(world, anna, program).communicate(timeout=2 * GUARD)
-    equal(sorted(out.split()), ["3", "TaskError", "own"], f"results of two parts that write each other's file ({err[-600:]})")
     key = answer(world, anna, "print(mesh.members()[0].id)")
     parts = [line for line in anna.run("task", "run", "--each", "1-1", "--json", "--", "true", "{}").out.splitlines() if '"part"' in line]
     expect(key in parts[0], f"a result doesn't name its member's id: {parts}")

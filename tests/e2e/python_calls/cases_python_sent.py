@@ -247,9 +247,9 @@ CALL = "import json, mycel\nerror = mycel.connect().executor().submit(json.loads
 SUM = "import mycel\nmesh = mycel.connect()\nprint(sum(mesh.map(abs, range(6), chunk=1)))\n"
 
 
-def with_a_spoilt_member(world: World, env: dict[str, str]) -> tuple[str, Peer]:
+def with_a_spoilt_member(world: World) -> tuple[str, Peer]:
     python, anna = other_python(world), world.founder("anna")
-    lend(ben := world.member("ben", anna, env=env))
+    lend(ben := world.member("ben", anna))
     equal(run(world, anna, CALL, python), ["1"], "the exception's attribute, while Python starts")
     spoil_python(ben)
     said = run(world, anna, CALL, python)
@@ -260,14 +260,6 @@ def with_a_spoilt_member(world: World, env: dict[str, str]) -> tuple[str, Peer]:
 @case
 def members_where_python_does_not_start(world: World) -> None:
     """They take no part; if there are no others, the calls fail with the reason."""
-    python, anna = with_a_spoilt_member(world, {})
+    python, anna = with_a_spoilt_member(world)
     lend(anna)
     equal(run(world, anna, SUM + "print(mesh.map_reduce(abs, range(6)))", python), ["15", "15"], "results")
-
-
-@case
-def own_python_for_members_of_1_0(world: World) -> None:
-    """The same in the parts of a task, which they get in place of warm workers."""
-    python, anna = with_a_spoilt_member(world, {"MYCEL_FAULT": "level24"})
-    lend(world.member("cleo", anna, env={"MYCEL_FAULT": "level24"}))
-    equal(run(world, anna, SUM, python), ["15"], "the result")

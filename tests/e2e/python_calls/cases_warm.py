@@ -12,15 +12,26 @@ import struct
 import subprocess
 import sys
 
-from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
-from support.apps import environment, start
+from harness import (
+    GUARD,
+    ROOT,
+    Peer,
+    Skipped,
+    World,
+    await_lending,
+    case,
+    equal,
+    expect,
+    until,
+)
+from support.apps import environment
 from support.attacks import Mesh
 from support.tasks import lenders
 
 COVERS = ("python", "node/task", "node/sandbox")
 MAIN_CASES = ("calls_begin_in_child_processes", "workers_reduce_as_tasks_do")
 GATE_CASES = ("workers_stay_warm",)
-LONG_CASES = ("a_busy_worker_takes_turns", "older_members_share_a_map_with_workers")
+LONG_CASES = ("a_busy_worker_takes_turns",)
 
 
 def command(world: World, name: str, *others: Peer) -> list[str]:
@@ -113,34 +124,6 @@ def a_busy_worker_takes_turns(world: World) -> None:
     """It gives its slot to the lender's owner, gets it back, and loses no call."""
     first, (second,) = lenders(world, 2)
     run(world, first, "turns", second)
-
-
-def older_lender(world: World, first: Peer) -> None:
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level24"})
-    await_lending(older)
-    until(lambda: first.states().get("older") == "alive", "the older one is there")
-
-
-@case
-def older_members_get_parts(world: World) -> None:
-    """A call that crashes fails alone there, too. The task ends with its program."""
-    first = world.founder()
-    older_lender(world, first)
-    run(world, first, "older")
-    world.env["TMPDIR"] = world.folder
-    stuck = start(world, first, "-c", "import time\nlist(mesh.map(time.sleep, [1000], chunk=1))")
-    until(lambda: glob.glob(world.path("mycel-task-*/call/stored")) and "running" in first.run("task", "ls").out, "the task and its folder")
-    stuck.kill()
-    until(lambda: "running" not in [task["state"] for task in first.json("task", "ls")["tasks"]], "the end of a task whose program was killed")
-    until(lambda: not glob.glob(world.path("mycel-task-*")), "its files are removed")
-
-
-@case
-def older_members_share_a_map_with_workers(world: World) -> None:
-    """A member of 1.0 gets parts of a long map; the newer one takes none."""
-    first, (second,) = lenders(world, 2)
-    older_lender(world, first)
-    run(world, first, "mixed", second)
 
 
 @case

@@ -17,12 +17,11 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-import warm_calls as calls
-
 import mycel
+import warm_calls as calls
 from mycel._scheduler import _pool, _recruiter
-from mycel._shards import _reduce
 from mycel._scheduler._executor import Executor
+from mycel._shards import _reduce
 
 GUARD = 180
 mesh = mycel.connect()
@@ -264,26 +263,6 @@ def turns(lender: str) -> None:
     assert ends(lender)[0] == "yielded"
     until(lambda: len(ends(lender)) > 1, "the slot comes back")
     assert all(next(results) == 0.01 for _ in range(50))
-
-
-def older() -> None:
-    """Its member is of release 1.0."""
-    pool = mesh.executor()
-    assert pool.submit(calls.crash_at, 100, 5).result(GUARD) == 100
-    assert mesh.command("task_ls")["tasks"]
-    futures = pool.submit_all([(calls.crash_at, (number, 1), {}) for number in range(3)])
-    assert [future.exception(GUARD) is None for future in futures] == [True, False, True]
-    assert "signal 11 (SIGSEGV)" in error_of(futures[1]), error_of(futures[1])
-
-
-def mixed(new: str) -> None:
-    """Beside a warm worker, a member of release 1.0 gets a share of a long map. The newer one takes no parts."""
-    futures = mesh.executor().submit_all([(calls.nap, (0.05,), {})] * 2000)
-    until(lambda: any(task["counted"] for task in mesh.command("task_ls")["tasks"]), "a part has ended")
-    task = mesh.command("task_ls")["tasks"][0]
-    assert [worker["peer"] for worker in task["workers"] if worker["parts"]] == ["older"], task
-    until(lambda: futures[0].done() and any(future.done() for future in futures[1500:]), "both have given results")
-    assert not ends(new)
 
 
 def totals() -> None:

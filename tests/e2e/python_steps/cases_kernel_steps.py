@@ -65,15 +65,6 @@ def two_gpus_divide_rows_and_keep_outputs(world: World) -> None:
 
 
 @case
-def launches_beside_an_older_lender_are_tasks(world: World) -> None:
-    """With the bits of a step over rows, which leaves that member out."""
-    first, _ = lenders(world, 2)
-    older = world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level25"})
-    until(lambda: "task.lends" in older.log() and first.states().get("older") == "alive", "the older member lends")
-    run(world, first, "older", tasks=1)
-
-
-@case
 def the_kmeans_kernel_gives_scikit_learns_labels(world: World) -> None:
     """On its digits, from the same start."""
     run(world, lenders(world, 2)[0], "digits", packages="scikit_learn")

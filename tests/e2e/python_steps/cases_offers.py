@@ -138,9 +138,6 @@ def offers_are_for_named_keys(world: World) -> None:
     for peer in (ben, anna):
         refused(peer, "train --model small --data heart", "is an offer")
     refused(ben, "serve small --with heart", "is an offer")
-    world.member("old", anna, env={"MYCEL_FAULT": "level25"})
-    until(lambda: ben.states().get("old") == "alive", "the older member is known")
-    refused(ben, "data offer more rows0.csv --to old", "old runs mycel 1.1 or older")
     analyse(world, anna, "unnamed", ben)
 
 

@@ -124,15 +124,6 @@ def many_steps_leave_nothing_behind(world: World) -> None:
 
 
 @case
-def steps_name_members_that_must_upgrade(world: World) -> None:
-    """Beside one, collections go to the others, and plain inputs are a task."""
-    first, rest = lenders(world, 2)
-    world.member("older", first, env={"MYCEL_FAULT": "level25"})
-    until(lambda: list(first.states().values()) == ["alive"] * 3, "the older member is known")
-    equal(run(world, first, "older", *rest).stderr.count("older runs mycel 1.1 or older"), 1, "warnings")
-
-
-@case
 def step_examples_give_scikit_learns_results(world: World) -> None:
     """k-means has its labels on its digits, and the logistic regression its weights."""
     said = run(world, lenders(world, 2)[0], "examples", packages="scikit_learn").stdout

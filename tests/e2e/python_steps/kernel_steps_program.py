@@ -10,9 +10,8 @@ import sys
 import time
 
 import kmeans_kernel
-import numpy as np
-
 import mycel
+import numpy as np
 
 mesh = mycel.connect()
 homes = sys.argv[2:]
@@ -170,10 +169,6 @@ def two_gpus():
             uploads[row["device"]] = uploads.get(row["device"], 0) + row["uploaded_bytes"]
     assert state.gather().tobytes() == wanted.tobytes()
     assert sum(uploads.values()) == wanted.nbytes and len(uploads) == 2 and min(uploads.values()) > wanted.nbytes / 3, uploads
-
-
-def older():
-    assert check(launch(x, tag)).hash == check(launch(mesh.shard(x), mesh.shard(tag))).hash
 
 
 def digits():

@@ -238,8 +238,6 @@ def unnamed():
     with raises(mycel.Refused, "ben doesn't offer it to you"):
         heart.load(read)
     assert list(mesh.map(str, mesh.data("other"))) == ["/offer/letters.txt"]
-    with raises(mycel.Refused, "old runs mycel 1.1 or older"):
-        mesh.data("heart", holders=["ben", "old"])
 
 
 def losses():

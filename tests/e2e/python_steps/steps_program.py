@@ -17,9 +17,8 @@ import threading
 import time
 import zipfile
 
-import numpy as np
-
 import mycel
+import numpy as np
 from mycel._shards import _reduce
 
 GUARD = 180
@@ -490,17 +489,6 @@ def many():
         # A peer's heap grows by 8 MiB once, usually before the first step. A leak shows in both halves.
         leaked = 2 * min(middle[0] - early[0], late[0] - middle[0])
         assert leaked < 600_000 and all((late - early)[1:] < (8, 200_000)), (early, middle, late)
-
-
-def older():
-    """One member runs mycel 1.1."""
-    assert mesh.map_reduce(len, mesh.shard([[1], [2, 3]])) == 3
-    assert not mesh.command("task_ls")["tasks"]
-    total = mesh.map_reduce(lambda x, scale: (np.full((1, 2), x * scale), {7: x}), [1e100, 1, -1e100], args=(2,))
-    assert total[0].tolist() == [[2, 2]] and total[1] == {7: 1} and len(mesh.command("task_ls")["tasks"]) == 1, total
-    command(homes[0], "lend", "none")
-    with raises(mycel.Refused, "older runs mycel 1.1"):
-        mesh.shard([1])
 
 
 def examples():

@@ -3,14 +3,13 @@ import os
 import re
 import subprocess
 
-from harness import GUARD, ROOT, Skipped, World, case, expect
-from released import RELEASES
+from harness import GUARD, ROOT, World, case, expect
 from support.pytorch import start
 
 COVERS = ("python",)
 MAIN_CASES = ()
 LONG_CASES = ("diloco_goes_on_without_a_diverged_member", "diloco_refuses_another_model",
-              "diloco_resumes_without_losing_work", "diloco_survives_a_notebook", "diloco_beside_release_1_0", "diloco_counts_ranks_as_one",
+              "diloco_resumes_without_losing_work", "diloco_survives_a_notebook", "diloco_counts_ranks_as_one",
               "diloco_lines_of_the_manual", "diloco_joiner_catches_up")
 
 
@@ -66,17 +65,6 @@ def diloco_survives_a_notebook(world: World) -> None:
 def diloco_joiner_catches_up(world: World) -> None:
     """Rounds go on while a joiner fetches one state. It applies their means, and the others then drop these."""
     on_two_peers(world, "catches_up")
-
-
-@case
-def diloco_beside_release_1_0(world: World) -> None:
-    """The released DiLoCo shares rounds and saved rounds with this one. `eager` and `bits` are refused beside it, whoever comes first."""
-    source = subprocess.run(["git", "show", f"{RELEASES['1.0']}:python/mycel/torch/diloco.py"], cwd=ROOT, capture_output=True, check=False)
-    if source.returncode:
-        raise Skipped("release 1.0 is not in this clone's history (git fetch --unshallow)")
-    world.file("released_diloco.py", source.stdout)
-    anna = world.founder("anna")
-    finish(start(world, anna, "older", anna.home, world.member("olga", anna, env={"MYCEL_FAULT": "level24"}).home))
 
 
 @case

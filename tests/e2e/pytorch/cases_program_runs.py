@@ -6,9 +6,21 @@ import socket
 import subprocess
 import sys
 
-from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, tiny_run, until, wait_for_round
+from harness import (
+    GUARD,
+    ROOT,
+    Peer,
+    World,
+    c_compiler,
+    case,
+    equal,
+    expect,
+    tiny_run,
+    until,
+    wait_for_round,
+)
 from support.apps import environment
-from support.script_runs import StandIn, check_results, counted, report
+from support.script_runs import StandIn, check_results, counted
 
 COVERS = ("runs/train", "llm/node/train", "python")
 MAIN_CASES = ()
@@ -174,16 +186,6 @@ def a_program_reaches_only_its_run(world):
 
 
 @case
-def a_program_run_names_who_must_upgrade(world):
-    """A member of 1.4 could not follow the run."""
-    anna = world.founder("anna")
-    world.member("ben", anna, env={"MYCEL_FAULT": "level28"})
-    until(lambda: anna.states().get("ben") == "alive", "anna knows ben")
-    said = StandIn(world, anna).end(1)
-    expect("ben would take part" in said and "1.5" in said, said)
-
-
-@case
 def a_run_starts_without_memfd_create_in_python(world: World) -> None:
     """conda-forge's Pythons lack os.memfd_create. tests/conda-python runs cases with a real one."""
     anna = world.founder("anna")
@@ -213,20 +215,3 @@ def an_outlier_leaves_the_other_changes_alone(world: World) -> None:
     anna = world.founder("anna")
     rules, step = train_beside_outliers(world, anna, world.member("ben", anna))
     expect(rules == 2 and 0.5 < step < 2.2, f"rules {rules}, and a step of {step}")
-
-
-@case
-def a_member_of_1_5_keeps_the_old_rules(world: World) -> None:
-    """The peer names it, and it trains in the run."""
-    anna = world.founder("anna")
-    rules, _ = train_beside_outliers(world, anna, world.member("ben", anna, env={"MYCEL_FAULT": "level29"}))
-    equal((rules, anna.ask("program_find")["older"]), (1, ["ben"]), "the rules, and their cause")
-
-
-@case
-def a_late_member_of_1_5_is_told_to_upgrade(world: World) -> None:
-    """It can't read a run that has the new rules."""
-    anna = world.founder("anna")
-    StandIn(world, anna, "--stall").first("run")
-    world.member("ben", anna, env={"MYCEL_FAULT": "level29"})
-    until(lambda: "upgrade it" in report(anna, "ben").get("text", ""), "the starter's report names the cause")

@@ -6,16 +6,26 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, free_port, until
+from harness import (
+    GUARD,
+    ROOT,
+    Peer,
+    Skipped,
+    World,
+    case,
+    equal,
+    expect,
+    free_port,
+    until,
+)
 from released import tree_of
 from support.apps import environment
 from support.pytorch import FOLDER, start
-from support.releases import as_released
 from support.script_runs import LENDS
 
 COVERS = ("python/mycel/torch", "python/mycel/_scripts", "node/task/scripts", "llm/node/train/launch")
 MAIN_CASES = ()
-RELEASES_NEEDED = {"an_edit_stops_the_members_of_a_run_of_1_5": "1.5", "a_member_of_1_5_stays_out_of_a_sweep": "1.5"}
+RELEASES_NEEDED = {"an_edit_stops_the_members_of_a_run_of_1_5": "1.5"}
 
 
 class Script:
@@ -53,7 +63,7 @@ class Script:
 class Lab:
     """Anna starts the script, and Ben lends tasks. They form a cluster, since its tasks have normal priority."""
 
-    def __init__(self, world: World, top: pathlib.Path, lenders: World) -> None:
+    def __init__(self, world: World, top: pathlib.Path) -> None:
         self.world, self.project, self.gates = world, top / "project", top / "gates"
         self.project.mkdir()
         self.gates.mkdir()
@@ -62,7 +72,7 @@ class Lab:
         world.peer("admin").run("cluster", "new", "lab", "--seeds", f"127.0.0.1:{seed}", "-o", self._cluster)
         self.anna = self.join(world.peer("anna"), seed, "--lend", "models")
         self.lending = (*LENDS, "--lend-python", FOLDER, "--lend-folder", str(self.gates))
-        self.ben = self.join(lenders.peer("ben"), free_port(), *self.lending)
+        self.ben = self.join(world.peer("ben"), free_port(), *self.lending)
         until(lambda: "ben" in self.anna.run("peers").out, "anna knows ben")
 
     def join(self, peer: Peer, port: int, *flags: str) -> Peer:
@@ -81,12 +91,12 @@ class Lab:
 
 
 @contextlib.contextmanager
-def lab_of(world: World, lenders: World | None = None) -> Iterator[Lab]:
+def lab_of(world: World) -> Iterator[Lab]:
     if not os.path.exists(os.path.join(FOLDER, "ready")):
         raise Skipped("NO PyTorch HERE: ./run-tests --only long fetches it from PyPI")
     with tempfile.TemporaryDirectory(dir="/var/tmp") as top:  # the world's folder may lie in /dev/shm
         os.chmod(top, 0o755)
-        yield Lab(world, pathlib.Path(top), lenders or world)
+        yield Lab(world, pathlib.Path(top))
 
 
 @case
@@ -144,14 +154,6 @@ def an_edit_stops_the_members_of_a_run_of_1_5(world: World) -> None:
         script.says("other arguments (slow=4), so members with the old ones stop", "ben stays out: the starter goes")
         (lab.gates / "open").touch()
         script.end("has learned 4.0")
-
-
-@case
-def a_member_of_1_5_stays_out_of_a_sweep(world: World) -> None:
-    """Its peer hands out no earlier result, and hears of no edit."""
-    with lab_of(world, as_released(world, "1.5")) as lab:
-        Script(lab, "first=1", "slow=2").kill_after("ben stays out: its script needs the result of an earlier run")
-        Script(lab, "first=1", "slow=3").kill_after("members with mycel 1.5 may still train the old script: ben")
 
 
 @case

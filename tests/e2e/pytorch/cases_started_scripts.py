@@ -2,22 +2,29 @@
 import contextlib
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import tempfile
 import venv
 from collections.abc import Iterator
 
-from harness import GUARD, ROOT, Peer, World, case, equal, expect, files_with, shifted, until
-from released import tree_of
+from harness import (
+    GUARD,
+    ROOT,
+    Peer,
+    World,
+    case,
+    equal,
+    expect,
+    files_with,
+    shifted,
+    until,
+)
 from support.apps import environment
 from support.kernels.launches import gpu_lender
-from support.releases import as_released
 from support.script_runs import LENDS, report
 
 COVERS = ("llm/node/train/launch", "python", "node/task")
-RELEASES_NEEDED = {"a_script_starts_on_a_member_of_1_5": "1.5", "a_script_of_1_5_starts_on_a_member": "1.5"}
 TOKEN = "hf_" + "x" * 34
 
 
@@ -78,7 +85,7 @@ def starts(peer: Peer) -> int:
 
 @case
 def lenders_start_the_script_and_finish_without_its_starter(world: World) -> None:
-    """Ben lends tasks in a named environment. Cleo lends models, Dora lends only to Ben, and Emil comes with 1.4."""
+    """Ben lends tasks in a named environment. Cleo lends models, and Dora lends only to Ben."""
     with project_of(world) as project:
         anna = world.founder("anna")
         ben = world.member("ben", anna, *LENDS, "--lend-python", project.environment)
@@ -87,8 +94,6 @@ def lenders_start_the_script_and_finish_without_its_starter(world: World) -> Non
         script = project.start(anna)
         project.await_said(f"ben trains (1 processor; Python {sys.version.split()[0]})", "cleo only votes: it lends no tasks", "dora only votes: it ",
                            "--hub_token withheld", "helper (1 kB), data (1 kB), org/used (1 kB)")
-        others.append(world.member("emil", anna, env={"MYCEL_FAULT": "level28"}))
-        project.await_said("emil takes no part")
         until(lambda: "ben trains" in others[0].run("runs", "show", "flowers").out, "runs show lists the scripts")
         expect(not any(name.startswith("python-") for name in names(anna)), "nobody needs packages")
         equal(files_with(world.folder, TOKEN.encode()) + files_with(world.folder, b"sesame"), [], "files with a token")
@@ -98,7 +103,7 @@ def lenders_start_the_script_and_finish_without_its_starter(world: World) -> Non
         until(lambda: ben.closed("flowers").get("state") == "done", "the run's end")
         until(lambda: not any(name.startswith("script-") for name in names(ben)), lambda: f"no names of the script: {names(ben)}", every=0.5)
         until(lambda: not any(one["pinned"] for one in ben.json("store", "ls")["objects"]), "no pins", every=0.5)
-        equal([starts(peer) for peer in (anna, ben, *others)], [0, 1, 0, 0, 0], "starts")
+        equal([starts(peer) for peer in (anna, ben, *others)], [0, 1, 0, 0], "starts")
         expect("task.script_failed" not in ben.log(), "the run's end is no failure")
 
 
@@ -117,36 +122,6 @@ def sent_packages_outlast_the_starter_and_a_restart(world: World) -> None:
         ben.up()
         await_state(ben, "trains")
         await_state(world.member("cleo", ben, *LENDS), "trains")
-
-
-def finish_on_another_release(project: Project, tree: str, lender: World, lenders_tree: str) -> None:
-    """The starter has the package of `tree`. The lent environment has the other one, which must stay unused."""
-    shutil.copytree(f"{lenders_tree}/python/mycel", project.gate.with_name("mycel"))
-    project.write({"project/helper.py": f"import mycel\nassert hasattr(mycel, '_aliases') == {tree == ROOT}\n"
-                                        "ROWS = 'rows'\n"})
-    anna = project.world.founder("anna")
-    ben = lender.member("ben", anna, *LENDS, "--lend-python", project.environment)
-    script = project.start(anna, PYTHONPATH=f"{tree}/python")
-    project.await_said("ben trains")
-    script.kill()
-    project.gate.touch()
-    until(lambda: ben.closed("flowers").get("state") == "done", "the run's end")
-    equal(starts(ben), 1, "starts")
-
-
-@case
-def a_script_starts_on_a_member_of_1_5(world: World) -> None:
-    """The released peer runs today's start.py and package."""
-    with project_of(world) as project:
-        finish_on_another_release(project, ROOT, as_released(world, "1.5"), tree_of("1.5"))
-
-
-@case
-def a_script_of_1_5_starts_on_a_member(world: World) -> None:
-    """Today's peer runs the released start.py and package."""
-    with project_of(as_released(world, "1.5")) as project:
-        project.write({"project/train.py": pathlib.Path(tree_of("1.5"), "tests/e2e/started_script.py").read_text()})
-        finish_on_another_release(project, tree_of("1.5"), world, ROOT)
 
 
 @case

@@ -39,12 +39,10 @@ def together_trains_and_fetches(world: World) -> None:
 
 @case
 def together_exports_a_cancelled_run(world: World) -> None:
-    """The file has the names and bits of the model after its last round. Beside a member of 1.5 the script warns."""
+    """The file has the names and bits of the model after its last round."""
     anna = world.founder("anna")
-    world.member("ben", anna, env={"MYCEL_FAULT": "level29"})
-    until(lambda: anna.states().get("ben") == "alive", "anna knows ben")
     said = output_of(start(world, anna, world.binary, "exported", program="export_program.py"))
-    expect("rules of mycel 1.5" in said and "upgrade ben" in said and "numbered" not in said, said)
+    expect("numbered" not in said, said)
 
 
 @case

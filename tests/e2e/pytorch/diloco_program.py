@@ -13,16 +13,15 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from unittest import mock
 
+import mycel
 import torch
 from harness import GUARD, until
-from torch import Tensor, nn
-from torch.nn.utils import parameters_to_vector
-
-import mycel
 from mycel.torch import DiLoCo
 from mycel.torch._diloco.history import History, Holders
 from mycel.torch._diloco.mean import Mean, Rounding, take_mean
 from mycel.torch._diloco.state import State
+from torch import Tensor, nn
+from torch.nn.utils import parameters_to_vector
 
 MODES: list[dict[str, Any]] = [{}, {"bits": 4}, {"eager": True}, {"eager": True, "bits": 4}]
 WARNINGS: list[str] = []
@@ -317,8 +316,7 @@ def catches_up(anna: str, ben: str) -> None:
 def rounded_means() -> None:
     """A mean is one part only if all allow that and one wants it. What isn't applied stays in the remainders."""
     state, changes = State(0, torch.zeros(1000), torch.zeros(1000)), torch.randn(2, 1000)
-    for votes, count in (((Rounding.WANTED, Rounding.ALLOWED), 1), ((Rounding.WANTED, Rounding.REFUSED), 2),
-                         ((Rounding.ALLOWED, Rounding.ALLOWED), 2)):
+    for votes, count in (((Rounding.WANTED, Rounding.ALLOWED), 1), ((Rounding.ALLOWED, Rounding.ALLOWED), 2)):
         parts, barrier, rests = [], threading.Barrier(2), torch.zeros(2, 1000)
 
         def gather(own: bytearray) -> list[bytearray]:
@@ -346,37 +344,6 @@ def damaged_means() -> None:
     mesh = mock.Mock(request=lambda member, topic, data, timeout: damage(history.answer(damage(data))))
     got = [Holders(mesh, [(mesh, "")], pick.choice((4, 16))).advance(before) for _ in range(3000)]
     assert {state and state.digest for state in got} == {None, after.digest}
-
-
-def older(anna: str, olga: str) -> None:
-    sys.path.append(os.getcwd())
-    from released_diloco import DiLoCo as Released
-
-    def old(model: nn.Module, group: str, home: str = olga, **options: Any) -> Any:
-        return Released(model, group, 1, mesh=mycel.connect(home), timeout=GUARD, **options)
-
-    for group, makers in (("old-first", (old, lambda *a: join(*a, anna))), ("new-first", (lambda *a: join(*a, anna), old))):
-        models = [vector(value=1), vector(value=2)]
-        outers = [make(model, group) for make, model in zip(makers, models, strict=True)]
-        near(flat(models[1]), 1)
-        for _ in range(3):
-            together(*(lambda k=k: move(models[k], outers[k], torch.randn(100)) for k in (0, 1)))
-        assert torch.equal(flat(models[0]), flat(models[1])) and [outer.rounds for outer in outers] == [3, 3]
-    released = old(model := vector(), "saved", anna, save_every=1)
-    move(model, released, 1)
-    for mode in MODES[1:]:
-        with raises(mycel.Unsupported, "upgrade anna"):
-            join(vector(), "saved", anna, **mode)
-        with raises(mycel.Unsupported, "upgrade olga"):
-            join(vector(), "on-an-old-peer", olga, **mode)
-    released._questions.close()
-    released._group.close()
-    with join(resumed := vector(), "saved", anna, **MODES[3]) as outer:
-        assert outer.rounds == 1 and torch.equal(flat(resumed), flat(model))
-        move(resumed, outer, 1)
-    assert old(model := vector(), "saved", anna).rounds == 2 and torch.equal(flat(resumed), flat(model))
-    with join(vector(), "eager", anna, eager=True), raises(mycel.Error, "upgrade mycel"):
-        old(vector(), "eager")
 
 
 def ddp(rank: str) -> None:

@@ -42,7 +42,6 @@ def join(args):
     order = _training.Order(name=args.name, model="stand-in", tensors=[SIZE, args.ballast], buffer_bytes=8, rows=args.rows, step_rows=args.batch,
                             epoch_steps=steps, steps=steps * args.epochs, shuffle=True, seed=1, identity={})
     with mycel.connect() as mesh:
-        order.rules, _ = _training.offered_rules(mesh)
         found = _training.find(mesh, args.name)
         run = found["run"] if found else _training.start(mesh, order, [bytes(4 * (SIZE + args.ballast) + 8)])
         return _training.Channel(_training.attach(mesh, run))

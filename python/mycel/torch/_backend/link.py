@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 KINDS = {"int32": "i32", "int64": "i64", "float16": "f16", "bfloat16": "bf16", "float32": "f32", "float64": "f64"}
 _HEAD = struct.Struct("<IqB")  # sender's rank, tag, whether more of the message follows
-_QUESTION = struct.Struct("<d")  # the seconds of a wait (time_limit.py); earlier releases ignore so short a request
+_QUESTION = struct.Struct("<d")  # the seconds of a wait (time_limit.py)
 _STATUS = struct.Struct("<qd")  # its answer
 _ANSWER_S = 10  # for that answer; a rank that takes longer is stopped, or never lets another thread run
 _GROUP_LIMIT_S = 24 * 3600  # the longest timeout of a mesh's group (runs/group/group.h)
@@ -53,7 +53,6 @@ class Link(Protocol):
 
     rank: int
     size: int
-    is_uniform: bool  # No rank has the package of 1.5 or before, which cuts no tensor and calls no `collective`.
     limit: TimeLimit
 
     def all_reduce(self, data: memoryview, kind: str, op: str) -> None: ...
@@ -128,7 +127,6 @@ class MeshLink:
     def __init__(self, mesh: Mesh, group: Group, timeout: float = MAX_SECONDS, excuse: Excuse | None = None) -> None:
         info = group.info
         self.rank, self.size = info.rank, info.programs
-        self.is_uniform = self.size == 1
         self._mesh, self._group, self._excuse = mesh, group, excuse
         self._topic = f"torch/{group.name}"
         self._inbox = _Inbox()
@@ -185,10 +183,10 @@ class MeshLink:
 
         False for all ranks: nothing was received, and they must go on with `all_reduce` or `all_gather`.
         """
-        return self.is_uniform and self.limit.run(lambda: collective.run(self._group, following))
+        return self.limit.run(lambda: collective.run(self._group, following))
 
     def try_briefly(self, collective: Collective) -> bool:
-        return self.is_uniform and self.limit.run(lambda: collective.try_briefly(self._group))
+        return self.limit.run(lambda: collective.try_briefly(self._group))
 
     def send(self, rank: int, tag: int, data: memoryview) -> None:
         for at in range(0, max(1, len(data)), _PIECE):
@@ -290,18 +288,13 @@ def open_link(store: Store, rank: int, size: int, timeout: float, home: str | No
         store.set("group", f"{family}-{secrets.token_hex(8)}")
     mesh = mycel.connect(home)
     group = _meet(mesh, store, rank, size, timeout)
-    with contextlib.suppress(mycel.Unsupported):  # the libmycel of 1.0 can't ask
-        if not group.exact:
-            log.warning("a peer of this group runs mycel 1.0: until it is upgraded, all_reduce loses small floats beside large ones")
-    # Each rank announces what its package can do, since others may have an older one.
+    # Ranks with the package of 1.8 read these keys, and would otherwise cut tensors differently.
     store.set(f"{group.name}-meets-{rank}", "1")
     store.set(f"{group.name}-cuts-{rank}", "1")
     store.check([f"{group.name}-cuts-{rank}"])  # A TCPStore's `set` doesn't wait, but it is served before this.
     link = MeshLink(mesh, group, timeout, excuse)
-    link.is_uniform = store.check([f"{group.name}-cuts-{other}" for other in range(size)])
-    if store.check([f"{group.name}-meets-{other}" for other in range(size)]):  # ranks with the package of 1.2 meet beside their first collectives
-        for _ in range(_MEETING):
-            link.all_gather(b"")
+    for _ in range(_MEETING):
+        link.all_gather(b"")
     return link
 
 

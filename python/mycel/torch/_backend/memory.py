@@ -90,7 +90,7 @@ def tensor_from(data: bytes | memoryview, like: Tensor) -> Tensor:
 def agreed_slices(link: Link, count: int, width: int) -> list[slice]:
     """Cuts `count` elements, each of which stands for `width` bytes, into the slices of one collective each."""
     step = SLICE_BYTES // width
-    if count <= step or not link.is_uniform:
+    if count <= step:
         return [slice(None)]
     extremes = array("q", (count, -count))  # The slices alone would match those of a longer tensor.
     link.all_reduce(memoryview(extremes).cast("B"), "int64", "max")

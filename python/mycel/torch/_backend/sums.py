@@ -18,7 +18,15 @@ from mycel.group import OPERATIONS, TYPES
 from . import memory, versions
 from .collective import Collective, Kind
 from .link import KINDS
-from .memory import agreed_slices, bytes_of, flattened, is_its_bytes, on_cpu, piece_of, write_back
+from .memory import (
+    agreed_slices,
+    bytes_of,
+    flattened,
+    is_its_bytes,
+    on_cpu,
+    piece_of,
+    write_back,
+)
 
 if TYPE_CHECKING:
     from .link import Link
@@ -210,7 +218,7 @@ def reduce_scatter(link: Link, output: Tensor, sources: Sequence[Tensor], op: Re
             if not is_in_place:  # The result would overwrite addends that are still needed.
                 flat = torch.empty_like(flat)
                 break
-    if is_even or not link.is_uniform:
+    if is_even:
         for cut in _slices_of(link, parts[link.rank], op, link.size):
             _scatter_slice(link, flat[cut], [part[cut] for part in parts], op)
     else:

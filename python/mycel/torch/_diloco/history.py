@@ -3,7 +3,7 @@
     no lease --an offer to a program--> lease --that program's renewal--> lease --LEASE seconds, or it has caught up--> no lease
 
     renewal, to torch/GROUP/leases      program, round       while the program fetches; it needs the rounds from that one on
-                                        since 1.6: outside   it has no rank meanwhile, so the group goes on
+                                        outside              it has no rank meanwhile, so the group goes on
     request, to the offer's `history`   _REQUEST: the round and digest of the asker's state, and an offset
     answer                              _ANSWER and up to _PIECE bytes of the mean that follows this state; empty: it isn't here
 

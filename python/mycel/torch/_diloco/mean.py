@@ -1,6 +1,6 @@
 """The mean of the members' changes, in 16 or in 4 bits, with error feedback. Either takes one operation of the group.
 
-16 bits are a sum of f16, as in release 1.0. 4 bits are gathered, since every member has scales of its own, and each member adds the
+16 bits are a sum of f16. 4 bits are gathered, since every member has scales of its own, and each member adds the
 parts up in the order of the ranks. A part is
 
     u64 checksum of the sender's state    8 random bytes    a bf16 scale for each block of 64    a byte for each two numbers
@@ -36,9 +36,8 @@ _BLOCK_BYTES = 2 + _BLOCK // 2
 
 
 class Rounding(enum.Enum):
-    """A member's vote on rounding a mean of 4 bits. Other bytes refuse it, as the random ones of release 1.5 do."""
+    """A member's vote on rounding a mean of 4 bits. Other bytes refuse it."""
 
-    REFUSED = b"keep"
     ALLOWED = b"able"
     WANTED = b"want"
 
@@ -54,7 +53,7 @@ class Mean:
 
 
 def take_mean(group: Group, bits: int, state: State, change: Tensor | None, remainder: Tensor,
-              rounding: Rounding = Rounding.REFUSED) -> Mean:
+              rounding: Rounding = Rounding.ALLOWED) -> Mean:
     """Gives change + remainder, or nothing for None. If that counts, `remainder` becomes its rounding error. Raises Mismatch if the
     givers' states differ."""
     if bits == 4:
@@ -88,7 +87,7 @@ def _summed(group: Group, state: State, change: Tensor | None, remainder: Tensor
         sent.copy_(own.add(rest).clamp_(-LARGEST, LARGEST))
     try:
         result = group.all_reduce(mean.numpy(), "f16", "mean", label=state.digest, gives=change is not None)
-    except mycel.NotFinite:  # from a program of release 1.0, which ends by it
+    except mycel.NotFinite:  # another member's numbers
         return Mean()
     except mycel.UsageError as error:
         if not _refusals.has(error, _refusals.NO_VECTOR):

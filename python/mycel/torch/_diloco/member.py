@@ -11,15 +11,11 @@ A program that needs a large state goes OUTSIDE again while it fetches, so that 
 that have passed meanwhile (_diloco/history.py), and then joins. It keeps its rank if the group has no more than `min_ranks` programs.
 
 1. Only a TRAINING member offers its state: operations count from 0 again in a group that was made anew.
-2. A member never goes back to an earlier round while all others are newer than release 1.0. It keeps its state, which causes a
-   Mismatch, after which the highest round wins. Programs of 1.0 know only the lowest rank.
+2. A member never goes back to an earlier round. It keeps its state, which causes a Mismatch, after which the highest round wins.
 
-    question, to torch/GROUP/states     member, topic        since 1.1: digest; since 1.5: program
-    offer, a request to that topic      operation, object, rank      since 1.1: round, digest, options, model; since 1.5: history
-    notice, to torch/GROUP/counted      operation, program   since 1.1, after a round that lacks somebody
-
-Since 1.6, questions and offers have `may_round`. It is false once the sender has met a program that can't round a mean
-(_diloco/mean.py). Such a program has no vote in a round that it sits out.
+    question, to torch/GROUP/states     member, topic, digest, and program if the asker can use means
+    offer, a request to that topic      operation, object, rank, round; while TRAINING also digest, options, model, history
+    notice, to torch/GROUP/counted      operation, program, after a round that lacks somebody
 
 Threads: one at a time joins or exchanges, one answers, one may save, and one may renew leases.
 """
@@ -61,8 +57,6 @@ _RANKS = 1024  # of a group, at most
 _SMALL = 1 << 20  # bytes of a state that a home line carries in less time than joining again takes
 _OUTRUN = 2  # rounds by which a joining program may fall further behind, before it takes a rank and lets the others wait
 _BY_MEANS = "means"  # an offer's object, if the history leads from the asker's state to the offered one
-_LEVEL_1_1 = 25  # gossip/level.h
-_PLAIN = {"eager": False, "bits": 16}  # the options of release 1.0
 
 log = logging.getLogger("mycel")
 
@@ -101,7 +95,7 @@ class Member:
         self.state = state
         self.remainder = torch.zeros_like(state.parameters)  # of own changes, what the group hasn't got: it goes with the next one
         self.source = ""  # of the last state that wasn't computed here, for people
-        self._settings, self._model, self._fresh, self._joined = settings, model, fresh, False
+        self._settings, self._model, self._fresh = settings, model, fresh
         self._options = {"eager": settings.eager, "bits": settings.bits}
         self._mesh = mycel.connect(None if home is None else os.fsdecode(home))  # its own, since cancelling ends all calls of a connection
         self._saved = SavedRounds(self._mesh, settings.group, model)
@@ -110,7 +104,6 @@ class Member:
         self._offered = (0, "")  # digest and object of the state that others fetch
         self._id = secrets.token_hex(8)
         self._history = History()
-        self._may_round = True
         self._advancing = threading.Lock()  # no round may pass between an offer's state and its lease
         self._needs = 0  # while it catches up: the round of the state that it fetches or has
         self._notices: dict[int, dict[str, str]] = {}  # members' names by operation and program
@@ -211,8 +204,6 @@ class Member:
         return Round(before, self.state, mean.counted, mean.in_time and mean.counted == 1)
 
     def _vote_on_rounding(self) -> Rounding:
-        if not self._may_round:
-            return Rounding.REFUSED
         return Rounding.WANTED if self._history.has_follower() else Rounding.ALLOWED
 
     def _conclude(self, group: Group, operation: int, present: list[mycel.Member], mean: Mean, excuse: str) -> None:
@@ -235,7 +226,7 @@ class Member:
                 self._saving = self.start(lambda: self._save(state))
 
     def _counted(self, operation: int, count: int, present: list[str]) -> str:
-        """A sum doesn't tell whose changes it holds, so their senders do. Programs of release 1.0 don't."""
+        """A sum doesn't tell whose changes it holds, so their senders do."""
         with self._noticed:
             self._noticed.wait_for(lambda: len(self._notices.get(operation, {})) >= count, _NOTICES)
             names = sorted(self._notices.pop(operation, {}).values())
@@ -271,12 +262,12 @@ class Member:
             try:
                 info = group.info
                 offers = self._ask(group, by_means)
-                self._check(group, offers)
+                self._check(offers)
                 if current := [o for o in offers if o["object"] and o["operation"] + 1 >= info.operation]:
-                    newest = max(current, key=lambda o: (o["operation"], o.get("round", 0), o["object"] == _BY_MEANS, "history" in o))
+                    newest = max(current, key=lambda o: (o["operation"], o["round"], o["object"] == _BY_MEANS))
                     state: State | None = self.state
-                    if not self._keeps_own(newest, all("round" in offer for offer in offers)):
-                        if may_leave and self._fetches_outside(newest, group.size):
+                    if not self._keeps_own(newest):
+                        if may_leave and self._fetches_outside(group.size):
                             may_leave = False
                             self._drop_rank()
                             self._catch_up(newest, offers)
@@ -326,30 +317,21 @@ class Member:
             self._listener.start()
         return self._group
 
-    def _check(self, group: Group, offers: list[Offer]) -> None:
+    def _check(self, offers: list[Offer]) -> None:
         """Refuses a group that this program doesn't fit. Those who train set the rules, so one that passes by ends nobody."""
         name, training = self._settings.group, [offer for offer in offers if offer["object"]]
-        if self._options != _PLAIN:
-            older = [offer["name"] for offer in training if "round" not in offer]
-            if not self._joined:
-                older += [member.name for member in group.members if member.level < _LEVEL_1_1 and (member.is_self or not training)]
-                older += [offer["name"] for offer in offers if "round" not in offer and not training]
-            if older:
-                raise mycel.Unsupported(f"the group '{name}' has members of mycel 1.0, which can't train with {_spelled(self._options)}: "
-                                        f"upgrade {', '.join(sorted(set(older)))}, or leave `eager` and `bits` out")
         for offer in training:
-            if offer.get("options", _PLAIN) != self._options:
+            if offer["options"] != self._options:
                 raise ValueError(f"the group '{name}' trains with {_spelled(offer['options'])}, and you gave {_spelled(self._options)}")
-            if "model" in offer:
-                check_model(self._model, offer["model"], f"the group '{name}'",
-                            f"take another name for the group, or close() the DiLoCo on {offer['name']}")
+            check_model(self._model, offer["model"], f"the group '{name}'",
+                        f"take another name for the group, or close() the DiLoCo on {offer['name']}")
 
-    def _keeps_own(self, offer: Offer, may_insist: bool) -> bool:
+    def _keeps_own(self, offer: Offer) -> bool:
         own = self.state
-        return (offer.get("round"), offer.get("digest")) == (own.round, own.digest) or may_insist and own.round > offer["round"]
+        return (offer["round"], offer["digest"]) == (own.round, own.digest) or own.round > offer["round"]
 
-    def _fetches_outside(self, offer: Offer, programs: int) -> bool:
-        return "history" in offer and self.state.size > _SMALL and programs > self._settings.min_ranks
+    def _fetches_outside(self, programs: int) -> bool:
+        return self.state.size > _SMALL and programs > self._settings.min_ranks
 
     def _download(self, offer: Offer) -> State:
         """The offer's state, or the own one if means lead from there."""
@@ -362,7 +344,7 @@ class Member:
         """The offer's state, or None if a mean is missing."""
         with self._leasing(offer, offers) as holders:
             state: State | None = self._download(offer)
-            while state and state.round < offer.get("round", 0):
+            while state and state.round < offer["round"]:
                 state = holders.advance(state)
             return state
 
@@ -383,7 +365,7 @@ class Member:
     @contextlib.contextmanager
     def _leasing(self, offer: Offer, offers: list[Offer]) -> Iterator[Holders]:
         """The others keep the offer's state and the later means until the block ends."""
-        self._needs = self.state.round if offer["object"] == _BY_MEANS else offer.get("round", 0)
+        self._needs = self.state.round if offer["object"] == _BY_MEANS else offer["round"]
         done = threading.Event()
 
         def renew() -> None:
@@ -402,10 +384,7 @@ class Member:
             done.set()
 
     def _goes_first(self, rank: int, offers: list[Offer]) -> bool:
-        lowest = min(offers, key=lambda offer: offer["rank"], default=None)
-        if lowest and lowest["rank"] < rank and "round" not in lowest:
-            return False
-        return all((-offer["round"], offer["rank"]) > (-self._standing(), rank) for offer in offers if "round" in offer)
+        return all((-offer["round"], offer["rank"]) > (-self._standing(), rank) for offer in offers)
 
     def _standing(self) -> int:
         return -1 if self._fresh else self.state.round
@@ -419,7 +398,7 @@ class Member:
         return self._saved.load(saved[1], saved[2], len(self.state.parameters))
 
     def _begin(self, operation: int, state: State) -> None:
-        self.state, self._current, self._fresh, self._joined = state, (operation, state), False, True
+        self.state, self._current, self._fresh = state, (operation, state), False
 
     # ---- questions for states ----
 
@@ -428,8 +407,7 @@ class Member:
         if (others := group.size - 1) <= 0:
             return []
         topic = f"{self._topic}/{self._id}{secrets.token_hex(4)}"
-        question = {"member": self._mesh.members()[0].id, "topic": topic, "may_round": self._may_round,
-                    "digest": [self.state.round, self.state.digest]}
+        question = {"member": self._mesh.members()[0].id, "topic": topic, "digest": [self.state.round, self.state.digest]}
         if by_means:
             question["program"] = self._id
         offers: dict[int, Offer] = {}  # by rank
@@ -441,7 +419,6 @@ class Member:
                     while len(offers) < others:
                         if (message := answers.receive(timeout=2)).is_request:
                             message.reply(None)
-                            self._note_release(message.value)
                             offers[message.value["rank"]] = message.value | {"name": message.member.name, "member": message.member}
                 if len(offers) >= (others := group.size - 1) or any(offer["object"] for offer in offers.values()):
                     break
@@ -459,13 +436,8 @@ class Member:
                 elif message.topic.endswith("/counted"):
                     self._note(message.value, message.member.name)
                 elif self._id not in message.value["topic"] and (group := self._group):
-                    self._note_release(message.value)
-                    offer = self._offer(message.value, group.rank) | {"may_round": self._may_round}
+                    offer = self._offer(message.value, group.rank)
                     self._mesh.request(message.value["member"], message.value["topic"], offer, timeout=10)
-
-    def _note_release(self, said: Offer) -> None:
-        if not said.get("may_round"):
-            self._may_round = False
 
     def _note(self, notice: dict[str, Any], name: str) -> None:
         with self._noticed:
@@ -484,10 +456,7 @@ class Member:
         if not current:
             return {"operation": -1, "object": "", "rank": rank, "round": self._standing()}
         operation, state = current
-        if "digest" not in question and self._options != _PLAIN:
-            # Release 1.0 knows no refusal, but its error shows the name of an object that it can't find.
-            return {"operation": 1 << 62, "object": f"upgrade mycel: this group trains with {_spelled(self._options)}", "rank": rank}
-        if question.get("digest") == [state.round, state.digest]:
+        if question["digest"] == [state.round, state.digest]:
             found = "yours"
             self._history.release(program or "")
         elif by_means:

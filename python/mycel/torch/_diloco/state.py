@@ -1,7 +1,7 @@
 """The state that the members of a DiLoCo group share, and its saved rounds in the store.
 
 All members have the same bits after a round, since they get the same mean and the outer step rounds each operation by itself
-(`mul_` and `add_`, never a fused form). Programs of release 1.0 read and write the same bytes and digests.
+(`mul_` and `add_`, never a fused form).
 """
 
 from __future__ import annotations

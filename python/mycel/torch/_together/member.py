@@ -93,7 +93,6 @@ class Member:
         self._past: memoryview | None = None
         self._checkpoints: Checkpoints | None = None
         self._said: set[str] = set()
-        self._older_members: list[str] = []
         self._by_hand: launch.ByHand | None = None
         mesh, call = connection.mesh, connection.call
         is_new = False
@@ -147,7 +146,7 @@ class Member:
     def _find_or_start(self, mesh: Mesh, training: Training) -> tuple[str, bool]:
         """Returns the run's id, and whether it is new."""
         found = self._find(mesh)
-        rules, self._older_members = (found["rules"], []) if found else _training.offered_rules(mesh)
+        rules = found["rules"] if found else _training.NEW_RULES
         self._describe(training, rules)
         if self._connection.send is not None:
             self._by_hand = launch.ByHand(mesh, self._connection.send, training.batches, self.say_once)
@@ -191,9 +190,8 @@ class Member:
         else:
             say(self.name, f"joins the run {run['run'][:8]} at step {run['step']:,}, and takes its parameters")
         if run["rules"] == _training.OLD_RULES and run["state"] != "done":
-            remedy = f"upgrade {', '.join(self._older_members)}, and " if self._older_members else ""
             say(self.name, "warning: this run has the rules of mycel 1.5, by which one member's outlier multiplies "
-                           f"the others' changes; for the new rules, {remedy}start a run with another name")
+                           "the others' changes; for the new rules, start a run with another name")
         if run["state"] == "paused":
             say(self.name, "the run is paused, so this script waits for "
                            f"'mycel runs resume {shlex.quote(self.name)}'")

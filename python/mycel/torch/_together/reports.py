@@ -31,4 +31,4 @@ def direct_reports(member: Member, channel: _training.Channel, mesh: Mesh | None
             with contextlib.suppress(Error):
                 mesh.command("program_report", run=run["run"], curves=curves)
 
-    _reports.sinks[:] = [send] if run.get("takes_curves") else []  # a peer of 1.5 would end the channel
+    _reports.sinks[:] = [send]

@@ -192,10 +192,8 @@ static void world_open(uint64_t seed, uint32_t count, bool is_forced, uint64_t e
     w.recruiter.hooks = (struct recruiter_hooks){list_members, open_channel, close_channel, on_waiting, NULL};
     w.nodes[CALLER].member = &w.caller;
     for (uint32_t k = 0; k < count; k++) {
-        w.members[k] =
-            (struct member){{{(uint8_t)k, [31] = 1}, .host = k + 1, .level = ARRAY_LEVEL_1_8, .device = "cpu"},
-                            .ranks = {-1, -1},
-                            .wrong_until = UINT64_MAX};
+        w.members[k] = (struct member){
+            {{(uint8_t)k, [31] = 1}, .host = k + 1, .device = "cpu"}, .ranks = {-1, -1}, .wrong_until = UINT64_MAX};
         snprintf(w.members[k].who.name, LEADER_NAME_SIZE, "p%u", k);
     }
     for (enum proof proof = 0; proof < FORMS; proof++) w.codes[proof] = make_code(proof);

@@ -143,26 +143,22 @@ static void an_operand_that_does_not_fit_passes_each_holder_once(void **state)
     world_close();
 }
 
-// With a holder of 1.4, the leader merges them. The world fails if that one gets a message of level 29.
 static void totals_and_events_stay_with_the_holders(void **state)
 {
     enum { STEPS = 20 };
     double ms[STEPS];
-    for (int has_older = 0; has_older < 2; has_older++) {
-        world_open(1, HOLDERS, true, 4096, 0);
-        if (has_older) w.members[2].who.level = ARRAY_LEVEL_1_4;
-        for (int k = 0; k < STEPS; k++) {
-            launch_into(PROVEN, k % 2, !(k % 2), stencil(64, 64), 2, (uint64_t)k % HOLDERS * ARRAY_PAGE);
-            record_event(&ms[k]);
-        }
-        run_all();
-        assert_int_equal(w.messages[MESSAGE_READ], has_older * STEPS);
-        assert_int_equal(w.messages[MESSAGE_GATHER], has_older * STEPS * HOLDERS);
-        assert_int_equal(w.leader.counts.overlaps > STEPS / 2, !has_older);
-        for (int k = 1; k < STEPS; k++) assert_true(ms[k] > ms[k - 1]);
-        check_array(2);
-        world_close();
+    world_open(1, HOLDERS, true, 4096, 0);
+    for (int k = 0; k < STEPS; k++) {
+        launch_into(PROVEN, k % 2, !(k % 2), stencil(64, 64), 2, (uint64_t)k % HOLDERS * ARRAY_PAGE);
+        record_event(&ms[k]);
     }
+    run_all();
+    assert_int_equal(w.messages[MESSAGE_READ], 0);
+    assert_int_equal(w.messages[MESSAGE_GATHER], 0);
+    assert_true(w.leader.counts.overlaps > STEPS / 2);
+    for (int k = 1; k < STEPS; k++) assert_true(ms[k] > ms[k - 1]);
+    check_array(2);
+    world_close();
 }
 
 // The first launches read it by elements. Then its chunks come, and stay.

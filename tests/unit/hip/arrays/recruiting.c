@@ -96,7 +96,6 @@ static void open_random_world(uint64_t seed)
     w.wipes = below(2);
     if (!w.wipes) w.leader.room *= below(2);
     w.members[below(members)].busy_until_ns = below(2) * 1000 * MS;
-    if (!below(4)) w.members[below(members)].who.level = ARRAY_LEVEL_1_4;
     if (below(3)) return;
     w.leader.audit_rate = AUDIT_UNIT / (below(2) ? 2 : 20);
     memcpy(w.leader.secret, &seed, sizeof seed);
@@ -207,7 +206,6 @@ static void growth_waits_for_a_lost_holder(void **state)
     world_close();
 }
 
-// Members of 1.4 and 1.5 send the first text.
 static void a_member_without_a_valid_bound_is_awaited(void **state)
 {
     const char *texts[] = {"", "1 MiB", "-1", "18446744073709551615", "99999999999999999999999"};

@@ -51,21 +51,18 @@ static void lists_merge_up_the_tree_and_follow_the_touched_bins(void **state)
     world_close();
 }
 
-static void older_holders_and_audits_leave_a_tally_on_one(void **state)
+static void audits_leave_a_tally_on_one(void **state)
 {
-    for (int has_audits = 0; has_audits < 2; has_audits++) {
-        world_open(3, 4, false, ELEMENTS, 0);
-        leader_force_holders(&w.leader, 2, true);
-        if (has_audits) w.leader.audit_rate = AUDIT_UNIT / 4;
-        for (uint32_t k = 0; k < w.count && !has_audits; k++) w.members[k].who.level = ARRAY_LEVEL_1_8 - 1;
-        transfer(ARRAY_WRITE, 0, 0, BYTES, 0, 0);
-        tally_and_compare(ELEMENTS);
-        assert_int_equal(w.messages[MESSAGE_TALLY], 0);
-        world_close();
-    }
+    world_open(3, 4, false, ELEMENTS, 0);
+    leader_force_holders(&w.leader, 2, true);
+    w.leader.audit_rate = AUDIT_UNIT / 4;
+    transfer(ARRAY_WRITE, 0, 0, BYTES, 0, 0);
+    tally_and_compare(ELEMENTS);
+    assert_int_equal(w.messages[MESSAGE_TALLY], 0);
+    world_close();
 }
 
-// Members have unequal speeds and versions, come late, and are killed. Other launches give the tallies their layouts.
+// Members have unequal speeds, come late, and are killed. Other launches give the tallies their layouts.
 static void each_block_adds_once_whatever_is_lost(void **state)
 {
     uint64_t rollbacks = 0, lists = 0;
@@ -75,7 +72,6 @@ static void each_block_adds_once_whatever_is_lost(void **state)
         w.loss_odds = seed % 2 ? 500 : 0;
         w.wipes = seed % 3 > 0;
         for (struct member *m = w.members; m < w.members + w.count; m++) m->block_ns = below(5) * MS / 2;
-        if (seed % 4 == 3) w.members[0].who.level = ARRAY_LEVEL_1_8 - 1;
         w.members[w.count - 1].away_until_ns = below(3000) * MS;
         for (int loop = 0; loop < 2 && !w.failure[0]; loop++) {
             if (below(2)) launch(PROVEN, 0, 1, random_shape(), 0, false);
@@ -100,7 +96,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_launch_shares_its_tally),
         cmocka_unit_test(lists_merge_up_the_tree_and_follow_the_touched_bins),
-        cmocka_unit_test(older_holders_and_audits_leave_a_tally_on_one),
+        cmocka_unit_test(audits_leave_a_tally_on_one),
         cmocka_unit_test(each_block_adds_once_whatever_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

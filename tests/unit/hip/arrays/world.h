@@ -52,7 +52,6 @@ static void list_members(void *context)
     for (const struct member *m = w.members; m < w.members + w.count; m++) {
         struct mycel_member found = {.name = m->who.name,
                                      .alive = w.now_ns >= m->away_until_ns,
-                                     .level = m->who.level,
                                      .round_trip_us = 100 + m->who.id[0],
                                      .host = m->who.host,
                                      .site = m->who.site};
@@ -396,8 +395,6 @@ static void deliver(const struct event *e)
         if (is_new && !w.garbles && (n->epoch != l.from_epoch || !n->listed[l.from]))
             fail_msg("rank %u sent type %d before %u had the roster", l.from, l.type, e->to);
         if (l.type == MESSAGE_EPOCH && l.from == ARRAY_LEADER && n->is_busy) end_work(n, MYCEL_CANCELLED);
-        assert_true(l.type < MESSAGE_MERGE || n->member->who.level >= ARRAY_LEVEL_1_5);
-        assert_true(l.type < MESSAGE_TALLY || n->member->who.level >= ARRAY_LEVEL_1_8);
         if (n->keeps) array_keeper_take(&n->keeper, &l);
         if (!n->keeps) array_holding_take(&n->holding, &l);
     }
