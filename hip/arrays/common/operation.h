@@ -29,13 +29,19 @@ enum {
     ARRAY_IS_TALLIED = 1 << 21,    // the operation's `is_tallied`
 };
 
-// Words of the warnings that can't wait for the program's next call.
-#define ARRAY_WARNING_SLOW     " mostly waits for other members' bytes"
-#define ARRAY_WARNING_ONE_COPY "the arrays' checkpoint has only one copy"
-#define ARRAY_STAYS_BECAUSE    " stays on one device while others idle: "  // between "kernel NAME" and the reason
+// The kind of a warning. A holder's WARNING has these numbers, and any other one counts as plain.
+enum array_warning {
+    ARRAY_WARNING_PLAIN,
+    ARRAY_WARNING_URGENT,    // It can't wait for the program's next call.
+    ARRAY_WARNING_ON_CORES,  // A launch doesn't use the GPU. The text is "kernel NAME", ARRAY_ON_CORES_BECAUSE, reason.
+};
 
-// Words of a holder's fault, which holders of all versions have.
-#define ARRAY_RACE_OF_HOLDERS "blocks on two holders"
+// The cause of a holder's FAULT.
+enum array_fault { ARRAY_FAULT_OTHER, ARRAY_FAULT_RACE_OF_HOLDERS };
+
+// Between "kernel NAME" and the reason.
+#define ARRAY_STAYS_BECAUSE    " stays on one device while others idle: "
+#define ARRAY_ON_CORES_BECAUSE " runs on the cores, not on a GPU: "
 
 struct mycel_array {
     struct array_memory memory;  // on a mesh, the caller's is only an address

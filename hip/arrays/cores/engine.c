@@ -40,9 +40,9 @@ struct array_cores *array_engine_cores(const struct array_engine *e)
     return e->cores;
 }
 
-void array_engine_warn(const struct array_engine *e, const char *text)
+void array_engine_warn(const struct array_engine *e, enum array_warning kind, const char *text)
 {
-    if (e->hooks.warn) e->hooks.warn(e->hooks.context, text);
+    if (e->hooks.warn) e->hooks.warn(e->hooks.context, kind, text);
 }
 
 void array_engine_close(struct array_engine *e)
@@ -421,8 +421,8 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
     if (passed) e->of->run = 0;  // the trial's totals don't count, also if this core gets no block
     if (!passed) *job = ended;
     if (passed) stray_reads_warn(&e->reads);
-    if (e->trial.warning[0]) array_engine_warn(e, e->trial.warning);
-    if (e->trial.block_warning[0]) array_engine_warn(e, e->trial.block_warning);
+    if (e->trial.warning[0]) array_engine_warn(e, ARRAY_WARNING_PLAIN, e->trial.warning);
+    if (e->trial.block_warning[0]) array_engine_warn(e, ARRAY_WARNING_PLAIN, e->trial.block_warning);
     return passed;
 }
 
@@ -433,7 +433,7 @@ static int finish_launch(struct array_engine *e, struct array_job *job, struct a
     if (job->end != JOB_RAN) array_code_unload(e->op->code);
     if (has_asserted(e, job) && kernel_printed_parameter(&e->op->code->bundle.signature) >= 0) {
         (void)explain_end(e, job, out->why);
-        array_engine_warn(e, out->why);
+        array_engine_warn(e, ARRAY_WARNING_PLAIN, out->why);
         job->end = JOB_RAN;
     }
     if (job->end == JOB_RAN && e->op->written) {

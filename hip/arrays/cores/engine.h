@@ -32,7 +32,7 @@ struct array_engine_hooks {
     struct mycel_array *(*near)(void *context, uintptr_t address);  // any array that forgives a read there, or NULL
     // Gets "SUBJECT: DETAILS" about a program's launch that goes on. A failed assert of a kernel that prints is such a
     // text, since a fault would take the output with it.
-    void (*warn)(void *context, const char *text);
+    void (*warn)(void *context, enum array_warning kind, const char *text);
     uint64_t spare_bytes;  // for private copies of arrays (private_copies.h); 0: by the machine's free memory
     // Returns each enum polled_writer that may change these bytes, which the running launch polls (poll_watch.h).
     unsigned (*writers)(void *context, const struct array_operation *running, const uint8_t *at, uint64_t size);
@@ -77,7 +77,7 @@ struct array_outcome {
 
 struct array_engine *array_engine_open(struct array_engine_hooks hooks);  // NULL: no memory
 struct array_cores *array_engine_cores(const struct array_engine *e);
-void array_engine_warn(const struct array_engine *e, const char *text);
+void array_engine_warn(const struct array_engine *e, enum array_warning kind, const char *text);
 void array_engine_close(struct array_engine *e);
 
 // Runs `count` blocks from `first` on. FAULT, CANCELLED, NO_MEMORY or UNSUPPORTED, with `why`.

@@ -61,11 +61,10 @@ static void warn_once(struct poll_watch *w)
     if (w->has_warned || !w->hooks->warn) return;
     w->has_warned = true;
     snprintf(text, sizeof text,
-             "kernel %s" POLL_WATCH_WARNING
-             "it polls memory that doesn't change. All streams are one queue, so no later "
+             "kernel %s keeps waiting: it polls memory that doesn't change. All streams are one queue, so no later "
              "copy or launch can release it",
              w->op->code->bundle.signature.name);
-    w->hooks->warn(w->hooks->context, text);
+    w->hooks->warn(w->hooks->context, ARRAY_WARNING_URGENT, text);
 }
 
 static void judge_window(struct poll_watch *w, bool is_steady)

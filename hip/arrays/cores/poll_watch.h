@@ -12,8 +12,6 @@
 
 #include "hip/arrays/cores/engine.h"
 
-#define POLL_WATCH_WARNING " keeps waiting: "  // follows the kernel's name
-
 enum { POLL_WATCH_WORDS = 1 << 16 };
 
 struct poll_watch {

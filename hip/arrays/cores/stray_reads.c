@@ -35,6 +35,6 @@ void stray_reads_warn(struct stray_reads *s)
                  signature->parameters[i].name);
     snprintf(text, sizeof text, "kernel %s reads outside an array: %s. Within 64 KiB of it, such a read gives zero",
              signature->name, place);
-    s->hooks->warn(s->hooks->context, text);
+    s->hooks->warn(s->hooks->context, ARRAY_WARNING_PLAIN, text);
     s->address = 0;
 }

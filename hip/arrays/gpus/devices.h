@@ -30,9 +30,6 @@ enum {
     ARRAY_CORES_ONLY = 1 << 18,
 };
 
-// A warning about such a launch has this between "kernel NAME" and the reason.
-#define ARRAY_ON_CORES_BECAUSE " runs on the cores, not on a GPU: "
-
 struct gpu_list;
 
 // For arrays that this process has only in part; all are NULL otherwise.

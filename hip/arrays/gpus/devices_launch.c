@@ -57,15 +57,15 @@ static const char *reason_for_cores(const struct array_devices *d, const struct 
                                           : "it also reads an array that its atomics change, or mixes them there";
 }
 
-static void warn_once(struct array_devices *d, const struct mycel_code *code, bool *has_warned, const char *subject,
-                      const char *details)
+static void warn_once(struct array_devices *d, const struct mycel_code *code, bool *has_warned, enum array_warning kind,
+                      const char *subject, const char *details)
 {
     char text[ARRAY_WHY_SIZE];
     if (*has_warned) return;
     *has_warned = true;
     snprintf(text, sizeof text, "kernel %s%s%s", code->bundle.signature.name, subject, details);
     pthread_mutex_unlock(&d->lock);
-    array_engine_warn(d->order.engine, text);
+    array_engine_warn(d->order.engine, kind, text);
     pthread_mutex_lock(&d->lock);
 }
 
@@ -335,7 +335,7 @@ static int run_shares(struct array_devices *d, struct array_outcome *out)
     if (is_beside) pthread_join(thread, NULL);
     for (const struct array_gpu_share *s = d->shares; s < end && !err; s++) {
         if (s->failure.err && s->failure.is_assertion && prints(s->op->code))
-            array_engine_warn(d->order.engine, s->failure.why);  // as the engine does
+            array_engine_warn(d->order.engine, ARRAY_WARNING_PLAIN, s->failure.why);  // as the engine does
         else if ((err = s->failure.err))
             memcpy(out->why, s->failure.why, sizeof out->why);
     }
@@ -403,7 +403,8 @@ static void review_plan(struct array_devices *d, uint64_t wall_ns)
 static void warn_of_order(struct array_devices *d, const struct array_operation *op)
 {
     if (!(op->code->traits & TOLD_OF_ORDER) && may_show_order(op))
-        warn_once(d, op->code, &op->code->has_warned_of_order, " may show the order of its threads on a GPU: ",
+        warn_once(d, op->code, &op->code->has_warned_of_order, ARRAY_WARNING_PLAIN,
+                  " may show the order of its threads on a GPU: ",
                   "its bits are fixed only if its atomics and fences meet no other access of the launch");
 }
 
@@ -419,7 +420,7 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
     if (err) return err;
     const bool is_on_cores = d->share_count == 1 && !d->shares->gpu;
     if (reason && !(op->flags & ARRAY_CORES_ONLY))
-        warn_once(d, op->code, &op->code->has_warned_of_cores, ARRAY_ON_CORES_BECAUSE, reason);
+        warn_once(d, op->code, &op->code->has_warned_of_cores, ARRAY_WARNING_ON_CORES, ARRAY_ON_CORES_BECAUSE, reason);
     if (is_on_cores && op->flags & ARRAY_GPU_ONLY) {
         *(bool *)op->data = true;
         return MYCEL_OK;

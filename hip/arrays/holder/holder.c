@@ -179,11 +179,11 @@ static struct mycel_array *find_near(void *context, uintptr_t address)
     return a;
 }
 
-static void warn(void *context, const char *text)
+static void warn(void *context, enum array_warning kind, const char *text)
 {
     struct holder *h = context;
     pthread_mutex_lock(&h->lock);
-    array_holding_warn(&h->holding, text);
+    array_holding_warn(&h->holding, kind, text);
     pthread_mutex_unlock(&h->lock);
 }
 

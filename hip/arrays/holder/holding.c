@@ -47,20 +47,25 @@ bool holding_blame(struct array_holding *h, uint32_t rank, uint64_t blob)
     return false;
 }
 
-void holding_fault(struct array_holding *h, const char *why)
+void holding_fault(struct array_holding *h, const char *why, enum array_fault cause, const char *element)
 {
+    uint8_t bytes[2 * ARRAY_WHY_SIZE];
+    struct writer w = writer_over(bytes, sizeof bytes);
     if (h->is_halted) return;
+    write_bytes(&w, why, strlen(why) + 1);
+    write_u8(&w, (uint8_t)cause);
+    write_bytes(&w, element, strlen(element));
     holding_report(h);
     holding_tell(h, ARRAY_LEADER,
-                 (struct array_message){MESSAGE_FAULT, .fault = {h->run_step, h->is_full},
-                                        .bytes = {(const uint8_t *)why, strlen(why)}});
+                 (struct array_message){MESSAGE_FAULT, .fault = {h->run_step, h->is_full}, .bytes = {bytes, w.size}});
     h->is_halted = true;
 }
 
-void array_holding_warn(struct array_holding *h, const char *text)
+void array_holding_warn(struct array_holding *h, enum array_warning kind, const char *text)
 {
-    holding_tell(h, ARRAY_LEADER,
-                 (struct array_message){MESSAGE_WARNING, .bytes = {(const uint8_t *)text, strlen(text)}});
+    holding_tell(
+        h, ARRAY_LEADER,
+        (struct array_message){MESSAGE_WARNING, .warning = {kind}, .bytes = {(const uint8_t *)text, strlen(text)}});
 }
 
 // ---- kernels ----

@@ -125,6 +125,6 @@ void array_holding_undo(struct array_holding *h);
 
 // As the engine's hooks `near` and `warn`.
 struct mycel_array *array_holding_near(const struct array_holding *h, uintptr_t address);
-void array_holding_warn(struct array_holding *h, const char *text);
+void array_holding_warn(struct array_holding *h, enum array_warning kind, const char *text);
 
 #endif

@@ -327,10 +327,10 @@ bool holding_report_race(struct array_holding *h, const struct held_array *a, ui
     for (uint32_t i = 0; i < op->count && op->code; i++)
         if (op->operands[i].array == a->array && op->written >> i & 1) array_operation_place(op, i, offset, place);
     snprintf(why, sizeof why,
-             "%s has a race: " ARRAY_RACE_OF_HOLDERS
-             " give %s different values; MYCEL_RACES=all names them on one machine",
+             "%s has a race: blocks on two holders give %s different values; "
+             "MYCEL_RACES=all names them on one machine",
              name, place);
-    holding_fault(h, why);
+    holding_fault(h, why, ARRAY_FAULT_RACE_OF_HOLDERS, place);
     return false;
 }
 

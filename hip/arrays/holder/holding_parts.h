@@ -40,7 +40,7 @@ struct neighbour {
 // ---- holding.c ----
 bool holding_fail(struct array_holding *h, const char *why);  // returns false, as the next one
 bool holding_blame(struct array_holding *h, uint32_t rank, uint64_t blob);
-void holding_fault(struct array_holding *h, const char *why);
+void holding_fault(struct array_holding *h, const char *why, enum array_fault cause, const char *element);
 void holding_tell(struct array_holding *h, uint32_t rank, struct array_message message);
 void holding_report(struct array_holding *h);
 struct mycel_code *holding_code(void *holding, uint32_t number);  // NULL: unknown

@@ -184,7 +184,7 @@ void array_holding_end_work(struct array_holding *h, int err, struct array_outco
     h->has_used_gpu |= out->has_used_gpu;
     holding_end_slice(h, out->accesses);
     if (err)
-        holding_fault(h, out->why);
+        holding_fault(h, out->why, ARRAY_FAULT_OTHER, "");
     else if (h->run->has_totals && holding_open_totals(h, &launch))
         array_totals_merge(&launch, h->totals.data, out->totals.data);
     if (!err && !h->tally.size) {

@@ -38,10 +38,11 @@ static void warn_if_slow(struct array_holding *h, struct array_waits *w)
     if (w->bytes[most] / w->launches < BYTES_LEAST && w->requests / w->launches < REQUESTS_LEAST) return;
     if (most < s->count) snprintf(array, sizeof array, "'%s'", s->parameters[most].name);
     snprintf(text, sizeof text,
-             "kernel %s" ARRAY_WARNING_SLOW ": %.1f MiB of %s a launch so far, and %.0f %% of its time", s->name,
-             (double)w->bytes[most] / (double)w->launches / MIB, array,
+             "kernel %s mostly waits for other members' bytes: %.1f MiB of %s a launch so far, "
+             "and %.0f %% of its time",
+             s->name, (double)w->bytes[most] / (double)w->launches / MIB, array,
              100 * (double)w->waited_ns / (double)(w->waited_ns + w->worked_ns));
-    array_holding_warn(h, text);
+    array_holding_warn(h, ARRAY_WARNING_URGENT, text);
     w->has_warned = true;
 }
 

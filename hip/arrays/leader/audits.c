@@ -261,7 +261,7 @@ static void name_skipped_kernel(struct leader *l, const struct array_operation *
     snprintf(text, sizeof text, "audits skip the launches of kernel %s: its bits aren't fixed, since it %s",
              op->code->bundle.signature.name,
              op->code->traits & KERNEL_TRAIT_READS_CLOCK ? "reads the clock" : "shows the order of its threads");
-    l->calls.warned(l->calls.context, text);
+    l->calls.warned(l->calls.context, ARRAY_WARNING_PLAIN, text);
 }
 
 // Invariants 3 and 8. False: no memory.

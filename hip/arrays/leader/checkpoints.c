@@ -106,10 +106,10 @@ static void warn_of_one_copy(const struct leader *l, const char *keeper)
 {
     char text[ARRAY_WHY_SIZE];
     snprintf(text, sizeof text,
-             ARRAY_WARNING_ONE_COPY ": a part of it lies only with %s, since no other member is there with room on its "
-                                    "disk. The arrays may be lost with that member",
+             "the arrays' checkpoint has only one copy: a part of it lies only with %s, since no other member is there "
+             "with room on its disk. The arrays may be lost with that member",
              keeper);
-    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+    if (l->calls.warned) l->calls.warned(l->calls.context, ARRAY_WARNING_URGENT, text);
 }
 
 void leader_note_kept_write(struct leader *l, const struct array_operation *op)

@@ -511,7 +511,7 @@ static void warn_of_stripes(struct leader *l, const struct array_operation *op, 
              "loop gives each member a stripe of every stride. Launch it, and the other kernels over these arrays, "
              "with a thread for each element",
              op->code->bundle.signature.name, (unsigned long long)(bytes >> 10));
-    l->calls.warned(l->calls.context, text);
+    l->calls.warned(l->calls.context, ARRAY_WARNING_PLAIN, text);
 }
 
 // ---- launches that may be rolled back ----

@@ -21,7 +21,8 @@ struct leader_calls {
     // It takes over the operations, as queue_fail does.
     void (*failed)(void *context, struct array_operation *ops, enum queue_loss loss, int err, const char *why);
     void *context;
-    void (*warned)(void *context, const char *text);    // by a holder's engine, or of a kernel; may be NULL
+    // By a holder's engine, or of a kernel; may be NULL.
+    void (*warned)(void *context, enum array_warning kind, const char *text);
     void (*reported)(void *context, const char *text);  // an audit's finding, after which the loop goes on; may be NULL
     // For the profiler; each may be NULL. A holder has spent time on the operation, and the caller is about to get it.
     void (*worked)(void *context, const struct array_operation *op, uint32_t rank, bool on_gpu);

@@ -469,18 +469,19 @@ bool leader_defers_checkpoint(const struct leader *l)
 
 // ---- failures ----
 
-bool leader_forgive_race(struct leader *l, const struct array_operation *op, const char *why)
+bool leader_forgive_race(struct leader *l, const struct array_operation *op, const char *element)
 {
     struct leader_code *code = leader_code_of(l, op);
     char text[ARRAY_WHY_SIZE];
-    const char *race = strstr(why, ARRAY_RACE_OF_HOLDERS);
     const bool needs_several = leader_spread(l)->forced > 1 || leader_largest_memory(l) < leader_open_bytes(l);
     const bool is_news = code && !code->races_on_holders;
-    if (!race || needs_several || !is_news) return false;
+    if (needs_several || !is_news) return false;
     code->races_on_holders = true;
-    snprintf(text, sizeof text, "kernel %s" ARRAY_STAYS_BECAUSE "%.*s. Write each element in one block, or by atomics",
-             op->code->bundle.signature.name, (int)strcspn(race, ";"), race);
-    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+    snprintf(text, sizeof text,
+             "kernel %s" ARRAY_STAYS_BECAUSE
+             "blocks on two holders give %s different values. Write each element in one block, or by atomics",
+             op->code->bundle.signature.name, element);
+    if (l->calls.warned) l->calls.warned(l->calls.context, ARRAY_WARNING_URGENT, text);
     return true;
 }
 

@@ -64,7 +64,7 @@ bool leader_defers_checkpoint(const struct leader *l);  // .. which isn't worth 
 
 // ---- failures ----
 // True: a race between holders has only made the kernel stay on one, as it would have if nothing had spread.
-bool leader_forgive_race(struct leader *l, const struct array_operation *op, const char *why);
+bool leader_forgive_race(struct leader *l, const struct array_operation *op, const char *element);
 // Takes back the writes of the pending launch's early ranges. False: the base has some of them.
 bool leader_undo_ranges(struct leader *l);
 // Makes whole launches of the operations that were taken from the log. Their ranges in the log become empty.

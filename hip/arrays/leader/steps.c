@@ -39,8 +39,8 @@ struct leader_steps {
     bool owes_step;              // a LOAD or LAYOUT was sent since the last STEP
     struct {
         uint64_t step;  // 0: there is none
-        bool is_full;
-        char why[ARRAY_WHY_SIZE];
+        bool is_full, is_race;
+        char why[ARRAY_WHY_SIZE], element[2 * KERNEL_NAME_SIZE];  // the latter of a race between holders
     } fault;
     uint64_t flushed;   // the last step in front of a FLUSH
     uint64_t event_ns;  // the time of the last event, plus that of the work since then
@@ -425,19 +425,27 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
     return reader_finished(&times);
 }
 
+// For a member's words.
+static void make_printable(char *text)
+{
+    for (char *c = text; *c; c++)
+        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';
+}
+
 static void quote_member(const struct leader_rank *p, struct slice text, char why[ARRAY_WHY_SIZE])
 {
     snprintf(why, ARRAY_WHY_SIZE, "%.*s (on %s)", (int)MIN(text.size, 500), text.size ? (const char *)text.data : "",
              p->member.name);
-    for (char *c = why; *c; c++)
-        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';  // they are a member's words
+    make_printable(why);
 }
 
 static bool take_warning(const struct leader *l, const struct leader_rank *p, const struct array_message *message)
 {
     char text[ARRAY_WHY_SIZE];
+    const bool is_known = message->warning.kind <= ARRAY_WARNING_ON_CORES;
+    const enum array_warning kind = is_known ? (enum array_warning)message->warning.kind : ARRAY_WARNING_PLAIN;
     quote_member(p, message->bytes, text);
-    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+    if (l->calls.warned) l->calls.warned(l->calls.context, kind, text);
     return true;
 }
 
@@ -452,6 +460,11 @@ static bool take_fault(struct leader *l, const struct leader_rank *p, const stru
     s->fault.step = message->fault.step;
     s->fault.is_full = message->fault.is_full;
     quote_member(p, message->bytes, s->fault.why);
+    struct reader r = reader_over(message->bytes.data, message->bytes.size);
+    while (read_u8(&r)) continue;  // the text
+    s->fault.is_race = read_u8(&r) == ARRAY_FAULT_RACE_OF_HOLDERS;
+    for (size_t i = 0; i < sizeof s->fault.element - 1; i++) s->fault.element[i] = (char)read_u8(&r);
+    make_printable(s->fault.element);
     return true;
 }
 
@@ -491,7 +504,7 @@ static void handle_fault(struct leader *l)
         snprintf(why, sizeof why, "%s accesses more of other holders' bytes in one block than a holder has room for",
                  name);
         leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
-    } else if (leader_forgive_race(l, op, s->fault.why)) {
+    } else if (s->fault.is_race && leader_forgive_race(l, op, s->fault.element)) {
         leader_roll_back(l);
     } else {
         leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, s->fault.why, sizeof why));

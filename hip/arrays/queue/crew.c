@@ -240,9 +240,9 @@ static void on_failed(void *context, struct array_operation *ops, enum queue_los
     queue_fail(q, ops, loss, err, why);
 }
 
-static void on_warned(void *context, const char *text)
+static void on_warned(void *context, enum array_warning kind, const char *text)
 {
-    queue_warn(((struct crew *)context)->q, text);
+    queue_warn(((struct crew *)context)->q, kind, text);
 }
 
 // It isn't a warning of the queue, which a member could crowd out with its own.

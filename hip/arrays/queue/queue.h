@@ -86,9 +86,9 @@ void queue_run_here(void *queue);  // is that thread, without a peer
 void queue_fail(struct mycel_queue *q, struct array_operation *ops, enum queue_loss loss, int err, const char *why);
 void queue_tell_places(struct mycel_queue *q, char *json);  // takes it over; answers `wants_places`
 // Keeps an engine's warning, unless an earlier one has the same text up to its first colon. It prints it,
-// unless the queue is a program's, whose runtime does. A launch that keeps waiting may block that, so its warning
-// is always printed at once, as is that of an unsafe checkpoint.
-void queue_warn(void *queue, const char *text);
+// unless the queue is a program's, whose runtime does. An urgent one is always printed at once: a
+// launch that keeps waiting, for example, may block the runtime.
+void queue_warn(void *queue, enum array_warning kind, const char *text);
 void queue_warn_of_missing_audits(void);  // for a queue without a peer
 // As an engine's hook `writers`.
 unsigned queue_find_writers(void *queue, const struct array_operation *running, const uint8_t *at, uint64_t size);

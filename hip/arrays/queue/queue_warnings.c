@@ -3,8 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/arrays/cores/poll_watch.h"
-#include "hip/arrays/gpus/devices.h"
 #include "hip/arrays/queue/progress.h"
 #include "hip/arrays/queue/queue.h"
 
@@ -12,11 +10,12 @@ enum { WARNINGS_MAX = 1024 };  // a member could send any number
 
 struct queue_warning {
     struct queue_warning *next;
+    enum array_warning kind;
     bool is_taken;
     char text[ARRAY_WHY_SIZE];
 };
 
-void queue_warn(void *queue, const char *text)
+void queue_warn(void *queue, enum array_warning kind, const char *text)
 {
     struct mycel_queue *q = queue;
     uint32_t count = 0;
@@ -28,8 +27,8 @@ void queue_warn(void *queue, const char *text)
     }
     if (!*at && count < WARNINGS_MAX && (*at = calloc(1, sizeof **at))) {
         snprintf((*at)->text, ARRAY_WHY_SIZE, "%s", text);
-        (*at)->is_taken = strstr(text, POLL_WATCH_WARNING) || strstr(text, ARRAY_WARNING_SLOW) ||
-                          strstr(text, ARRAY_WARNING_ONE_COPY) || strstr(text, ARRAY_STAYS_BECAUSE);
+        (*at)->kind = kind;
+        (*at)->is_taken = kind == ARRAY_WARNING_URGENT;
         q->untaken_warnings += !(*at)->is_taken;
         progress_erase(q->line);
         if (!q->forgives || (*at)->is_taken) fprintf(stderr, "mycel: warning: %s\n", text);
@@ -77,6 +76,7 @@ void queue_add_on_cores(const struct mycel_queue *q, char *json, size_t size)
     if (!used || json[used - 1] != '}') return;
     char *const first = json + used - 1, *end = first;
     for (const struct queue_warning *w = q->warnings; w; w = w->next) {
+        if (w->kind != ARRAY_WARNING_ON_CORES) continue;
         const char *name = w->text + strlen(subject), *middle = strstr(w->text, ARRAY_ON_CORES_BECAUSE);
         const bool fits = sizeof field + strlen(w->text) < size - (size_t)(end - json);
         if (!middle || middle < name || !fits) continue;

@@ -86,5 +86,5 @@ void staying_warn(struct mycel_queue *q, const struct array_operation *op, const
                  "it uses an old value or swaps%s%s. Take each thread's work from its index, and use old values only "
                  "to store hits",
                  has_refusal ? ", and " : "", has_refusal ? s->refusal : "");
-    queue_warn(q, text);
+    queue_warn(q, ARRAY_WARNING_URGENT, text);
 }

@@ -40,8 +40,9 @@ static void on_failed(void *context, struct array_operation *ops, enum queue_los
     }
 }
 
-static void on_warned(void *context, const char *text)
+static void on_warned(void *context, enum array_warning kind, const char *text)
 {
+    w.warning_kind = kind;
     snprintf(w.warning, sizeof w.warning, "%s", text);
 }
 

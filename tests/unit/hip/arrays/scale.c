@@ -100,6 +100,7 @@ static void a_launch_that_waits_for_bytes_says_so_once(void **state)
         for (int k = 0; k < 120; k++) launch(PROVEN, k % 2, !(k % 2), is_far ? far : stencil(SIDE, SIDE), 0, false);
         run_all();
         assert_int_equal(w.messages[MESSAGE_WARNING], is_far * HOLDERS);
+        if (is_far) assert_int_equal(w.warning_kind, ARRAY_WARNING_URGENT);
         if (is_far) assert_says(w.warning, "kernel k mostly waits for other members' bytes: 4.0 MiB of 'p0' a launch");
         world_close();
     }

@@ -100,6 +100,7 @@ static struct world {
     uint64_t to_caller, between_sites[MESSAGE_TYPES], messages[MESSAGE_TYPES], most_held;  // the first two are bytes
     enum queue_loss loss;
     uint64_t wrong_values, reports, worked_blocks;
+    enum array_warning warning_kind;
     char failure[ARRAY_WHY_SIZE], report[ARRAY_WHY_SIZE], warning[ARRAY_WHY_SIZE], waiting[ARRAY_WHY_SIZE];
 } w;
 
