@@ -78,7 +78,7 @@ pub const runtime = [_]Module{
         .threads = true,
         .parts = &.{ "compute", "control", "doctor", "home", "look", "net", "overview", "store" },
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "node/sandbox" },
-        .libs = &.{ "zmq", "sodium", "hwloc", "jansson", "pthread", "zstd" },
+        .libs = &.{ "zmq", "sodium", "hwloc", "jansson", "pthread", "zstd", "miniupnpc" },
         .page = true,
     },
     // The journals of all kinds of runs, their removal, and their credits.

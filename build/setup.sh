@@ -50,7 +50,7 @@ declare -A OLDER_TORCH=( # a Python of conda-forge, and its packages from PyPI
 )
 OPENAI_NPM_VERSION=6.49.0  # 7 wants a newer node than Debian has
 ZOD_VERSION=4.6.7
-RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libmicrohttpd-dev libcurl4-openssl-dev libfuse3-dev libseccomp2 bubblewrap"
+RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libminiupnpc-dev libmicrohttpd-dev libcurl4-openssl-dev libfuse3-dev libseccomp2 bubblewrap"
 TEST_PACKAGES="libcmocka-dev clang lld cmake g++ libthrust-dev libopenblas0-pthread iproute2 make netbase nftables qemu-user poppler-utils procps slirp4netns tzdata xz-utils"
 OPTIONAL_PACKAGES="libipsec-mb1" # for mesh/bulk/seal_wide.h, on amd64 alone
 # Not for a plain ./run-tests: it needs the newest libc6, and after an upgrade of libc's headers everything is compiled again. Ubuntu

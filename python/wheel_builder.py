@@ -36,7 +36,7 @@ GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 # One of each of the program's libraries. libfuse's needs a version of its interface, which our own header chooses.
 HEADERS = ("zmq.h", "sodium.h", "msgpack.h", "hwloc.h", "jansson.h", "curses.h", "openssl/evp.h", "zlib.h", "png.h", "zstd.h", "zip.h", "expat.h",
-           "libstemmer.h", "microhttpd.h", "curl/curl.h", "node/job/mount/fuse/library.h")
+           "libstemmer.h", "miniupnpc/miniupnpc.h", "microhttpd.h", "curl/curl.h", "node/job/mount/fuse/library.h")
 
 
 def _project() -> dict[str, Any]:

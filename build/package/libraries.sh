@@ -27,6 +27,7 @@ libmicrohttpd  0.9.75-6          c0f8a9cd77c41285d2d48fc68bbee2e460a55042fcd5d3f
 expat          2.5.0-1+deb12u2   6fc87dbd01f49999ed368cfb37c08d35e41348dda2281d60642f3aa14cb77e32
 snowball       2.2.0-2           eb649a11e8d3a16d3e4ede21552b7ec59292e01db89ea84278457a701d9cca3d
 libzip         1.7.3-1           2b905c3e6277bb4ae62c4464c5c7bbbd6661715d5b3c0f94523c34df6d1f4d1e
+miniupnpc      2.2.4-1           e01d3857ffda3ac0058cb47e1c06a404b2a679bfe0503dae8c243cacea63af51
 ncurses        6.4-4             a35710b02a3de6ab8f9da7fa2e3726a609cc26c936ad85b2094ef91aa996fc94
 curl           7.88.1-10+deb12u15 2744f12e3aef161c0361743fa1b318296b122e566e47f381e4a63320fbcc23f4
 zeromq3        4.3.4-6           dfc0e1a03950bff1891b60de3eb41605e9d1d804af063e4b565602165be8c3fe
@@ -145,6 +146,7 @@ build_libzip() {
         -DENABLE_LZMA=OFF -DBUILD_TOOLS=OFF -DBUILD_REGRESS=OFF -DBUILD_EXAMPLES=OFF -DBUILD_DOC=OFF \
         -DZLIB_INCLUDE_DIR="$out/usr/include" -DZLIB_LIBRARY="$out/$lib/libz.a"
 }
+build_miniupnpc() { cmaked -DUPNPC_BUILD_SHARED=OFF -DUPNPC_BUILD_TESTS=OFF -DUPNPC_BUILD_SAMPLE=OFF; }
 build_hwloc() {
     configured --disable-libxml2 --disable-cairo --disable-opencl --disable-cuda --disable-nvml --disable-rsmi \
         --disable-levelzero --disable-gl --disable-libudev --disable-pci --disable-plugins

@@ -1,5 +1,5 @@
 // Port mapping on the home router (gateway) by PCP (RFC 6887), by the older NAT-PMP (RFC 6886) if the gateway doesn't
-// support PCP, or else by UPnP, which the caller does (mesh/discovery/upnp.h). A pure state machine: datagrams in,
+// support PCP, or else by UPnP, which the caller does (node/net/upnp.h). A pure state machine: datagrams in,
 // datagrams out, time as an argument; the socket is the caller's (node/discovery), connected to the gateway, so that it
 // receives only the gateway's answers.
 //

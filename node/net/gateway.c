@@ -19,7 +19,7 @@ enum {
 
 void gateway_port_open(struct gateway_port *g, struct runtime *rt, const struct core_key *key, uint16_t port)
 {
-    *g = (struct gateway_port){.rt = rt, .key = key, .port = port, .fd = -1, .upnp = {.fd = -1}};
+    *g = (struct gateway_port){.rt = rt, .key = key, .port = port, .fd = -1};
 }
 
 static void say(struct gateway_port *g)
@@ -85,7 +85,7 @@ void gateway_port_begin(struct gateway_port *g)
         portmap_hurry(&g->portmap, g->rt->now_ms);
         return;
     }
-    upnp_ask_close(&g->upnp);
+    upnp_cancel(&g->upnp);
     if (fd < 0) {
         memset(g->gateway, 0, sizeof g->gateway);
         g->portmap = (struct portmap){.state = PORTMAP_FAILED, .due_ms = g->rt->now_ms + PORTMAP_AGAIN_MS};
@@ -118,11 +118,11 @@ static void hear(struct gateway_port *g)
 // The steps for UPnP.
 static void upnp_work(struct gateway_port *g)
 {
-    struct upnp *u = &g->upnp.upnp;
-    if (!g->upnp.busy && portmap_wants_upnp(&g->portmap))
-        upnp_ask_begin(&g->upnp, g->port, g->own, g->gateway, g->rt->now_ms);
-    if (!upnp_ask_process(&g->upnp, g->rt->now_ms)) return;
-    if (u->step == UPNP_DONE)
+    const struct upnp_mapping *u = &g->upnp.mapping;
+    if (!g->upnp.worker && !portmap_wants_upnp(&g->portmap)) return;
+    if (!g->upnp.worker) upnp_begin(&g->upnp, g->port, g->own, g->gateway);
+    if (!upnp_finish(&g->upnp)) return;
+    if (u->is_open)
         portmap_given(&g->portmap, u->external, u->external_port, u->lease_s ? u->lease_s : UPNP_FOREVER_S,
                       g->rt->now_ms);
     else
@@ -156,15 +156,15 @@ void gateway_port_close(struct gateway_port *g)
     if (g->fd >= 0 && size) (void)!send(g->fd, bytes, size, MSG_NOSIGNAL);
     if (g->fd >= 0) close(g->fd);
     g->fd = -1;
-    if (by_upnp) upnp_ask_release(&g->upnp);
-    upnp_ask_close(&g->upnp);
+    if (by_upnp) upnp_release(&g->upnp);
+    upnp_cancel(&g->upnp);
 }
 
 size_t gateway_port_pollitems(const struct gateway_port *g, zmq_pollitem_t *items)
 {
     size_t count = 0;
     if (g->fd >= 0) items[count++] = (zmq_pollitem_t){.fd = g->fd, .events = ZMQ_POLLIN};
-    if (upnp_ask_pollitem(&g->upnp, items + count)) count++;
+    if (g->upnp.worker) items[count++] = (zmq_pollitem_t){.fd = g->upnp.report, .events = ZMQ_POLLIN};
     check(count <= GATEWAY_POLLITEMS);
     return count;
 }

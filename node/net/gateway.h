@@ -1,5 +1,5 @@
-// One TCP port that this peer asks the gateway to open, and the result: the sockets for mesh/discovery/portmap.h and
-// mesh/discovery/upnp.h. Loop's thread; nothing blocks except closing, for half a second if UPnP opened the port.
+// One TCP port that this peer asks the gateway to open, and the result: the sockets for mesh/discovery/portmap.h, and
+// UPnP (upnp.h). Loop's thread; nothing blocks except closing, for half a second if UPnP opened the port.
 #ifndef NODE_NET_GATEWAY_H
 #define NODE_NET_GATEWAY_H
 
@@ -7,7 +7,7 @@
 
 #include "core/sign.h"
 #include "mesh/discovery/portmap.h"
-#include "node/net/discovery_upnp.h"
+#include "node/net/upnp.h"
 
 enum { GATEWAY_POLLITEMS = 2 };
 
@@ -17,7 +17,7 @@ struct gateway_port {
     uint16_t port;  // this peer's port; 0: no request
     struct portmap portmap;
     int fd;                      // -1: none
-    struct upnp_ask upnp;        // used if the gateway supports neither
+    struct upnp upnp;            // used if the gateway supports neither
     uint8_t gateway[4], own[4];  // the gateway's address, and this peer's as the gateway sees it
     enum portmap_state reported_state;
     uint8_t external[4];     // address at the last call of gateway_port_changed, ..

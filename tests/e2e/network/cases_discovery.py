@@ -11,7 +11,7 @@ import struct
 import threading
 import time
 
-from harness import GUARD, Failed, case, equal, expect, free_port, until
+from harness import GUARD, Failed, World, case, equal, expect, free_port, until
 from support.network import lan
 from support.network.switch import ip, switch
 
@@ -228,20 +228,34 @@ class Gateway(threading.Thread):
 
 
 class UpnpGateway(threading.Thread):
-    """A router on host K that speaks UPnP alone. `way`: upnp, once (its first port is taken), elsewhere (its description
-    is said to lie on another machine), endless (a description without an end)."""
+    """A router on host K that speaks UPnP alone. `way` is one of WAYS."""
 
-    SERVICE = "urn:schemas-upnp-org:service:WANIPConnection:1"
+    WAYS = (
+        "upnp",
+        "once",  # Its first port is taken.
+        "dsl",  # Only the second of its two connections is up.
+        "elsewhere",  # Its description is said to lie at another address.
+        "steers",  # Its control URL does.
+        "endless",  # Its description has no end.
+        "silent",  # It accepts connections, and says nothing.
+    )
+    SERVICE = ("<service><serviceType>urn:schemas-upnp-org:service:{}:1</serviceType>"
+               "<controlURL>{}</controlURL></service>")
+    FOUND = ("HTTP/1.1 200 OK\r\nST: urn:schemas-upnp-org:device:InternetGatewayDevice:1\r\n"
+             "LOCATION: http://{}:5000/root.xml\r\n\r\n")
 
     def __init__(self, s, k, way):
         super().__init__(daemon=True)
         self.way, self.address, self.requests, self.over = way, f"10.99.0.{k}", [], False
+        self.other = f"{self.address}2"  # It listens there, too, so a request that goes astray is seen.
+        self.waiting, self.sent = [], 0
+        ip("-n", s.names[k], "address", "replace", f"{self.other}/32", "dev", "lo")
         with s.inside(k):
             self.search = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             self.search.bind(("", 1900))
             self.search.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP,
                                    socket.inet_aton("239.255.255.250") + socket.inet_aton(self.address))
-            self.http = socket.create_server((self.address, 5000))
+            self.http = socket.create_server(("", 5000))
         self.start()
 
     def close(self):
@@ -249,19 +263,25 @@ class UpnpGateway(threading.Thread):
         self.join()
         self.search.close()
         self.http.close()
+        for caller in self.waiting:
+            caller.close()
 
     def run(self):
         while not self.over:
             for s in select.select([self.search, self.http], [], [], 0.2)[0]:
                 if s is self.search:
                     _, who = s.recvfrom(2000)
-                    host = "10.99.0.3" if self.way == "elsewhere" else self.address
-                    s.sendto(b"HTTP/1.1 200 OK\r\nLOCATION: http://%b:5000/root.xml\r\n\r\n" % host.encode(), who)
+                    s.sendto(self.FOUND.format(self.other if self.way == "elsewhere" else self.address).encode(), who)
                     continue
                 caller, _ = s.accept()
+                if self.way == "silent":
+                    self.waiting.append(caller)
+                    continue
                 with caller, contextlib.suppress(OSError):
                     caller.settimeout(GUARD)
                     caller.sendall(self.answer(caller))
+                    while self.way == "endless" and self.sent < 1 << 30:
+                        self.sent += caller.send(b"<x>" * 40000)
 
     def answer(self, caller):
         head, _, body = caller.recv(4096).partition(b"\r\n\r\n")
@@ -270,8 +290,12 @@ class UpnpGateway(threading.Thread):
             body += caller.recv(4096)
         self.requests.append((head + b"\r\n\r\n" + body).decode())
         if head.startswith(b"GET"):
-            text = (f"<root><service><serviceType>{self.SERVICE}</serviceType><controlURL>/ctl</controlURL></service></root>")
-            return b"HTTP/1.1 200 OK\r\n\r\n" + (b"<x>" * 40000 if self.way == "endless" else text.encode())
+            control = f"http://{self.other}:5000/ctl" if self.way == "steers" else "/ctl"
+            unused = self.SERVICE.format("WANPPPConnection", "/down") if self.way == "dsl" else ""
+            text = f"<root>{unused}{self.SERVICE.format('WANIPConnection', control)}</root>"
+            return b"HTTP/1.1 200 OK\r\n\r\n" + text.encode()
+        if head.startswith(b"POST /down"):
+            return b"HTTP/1.1 200 OK\r\n\r\n<NewExternalIPAddress>0.0.0.0</NewExternalIPAddress>"
         if b"#GetExternalIPAddress" in head:
             return b"HTTP/1.1 200 OK\r\n\r\n<NewExternalIPAddress>203.0.113.7</NewExternalIPAddress>"
         if self.way == "once" and b"<NewExternalPort>6173<" in body:
@@ -281,7 +305,7 @@ class UpnpGateway(threading.Thread):
 
 @contextlib.contextmanager
 def gateway(s, k, way, **rest):
-    g = (UpnpGateway if way in ("upnp", "once", "elsewhere", "endless") else Gateway)(s, k, way, **rest)
+    g = (UpnpGateway if way in UpnpGateway.WAYS else Gateway)(s, k, way, **rest)
     try:
         yield g
     finally:
@@ -378,12 +402,12 @@ def portmap_by_upnp(world):
         ip("-n", s.names[1], "route", "add", "default", "via", "10.99.0.2")
         p1 = s.found(1, "p1", "one")
         p1.run("down")
-        for way in ("upnp", "once"):
+        for way in ("upnp", "once", "dsl"):
             with gateway(s, 2, way) as g:
                 got = up_and_mapped(s, p1)
                 port = int(got["external"].split(":")[1])
                 equal((got["external"].split(":")[0], got["by"], got["reachable"]), ("203.0.113.7", "upnp", True), way)
-                expect((port == 6173) == (way == "upnp"), f"{way}: port {port}")
+                expect((port == 6173) == (way != "once"), f"{way}: port {port}")
                 equal(p1.ask("status")["addresses"][0], f"203.0.113.7:{port}", "the first address that others are told")
                 until(lambda: port_map(p1)["bulk_port"], "a port for bulk, too")
                 for asked in (r for r in g.requests if "#AddPortMapping" in r):
@@ -395,11 +419,31 @@ def portmap_by_upnp(world):
                     return {p for p in ports if any("#DeletePortMapping" in r and f"<NewExternalPort>{p}<" in r for r in g.requests)}
 
                 until(lambda: given_back() == ports, lambda: f"{ports} are given back, not only {given_back()}")
-        for way, why in (("elsewhere", "nothing listens there"), ("endless", "names no WAN connection")):
+        for way, why in (("elsewhere", "nothing listens there"), ("steers", "names no WAN connection"),
+                         ("endless", "doesn't describe itself")):
             with gateway(s, 2, way) as g:
                 up_and_mapped(s, p1, "failed", why=why)
                 equal({r.split(" ")[0] for r in g.requests}, set() if way == "elsewhere" else {"GET"}, f"{way}: requests")
+                expect(g.sent < 1 << 28, f"the peer has read {g.sent} bytes of a description")
                 p1.run("down")
+
+
+@case
+def a_silent_router_delays_no_stop(world: World) -> None:
+    """Neither while the peer asks it for a port, nor when it gives the port back. The worker would wait for 15 s."""
+    with switch(world, 2) as s:
+        ip("-n", s.names[1], "route", "add", "default", "via", "10.99.0.2")
+        p1 = s.found(1, "p1", "one")
+        p1.run("down")
+        for way in ("silent", "upnp"):
+            with gateway(s, 2, way) as g:
+                s.up(1, p1, "--map-port")
+                until(lambda: g.waiting or port_map(p1).get("state") == "mapped", "the router is asked")
+                g.way, began = "silent", time.monotonic()
+                p1.run("down")
+                took = time.monotonic() - began
+                expect(took < 4, f"the stop took {took:.1f} s")
+                until(lambda: g.waiting, "a request that has no answer")
 
 
 # ---- several addresses ----

@@ -15,7 +15,7 @@ from harness import GUARD, ROOT, Result, Skipped, World, until
 PACKAGES = os.path.join(ROOT, ".cache", "sshd", "root")
 LIBRARIES = f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}"
 MISSING = ("libzmq", "libsodium", "libmsgpack", "libhwloc", "libjansson", "libzip", "libstemmer", "libpng16", "libnorm",
-           "libpgm", "libmicrohttpd", "libfuse3")
+           "libpgm", "libminiupnpc", "libmicrohttpd", "libfuse3")
 USER = 4711
 BOOT = """set -e
 echo "$1" > /proc/sys/kernel/hostname
