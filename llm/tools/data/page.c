@@ -7,6 +7,7 @@
 
 #include "core/utf8.h"
 #include "llm/tools/data/markup.h"
+#include "llm/tools/data/page_entities.inc"
 
 enum { ATTRIBUTES_MOST = 32, STYLE_MOST = 1 << 20 };
 
@@ -30,76 +31,41 @@ static void add_text(struct page *p, const void *bytes, size_t size)
 
 // ---- letters by name ----
 
-// `names`: of the characters from `first` on, each before a space.
-static uint32_t in_row(const char *name, const char *names, uint32_t first)
+static void add_point(struct page *p, unsigned long point)
 {
-    const size_t size = strlen(name);
-    for (const char *at = names; *at; at += strcspn(at, " ") + 1, first++)
-        if (strncmp(at, name, size) == 0 && at[size] == ' ') return first;
-    return 0;
+    uint8_t bytes[4];
+    add_text(p, bytes, utf8_write(bytes, point == 0xa0 ? ' ' : (uint32_t)point));
 }
 
-static uint32_t named(const char *name)
+static bool add_named(struct page *p, const char *name)
 {
-    // Those of Latin-1 from 160 on, in order; then others that texts have.
-    static const char latin[] =
-        "nbsp iexcl cent pound curren yen brvbar sect uml copy ordf laquo not shy reg macr deg plusmn sup2 sup3 acute "
-        "micro para middot cedil sup1 ordm raquo frac14 frac12 frac34 iquest Agrave Aacute Acirc Atilde Auml Aring "
-        "AElig "
-        "Ccedil Egrave Eacute Ecirc Euml Igrave Iacute Icirc Iuml ETH Ntilde Ograve Oacute Ocirc Otilde Ouml times "
-        "Oslash Ugrave Uacute Ucirc Uuml Yacute THORN szlig agrave aacute acirc atilde auml aring aelig ccedil egrave "
-        "eacute ecirc euml igrave iacute icirc iuml eth ntilde ograve oacute ocirc otilde ouml divide oslash ugrave "
-        "uacute ucirc uuml yacute thorn yuml ";
-    static const char greek[] =
-        "alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho "
-        "sigmaf sigma tau upsilon phi chi psi omega ";
-    static const char capital_greek[] =
-        "Alpha Beta Gamma Delta Epsilon Zeta Eta Theta Iota Kappa Lambda Mu Nu Xi Omicron "
-        "Pi Rho < Sigma Tau Upsilon Phi Chi Psi Omega ";
-    static const struct {
-        const char *name;
-        uint32_t point;
-    } others[] = {{"amp", '&'},       {"lt", '<'},        {"gt", '>'},        {"quot", '"'},     {"apos", '\''},
-                  {"ndash", 0x2013},  {"mdash", 0x2014},  {"lsquo", 0x2018},  {"rsquo", 0x2019}, {"sbquo", 0x201a},
-                  {"ldquo", 0x201c},  {"rdquo", 0x201d},  {"bdquo", 0x201e},  {"bull", 0x2022},  {"hellip", 0x2026},
-                  {"euro", 0x20ac},   {"trade", 0x2122},  {"rarr", 0x2192},   {"larr", 0x2190},  {"minus", 0x2212},
-                  {"OElig", 0x152},   {"oelig", 0x153},   {"Scaron", 0x160},  {"scaron", 0x161}, {"thinsp", 0x2009},
-                  {"ensp", 0x2002},   {"emsp", 0x2003},   {"zwj", 0x200d},    {"zwnj", 0x200c},  {"lsaquo", 0x2039},
-                  {"rsaquo", 0x203a}, {"dagger", 0x2020}, {"permil", 0x2030}, {"prime", 0x2032}, {"le", 0x2264},
-                  {"ge", 0x2265},     {"ne", 0x2260},     {"asymp", 0x2248},  {"infin", 0x221e}, {"radic", 0x221a},
-                  {"frasl", 0x2044},  {"check", 0x2713}};
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
-        if (strcmp(name, others[i].name) == 0) return others[i].point;
-    uint32_t point = in_row(name, latin, 160);
-    if (!point) point = in_row(name, greek, 0x3b1);
-    return point ? point : in_row(name, capital_greek, 0x391);
+    char key[PAGE_WORD + 2], *end;
+    const int size = snprintf(key, sizeof key, "&%s;", name);
+    const char *found = strstr(entities, key);
+    if (!found) return false;
+    add_point(p, strtoul(found + size, &end, 16));
+    if (*end == ',') add_point(p, strtoul(end + 1, NULL, 16));
+    return true;
 }
 
-static uint32_t entity(const char *name)
+static bool add_numbered(struct page *p, const char *digits)
 {
-    if (name[0] != '#') return named(name);
     char *end;
-    const bool hex = name[1] == 'x' || name[1] == 'X';
-    const unsigned long point = strtoul(name + 1 + hex, &end, hex ? 16 : 10);
-    return *end || end == name + 1 + hex || point > 0x10ffff || (point >= 0xd800 && point < 0xe000) ? 0
-                                                                                                    : (uint32_t)point;
+    const bool hex = digits[0] == 'x' || digits[0] == 'X';
+    const unsigned long point = strtoul(digits + hex, &end, hex ? 16 : 10);
+    if (*end || !point || point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) return false;
+    add_point(p, point);
+    return true;
 }
 
 static void end_entity(struct page *p, bool closed)
 {
-    uint8_t bytes[4];
     p->word[p->size] = 0;
-    const uint32_t point = closed ? entity(p->word) : 0;
     p->state = PAGE_TEXT;
-    if (point == 0xa0) {
-        add_text(p, " ", 1);
-    } else if (point) {
-        add_text(p, bytes, utf8_write(bytes, point));
-    } else {
-        add_text(p, "&", 1);
-        add_text(p, p->word, p->size);
-        if (closed) add_text(p, ";", 1);
-    }
+    if (closed && (p->word[0] == '#' ? add_numbered(p, p->word + 1) : add_named(p, p->word))) return;
+    add_text(p, "&", 1);
+    add_text(p, p->word, p->size);
+    if (closed) add_text(p, ";", 1);
 }
 
 // ---- tags ----

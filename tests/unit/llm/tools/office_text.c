@@ -148,6 +148,8 @@ static void numbers_stay_what_they_are(void **state)
                    O_SPAN("old", "20") "25, 50 " O_SPAN("greek", "&#xF06D;") "g 5 k" O_SPAN("greek", "W") ", 1"
                    "<draw:frame><draw:object xlink:href='./Object 1'/><draw:image/></draw:frame>."), expected);
     leaves_out("1 deleted or struck-out text");
+    file_gives("a.html", "&Lstrok;&oacute;d&zacute; &fjlig;ord &CounterClockwiseContourIntegral; &semi; &Amp;",
+               "Łódź fjord ∳ ; &Amp;\n\n");
     file_gives("a.html", "10<sup>&minus;6</sup> H<sub>2</sub>O 2<sup>nd</sup> 2<sup>n+1</sup> fee <s>20</s>25, 50 "
                "&micro;g 5 k&Omega;, 1"
                "<math><mfrac><mn>1</mn> <mn>2</mn></mfrac><mo>+</mo><mroot><mn>8</mn><mn>3</mn></mroot></math>.",
