@@ -15,13 +15,13 @@
 #include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/enrol.h"
-#include "tools/text/utf16.h"
 #include "tools/application.h"
 #include "tools/lend.h"
 #include "tools/login.h"
 #include "tools/rename.h"
 #include "tools/running_flags.h"
 #include "tools/service.h"
+#include "tools/text/converter.h"
 
 enum { TOKEN_MAX = 4096, LEAVE_PATIENCE_MS = 120000, SILENT_MS = 3000, END_PATIENCE_MS = 60000, AGAIN_MS = 50 };
 
@@ -379,7 +379,11 @@ static bool read_token(const char *word, char out[TOKEN_MAX])
     if (strcmp(word, "-") != 0) {
         size = (size_t)snprintf(out, TOKEN_MAX, "%s", word);
     } else {
-        size = utf16_settle(out, fread(out, 1, TOKEN_MAX - 1, stdin), TOKEN_MAX - 1);
+        size = fread(out, 1, TOKEN_MAX - 1, stdin);
+        if (!converter_settle(out, &size, TOKEN_MAX - 1)) {
+            fprintf(stderr, "mycel: the invitation is " CONVERTER_MISSING "\n", "UTF-16");
+            return false;
+        }
         out[size] = '\0';
     }
     return out[strspn(out, " \t\r\n")] && size < TOKEN_MAX - 1;

@@ -6,25 +6,29 @@
 #include "core/check.h"
 #include "core/utf8.h"
 #include "llm/tools/data/json_lines.h"
+#include "tools/text/converter.h"
 #include "tools/text/kind.h"
 #include "llm/tools/data/source.h"
-#include "tools/text/utf16.h"
 
 static void convert(struct slice in)
 {
     static uint8_t whole[1 << 16], pieces[1 << 16];
-    struct utf16 one = {.big_endian = in.size & 1}, many = one;
-    if (utf16_room(in.size) > sizeof whole) return;
-    size_t written = utf16_read(&one, in, whole), apart = 0;
+    const char *encoding = (const char *[]){"UTF-16LE", "UTF-16BE", "WINDOWS-1252"}[in.size % 3];
+    struct converter one, many;
+    if (CONVERTER_GROWTH * (in.size + CONVERTER_CUT) > sizeof whole) return;
+    check(converter_open(&one, encoding) && converter_open(&many, encoding));
+    size_t written = converter_read(&one, in, whole), apart = 0;
     for (size_t at = 0; at < in.size;) {
         const size_t left = in.size - at, step = 1u + in.data[at] % 7u < left ? 1u + in.data[at] % 7u : left;
-        const size_t made = utf16_read(&many, (struct slice){in.data + at, step}, pieces + apart);
-        check(made <= utf16_room(step));
+        const size_t made = converter_read(&many, (struct slice){in.data + at, step}, pieces + apart);
+        check(made <= CONVERTER_GROWTH * (step + CONVERTER_CUT));
         apart += made;
         at += step;
     }
-    written += utf16_read(&one, (struct slice){0}, whole + written);
-    apart += utf16_read(&many, (struct slice){0}, pieces + apart);
+    written += converter_read(&one, (struct slice){0}, whole + written);
+    apart += converter_read(&many, (struct slice){0}, pieces + apart);
+    converter_close(&one);
+    converter_close(&many);
     check(written == apart && memcmp(whole, pieces, written) == 0);
     check(utf8_good((struct slice){whole, written}) == written);
 }

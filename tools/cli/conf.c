@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "core/text.h"
-#include "tools/text/utf16.h"
 #include "tools/cli/suggestions.h"
+#include "tools/text/converter.h"
 
 static const char system_file[] = "/etc/mycel/mycel.conf";
 
@@ -221,7 +221,8 @@ static enum core_err read_file(struct conf *conf, enum conf_from from, const cha
     conf->text[from] = text;
     snprintf(conf->path[from], sizeof conf->path[from], "%s", path);
     if (failed) return args_refuse(error, "cannot read %.200s: %s; is it a file?", path, strerror(errno));
-    size = utf16_settle(text, size, CONF_TEXT_MAX);
+    if (!converter_settle(text, &size, CONF_TEXT_MAX))
+        return args_refuse(error, "%.200s is " CONVERTER_MISSING, path, "UTF-16");
     text[size] = '\0';
     if (more || memchr(text, '\0', size))
         return args_refuse(error, "%.200s isn't a valid mycel.conf: %s; remove it, or write a new one", path,

@@ -10,7 +10,7 @@
 #include "core/text.h"
 #include "runs/task/task.h"
 #include "node/task/inputs.h"
-#include "tools/text/utf16.h"
+#include "tools/text/converter.h"
 
 enum { FILE_BYTES_MAX = 128 << 20, READ_SIZE = 1 << 16, NUMBER_SIZE = 64 };
 
@@ -122,17 +122,6 @@ int task_list_of_commas(const struct call *call, const char *text, struct task_l
     return list->cell_count ? 0 : task_refuse(call, "--list '%s' has no parts", text);
 }
 
-static void convert_utf16(struct text_buffer *text)
-{
-    const struct slice all = text_buffer_from(text, 0);
-    if (!text_begins(all, "\xff\xfe") && !text_begins(all, "\xfe\xff")) return;
-    const size_t room = utf16_room(all.size);
-    text->data = realloc(text->data, room);
-    check(text->data);
-    text->capacity = room;
-    text->size = utf16_settle((char *)text->data, all.size, room);
-}
-
 int task_list_read(const struct call *call, const char *path, struct text_buffer *text)
 {
     uint8_t buffer[READ_SIZE];
@@ -149,7 +138,9 @@ int task_list_read(const struct call *call, const char *path, struct text_buffer
     if (n < 0) return task_refuse(call, "'%s' cannot be read: %s", path, strerror(error));
     if (n > 0) return task_refuse(call, "'%s' has more than %d MB of parts", path, FILE_BYTES_MAX >> 20);
     if (!text->size) return task_refuse(call, "%s has no parts: it is empty", is_input ? "standard input" : path);
-    convert_utf16(text);
+    const char *encoding = converter_marked(text_buffer_from(text, 0));
+    if (encoding && !converter_replace(text, 0, encoding))
+        return task_refuse(call, "'%s' is " CONVERTER_MISSING, path, encoding);
     const size_t mark = text_mark((const char *)text->data, text->size);
     memmove(text->data, text->data + mark, text->size -= mark);
     return 0;

@@ -7,8 +7,9 @@
 #include "runs/task/task.h"
 #include "node/task/placeholders.h"
 #include "tools/text/cells.h"
-#include "tools/text/western.h"
 #include "tools/task/task_list.h"
+#include "tools/text/converter.h"
+#include "tools/text/kind.h"
 
 enum { LOOKED_AT = 32 };  // records in which the header is sought
 
@@ -197,23 +198,14 @@ static int take_rows(const struct call *call, const char *path, struct slice tex
     return status;
 }
 
-static void convert_western(struct text_buffer *text)
-{
-    struct text_buffer converted = {.capacity = WESTERN_GROWTH * text->size};
-    converted.data = malloc(converted.capacity);
-    check(converted.data);
-    converted.size = western_read(text_buffer_from(text, 0), converted.data);
-    text_buffer_free(text);
-    *text = converted;
-}
-
 int task_list_of_table(const struct call *call, const char *path, struct task_list *list)
 {
     struct text_buffer text = {0};
     int status = task_list_read(call, path, &text);
     if (!status && memchr(text.data, 0, text.size))
         status = task_refuse(call, "'%s' isn't a text; save the table as CSV", path);
-    if (!status && western_is(text_buffer_from(&text, 0))) convert_western(&text);
+    if (!status && kind_is_western(text_buffer_from(&text, 0)) && !converter_replace(&text, 0, KIND_WESTERN))
+        status = task_refuse(call, "'%s' is " CONVERTER_MISSING, path, KIND_WESTERN);
     const bool ends_lines_by_returns = !status && !memchr(text.data, '\n', text.size);
     for (size_t i = 0; ends_lines_by_returns && i < text.size; i++)
         if (text.data[i] == '\r') text.data[i] = '\n';

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "core/utf8.h"
+
 static const struct {
     const char *begins;
     size_t size, at;  // size of the signature; its position
@@ -150,4 +152,17 @@ struct kind_old kind_old_encoding(struct slice text)
     const bool signs = b.letters > 30 * b.high && 4 * b.words < b.high;
     if (2 * b.single >= b.high || (b.longest < 3 && b.letters > 3 * b.high) || signs) return latin_encoding(&b);
     return b.odd ? (struct kind_old){"WINDOWS-1251", "Russian"} : (struct kind_old){"GB18030", "Chinese"};
+}
+
+bool kind_is_western(struct slice text)
+{
+    size_t good = 0, bad = 0;
+    for (size_t at = 0; at < text.size;) {
+        bool valid;
+        const size_t size = utf8_step((struct slice){text.data + at, text.size - at}, &valid);
+        good += valid && size > 1;
+        bad += !valid;
+        at += size;
+    }
+    return bad > 8 * good && strcmp(kind_old_encoding(text).name, KIND_WESTERN) == 0;
 }

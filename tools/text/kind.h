@@ -30,5 +30,7 @@ struct kind_old {
     const char *people;  // "of Western Europe"
 };
 struct kind_old kind_old_encoding(struct slice text);
+// Whether a text that isn't plain ASCII is Windows-1252 rather than UTF-8 or another encoding.
+bool kind_is_western(struct slice text);
 
 #endif

@@ -1,4 +1,4 @@
-// bytes -> unpack -> UTF-8 (utf16.h, or declared.h for a declared encoding) -> checked -> a document, or the documents
+// bytes -> unpack -> UTF-8 (tools/text/converter.h) -> checked -> a document, or the documents
 // in its format
 #include "llm/tools/data/source.h"
 
@@ -22,8 +22,6 @@
 #include "llm/tools/data/programs.h"
 #include "llm/tools/data/table.h"
 #include "tools/text/unpack.h"
-#include "tools/text/utf16.h"
-#include "tools/text/western.h"
 #include "llm/tools/data/whatsapp.h"
 
 enum {
@@ -40,11 +38,10 @@ struct source {
     struct unpack *packed;
     int text;  // file with a document's text, which `packed` reads; -1: none
     struct kind kind;
-    struct utf16 utf16;
-    struct declared declared;
+    struct converter converter;  // open if the text has another encoding than UTF-8
     struct columns_choice choice;
     struct document document;
-    bool raw, old_ends, converted, parquet;
+    bool raw, old_ends, parquet;
     bool settled, western, cut;  // text beyond ASCII has come; it is Windows-1252; the last block ended within UTF-8
     enum form form;
     uint64_t line;              // number of the current one
@@ -313,9 +310,14 @@ static enum core_err begin(struct source *s, struct slice head)
     if (s->kind.encoding == KIND_NO_TEXT)
         return say(s, CORE_ERR_UNSUPPORTED, "it is %s%s%s", s->kind.what, s->kind.help ? "; " : "",
                    s->kind.help ? s->kind.help : "");
-    s->utf16.big_endian = s->kind.encoding == KIND_UTF16_BE;
-    if (!s->raw && s->kind.encoding == KIND_UTF8 && form_of(s->name, head, true) == FORM_PAGE)
-        s->converted = declared_open(&s->declared, head);
+    if (s->raw) return CORE_ERR_OK;
+    if (s->kind.encoding != KIND_UTF8) {
+        const char *encoding = s->kind.encoding == KIND_UTF16_BE ? "UTF-16BE" : "UTF-16LE";
+        if (!converter_open(&s->converter, encoding))
+            return say(s, CORE_ERR_UNSUPPORTED, "it is " CONVERTER_MISSING, encoding);
+    } else if (form_of(s->name, head, true) == FORM_PAGE) {
+        (void)declared_open(&s->converter, head);
+    }
     return CORE_ERR_OK;
 }
 
@@ -374,42 +376,30 @@ static struct slice kept_from_mistake(const struct source *s)
     return good < s->rest.size ? (struct slice){s->rest.data + good, s->rest.size - good} : (struct slice){0};
 }
 
-// Kept text is a line of any length.
-static void convert_kept(struct source *s)
+// The first block with other than ASCII shows the encoding. False: it is Windows-1252, which can't be converted.
+static bool settle_encoding(struct source *s, struct slice block, bool last)
 {
-    const struct slice kept = kept_from_mistake(s);
-    uint8_t *made = malloc(WESTERN_GROWTH * kept.size + 1);
-    check(made);
-    const size_t size = western_read(kept, made);
-    s->rest.size -= kept.size;
-    text_buffer_add(&s->rest, (struct slice){made, size});
-    free(made);
-}
-
-// The block in UTF-8. The first block with other than ASCII shows the encoding.
-static struct slice settle_encoding(struct source *s, struct slice block, bool last, uint8_t *made)
-{
-    if (!s->settled) {
-        size_t from = 0;
-        while (s->cut && from < 3 && from < block.size && (block.data[from] & 0xc0) == 0x80) from++;
-        const struct slice rest = {block.data + from, block.size - from};
-        const struct slice whole = {rest.data, last ? rest.size : utf8_whole(rest)};
-        const bool alone = s->cut && from == 0 && block.size > 0;  // the last block's end was a letter
-        s->cut = whole.size < rest.size;
-        for (size_t i = 0; i < whole.size && !s->settled; i++) s->settled = whole.data[i] >= 0x80;
-        s->western = s->settled ? western_is(whole) : alone && western_is(kept_from_mistake(s));
-        s->settled |= alone;
-        if (s->western) convert_kept(s);
-    }
-    return s->western ? (struct slice){made, western_read(block, made)} : block;
+    size_t from = 0;
+    while (s->cut && from < 3 && from < block.size && (block.data[from] & 0xc0) == 0x80) from++;
+    const struct slice rest = {block.data + from, block.size - from};
+    const struct slice whole = {rest.data, last ? rest.size : utf8_whole(rest)};
+    const bool alone = s->cut && from == 0 && block.size > 0;  // the last block's end was a letter
+    s->cut = whole.size < rest.size;
+    for (size_t i = 0; i < whole.size && !s->settled; i++) s->settled = whole.data[i] >= 0x80;
+    s->western = s->settled ? kind_is_western(whole) : alone && kind_is_western(kept_from_mistake(s));
+    s->settled |= alone;
+    if (!s->western) return true;
+    return converter_replace(&s->rest, s->rest.size - kept_from_mistake(s).size, KIND_WESTERN) &&
+           converter_open(&s->converter, KIND_WESTERN);
 }
 
 static enum core_err read_block(struct source *s, struct slice block, bool first, bool last)
 {
-    uint8_t made[DECLARED_GROWTH * (BLOCK + DECLARED_CUT)];  // and of UTF-16, which takes less
-    if (s->kind.encoding != KIND_UTF8 && !s->raw) block = (struct slice){made, utf16_read(&s->utf16, block, made)};
-    if (s->converted) block = (struct slice){made, declared_read(&s->declared, block, made)};
-    if (s->kind.encoding == KIND_UTF8 && !s->raw && !s->converted) block = settle_encoding(s, block, last, made);
+    uint8_t made[CONVERTER_GROWTH * (BLOCK + CONVERTER_CUT)];
+    const bool is_unsettled = !s->raw && !s->converter.iconv && !s->settled;
+    if (is_unsettled && !settle_encoding(s, block, last))
+        return say(s, CORE_ERR_UNSUPPORTED, "it is " CONVERTER_MISSING, KIND_WESTERN);
+    if (s->converter.iconv) block = (struct slice){made, converter_read(&s->converter, block, made)};
     if (first && !s->raw) s->old_ends = has_old_ends(s->name, block);
     for (size_t i = 0; s->old_ends && i < block.size; i++)
         if (block.data[i] == '\r') ((uint8_t *)block.data)[i] = '\n';
@@ -491,8 +481,7 @@ static enum core_err read_all(struct source *s)
         err = unpack_read(s->packed, block, BLOCK, &got);
         if (!err && got > 0) err = read_block(s, (struct slice){block, got}, false, false);
     }
-    if (!err && (s->kind.encoding != KIND_UTF8 || s->converted))
-        err = read_block(s, (struct slice){block, 0}, false, true);
+    if (!err && s->converter.iconv) err = read_block(s, (struct slice){block, 0}, false, true);
     if (err) return err;
     return s->form == FORM_TEXT || s->form == FORM_PAGE ? end_text(s) : end_form(s, before, without);
 }
@@ -521,7 +510,7 @@ enum core_err source_read(int fd, const char *name, const struct source_options 
     if (!err) err = out->err;
     unpack_close(s.packed);
     if (s.text >= 0) close(s.text);
-    declared_close(&s.declared);
+    converter_close(&s.converter);
     text_buffer_free(&s.rest);
     free(s.pdf.bytes);
     free(s.pdf.starts);

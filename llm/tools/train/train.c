@@ -13,7 +13,6 @@
 #include "llm/model/text/documents.h"
 #include "node/sandbox/folder.h"
 #include "llm/tools/data/data.h"
-#include "tools/text/utf16.h"
 #include "tools/cli/input.h"
 #include "llm/tools/serve/model_lookup.h"
 #include "tools/look/follow.h"
@@ -21,6 +20,7 @@
 #include "llm/tools/train/test_questions.h"
 #include "llm/tools/train/train_data.h"
 #include "llm/tools/verbs.h"
+#include "tools/text/converter.h"
 
 enum { MODEL_FILE_MAX = 16 << 10 };
 
@@ -134,8 +134,12 @@ static int set_model_file(struct call *call, json_t *request, const char *name)
                      MODEL_FILE_MAX >> 10);
         return core_error_exit(CORE_ERR_TOO_LARGE);
     }
-    size = (ssize_t)utf16_settle(text, (size_t)size, MODEL_FILE_MAX);
-    json_t *string = json_stringn(text, (size_t)size);
+    size_t settled = (size_t)size;
+    if (!converter_settle(text, &settled, MODEL_FILE_MAX)) {
+        output_error(out, "UNSUPPORTED", "the model %s is " CONVERTER_MISSING, name, "UTF-16");
+        return core_error_exit(CORE_ERR_UNSUPPORTED);
+    }
+    json_t *string = json_stringn(text, settled);
     if (!string) {
         output_error(out, "MALFORMED", "the model %s isn't UTF-8 text; a model file holds lines of key = value", name);
         return core_error_exit(CORE_ERR_MALFORMED);

@@ -1,7 +1,7 @@
 // Labelled data as it is published: the same rows out of tables and JSON, and the name of each field that is left out.
 #include "tsan_start.h"
 
-#include "tools/text/western.h"
+#include "tools/text/kind.h"
 #include "unit/llm/tools/read_as.h"
 
 #define SAID(role, text) "{'role': '" role "', 'content': '" text "'}"
@@ -237,10 +237,10 @@ static void few_signs_are_western_whatever_they_look_like(void **state)
                                  "%s You have won a prize, so call this number today to claim it before the "
                                  "offer ends at the end of this month, as we told you\n",
                                  i % 5 ? "\xe5\xa3" : "\x89\xdb\xf7");
-    assert_true(western_is(slice_of(text)));
+    assert_true(kind_is_western(slice_of(text)));
     memset(text, 'a', size);
     text[size / 2] = '\xf0';  // Turkish has this letter, but more often
-    assert_true(western_is(slice_of(text)));
+    assert_true(kind_is_western(slice_of(text)));
 }
 
 int main(void)

@@ -3,7 +3,7 @@
 
 #include "llm/tools/data/columns.h"
 #include "tools/text/kind.h"
-#include "tools/text/western.h"
+#include "tools/text/kind.h"
 #include "unit/llm/tools/read_as.h"
 
 static struct source_summary summary;
@@ -175,7 +175,7 @@ static void windows_1252_is_converted(void **state)
     };
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
         assert_string_equal(kind_old_encoding(slice_of(others[i].text)).name, others[i].encoding);
-        assert_false(western_is(slice_of(others[i].text)));
+        assert_false(kind_is_western(slice_of(others[i].text)));
     }
 }
 
