@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "core/system_root.h"
 #include "node/clock.h"
 #include "node/compute/devices.h"
 #include "node/compute/wsl.h"
@@ -225,11 +226,10 @@ void rest_control_second(struct rest_control *r)
 void rest_control_open(struct rest_control *r, const char *rest, bool paused)
 {
     char why[REST_WHY_SIZE];
-    const char *root = getenv("MYCEL_SYSTEM");
     const enum core_err err = rest_rules_read(rest, &r->rules, why);
     check(!err);
     r->rules.paused = paused;
-    snprintf(r->root, sizeof r->root, "%s", root ? root : "");
+    snprintf(r->root, sizeof r->root, "%s", system_root());
     struct wsl wsl;
     wsl_look(r->root, &wsl);
     r->wsl = wsl.here;

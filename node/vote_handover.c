@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "core/system_root.h"
 #include "node/home/clone_check.h"
 #include "sched/rest.h"
 
@@ -9,11 +10,10 @@ enum { GOING_LOOK_MS = 10000 };
 
 struct job_availability vote_handover_open(struct vote_handover *g, struct runtime *rt, struct protocol *protocol)
 {
-    const char *root = getenv("MYCEL_SYSTEM");
     *g = (struct vote_handover){.rt = rt,
                                 .protocol = protocol,
                                 .bus = sleep_bus_open(),
-                                .root = root ? root : "",
+                                .root = system_root(),
                                 .look_ms = rt->now_ms + GOING_LOOK_MS};
     g->copied = clone_check_look(&rt->home);
     g->announced = (struct job_availability){.battery = rest_on_battery(g->root)};

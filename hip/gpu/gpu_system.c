@@ -9,19 +9,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/system_root.h"
+
 enum { PATH_SIZE = 512, TEXT_SIZE = 64 };
 enum { NODES_MAX = 256 };  // of processors and cards, in the kernel's topology
-
-static const char *root(void)
-{
-    const char *given = getenv("MYCEL_SYSTEM");
-    return given ? given : "";
-}
 
 static bool has_file(const char *file)
 {
     char path[PATH_SIZE];
-    snprintf(path, sizeof path, "%s%s", root(), file);
+    snprintf(path, sizeof path, "%s%s", system_root(), file);
     return access(path, F_OK) == 0;
 }
 
@@ -41,7 +37,7 @@ bool gpu_system_has_driver(void)
 bool gpu_system_forbids(char *why, size_t why_size)
 {
     char path[PATH_SIZE];
-    snprintf(path, sizeof path, "%s/dev/kfd", root());
+    snprintf(path, sizeof path, "%s/dev/kfd", system_root());
     if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 || errno != EACCES) return false;
     snprintf(why, why_size, "permission denied for /dev/kfd, which belongs to the group render");
     return true;
@@ -68,7 +64,7 @@ static uint64_t read_number(const char *folder, const char *name)
 
 static const char *pci_folder(const char *pci, char folder[PATH_SIZE])
 {
-    snprintf(folder, PATH_SIZE, "%s/sys/bus/pci/devices/%s", root(), pci);
+    snprintf(folder, PATH_SIZE, "%s/sys/bus/pci/devices/%s", system_root(), pci);
     return folder;
 }
 
@@ -94,7 +90,7 @@ static struct node read_node(const char *node)
     char path[PATH_SIZE], key[64];
     struct node n = {.number = (uint32_t)strtoul(node, NULL, 10)};
     unsigned long long value, domain = 0, location = 0;
-    snprintf(path, sizeof path, "%s/sys/class/kfd/kfd/topology/nodes/%s/properties", root(), node);
+    snprintf(path, sizeof path, "%s/sys/class/kfd/kfd/topology/nodes/%s/properties", system_root(), node);
     FILE *f = fopen(path, "re");
     while (f && fscanf(f, "%63s %llu", key, &value) == 2) {
         if (!strcmp(key, "domain")) domain = value;
@@ -112,7 +108,7 @@ static struct node read_node(const char *node)
 static bool may_open(const char *device)
 {
     char path[PATH_SIZE];
-    snprintf(path, sizeof path, "%s/dev/%s", root(), device);
+    snprintf(path, sizeof path, "%s/dev/%s", system_root(), device);
     return faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0;
 }
 
@@ -133,7 +129,7 @@ uint32_t gpu_system_list_amd(char (*addresses)[16], uint32_t capacity)
 static bool opens_device(const char *device, char *why, size_t why_size)
 {
     char path[PATH_SIZE];
-    snprintf(path, sizeof path, "%s/dev/%s", root(), device);
+    snprintf(path, sizeof path, "%s/dev/%s", system_root(), device);
     const int fd = open(path, O_RDWR | O_CLOEXEC);
     if (fd < 0) snprintf(why, why_size, "ROCm needs /dev/%s: %s", device, strerror(errno));
     if (fd >= 0) close(fd);
@@ -158,7 +154,7 @@ static struct node find_node(const char *pci)
 {
     char path[PATH_SIZE];
     struct node found = {0};
-    snprintf(path, sizeof path, "%s/sys/class/kfd/kfd/topology/nodes", root());
+    snprintf(path, sizeof path, "%s/sys/class/kfd/kfd/topology/nodes", system_root());
     DIR *nodes = opendir(path);
     for (const struct dirent *e; nodes && !found.version && (e = readdir(nodes));) {
         if (e->d_name[0] == '.' || strlen(e->d_name) >= 16) continue;
@@ -199,7 +195,7 @@ uint64_t gpu_system_hive(const char *pci)
 static bool driver_forbids_sleep(const char *pci)
 {
     char folder[PATH_SIZE], text[TEXT_SIZE], word[16];
-    snprintf(folder, sizeof folder, "%s/proc/driver/nvidia/gpus/%s", root(), pci);
+    snprintf(folder, sizeof folder, "%s/proc/driver/nvidia/gpus/%s", system_root(), pci);
     if (sscanf(read_text(folder, "power", text), "Runtime D3 status: %15s", word) != 1) return false;
     return !strcmp(word, "Disabled") || !strcmp(word, "Not");
 }
@@ -216,7 +212,7 @@ bool gpu_system_shares_pids(void)
 {
     static const char first_namespace[] = "pid:[4026531836]";  // Linux's PROC_PID_INIT_INO
     char path[PATH_SIZE], own[TEXT_SIZE] = "";
-    snprintf(path, sizeof path, "%s/proc/self/ns/pid", root());
+    snprintf(path, sizeof path, "%s/proc/self/ns/pid", system_root());
     const bool is_contained = readlink(path, own, sizeof own - 1) > 0 && strcmp(own, first_namespace) != 0;
     return !is_contained && !may_open("dxg");
 }
@@ -262,7 +258,7 @@ uint32_t gpu_system_kfd_id(const char *pci)
 {
     char folder[PATH_SIZE];
     const struct node n = find_node(pci);
-    snprintf(folder, sizeof folder, "%s/sys/class/kfd/kfd/topology/nodes/%u", root(), n.number);
+    snprintf(folder, sizeof folder, "%s/sys/class/kfd/kfd/topology/nodes/%u", system_root(), n.number);
     const uint64_t id = read_number(folder, "gpu_id");
     return n.version && id != GPU_UNKNOWN ? (uint32_t)id : 0;
 }
@@ -273,7 +269,7 @@ void gpu_system_list_processes(uint32_t kfd_id, struct gpu_processes *out)
 {
     char folder[PATH_SIZE], name[TEXT_SIZE];
     bool has_process = false, has_size = false;
-    snprintf(folder, sizeof folder, "%s/sys/class/kfd/kfd/proc", root());
+    snprintf(folder, sizeof folder, "%s/sys/class/kfd/kfd/proc", system_root());
     DIR *processes = kfd_id ? opendir(folder) : NULL;
     *out = (struct gpu_processes){0};
     if (!processes) return;

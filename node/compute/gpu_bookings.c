@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "core/check.h"
+#include "core/system_root.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
 #include "node/look/work_list.h"
@@ -46,8 +47,8 @@ enum sched_booking gpu_bookings_of_others(const struct device *d)
 // A test's imitation of a machine has its own bookings.
 static const char *find_lock_folder(void)
 {
-    const char *root = getenv("MYCEL_SYSTEM");
-    return root && root[0] ? root : SCHED_GPU_LOCKS_FOLDER;
+    const char *root = system_root();
+    return root[0] ? root : SCHED_GPU_LOCKS_FOLDER;
 }
 
 static void update_locks(struct devices *all)

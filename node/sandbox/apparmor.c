@@ -5,11 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/system_root.h"
+
 bool apparmor_restricts(void)
 {
-    const char *root = getenv("MYCEL_SYSTEM");
     char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/proc/sys/kernel/apparmor_restrict_unprivileged_userns", root ? root : "");
+    snprintf(path, sizeof path, "%s/proc/sys/kernel/apparmor_restrict_unprivileged_userns", system_root());
     FILE *file = fopen(path, "re");
     const bool restricts = file && fgetc(file) == '1';
     if (file) fclose(file);

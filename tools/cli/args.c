@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "core/quantity.h"
 #include "tools/cli/suggestions.h"
 
 enum { NEAREST_WORD_MAX = 31 };
@@ -45,64 +46,32 @@ bool args_read_real(const char *text, double *out)
     return true;
 }
 
-// A number with a unit out of `names` (the last NULL) in any case, times the unit's scale, at most `most`. There may be
-// a space between them.
-static bool read_scaled(const char *text, const char *const *names, const double *scales, double most, uint64_t *out)
-{
-    char number[24];
-    size_t length = strspn(text, "0123456789.");
-    if (length == 0 || length >= sizeof number) return false;
-    memcpy(number, text, length);
-    number[length] = '\0';
-    double value;
-    if (!args_read_real(number, &value)) return false;
-    const char *unit = text + length;
-    if (unit[0] == ' ' && unit[1]) unit++;
-    for (size_t i = 0; names[i]; i++) {
-        if (strcasecmp(unit, names[i]) != 0) continue;
-        value = value * scales[i] + 0.5;
-        if (value > most + 0.5) return false;
-        *out = (uint64_t)value;
-        return true;
-    }
-    return false;
-}
-
 bool args_read_duration(const char *text, uint64_t *seconds)
 {
     static const char *const names[] = {"", "s", "m", "min", "h", "d", NULL};
     static const double scales[] = {1, 1, 60, 60, 3600, 86400};
-    return read_scaled(text, names, scales, UINT32_MAX, seconds);
+    return quantity_read(text, names, scales, UINT32_MAX, seconds);
 }
 
 bool args_read_rate(const char *text, uint64_t *bits_per_second)
 {
     static const char *const names[] = {"bit", "kbit", "mbit", "gbit", "kbit/s", "mbit/s", "gbit/s", NULL};
     static const double scales[] = {1, 1e3, 1e6, 1e9, 1e3, 1e6, 1e9};
-    return read_scaled(text, names, scales, 1e12, bits_per_second) && *bits_per_second > 0;
+    return quantity_read(text, names, scales, 1e12, bits_per_second) && *bits_per_second > 0;
 }
 
 bool args_read_delay(const char *text, uint64_t *us)
 {
     static const char *const names[] = {"us", "ms", "s", NULL};
     static const double scales[] = {1, 1e3, 1e6};
-    return read_scaled(text, names, scales, 60e6, us);
+    return quantity_read(text, names, scales, 60e6, us);
 }
 
 bool args_read_percent(const char *text, uint64_t *millionth)
 {
     static const char *const names[] = {"%", "", NULL};
     static const double scales[] = {1e4, 1e4};
-    return read_scaled(text, names, scales, 1e6, millionth);
-}
-
-bool args_read_size(const char *text, uint64_t *bytes)
-{
-    static const char *const names[] = {"B",   "kB",  "MB", "GB", "TB", "KiB", "MiB",
-                                        "GiB", "TiB", "K",  "M",  "G",  "T",   NULL};
-    static const double scales[] = {1,      1e3,    1e6,    1e9,    1e12,   0x1p10, 0x1p20,
-                                    0x1p30, 0x1p40, 0x1p10, 0x1p20, 0x1p30, 0x1p40};
-    return read_scaled(text, names, scales, 0x1p62, bytes) && *bytes > 0;
+    return quantity_read(text, names, scales, 1e6, millionth);
 }
 
 static bool args_read_share(const char *text, uint64_t *percent)
@@ -279,7 +248,7 @@ enum core_err args_check_value(char error[ARGS_ERROR_SIZE], const char *shown, c
         if (args_read_percent(value, &number)) return CORE_ERR_OK;
         return args_refuse(error, "%s %.60s is not from 0%% to 100%%; write it as 1%% or 0.5%%", shown, value);
     case FLAG_SIZE:
-        if (args_read_size(value, &number)) return CORE_ERR_OK;
+        if (quantity_read_size(value, &number)) return CORE_ERR_OK;
         return args_refuse(error, "%s %.60s is not a size above 0; write it as 4GB, 512MB or 2GiB", shown, value);
     case FLAG_SHARE:
         if (args_read_share(value, &number)) return CORE_ERR_OK;
@@ -565,7 +534,7 @@ uint64_t args_size(const struct args *args, const char *flag, uint64_t otherwise
 {
     const char *text = args_text(args, flag, NULL);
     uint64_t value;
-    return text && args_read_size(text, &value) ? value : otherwise;
+    return text && quantity_read_size(text, &value) ? value : otherwise;
 }
 
 uint64_t args_rate(const struct args *args, const char *flag, uint64_t otherwise)

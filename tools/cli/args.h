@@ -144,8 +144,7 @@ bool args_read_number(const char *text, uint64_t *out);
 bool args_read_real(const char *text, double *out);
 bool args_read_duration(const char *text, uint64_t *seconds);
 bool args_read_rate(const char *text, uint64_t *bits_per_second);
-bool args_read_delay(const char *text, uint64_t *us);    // up to a minute
-bool args_read_size(const char *text, uint64_t *bytes);  // more than 0
+bool args_read_delay(const char *text, uint64_t *us);  // up to a minute
 bool args_read_percent(const char *text, uint64_t *millionth);
 // "HOST:PORT" or "[V6]:PORT"; `port` 0 is allowed: the system picks one.
 bool args_read_address(const char *text, unsigned *port);

@@ -2,19 +2,13 @@
 #ifndef TOOLS_CLI_CURL_H
 #define TOOLS_CLI_CURL_H
 
-#include <curl/curl.h>
-#include <stdbool.h>
+#include "node/net/curl_library.h"
 
 #define CURL_MISSING "libcurl, which isn't installed; 'apt-get install libcurl4' on Debian and Ubuntu"
 
 struct curl_client {
     CURL *handle;
-    CURLcode (*setopt)(CURL *, CURLoption, ...);
-    CURLcode (*perform)(CURL *);
-    CURLcode (*getinfo)(CURL *, CURLINFO, ...);
-    void (*reset)(CURL *);
-    void (*cleanup)(CURL *);
-    const char *(*strerror)(CURLcode);
+    struct curl_library library;
 };
 
 bool curl_client_open(struct curl_client *c);  // false: libcurl isn't installed

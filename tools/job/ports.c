@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tools/job/socket_owner.h"
+#include "node/look/socket_owner.h"
 #include "tools/job/stream.h"
 
 enum {
@@ -189,10 +189,11 @@ json_t *job_ports_json(const struct job_ports *p)
 static bool admit(struct job_ports *p, const struct job_port *port, int connection)
 {
     char line[PORT_LINE_SIZE];
-    uid_t user;
-    const bool is_known = socket_owner_find(connection, &user);
+    uid_t user = 0;
+    const enum socket_owner owner = socket_owner_find(connection, &user);
+    const bool is_known = owner == SOCKET_OWNER_FOUND;
     if (is_known && user == geteuid()) return true;
-    if (p->has_refused || (!is_known && errno == ENOENT)) return false;
+    if (p->has_refused || owner == SOCKET_OWNER_GONE || owner == SOCKET_OWNER_UNLISTED) return false;
     if (is_known)
         snprintf(line, sizeof line, "note: port %u has refused user %u, since only the job's own user may connect",
                  port->local, user);

@@ -15,7 +15,7 @@
 #include "client/control.h"
 #include "node/look/http_guard.h"
 #include "node/look/http_library.h"
-#include "node/look/loopback_peer.h"
+#include "node/look/socket_owner.h"
 #include "tools/open/hub_home.h"
 #include "tools/open/page_storage.h"
 #include "tools/open/background_command.h"
@@ -268,13 +268,9 @@ static enum MHD_Result act(struct site *s, struct MHD_Connection *c, const json_
 
 static enum MHD_Result give_key(struct site *s, struct MHD_Connection *c, const json_t *request)
 {
-    const union MHD_ConnectionInfo *info = s->library.get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-    const struct sockaddr_in *from = info ? (const struct sockaddr_in *)info->client_addr : NULL;
-    FILE *table = fopen("/proc/net/tcp", "re");
-    const bool own =
-        from && loopback_peer_is(table, ntohs(from->sin_port), s->port, getuid(), getenv("WSL_DISTRO_NAME"));
-    if (table) fclose(table);
-    if (!own) return refuse(s, c, 403, "REFUSED", "this page belongs to another user of the machine");
+    const union MHD_ConnectionInfo *info = s->library.get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD);
+    if (!info || !socket_owner_is_own(info->connect_fd))
+        return refuse(s, c, 403, "REFUSED", "this page belongs to another user of the machine");
     pthread_mutex_lock(&s->lock);
     const bool good = same(json_string_value(json_object_get(request, "ticket")), s->ticket) &&
                       now_ms() < s->ticket_ms + TICKET_S * UINT64_C(1000);

@@ -3,7 +3,7 @@
 // involved. See docs/inspect.md.
 //
 //   link     http://127.0.0.1:PORT/#TICKET    valid once, for TICKET_S; browsers don't send the part after #
-//   POST /key {ticket} -> {key}               only to the caller's own processes (node/look/loopback_peer.h)
+//   POST /key {ticket} -> {key}               only to the caller's own processes (node/look/socket_owner.h)
 //   All other requests need the key in X-Mycel-Key: pages of other origins can't send it, other users don't know it.
 //
 //   GET  /                                    the page

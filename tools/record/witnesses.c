@@ -76,18 +76,18 @@ static enum core_err post(struct exchange *x, const struct witness *w, long *sta
     check(!body.overflowed);
     x->answer_size = 0;
     curl_client_begin(c, url);
-    c->setopt(c->handle, CURLOPT_TIMEOUT, (long)REQUEST_S);
-    c->setopt(c->handle, CURLOPT_POSTFIELDSIZE, (long)body.size);
-    c->setopt(c->handle, CURLOPT_POSTFIELDS, x->request);
-    c->setopt(c->handle, CURLOPT_WRITEFUNCTION, take_answer);
-    c->setopt(c->handle, CURLOPT_WRITEDATA, x);
-    const CURLcode code = c->perform(c->handle);
-    c->getinfo(c->handle, CURLINFO_RESPONSE_CODE, status);
+    c->library.easy_setopt(c->handle, CURLOPT_TIMEOUT, (long)REQUEST_S);
+    c->library.easy_setopt(c->handle, CURLOPT_POSTFIELDSIZE, (long)body.size);
+    c->library.easy_setopt(c->handle, CURLOPT_POSTFIELDS, x->request);
+    c->library.easy_setopt(c->handle, CURLOPT_WRITEFUNCTION, take_answer);
+    c->library.easy_setopt(c->handle, CURLOPT_WRITEDATA, x);
+    const CURLcode code = c->library.easy_perform(c->handle);
+    c->library.easy_getinfo(c->handle, CURLINFO_RESPONSE_CODE, status);
     free(url);
     if (code == CURLE_OK) return CORE_ERR_OK;
     if (client_interrupted()) return refuse(x, CORE_ERR_INTERRUPTED, "interrupted");
     if (code == CURLE_WRITE_ERROR) return refuse(x, CORE_ERR_MALFORMED, "its answer is too long");
-    snprintf(x->why, sizeof x->why, "it can't be reached: %s", c->strerror(code));
+    snprintf(x->why, sizeof x->why, "it can't be reached: %s", c->library.easy_strerror(code));
     return CORE_ERR_UNREACHABLE;
 }
 

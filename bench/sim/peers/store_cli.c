@@ -5,6 +5,7 @@
 
 #include "core/defaults.h"
 #include "core/error.h"
+#include "core/quantity.h"
 #include "core/sign.h"
 #include "mesh/store/keep/inventory.h"
 #include "bench/sim/peers/jobs.h"
@@ -36,24 +37,7 @@ static int usage(const char *what, const char *value)
     return core_error_exit(CORE_ERR_USAGE);
 }
 
-// "1GB", "20MB", "5000".
-static bool parse_size(const char *text, uint64_t *size)
-{
-    char digits[24];
-    static const char *const units[] = {"", "kB", "MB", "GB"};
-    const size_t count = strspn(text, "0123456789");
-    if (count == 0 || count >= sizeof digits) return false;
-    memcpy(digits, text, count);
-    digits[count] = 0;
-    uint64_t unit = 1;
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++, unit *= 1000) {
-        if (strcmp(text + count, units[i]) != 0) continue;
-        if (!sim_parse_number(digits, 1, 32000000000ull / unit, size)) return false;
-        *size *= unit;
-        return true;
-    }
-    return false;
-}
+#define SIZE_MOST UINT64_C(32000000000)
 
 static bool parse_value(struct arguments *a, const char *flag, const char *value)
 {
@@ -68,7 +52,10 @@ static bool parse_value(struct arguments *a, const char *flag, const char *value
         {"--days", 1, 1000, &o->days},      {"--copies", 1, INVENTORY_COPIES_MAX, &o->copies},
         {"--leaving", 0, 100, &o->leaving}, {"--room", 1, 1000000, &o->room_percent},
     };
-    if (strcmp(flag, "--size") == 0) return parse_size(value, &o->size);
+    if (strcmp(flag, "--size") == 0) {
+        const bool has_unit = quantity_read_size(value, &o->size);
+        return has_unit ? o->size <= SIZE_MOST : sim_parse_number(value, 1, SIZE_MOST, &o->size);
+    }
     if (strcmp(flag, "--seed") == 0) return sim_parse_number(value, 0, UINT64_MAX, &o->seed);
     if (strcmp(flag, "--seeds") == 0) return sim_parse_number(value, 1, 1000000, &a->seeds);
     if (strcmp(flag, "--jobs") == 0) return sim_parse_number(value, 1, JOBS_WORKERS_MAX, &a->jobs);

@@ -98,7 +98,7 @@ static enum core_err take_text(struct sink *s, const char *data, size_t size)
 static enum core_err take_file(struct sink *s, const char *data, size_t size)
 {
     long status = 0;
-    if (s->resumed) s->t->curl.getinfo(s->t->curl.handle, CURLINFO_RESPONSE_CODE, &status);
+    if (s->resumed) s->t->curl.library.easy_getinfo(s->t->curl.handle, CURLINFO_RESPONSE_CODE, &status);
     s->resumed = false;
     if (status == 200) {  // it begins anew whatever was asked
         if (ftruncate(s->file, 0) != 0) return core_error_from_errno(errno);
@@ -134,26 +134,26 @@ static enum core_err try_once(struct transfer *t, const char *path, struct sink 
     t->reply = (struct reply){0};
     snprintf(url, sizeof url, "%s/%s", t->endpoint, path);
     curl_client_begin(&t->curl, url);
-    t->curl.setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
-    t->curl.setopt(c, CURLOPT_MAXREDIRS, 5L);
-    t->curl.setopt(c, CURLOPT_FAILONERROR, 1L);
-    t->curl.setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    t->curl.setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    t->curl.setopt(c, CURLOPT_LOW_SPEED_TIME, (long)STALLED_S);
-    t->curl.setopt(c, CURLOPT_WRITEFUNCTION, take);
-    t->curl.setopt(c, CURLOPT_WRITEDATA, s);
-    t->curl.setopt(c, CURLOPT_HEADERFUNCTION, take_header);
-    t->curl.setopt(c, CURLOPT_HEADERDATA, t);
+    t->curl.library.easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
+    t->curl.library.easy_setopt(c, CURLOPT_MAXREDIRS, 5L);
+    t->curl.library.easy_setopt(c, CURLOPT_FAILONERROR, 1L);
+    t->curl.library.easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+    t->curl.library.easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    t->curl.library.easy_setopt(c, CURLOPT_LOW_SPEED_TIME, (long)STALLED_S);
+    t->curl.library.easy_setopt(c, CURLOPT_WRITEFUNCTION, take);
+    t->curl.library.easy_setopt(c, CURLOPT_WRITEDATA, s);
+    t->curl.library.easy_setopt(c, CURLOPT_HEADERFUNCTION, take_header);
+    t->curl.library.easy_setopt(c, CURLOPT_HEADERDATA, t);
     if (t->token[0]) {  // libcurl sends it to no other host that the hub sends us on to
-        t->curl.setopt(c, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
-        t->curl.setopt(c, CURLOPT_XOAUTH2_BEARER, t->token);
+        t->curl.library.easy_setopt(c, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
+        t->curl.library.easy_setopt(c, CURLOPT_XOAUTH2_BEARER, t->token);
     }
     if (s->begun) {
         snprintf(range, sizeof range, "%llu-", (unsigned long long)s->begun);
-        t->curl.setopt(c, CURLOPT_RANGE, range);
+        t->curl.library.easy_setopt(c, CURLOPT_RANGE, range);
     }
-    const CURLcode code = t->curl.perform(c);
-    t->curl.getinfo(c, CURLINFO_RESPONSE_CODE, status);
+    const CURLcode code = t->curl.library.easy_perform(c);
+    t->curl.library.easy_getinfo(c, CURLINFO_RESPONSE_CODE, status);
     if (code == CURLE_OK) return CORE_ERR_OK;
     if (client_interrupted()) return CORE_ERR_INTERRUPTED;
     if (code == CURLE_HTTP_RETURNED_ERROR) return reply_error(&t->reply, *status, t->token[0], why);
@@ -161,7 +161,7 @@ static enum core_err try_once(struct transfer *t, const char *path, struct sink 
         snprintf(why, TRANSFER_WHY_SIZE, "the hub's data can't be saved: %s", core_error_text(s->err));
         return s->err;
     }
-    snprintf(why, TRANSFER_WHY_SIZE, "%s can't be reached: %s", t->endpoint, t->curl.strerror(code));
+    snprintf(why, TRANSFER_WHY_SIZE, "%s can't be reached: %s", t->endpoint, t->curl.library.easy_strerror(code));
     return CORE_ERR_UNREACHABLE;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "core/system_root.h"
 #include "node/task/gpus/probe_process.h"
 #include "node/sandbox/unconfined.h"
 
@@ -27,7 +28,7 @@ static const char *vendor_of(const struct gpu_subject *s)
 // No sandbox shows the files of a test's imitation of a machine.
 static bool has_sandbox(const struct gpu_check *c)
 {
-    return c->in_sandbox && !unconfined_is_on() && !getenv("MYCEL_SYSTEM");
+    return c->in_sandbox && !unconfined_is_on() && !system_root()[0];
 }
 
 // `set` has indexes of the check's GPUs, all of one vendor.

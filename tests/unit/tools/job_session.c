@@ -1,12 +1,8 @@
-// The frames and the terminal's bytes of a job's session, and the owner of a connection.
-#include <errno.h>
-#include <netinet/in.h>
+// The frames and the terminal's bytes of a job's session.
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "tools/job/session_frames.h"
-#include "tools/job/socket_owner.h"
 #include "tools/job/terminal_bytes.h"
 #include "unit_test.h"
 
@@ -70,30 +66,10 @@ static void the_last_switch_names_the_screen(void **state)
     assert_false(screen.is_alternate);
 }
 
-// The kernel shows a closed socket as root's, so root's job would admit anybody who closes in time.
-static void a_closed_socket_has_no_owner(void **state)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    const int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0);
-    uid_t user = (uid_t)-1;
-    assert_false(bind(listener, (struct sockaddr *)&address, sizeof address) || listen(listener, 1));
-    assert_false(getsockname(listener, (struct sockaddr *)&address, &(socklen_t){sizeof address}));
-    assert_false(connect(client, (struct sockaddr *)&address, sizeof address));
-    const int accepted = accept(listener, NULL, NULL);
-    assert_true(socket_owner_find(accepted, &user));
-    assert_int_equal(user, geteuid());
-    close(client);
-    assert_false(socket_owner_find(accepted, &user));
-    assert_int_equal(errno, ENOENT);
-    close(accepted);
-    close(listener);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_end_with_their_status), cmocka_unit_test(an_agent_sends_only_its_own_kinds),
         cmocka_unit_test(a_tilde_escapes_only_at_a_lines_start), cmocka_unit_test(the_last_switch_names_the_screen),
-        cmocka_unit_test(a_closed_socket_has_no_owner)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
+        return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,6 @@
 #include "unit_test.h"
 
 #include "tools/open/act.h"
-#include "node/look/loopback_peer.h"
 #include "tools/open/page_storage.h"
 #include "tools/open/background_command.h"
 #include "tools/open/local_network.h"
@@ -61,27 +60,6 @@ static void other_wishes_are_refused(void **state)
     check_act("{\"act\":\"drop\",\"model\":7}", "'model' must be a non-empty string");
     check_act("{\"act\":\"train\",\"data\":\"x\"}", "'data' must be a list, not too long");
     check_act("[]", "'act' isn't a supported action");
-}
-
-static void connections_have_owners(void **state)
-{
-    char table[] = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
-                   "   0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000  1000        0 41 1\n"
-                   "   1: 0100007F:9C40 0100007F:1F90 01 00000000:00000000 00:00000000 00000000  1001        0 42 1\n"
-                   "   2: 0100007F:9C41 0100007F:1F90 01 00000000:00000000 00:00000000 00000000     0        0 43 1\n"
-                   "   3: 0100007F:9C43 0100007F:1F90 05 00000000:00000000 03:00001770 00000000     0        0 0 3\n";
-    static const struct {
-        uint16_t port;
-        uid_t user;
-        bool unknown, is;
-    } rows[] = {{0x9c40, 1001, false, true},  {0x9c40, 1000, true, false}, {0x9c41, 1000, false, true},
-                {0x9c42, 1000, false, false}, {0x9c42, 1000, true, true},  {0x9c43, 1000, true, false}};
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        FILE *file = fmemopen(table, sizeof table - 1, "r");
-        assert_non_null(file);
-        assert_int_equal(loopback_peer_is(file, rows[i].port, 0x1f90, rows[i].user, rows[i].unknown), rows[i].is);
-        fclose(file);
-    }
 }
 
 static void the_way_out_is_found(void **state)
@@ -201,9 +179,10 @@ static void errands_are_followed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wishes_become_commands),  cmocka_unit_test(other_wishes_are_refused),
-        cmocka_unit_test(connections_have_owners), cmocka_unit_test(talks_stay_and_files_go),
-        cmocka_unit_test(errands_are_followed),    cmocka_unit_test(the_way_out_is_found),
+        cmocka_unit_test(wishes_become_commands),
+        cmocka_unit_test(other_wishes_are_refused),
+        cmocka_unit_test(errands_are_followed),
+        cmocka_unit_test(the_way_out_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

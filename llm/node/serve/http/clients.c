@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "node/clock.h"
-#include "node/look/loopback_peer.h"
+#include "node/look/socket_owner.h"
 #include "llm/node/serve/http/api_parts.h"
 
 // Since when the server has been waiting for the client; UINT64_MAX: it isn't.
@@ -107,17 +107,10 @@ bool client_is_owner(const struct exchange *x)
 {
     const struct http_library *l = &x->api->library;
     struct access own = x->api->access;
-    struct sockaddr_in from = {0}, to = {0};
-    socklen_t size = sizeof from, other = sizeof to;
     own.origin_count = 0;
-    if (client_is_guest(x) || !x->client || getpeername(x->client->fd, (struct sockaddr *)&from, &size) ||
-        getsockname(x->client->fd, (struct sockaddr *)&to, &other) || from.sin_family != AF_INET ||
+    if (client_is_guest(x) || !x->client ||
         !access_origin(&own, l->lookup_connection_value(x->connection, MHD_HEADER_KIND, "Host"),
                        l->lookup_connection_value(x->connection, MHD_HEADER_KIND, "Origin")))
         return false;
-    FILE *table = fopen("/proc/net/tcp", "re");
-    const bool is =
-        loopback_peer_is(table, ntohs(from.sin_port), ntohs(to.sin_port), getuid(), getenv("WSL_DISTRO_NAME"));
-    if (table) fclose(table);
-    return is;
+    return socket_owner_is_own(x->client->fd);
 }

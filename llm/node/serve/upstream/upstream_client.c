@@ -1,12 +1,9 @@
 #include "llm/node/serve/upstream/upstream_client.h"
 
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +11,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "core/library.h"
 #include "llm/node/serve/upstream/upstream_address.h"
+#include "node/net/curl_library.h"
 
 enum {
     UNFETCHED_MAX = 1 << 20,  // then the server has to wait
@@ -24,27 +21,6 @@ enum {
     GONE_MS = 20000,  // a machine that sleeps, or whose line is cut, answers no probes
     PATH_SIZE = 64,
     KEPT_CONNECTIONS = 16,
-};
-
-// Functions of libcurl, loaded only when a server is lent.
-struct curl_library {
-    void *handle;
-    __typeof__(curl_multi_init) *multi_init;
-    __typeof__(curl_multi_cleanup) *multi_cleanup;
-    __typeof__(curl_multi_add_handle) *multi_add_handle;
-    __typeof__(curl_multi_remove_handle) *multi_remove_handle;
-    __typeof__(curl_multi_perform) *multi_perform;
-    __typeof__(curl_multi_info_read) *multi_info_read;
-    __typeof__(curl_multi_poll) *multi_poll;
-    __typeof__(curl_multi_wakeup) *multi_wakeup;
-    CURLMcode (*multi_setopt)(CURLM *, CURLMoption, ...);
-    __typeof__(curl_easy_init) *easy_init;
-    __typeof__(curl_easy_cleanup) *easy_cleanup;
-    __typeof__(curl_easy_pause) *easy_pause;
-    CURLcode (*easy_setopt)(CURL *, CURLoption, ...);
-    CURLcode (*easy_getinfo)(CURL *, CURLINFO, ...);
-    __typeof__(curl_slist_append) *slist_append;
-    __typeof__(curl_slist_free_all) *slist_free_all;
 };
 
 struct upstream_call {
@@ -72,29 +48,6 @@ struct upstream_client {
     void (*told)(void *context);
     void *context;
 };
-
-// ---- the library ----
-
-static bool open_library(struct curl_library *l)
-{
-#define SYMBOL(name)                                       \
-    {                                                      \
-        "curl_" #name, offsetof(struct curl_library, name) \
-    }
-    static const struct {
-        const char *name;
-        size_t at;
-    } symbols[] = {
-        SYMBOL(multi_init),    SYMBOL(multi_cleanup),   SYMBOL(multi_add_handle), SYMBOL(multi_remove_handle),
-        SYMBOL(multi_perform), SYMBOL(multi_info_read), SYMBOL(multi_poll),       SYMBOL(multi_wakeup),
-        SYMBOL(multi_setopt),  SYMBOL(easy_init),       SYMBOL(easy_cleanup),     SYMBOL(easy_pause),
-        SYMBOL(easy_setopt),   SYMBOL(easy_getinfo),    SYMBOL(slist_append),     SYMBOL(slist_free_all)};
-#undef SYMBOL
-    l->handle = library_open_apart((const char *const[]){"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.so", NULL});
-    for (size_t i = 0; l->handle && i < sizeof symbols / sizeof *symbols; i++)
-        if (!library_find(l->handle, symbols[i].name, (char *)l + symbols[i].at)) return false;
-    return l->handle != NULL;
-}
 
 // ---- callbacks, on the thread ----
 
@@ -310,7 +263,7 @@ enum core_err upstream_client_open(struct upstream_client **out, void (*told)(vo
     c->told = told;
     c->context = context;
     pthread_mutex_init(&c->mutex, NULL);
-    enum core_err err = open_library(&c->library) ? CORE_ERR_OK : CORE_ERR_NOT_FOUND;
+    enum core_err err = curl_library_open(&c->library, true) ? CORE_ERR_OK : CORE_ERR_NOT_FOUND;
     if (!err && !(c->multi = c->library.multi_init())) err = CORE_ERR_NO_MEMORY;
     if (!err) c->library.multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, (long)KEPT_CONNECTIONS);
     if (!err && pthread_create(&c->thread, NULL, run, c)) err = CORE_ERR_NO_MEMORY;
@@ -332,7 +285,7 @@ void upstream_client_close(struct upstream_client *c)
     pthread_join(c->thread, NULL);
     c->library.multi_cleanup(c->multi);
     pthread_mutex_destroy(&c->mutex);
-    free(c);  // the library stays: it may have set things up that outlive it
+    free(c);
 }
 
 // ---- calls ----

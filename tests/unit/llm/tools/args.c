@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/quantity.h"
 #include "unit_test.h"
 
 #include "tools/cli/commands.h"
@@ -197,12 +198,12 @@ static void numbers_and_times(void **state)
     assert_false(args_read_duration("90 ", &n));
     assert_false(args_read_duration("1.5.h", &n));
     assert_false(args_read_duration("1w", &n));
-    assert_true(args_read_size("4G", &n) && n == 4ull << 30);
-    assert_true(args_read_size("4 GiB", &n) && n == 4ull << 30);
-    assert_true(args_read_size("4096m", &n) && n == 4ull << 30);
-    assert_true(args_read_size("4gb", &n) && n == 4000000000);
-    assert_false(args_read_size("4", &n));
-    assert_false(args_read_size("99999999T", &n));
+    assert_true(quantity_read_size("4G", &n) && n == 4ull << 30);
+    assert_true(quantity_read_size("4 GiB", &n) && n == 4ull << 30);
+    assert_true(quantity_read_size("4096m", &n) && n == 4ull << 30);
+    assert_true(quantity_read_size("4gb", &n) && n == 4000000000);
+    assert_false(quantity_read_size("4", &n));
+    assert_false(quantity_read_size("99999999T", &n));
     assert_false(args_read_duration("99999999999d", &n));
     assert_true(args_read_real("0.8", &real) && real == 0.8);
     assert_false(args_read_real("nan", &real));
