@@ -12,6 +12,7 @@
 #include "node/node.h"
 #include "tools/cli/client.h"
 #include "tools/cli/conf.h"
+#include "tools/cli/input.h"
 #include "tools/cli/running_jobs.h"
 #include "tools/cli/verbs.h"
 #include "tools/cluster/enrol.h"
@@ -21,7 +22,6 @@
 #include "tools/rename.h"
 #include "tools/running_flags.h"
 #include "tools/service.h"
-#include "tools/text/converter.h"
 
 enum { TOKEN_MAX = 4096, LEAVE_PATIENCE_MS = 120000, SILENT_MS = 3000, END_PATIENCE_MS = 60000, AGAIN_MS = 50 };
 
@@ -372,23 +372,6 @@ int command_up(struct call *call)
     return core_error_exit(CORE_ERR_USAGE);
 }
 
-// The text that holds the token, as given or in standard input for "-". False when there is none or it is too long.
-static bool read_token(const char *word, char out[TOKEN_MAX])
-{
-    size_t size;
-    if (strcmp(word, "-") != 0) {
-        size = (size_t)snprintf(out, TOKEN_MAX, "%s", word);
-    } else {
-        size = fread(out, 1, TOKEN_MAX - 1, stdin);
-        if (!converter_settle(out, &size, TOKEN_MAX - 1)) {
-            fprintf(stderr, "mycel: the invitation is " CONVERTER_MISSING "\n", "UTF-16");
-            return false;
-        }
-        out[size] = '\0';
-    }
-    return out[strspn(out, " \t\r\n")] && size < TOKEN_MAX - 1;
-}
-
 // Other users can see the arguments of every process, so this replaces the token by '-'.
 static void hide_token(const char *word)
 {
@@ -423,7 +406,7 @@ int command_join(struct call *call)
 {
     const struct args *args = &call->args;
     char token[TOKEN_MAX];
-    if (!read_token(args->words[0], token)) {
+    if (!input_read_token(args->words[0], token, TOKEN_MAX)) {
         output_error(&call->out, "MALFORMED",
                      "there is no token on standard input, or it is too long; 'mycel invite' "
                      "on a member prints one");

@@ -21,8 +21,11 @@ static void write_end(const union address *a, bool is_for_v6, char text[END_SIZE
 {
     uint32_t words[4] = {0, 0, htonl(0xffff), a->v4.sin_addr.s_addr};
     if (a->any.sa_family == AF_INET6) memcpy(words, &a->v6.sin6_addr, sizeof words);
-    for (int i = is_for_v6 ? 0 : 3; i < 4; i++) text += sprintf(text, "%08X", words[i]);
-    sprintf(text, ":%04X", ntohs(a->v4.sin_port));
+    const unsigned port = ntohs(a->v4.sin_port);
+    if (is_for_v6)
+        snprintf(text, END_SIZE, "%08X%08X%08X%08X:%04X", words[0], words[1], words[2], words[3], port);
+    else
+        snprintf(text, END_SIZE, "%08X:%04X", words[3], port);
 }
 
 static enum socket_owner search_table(bool is_v6, const union address *own, const union address *other, uid_t *user)

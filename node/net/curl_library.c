@@ -4,15 +4,28 @@
 
 #include "core/library.h"
 
-#define FIND(name) library_find(handle, "curl_" #name, &l->name)
+#define SYMBOL(name)                                       \
+    {                                                      \
+        "curl_" #name, offsetof(struct curl_library, name) \
+    }
+
+static const struct {
+    const char *name;
+    size_t at;
+} symbols[] = {
+    SYMBOL(easy_init),        SYMBOL(easy_cleanup),        SYMBOL(easy_pause),    SYMBOL(easy_perform),
+    SYMBOL(easy_reset),       SYMBOL(easy_strerror),       SYMBOL(easy_setopt),   SYMBOL(easy_getinfo),
+    SYMBOL(slist_append),     SYMBOL(slist_free_all),      SYMBOL(multi_init),    SYMBOL(multi_cleanup),
+    SYMBOL(multi_add_handle), SYMBOL(multi_remove_handle), SYMBOL(multi_perform), SYMBOL(multi_info_read),
+    SYMBOL(multi_poll),       SYMBOL(multi_wakeup),        SYMBOL(multi_setopt),
+};
 
 bool curl_library_open(struct curl_library *l, bool with_multi)
 {
     void *handle = library_open_apart((const char *const[]){"libcurl.so.4", "libcurl-gnutls.so.4", "libcurl.so", NULL});
-    const bool has_easy = handle && FIND(easy_init) && FIND(easy_cleanup) && FIND(easy_pause) && FIND(easy_perform) &&
-                          FIND(easy_reset) && FIND(easy_strerror) && FIND(easy_setopt) && FIND(easy_getinfo) &&
-                          FIND(slist_append) && FIND(slist_free_all);
-    if (!has_easy || !with_multi) return has_easy;
-    return FIND(multi_init) && FIND(multi_cleanup) && FIND(multi_add_handle) && FIND(multi_remove_handle) &&
-           FIND(multi_perform) && FIND(multi_info_read) && FIND(multi_poll) && FIND(multi_wakeup) && FIND(multi_setopt);
+    for (size_t i = 0; handle && i < sizeof symbols / sizeof *symbols; i++) {
+        const bool is_needed = with_multi || symbols[i].at < offsetof(struct curl_library, multi_init);
+        if (!library_find(handle, symbols[i].name, (char *)l + symbols[i].at) && is_needed) return false;
+    }
+    return handle;
 }

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/text/converter.h"
+
 enum { BLOCK = 1 << 16 };
 
 bool input_is_standard(const char *path)
@@ -92,4 +94,18 @@ char *input_text(size_t most)
     text[size] = '\0';
     if (size && text[size - 1] == '\n') text[size - 1] = '\0';
     return text;
+}
+
+bool input_read_token(const char *word, char *out, size_t room)
+{
+    size_t size;
+    if (strcmp(word, "-") != 0) {
+        size = (size_t)snprintf(out, room, "%s", word);
+    } else {
+        size = fread(out, 1, room - 1, stdin);
+        if (!converter_settle(out, &size, room - 1))
+            fprintf(stderr, "mycel: the invitation is " CONVERTER_MISSING "\n", "UTF-16");
+        out[size] = '\0';
+    }
+    return out[strspn(out, " \t\r\n")] && size < room - 1;
 }

@@ -19,5 +19,7 @@ bool input_same(const char *one, const char *other);
 // Reads standard input as a text of at most `most` bytes, without the final newline; the caller frees it. NULL: it is
 // longer, or can't be read.
 char *input_text(size_t most);
+// The text that holds a token, as given or in standard input for "-". False when there is none or it is too long.
+bool input_read_token(const char *word, char *out, size_t room);
 
 #endif

@@ -74,6 +74,7 @@ bool converter_settle(char *text, size_t *size, size_t room)
     if (!encoding) return true;
     text_buffer_add(&copy, (struct slice){(const uint8_t *)text + 2, *size - 2});
     const bool is_converted = converter_replace(&copy, 0, encoding);
+    if (!is_converted) copy.size = 0;
     *size = copy.size < room ? copy.size : room;
     if (*size) memcpy(text, copy.data, *size);
     text_buffer_free(&copy);

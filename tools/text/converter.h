@@ -30,7 +30,7 @@ bool converter_replace(struct text_buffer *text, size_t from, const char *encodi
 // The encoding that a byte order mark of UTF-16 names, as Windows writes it. NULL: the text begins with none.
 const char *converter_marked(struct slice text);
 // Converts a short text with such a mark in place, and drops the mark; other texts stay unchanged. `size` becomes at
-// most `room`, which `text` has. False, as converter_open.
+// most `room`, which `text` has. False, as converter_open: then it is 0.
 bool converter_settle(char *text, size_t *size, size_t room);
 
 #endif

@@ -55,6 +55,12 @@ struct slice array_unless_zeros(const uint8_t *bytes, size_t size)
     return (struct slice){bytes, are_zeros ? 0 : size};
 }
 
+void array_make_printable(char *text)
+{
+    for (char *c = text; *c; c++)
+        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';
+}
+
 bool array_writer_grow(struct writer *w, size_t more)
 {
     if (w->data && more <= w->capacity - w->size) return true;

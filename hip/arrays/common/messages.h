@@ -59,6 +59,7 @@ enum array_message_way array_message_way(enum array_message_type type);
 void array_number_write(struct writer *w, uint64_t number);
 uint64_t array_number_read(struct reader *r);
 struct slice array_unless_zeros(const uint8_t *bytes, size_t size);  // empty if all are
+void array_make_printable(char *text);                               // for a member's words
 // Makes room in a writer that starts zeroed, and whose owner frees `w->data`. False: no memory.
 bool array_writer_grow(struct writer *w, size_t more);
 

@@ -425,18 +425,11 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
     return reader_finished(&times);
 }
 
-// For a member's words.
-static void make_printable(char *text)
-{
-    for (char *c = text; *c; c++)
-        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';
-}
-
 static void quote_member(const struct leader_rank *p, struct slice text, char why[ARRAY_WHY_SIZE])
 {
     snprintf(why, ARRAY_WHY_SIZE, "%.*s (on %s)", (int)MIN(text.size, 500), text.size ? (const char *)text.data : "",
              p->member.name);
-    make_printable(why);
+    array_make_printable(why);
 }
 
 static bool take_warning(const struct leader *l, const struct leader_rank *p, const struct array_message *message)
@@ -464,7 +457,7 @@ static bool take_fault(struct leader *l, const struct leader_rank *p, const stru
     while (read_u8(&r)) continue;  // the text
     s->fault.is_race = read_u8(&r) == ARRAY_FAULT_RACE_OF_HOLDERS;
     for (size_t i = 0; i < sizeof s->fault.element - 1; i++) s->fault.element[i] = (char)read_u8(&r);
-    make_printable(s->fault.element);
+    array_make_printable(s->fault.element);
     return true;
 }
 

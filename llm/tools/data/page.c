@@ -53,7 +53,8 @@ static bool add_numbered(struct page *p, const char *digits)
     char *end;
     const bool hex = digits[0] == 'x' || digits[0] == 'X';
     const unsigned long point = strtoul(digits + hex, &end, hex ? 16 : 10);
-    if (*end || !point || point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) return false;
+    const bool is_surrogate = point >= 0xd800 && point < 0xe000;
+    if (*end || !point || point > 0x10ffff || is_surrogate) return false;
     add_point(p, point);
     return true;
 }
