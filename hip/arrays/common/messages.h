@@ -23,9 +23,6 @@ enum {
     ARRAY_FIELDS_MAX = 9,
     ARRAY_NUMBER_MAX = 10,  // bytes
     ARRAY_LEADER = WARM_RANKS_MAX,
-    ARRAY_LEVEL_1_4 = 28,  // as in gossip/level.h
-    ARRAY_LEVEL_1_5 = 29,
-    ARRAY_LEVEL_1_8 = 32,
 };
 
 #define HOLDING_REPORT_NS    UINT64_C(16000000)  // between the DONEs of a holder that has work
@@ -62,6 +59,7 @@ enum array_message_way array_message_way(enum array_message_type type);
 void array_number_write(struct writer *w, uint64_t number);
 uint64_t array_number_read(struct reader *r);
 struct slice array_unless_zeros(const uint8_t *bytes, size_t size);  // empty if all are
+void array_make_printable(char *text);                               // for a member's words
 // Makes room in a writer that starts zeroed, and whose owner frees `w->data`. False: no memory.
 bool array_writer_grow(struct writer *w, size_t more);
 

@@ -194,7 +194,7 @@ static bool may_fetch_elements(const struct leader *l, const struct array_operat
     const struct leader_code *code = leader_code_of(l, op);
     if (!code || code->needs_chunks || !op->code->traces_all || has_large_totals(op)) return false;
     if (op->flags & (MYCEL_CALL_SERIAL | MYCEL_CALL_ONE_HOST | ARRAY_TRACE_ALL)) return false;
-    return !leader_has_older_holder(l) && !leader_has_gpus(l);
+    return !leader_has_gpus(l);
 }
 
 // NULL: no memory.
@@ -511,7 +511,7 @@ static void warn_of_stripes(struct leader *l, const struct array_operation *op, 
              "loop gives each member a stripe of every stride. Launch it, and the other kernels over these arrays, "
              "with a thread for each element",
              op->code->bundle.signature.name, (unsigned long long)(bytes >> 10));
-    l->calls.warned(l->calls.context, text);
+    l->calls.warned(l->calls.context, ARRAY_WARNING_PLAIN, text);
 }
 
 // ---- launches that may be rolled back ----

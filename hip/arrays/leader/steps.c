@@ -39,8 +39,8 @@ struct leader_steps {
     bool owes_step;              // a LOAD or LAYOUT was sent since the last STEP
     struct {
         uint64_t step;  // 0: there is none
-        bool is_full;
-        char why[ARRAY_WHY_SIZE];
+        bool is_full, is_race;
+        char why[ARRAY_WHY_SIZE], element[2 * KERNEL_NAME_SIZE];  // the latter of a race between holders
     } fault;
     uint64_t flushed;   // the last step in front of a FLUSH
     uint64_t event_ns;  // the time of the last event, plus that of the work since then
@@ -323,23 +323,20 @@ static bool send_to_holders(struct leader *l)
     return true;
 }
 
-// A holder with further work would report late. False: it must wait, since holders of 1.4 report at once only when
-// idle.
-static bool send_event(struct leader *l, const struct array_operation *op)
+// A holder with further work would report late.
+static void send_event(struct leader *l, const struct array_operation *op)
 {
     struct leader_steps *s = l->steps;
-    if (!op->data || leader_is_delivered(l, op) || MAX(s->confirmed, s->flushed) == s->last) return true;
-    if (leader_has_older_holder(l)) return false;
+    if (!op->data || leader_is_delivered(l, op) || MAX(s->confirmed, s->flushed) == s->last) return;
     leader_tell_holders(l, (struct array_message){.type = MESSAGE_FLUSH});
     s->flushed = s->last;
-    return true;
 }
 
 static bool begin_operation(struct leader *l, struct array_operation *op)
 {
     op->expected_ns = 0;
-    if (op->kind == ARRAY_MARK) return send_event(l, op);
-    if (op->is_saved) return true;
+    if (op->kind == ARRAY_MARK) send_event(l, op);
+    if (op->kind == ARRAY_MARK || op->is_saved) return true;
     if (op->kind < ARRAY_RESERVE) return send_to_holders(l);
     if (op->kind == ARRAY_RESERVE) {
         const bool fits = leader_is_delivered(l, op) || op->concludes || leader_lent_memory(l) >= MAX(op->size, 1);
@@ -411,7 +408,7 @@ static bool take_done(struct leader *l, struct leader_rank *p, const struct arra
         if (owes_totals || (op && p->reads && p->reads->op == op)) return false;
         if (op) op->took_ns += took_ns;
         if (op) op->slowest_ns = MAX(op->slowest_ns, (uint64_t)took_ns);
-        const bool on_gpu = p->member.level >= ARRAY_LEVEL_1_8 ? claimed_ns % 2 : leader_facts_at(l, p->place)->has_gpu;
+        const bool on_gpu = claimed_ns % 2;
         if (op && claimed_ns && l->calls.worked)
             l->calls.worked(l->calls.context, op, (uint32_t)(p - l->ranks), on_gpu);
         if (op && op->last_range)
@@ -432,15 +429,16 @@ static void quote_member(const struct leader_rank *p, struct slice text, char wh
 {
     snprintf(why, ARRAY_WHY_SIZE, "%.*s (on %s)", (int)MIN(text.size, 500), text.size ? (const char *)text.data : "",
              p->member.name);
-    for (char *c = why; *c; c++)
-        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';  // they are a member's words
+    array_make_printable(why);
 }
 
 static bool take_warning(const struct leader *l, const struct leader_rank *p, const struct array_message *message)
 {
     char text[ARRAY_WHY_SIZE];
+    const bool is_known = message->warning.kind <= ARRAY_WARNING_ON_CORES;
+    const enum array_warning kind = is_known ? (enum array_warning)message->warning.kind : ARRAY_WARNING_PLAIN;
     quote_member(p, message->bytes, text);
-    if (l->calls.warned) l->calls.warned(l->calls.context, text);
+    if (l->calls.warned) l->calls.warned(l->calls.context, kind, text);
     return true;
 }
 
@@ -455,6 +453,11 @@ static bool take_fault(struct leader *l, const struct leader_rank *p, const stru
     s->fault.step = message->fault.step;
     s->fault.is_full = message->fault.is_full;
     quote_member(p, message->bytes, s->fault.why);
+    struct reader r = reader_over(message->bytes.data, message->bytes.size);
+    while (read_u8(&r)) continue;  // the text
+    s->fault.is_race = read_u8(&r) == ARRAY_FAULT_RACE_OF_HOLDERS;
+    for (size_t i = 0; i < sizeof s->fault.element - 1; i++) s->fault.element[i] = (char)read_u8(&r);
+    array_make_printable(s->fault.element);
     return true;
 }
 
@@ -494,7 +497,7 @@ static void handle_fault(struct leader *l)
         snprintf(why, sizeof why, "%s accesses more of other holders' bytes in one block than a holder has room for",
                  name);
         leader_fault(l, QUEUE_DROPS, MYCEL_LIMIT, why);
-    } else if (leader_forgive_race(l, op, s->fault.why)) {
+    } else if (s->fault.is_race && leader_forgive_race(l, op, s->fault.element)) {
         leader_roll_back(l);
     } else {
         leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, memcpy(why, s->fault.why, sizeof why));
