@@ -22,17 +22,17 @@ enum cast_topic {
     TOPIC_ENTER = 5,       // a peer asks to train, or says it leaves (runs/run_requests)
     TOPIC_COMMIT = 6,      // a member's statement to its training run: a commit
     // 7 and 8 are retired: don't reuse them
-    TOPIC_RUN_COMMAND = 9,  // pause, resume, cancel (runs/run_requests)
-    TOPIC_NEWCOMERS = 10,   // several members' records (gossip/newcomers)
-    TOPIC_EVIDENCE = 11,    // proof that a member of a run signed two statements for one position
-    TOPIC_JOB = 12,         // a job's description (runs/description)
-    TOPIC_STATEMENT = 13,   // a member's statement to its job (runs/statement)
-    TOPIC_INVENTORY = 14,   // a member's inventory: objects that it stores, and objects that the mesh should keep
-    TOPIC_HEIRS = 15,       // members that may admit newcomers once the founder is lost (mesh/heirs)
-    TOPIC_APP = 16,         // a message that a program publishes (node/app_message)
-    TOPIC_FORGET = 17,      // notices that take departed members off the lists (gossip/forget)
-    TOPIC_HEALTH = 18,      // a member's problems (node/inspect/report)
-    TOPIC_JOB_BOARD = 19,   // in a cluster, the jobs of ranks that a member has started (node/job/board.h)
+    TOPIC_RUN_COMMAND = 9,     // pause, resume, cancel (runs/run_requests)
+    TOPIC_NEWCOMERS = 10,      // several members' records (gossip/newcomers)
+    TOPIC_EVIDENCE = 11,       // proof that a member of a run signed two statements for one position
+    TOPIC_JOB = 12,            // a job's description (runs/description)
+    TOPIC_STATEMENT = 13,      // a member's statement to its job (runs/statement)
+    TOPIC_INVENTORY = 14,      // a member's inventory: objects that it stores, and objects that the mesh should keep
+    TOPIC_HEIRS = 15,          // members that may admit newcomers once the founder is lost (mesh/heirs)
+    TOPIC_APP = 16,            // a message that a program publishes (node/app_message)
+    TOPIC_FORGET = 17,         // notices that take departed members off the lists (gossip/forget)
+    TOPIC_HEALTH = 18,         // a member's problems (node/inspect/report)
+    TOPIC_JOB_BOARD = 19,      // in a cluster, the jobs of ranks that a member has started (node/job/board.h)
     TOPIC_OTHER_RELEASE = 20,  // the id of a member that answers in another wire version (gossip/gossip_release.c)
     TOPIC_COUNT
 };

@@ -91,9 +91,7 @@ void broadcast_tell_recent(struct broadcast *b, const struct link *link, uint64_
         struct cast_entry *e = cast_store_at(&b->store, number);
         const uint64_t age_ms = now_ms - e->at_ms;
         if (age_ms > age_max_ms) break;
-        if (age_ms < age_min_ms || !broadcast_is_repaired(e) ||
-            !is_worth_telling(e, link->cast_bit))
-            continue;
+        if (age_ms < age_min_ms || !broadcast_is_repaired(e) || !is_worth_telling(e, link->cast_bit)) continue;
         told++;
         if (broadcast_is_large(e->payload.size))
             broadcast_announce_large(e, &link->id, out);

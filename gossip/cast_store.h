@@ -29,7 +29,7 @@ struct cast_entry {
     struct core_hash id;
     struct core_id origin;
     uint32_t topic;
-    uint32_t hops;   // from the origin to this peer
+    uint32_t hops;  // from the origin to this peer
     uint64_t repeat;
     uint64_t at_ms;             // time of arrival
     uint32_t has;               // neighbours that sent or announced it, so they have it

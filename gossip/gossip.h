@@ -49,9 +49,9 @@ enum {
     GOSSIP_SITE_MAX = 32,        // bytes
     GOSSIP_ADDRESSES_MAX = 512,  // bytes; encoded by the caller (mesh), opaque to gossip
     GOSSIP_CERTIFICATE_MAX = 1024,
-    GOSSIP_PAYLOAD_MAX = 4 << 20,  // bytes of a cast
-    GOSSIP_PUSH_MAX = 16384,       // bytes of a pushed cast; larger casts are announced and pulled
-    GOSSIP_ENTRY_MAX = 2560,       // bytes of a saved entry
+    GOSSIP_PAYLOAD_MAX = 4 << 20,      // bytes of a cast
+    GOSSIP_PUSH_MAX = 16384,           // bytes of a pushed cast; larger casts are announced and pulled
+    GOSSIP_ENTRY_MAX = 2560,           // bytes of a saved entry
     GOSSIP_OTHER_RELEASE_MS = 900000,  // for so long after its last answer, a member counts as running another release
 };
 
@@ -118,18 +118,18 @@ struct gossip_member {
     struct core_id id;
     enum gossip_state state;
     bool self;
-    bool linked;      // there is a link to it
-    bool neighbor;    // in the active view
-    bool dialable;    // from any network, as far as it knows
-    bool helper;      // as in gossip_options
-    bool personal;    // as in gossip_options
-    bool ephemeral;   // as in gossip_options
-    bool stopped;     // it announced its stop (gossip_stopped_set)
-    bool dormant;     // it needs no share of its host (gossip_dormant_set)
-    bool site_found;  // its site isn't one that its owner named
-    bool other_release;  // it runs, but with another wire version, so `state` is or becomes GOSSIP_DEAD
+    bool linked;                // there is a link to it
+    bool neighbor;              // in the active view
+    bool dialable;              // from any network, as far as it knows
+    bool helper;                // as in gossip_options
+    bool personal;              // as in gossip_options
+    bool ephemeral;             // as in gossip_options
+    bool stopped;               // it announced its stop (gossip_stopped_set)
+    bool dormant;               // it needs no share of its host (gossip_dormant_set)
+    bool site_found;            // its site isn't one that its owner named
+    bool other_release;         // it runs, but with another wire version, so `state` is or becomes GOSSIP_DEAD
     uint64_t other_release_ms;  // its last answer in another wire version, from which deadlines count; 0: none
-    uint32_t line;    // class of its line (gossip/level.h); 0: unknown
+    uint32_t line;              // class of its line (gossip/level.h); 0: unknown
     uint64_t incarnation;
     uint64_t seq;
     uint64_t heard_ms;  // last message from it over a link; 0: never

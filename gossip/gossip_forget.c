@@ -77,8 +77,8 @@ void gossip_forgotten_offered(struct gossip *g, const struct core_id *from, cons
     }
     const uint8_t *bytes = forget_list_covers(&g->members.forgotten, &record->id, record->incarnation);
     struct forget_notice notice;
-    if (bytes && missed->capacity - missed->size >= FORGET_NOTICE_SIZE &&
-        forget_notice_read(bytes, &notice) && speaks_for_all(g, &notice.signer))
+    if (bytes && missed->capacity - missed->size >= FORGET_NOTICE_SIZE && forget_notice_read(bytes, &notice) &&
+        speaks_for_all(g, &notice.signer))
         write_bytes(missed, bytes, FORGET_NOTICE_SIZE);
 }
 

@@ -204,7 +204,8 @@ enum core_err gossip_cast_received(struct gossip *g, const struct core_id *from,
     }
     if (err == CORE_ERR_REFUSED) return CORE_ERR_OK;
     if (err) return err;
-    const bool is_limited = c->topic == TOPIC_APP || c->topic == TOPIC_HEALTH || c->topic == TOPIC_JOB_BOARD || c->topic == TOPIC_OTHER_RELEASE;
+    const bool is_limited = c->topic == TOPIC_APP || c->topic == TOPIC_HEALTH || c->topic == TOPIC_JOB_BOARD ||
+                            c->topic == TOPIC_OTHER_RELEASE;
     if (is_limited && !may_publish(g, c, now_ms)) {
         g->counts.limited++;
         return CORE_ERR_OK;

@@ -59,8 +59,8 @@ struct member {
     uint64_t hash;                                           // hash(self, id), for the sample
     uint64_t since_ms;                                       // last change of its state in this table
     uint64_t heard_ms;                                       // last message over a link; 0: never
-    uint32_t other_release_s;  // as other_release_ms of gossip_member
-    bool other_release;  // the mark of gossip_release.c
+    uint32_t other_release_s;                                // as other_release_ms of gossip_member
+    bool other_release;                                      // the mark of gossip_release.c
     bool dead;                                               // its time to refute is over
     bool quiet;                                              // removed from the digest
 };

@@ -53,7 +53,7 @@ struct zmq_pollitem_t;  // <zmq.h>
     X(TURNED_AWAY, "it rejected this peer's key (banned or too many tries)")                      \
     X(NO_HELLO, "the handshake timed out")                                                        \
     X(MALFORMED, "malformed bytes")                                                               \
-    X(UNKNOWN_VERSION, "it runs another release of mycel")                                                      \
+    X(UNKNOWN_VERSION, "it runs another release of mycel")                                        \
     X(UNKNOWN_TYPE, "an unknown type of message")                                                 \
     X(TOO_LARGE, "more bytes than allowed")                                                       \
     X(WRONG_MESH, "another mesh")                                                                 \

@@ -325,8 +325,7 @@ void own_machines_second(struct own_machines *all)
         if (!gossip_member_find(peer_gossip(all->parts->protocol->peer), &m->id, &member)) continue;
         if (member.name.size && member.name.size < sizeof m->name)
             snprintf(m->name, sizeof m->name, "%.*s", (int)member.name.size, (const char *)member.name.data);
-        if (member.state <= GOSSIP_SUSPECT && own_machine_state(m) != OWN_WAITS_HERE)
-            tell(all, m, &member);
+        if (member.state <= GOSSIP_SUSPECT && own_machine_state(m) != OWN_WAITS_HERE) tell(all, m, &member);
     }
 }
 

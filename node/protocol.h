@@ -20,7 +20,7 @@ struct protocol {
     struct {
         enum peer_limit limit;
         uint32_t most;
-    } refusal;                     // the last one
+    } refusal;  // the last one
 };
 
 void protocol_perform(struct protocol *p);

@@ -104,8 +104,7 @@ enum core_err peer_open(struct peer **out, const struct peer_options *options, u
     };
     struct gossip_options gossip = options->gossip;
     gossip.line = p->line_class = run_line_class(options->line);
-    gossip.callbacks = (struct gossip_callbacks){
-        certificate_valid, payload_valid, on_lan, may_last, peer_may_admit, p};
+    gossip.callbacks = (struct gossip_callbacks){certificate_valid, payload_valid, on_lan, may_last, peer_may_admit, p};
     enum core_err err = gossip_open(&p->gossip, &gossip, now_ms);
     const size_t effects = PEER_OUTBOX_EFFECTS + (size_t)PEER_OUTBOX_JOB_EFFECTS * options->jobs_max;
     if (!err) err = outbox_open(&p->step_outbox, effects, PEER_OUTBOX_BYTES);

@@ -65,7 +65,7 @@ struct peer_options {
     bool (*may_admit)(void *context, const struct core_id *member);  // as job_options.may_admit says
     // As job_options.relayed says. NULL: no member is relayed.
     bool (*relayed)(void *context, const struct core_id *id);
-    bool (*pinned)(void *context, const struct core_id *id);  // as job_options.pinned
+    bool (*pinned)(void *context, const struct core_id *id);               // as job_options.pinned
     void (*refused)(void *context, enum peer_limit limit, uint32_t most);  // a job found no room; may be NULL
     const struct standings *standings;                                     // as in job_options
     void *context;

@@ -33,8 +33,7 @@ bool peer_tombstone_of(const struct peer *p, const struct core_hash *run, struct
     const struct job *j = peer_find(p, run);
     const struct peer_resting *resting = peer_resting_find(p, run);
     if (!j && !resting) return false;
-    *out = (struct tombstone){.run = *run,
-                              .origin = j ? j->origin : resting->origin};
+    *out = (struct tombstone){.run = *run, .origin = j ? j->origin : resting->origin};
     return true;
 }
 

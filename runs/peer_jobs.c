@@ -146,8 +146,7 @@ uint32_t peer_alive_members(void *context, struct core_id *ids, uint32_t max)
         for (uint32_t i = 0; i < gossip_member_count(p->gossip) && count < max; i++) {
             struct gossip_member m;
             gossip_member_at(p->gossip, i, &m);
-            if (m.ephemeral == ephemeral && (m.self || m.state == GOSSIP_ALIVE))
-                ids[count++] = m.id;
+            if (m.ephemeral == ephemeral && (m.self || m.state == GOSSIP_ALIVE)) ids[count++] = m.id;
         }
     return count;
 }
@@ -236,8 +235,7 @@ uint32_t peer_deciders(const struct peer *p, struct core_id *ids, uint32_t max)
             for (uint32_t i = 0; i < gossip_member_count(p->gossip) && count < max; i++) {
                 struct gossip_member m;
                 gossip_member_at(p->gossip, i, &m);
-                const bool can_vote =
-                    !m.self && m.state == GOSSIP_ALIVE && m.ephemeral == ephemeral;
+                const bool can_vote = !m.self && m.state == GOSSIP_ALIVE && m.ephemeral == ephemeral;
                 const bool fits_pass = pass == ANY_HOST || !hash_equal(&m.host, &p->shared.host);
                 if (can_vote && fits_pass && !is_represented(p, &m, ids, count, pass == NEW_HOSTS)) ids[count++] = m.id;
             }

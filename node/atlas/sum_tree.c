@@ -178,9 +178,7 @@ static void add_tree(struct atlas_boxes *b, const struct atlas_snapshot *s, cons
     json_array_foreach(json_object_get(total, "sites"), i, site) add_site(&d, box, site);
     if (json_is_true(json_object_get(total, "inconsistent")))
         atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "the members' subtotals don't add up to the total, so none is shown");
-    if (d.lacking)
-        atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE,
-                        "* no figures from it: it is away, or has restarted");
+    if (d.lacking) atlas_boxes_add(b, ATLAS_ROOT, ITEM_LINE, "* no figures from it: it is away, or has restarted");
 }
 
 // A snapshot of 1.3 or older has only flows, whose ends are the members. NULL: no memory.

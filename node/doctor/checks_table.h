@@ -115,15 +115,15 @@
       "{count} of {known} peers were lost within {span} ({names}), {ago} ago{where}",                                  \
       "if they were stopped, start them again; else check the network between you: both sides keep trying, and the "   \
       "mesh heals by itself")                                                                                          \
-    X(MESH_OLDER, "mesh-older", MESH, WARN, "members with an older release can't talk to mycel {version}: {names}", \
+    X(MESH_OLDER, "mesh-older", MESH, WARN, "members with an older release can't talk to mycel {version}: {names}",    \
       "install this release there, and restart their peers; this peer then finds them. It keeps their data, but they " \
-      "take it for lost: they drop its tasks' results after 7 days, replace an upgraded founder by heirs after 14, " \
-      "delete its stored objects after 30, and hear of no shut-out. So first upgrade the heirs, and the members " \
-      "that store your objects") \
-    X(MESH_NEWER, "mesh-newer", MESH, WARN, "members with a newer release can't talk to mycel {version}: {names}", \
-      "install their release here, and restart this peer") \
-    X(MESH_RELEASE, "mesh-release", MESH, WARN, "{who} at {address} runs another release than mycel {version}", \
-      "install the newer of the two releases on the other machine, and restart its peer")                         \
+      "take it for lost: they drop its tasks' results after 7 days, replace an upgraded founder by heirs after 14, "   \
+      "delete its stored objects after 30, and hear of no shut-out. So first upgrade the heirs, and the members "      \
+      "that store your objects")                                                                                       \
+    X(MESH_NEWER, "mesh-newer", MESH, WARN, "members with a newer release can't talk to mycel {version}: {names}",     \
+      "install their release here, and restart this peer")                                                             \
+    X(MESH_RELEASE, "mesh-release", MESH, WARN, "{who} at {address} runs another release than mycel {version}",        \
+      "install the newer of the two releases on the other machine, and restart its peer")                              \
     X(MESH_OFFLINE, "mesh-offline", MESH, FAIL,                                                                        \
       "this machine seems to be offline: no peer outside of its network has answered for {time}",                      \
       "check whether you can open a web page; if not, check the cable or Wi-Fi and the router; then the mesh heals "   \

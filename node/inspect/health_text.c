@@ -52,7 +52,9 @@ static bool still_holds(const struct inspect *all, const struct problem *p)
 {
     struct gossip_member m;
     if (!is_between(p)) return true;
-    if (!gossip_member_find(inspect_gossip(all), &p->other, &m) || m.stopped || m.other_release || m.state == GOSSIP_LEFT) return false;
+    if (!gossip_member_find(inspect_gossip(all), &p->other, &m) || m.stopped || m.other_release ||
+        m.state == GOSSIP_LEFT)
+        return false;
     return p->code != PROBLEM_HUNG || m.state == GOSSIP_DEAD;
 }
 

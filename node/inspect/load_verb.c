@@ -294,8 +294,8 @@ static void list_members(const struct inspect *all, const json_t *ids, struct wr
         if (wanted && shown++ >= LOAD_SHOWN_MAX) write_entry(&later, &m, true);
     }
     verb->wanted_count = later.size / LOAD_ENTRY;
-    verb->answer = json_pack("{s:I, s:i, s:[]}", "members", (json_int_t)(list->size / LOAD_ENTRY), "not_told",
-                             0, "rows");
+    verb->answer =
+        json_pack("{s:I, s:i, s:[]}", "members", (json_int_t)(list->size / LOAD_ENTRY), "not_told", 0, "rows");
 }
 
 static void closed(struct session *s)

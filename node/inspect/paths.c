@@ -133,7 +133,9 @@ static void watch(struct inspect *all, const struct gossip_member *m)
 {
     const uint64_t now_ms = all->parts->rt->now_ms;
     struct path_watch *free_one = NULL;
-    if (m->self || m->stopped || m->other_release || m->state == GOSSIP_LEFT || !m->heard_ms || now_ms > m->heard_ms + HEARD_MS) return;
+    if (m->self || m->stopped || m->other_release || m->state == GOSSIP_LEFT || !m->heard_ms ||
+        now_ms > m->heard_ms + HEARD_MS)
+        return;
     for (struct path_watch *w = all->paths.watched; w < all->paths.watched + PATHS_WATCHED; w++) {
         if (id_equal(&w->member, &m->id)) return;
         if (id_is_zero(&w->member)) free_one = w;
@@ -179,8 +181,8 @@ static void probe_due(struct inspect *all)
         struct path_watch *w = &all->paths.watched[i];
         struct gossip_member m;
         if (id_is_zero(&w->member) || w->probing) continue;
-        const bool there =
-            gossip_member_find(inspect_gossip(all), &w->member, &m) && !m.stopped && !m.other_release && m.state != GOSSIP_LEFT;
+        const bool there = gossip_member_find(inspect_gossip(all), &w->member, &m) && !m.stopped && !m.other_release &&
+                           m.state != GOSSIP_LEFT;
         if (there && w->found.code == PROBLEM_HUNG && m.state == GOSSIP_ALIVE) w->found.code = 0;
         if (there && all->parts->rt->now_ms < w->due_ms) continue;
         if (!there || w->tries == TRIES)

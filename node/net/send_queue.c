@@ -47,8 +47,7 @@ static bool is_behind(const struct network *net, const struct message *m)
 static bool takes_parts(const struct network *net, const struct core_id *to)
 {
     struct gossip_member m;
-    return gossip_member_find(peer_gossip(net->protocol->peer), to, &m) && 
-           !hash_equal(&m.host, &net->self->host);
+    return gossip_member_find(peer_gossip(net->protocol->peer), to, &m) && !hash_equal(&m.host, &net->self->host);
 }
 
 static enum core_err send_parts(struct network *net, const struct core_id *to, const struct message *whole,

@@ -64,8 +64,7 @@ static struct absence absence_of(const json_t *run, const json_t *member)
         return (struct absence){"resting", "it rests: its owner needs the machine, or lends nothing",
                                 "its owner can change that with mycel lend"};
     if (slot && !number_of(slot, "absent") && !has_text(member, "state", "dead")) return (struct absence){0};
-    if (problem)
-        return (struct absence){"problem", text_of(problem, "cause"), text_of(problem, "remedy")};
+    if (problem) return (struct absence){"problem", text_of(problem, "cause"), text_of(problem, "remedy")};
     if (slot)
         return (struct absence){"waiting", "its updates came too late for the latest rounds",
                                 "mycel trace shows where its time goes"};

@@ -122,8 +122,7 @@ static bool loses_seat(const struct council *c, uint32_t seat)
 {
     const struct core_id *id = &c->seats[seat];
     const bool is_gone = council_state_of(c, id) >= GOSSIP_DEAD && !job_has_other_release(c->job, id);
-    return council_leaves(c, id) || job_ephemeral(c->job, id) ||
-           (c->missed[seat] >= MISSED_MAX && is_gone);
+    return council_leaves(c, id) || job_ephemeral(c->job, id) || (c->missed[seat] >= MISSED_MAX && is_gone);
 }
 
 uint32_t council_able(const struct council *c, struct core_id ids[LEDGER_MEMBERS_MAX])

@@ -281,8 +281,7 @@ static bool pull_sums(struct run *r, const struct closed_round *closed, struct o
             m.data_pull =
                 (struct message_data_pull){.run = r->job->run, .round = round, .kind = BLOB_RESULT, .shard = shard};
             // The last sweep asks for the sum, since a holder that has caught up itself may have nothing else.
-            if (closed->has_updates && pull->tries <= (SWEEPS - 1) * count)
-                m.data_pull.kind = BLOB_PART;
+            if (closed->has_updates && pull->tries <= (SWEEPS - 1) * count) m.data_pull.kind = BLOB_PART;
             outbox_send(out, &to->id, &m);
             pull->slot = to->slot;
             pull->asked |= SLOT(to->slot);

@@ -16,7 +16,7 @@
 
 enum {
     TELL_MS = 5000,
-    GONE_MS = 600000,         // a sleeping member may have a file that no present one has
+    GONE_MS = 600000,  // a sleeping member may have a file that no present one has
     NAME_MAX = 32,
 };
 
@@ -136,8 +136,7 @@ void run_failure_tell(struct run *r, uint64_t now_ms, struct outbox *out)
 
 enum standing { CAN_WORK, FAILS, AWAY };
 
-static enum standing standing_of(const struct run *r, const struct run_member *m,
-                                 struct run_failure *failure)
+static enum standing standing_of(const struct run *r, const struct run_member *m, struct run_failure *failure)
 {
     const struct job_options *o = r->job->options;
     const struct member_failure *f = &r->failing.others[m->slot];

@@ -157,7 +157,7 @@ static void print_network(const struct output *out, const json_t *s)
     } others[] = {{field_number(s, "peers_suspect", 0), "suspect"},
                   {field_number(s, "peers_unreachable", 0) - stopped, "out of reach"},
                   {stopped, "stopped or asleep"},
-{(double)json_array_size(json_object_get(s, "other_releases")), "with another release"},
+                  {(double)json_array_size(json_object_get(s, "other_releases")), "with another release"},
                   {field_number(s, "peers_left", 0), "left"}};
     printf("%-8s ", "peers");
     if (field_number(s, "peers_known", 0) > 0)

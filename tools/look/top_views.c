@@ -61,8 +61,8 @@ static void totals(const struct top_data *d, const struct top_display *display, 
         top_lines_add(out, "%s", line);
         line[0] = 0;
     }
-    top_append(line, "%s%.0f of %.0f answered" DIM, answered < field_number(load, "members", 0) ? WARN : DIM,
-               answered, field_number(load, "members", 0));
+    top_append(line, "%s%.0f of %.0f answered" DIM, answered < field_number(load, "members", 0) ? WARN : DIM, answered,
+               field_number(load, "members", 0));
     if (field_number(load, "private", 0) > 0) top_append(line, ", %.0f private", field_number(load, "private", 0));
     const size_t hosts = top_count_hosts(json_object_get(d->last.peers, "peers"));
     if (hosts) top_append(line, ", on %s", text_things(count, (double)hosts, "host"));

@@ -155,7 +155,8 @@ static void add_work(const json_t *list, const struct top_display *display, stru
     if (json_array_size(work) || omitted > 0)
         add_list(work, display, out);
     else
-        top_lines_say(out, display->width, 2, DIM "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some");
+        top_lines_say(out, display->width, 2,
+                      DIM "no work at present; 'mycel task run -- printenv MYCEL_WORKER' starts some");
     if (omitted > 0)
         top_lines_say(out, display->width, 2, DIM "and %.0f more: 'mycel task ls', 'mycel job ls'" PLAIN, omitted);
 }

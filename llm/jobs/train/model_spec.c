@@ -35,8 +35,7 @@ void line_plan(struct run_spec *spec)
     spec->steps_most = most > steps ? (uint32_t)most : steps;
     const bool few = run_spec_frozen(spec) && may_round(spec) && spec->member_count > 1;
     if (few && spec->hyper.bits > LINE_FEW_BITS) spec->hyper.bits = LINE_FEW_BITS;
-    spec->may_be_sparse = spec->member_count > 1 && may_round(spec) &&
-                          line_suits_sparse(spec->elements);
+    spec->may_be_sparse = spec->member_count > 1 && may_round(spec) && line_suits_sparse(spec->elements);
     if (spec->may_be_sparse) spec->level = RUN_SPEC_LEVEL_SPARSE;
 }
 

@@ -50,9 +50,9 @@ struct pipeline_options {
     const struct model_entry *model;
     const struct pipeline_request *wish;
     struct model_use *use;
-    uint64_t memory_bytes;  // this peer's memory for it
-    uint32_t context;       // maximum tokens of a text
-    bool patient;           // it was served before: works with fewer members until there are enough
+    uint64_t memory_bytes;        // this peer's memory for it
+    uint32_t context;             // maximum tokens of a text
+    bool patient;                 // it was served before: works with fewer members until there are enough
     void (*wake)(void *context);  // there is something to send; called on the model's thread
     void *wake_context;
 };

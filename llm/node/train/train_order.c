@@ -373,8 +373,8 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
     return CORE_ERR_TOO_LARGE;
 }
 
-bool train_order_plan(struct session *s, const struct train_request *r, bool has_file,
-                      struct run_spec *spec, struct train_plan *plan)
+bool train_order_plan(struct session *s, const struct train_request *r, bool has_file, struct run_spec *spec,
+                      struct train_plan *plan)
 {
     const enum core_err err = train_plan_make(plan, r, has_file, spec);
     if (!err) return true;

@@ -25,7 +25,7 @@ bool train_order_claims(struct session *s, const struct train_request *r, struct
 CORE_MUST_USE enum core_err train_order_members(const struct work_parts *p, struct run_spec *spec, char *why);
 #define TRAIN_ORDER_LESS "take a smaller model, or train an adapter"
 // Makes the plan for the members that are here. Fails the session if there is none, and names those to upgrade.
-bool train_order_plan(struct session *s, const struct train_request *r, bool has_file,
-                      struct run_spec *spec, struct train_plan *plan);
+bool train_order_plan(struct session *s, const struct train_request *r, bool has_file, struct run_spec *spec,
+                      struct train_plan *plan);
 
 #endif

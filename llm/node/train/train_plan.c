@@ -64,13 +64,13 @@ static enum core_err plan_profile(const struct planning *p)
     enum hip_profile profile;
     if (!p->r->profile) {
         const bool integers = grants(p, trains_adapter(spec) && !p->r->old_method, RUN_SPEC_LEVEL_LESSONS);
-        if (!integers && trains_adapter(spec))
-            p->plan->seed_off |= SEED_OFF_PROFILE;
+        if (!integers && trains_adapter(spec)) p->plan->seed_off |= SEED_OFF_PROFILE;
         spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
     }
     if (!hip_profile_of(&spec->kernel_spec, &profile) || profile != HIP_PROFILE_LESSON_Q8) return CORE_ERR_OK;
     if (!trains_adapter(spec))
-        return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model", "leave --profile out");
+        return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model",
+                       "leave --profile out");
     grants(p, true, RUN_SPEC_LEVEL_LESSONS);
     return CORE_ERR_OK;
 }
@@ -82,7 +82,8 @@ static enum core_err plan_audits(const struct planning *p)
     const double percent = train_number(p->r->audits, 0);
     const bool replays =
         run_spec_replays(spec) && hip_profile_of(&spec->kernel_spec, &profile) && hip_profile_replays(profile);
-    if (percent < 0 || percent > 100) return no_plan(p, CORE_ERR_USAGE, "--audits must be 0 to 100 percent", "correct --audits");
+    if (percent < 0 || percent > 100)
+        return no_plan(p, CORE_ERR_USAGE, "--audits must be 0 to 100 percent", "correct --audits");
     if (percent > 0 && !replays)
         return no_plan(p, CORE_ERR_UNSUPPORTED, "audits need reproducible work: no private text, no fast-bf16",
                        "leave --audits out");

@@ -49,8 +49,8 @@ struct train_plan {
 struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief);
 // Sets the description's level (run_spec.h), and the settings that depend on it. `has_file`: the text is a file of this
 // machine. USAGE, UNSUPPORTED.
-CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r,
-                                            bool has_file, struct run_spec *spec);
+CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, bool has_file,
+                                            struct run_spec *spec);
 // When the tokens are known: packing, retention, and the number of rounds. `budget`: this peer's bytes for training.
 // LIMIT: the epochs take too many rounds.
 CORE_MUST_USE enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *text, uint64_t budget,

@@ -279,15 +279,15 @@ static void prepare_done(struct worker_job *job)
         session_fail(s, job->err, job_limits_cause(p->protocol, cause), "the run cannot start: %s", cause);
     else if (s && job->err)
         session_fail(s, job->err,
-                     job->err == CORE_ERR_TOO_SHORT         ? "give a longer text"
-                     : text_too_large                       ? "give less text"
-                     : job->err == CORE_ERR_NO_SPACE        ? "free some space on the home's disk"
-                     : job->err == CORE_ERR_NOT_FOUND       ? "give --data FILE"
-                     : job->err == CORE_ERR_LIMIT           ? "wait for other runs, or cancel some"
-                     : job->err == CORE_ERR_USAGE           ? "give a smaller --context"
-                     : job->err == CORE_ERR_UNSUPPORTED     ? "correct the text, or take another model"
-                     : job->err == CORE_ERR_TOO_LARGE       ? TRAIN_ORDER_LESS
-                                                            : "look at the daemon's log",
+                     job->err == CORE_ERR_TOO_SHORT     ? "give a longer text"
+                     : text_too_large                   ? "give less text"
+                     : job->err == CORE_ERR_NO_SPACE    ? "free some space on the home's disk"
+                     : job->err == CORE_ERR_NOT_FOUND   ? "give --data FILE"
+                     : job->err == CORE_ERR_LIMIT       ? "wait for other runs, or cancel some"
+                     : job->err == CORE_ERR_USAGE       ? "give a smaller --context"
+                     : job->err == CORE_ERR_UNSUPPORTED ? "correct the text, or take another model"
+                     : job->err == CORE_ERR_TOO_LARGE   ? TRAIN_ORDER_LESS
+                                                        : "look at the daemon's log",
                      "the run cannot start: %s", j->why[0] ? j->why : core_error_text(job->err));
     if (s && run && !job->err) {
         work_baselines(p, run);
@@ -467,8 +467,7 @@ static void submit(struct work_parts *p, struct session *s)
         return;
     }
     if (!train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) ||
-        !find_text(p, s, t, &j->spec) ||
-        !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
+        !find_text(p, s, t, &j->spec) || !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
         free(j);
         return;
     }

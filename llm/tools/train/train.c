@@ -415,8 +415,7 @@ static int start(struct call *call, struct order *order)
     struct client c;
     int status = client_open(&c, call);
     if (status) return status;
-    status = client_send_file(&c, "train", json_incref(order->request),
-                              order->file);
+    status = client_send_file(&c, "train", json_incref(order->request), order->file);
     if (order->file >= 0) close(order->file);  // its room on the disk is the daemon's to free
     order->file = -1;
     char run[65];

@@ -53,7 +53,9 @@ void verb_program_find(struct work_parts *p, struct session *s)
     struct run_status status;
     const char *name = session_text(s, "name");
     const struct local_run *run = name ? run_of_programs(p->runs, name, &status) : NULL;
-    session_end(s, 0, run ? program_run_json(p, run, &status) : json_pack("{s:n, s:i, s:[]}", "run", "rules", PROGRAM_RULES_1_6, "older"));
+    session_end(s, 0,
+                run ? program_run_json(p, run, &status)
+                    : json_pack("{s:n, s:i, s:[]}", "run", "rules", PROGRAM_RULES_1_6, "older"));
 }
 
 void verb_program_attach(struct work_parts *p, struct session *s)
