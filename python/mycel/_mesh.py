@@ -10,16 +10,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import NotFound, UsageError
-from mycel._base._library import (
-    EACH,
-    LINE,
-    CMember,
-    CMessage,
-    Pointer,
-    address_of,
-    call,
-    library,
-)
+from mycel._base._library import EACH, LINE, CMember, CMessage, Pointer, address_of, call, library
 from mycel._base._messages import Bytes, Subscription, encode, take
 from mycel._base._roster import Roster
 from mycel._hip import _arrays, _kernels

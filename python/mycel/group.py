@@ -22,17 +22,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error, UsageError, error_of
-from mycel._base._library import (
-    INT,
-    SIZE,
-    U32,
-    U64,
-    Pointer,
-    address_of,
-    call,
-    declare,
-    library,
-)
+from mycel._base._library import INT, SIZE, U32, U64, Pointer, address_of, call, declare, library
 from mycel._base._waits import watched
 
 if TYPE_CHECKING:

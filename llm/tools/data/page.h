@@ -6,7 +6,7 @@
 #include "llm/tools/data/html.h"
 #include "tools/text/text_buffer.h"
 
-enum { PAGE_WORD = 32, PAGE_ATTRIBUTES = 1 << 11 };
+enum { PAGE_WORD = 40, PAGE_ATTRIBUTES = 1 << 11 };
 
 struct page {
     struct html *html;  // from html_open; NULL: closed

@@ -19,15 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel._base import _program, _scratch
 from mycel._base._advice import install_command
-from mycel._base._errors import (
-    Error,
-    KernelError,
-    NoPeer,
-    Refused,
-    TimedOut,
-    Unsupported,
-    UsageError,
-)
+from mycel._base._errors import Error, KernelError, NoPeer, Refused, TimedOut, Unsupported, UsageError
 from mycel._base._library import Pointer, library
 from mycel._hip import _array_launch, _conversions, _kept, _kernel_steps, _profiler
 from mycel._hip._arrays import DeviceArray, origin_of

@@ -99,8 +99,8 @@ def _data(one: bytes | Shared) -> bytes:
 class Call:
     """`marks` stand for the code that it uses: a new one may need further packages. `pace` names the calls that take about as long."""
 
-    __slots__ = ("begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original", "pace",
-                 "pickles", "results", "spare")
+    __slots__ = ("begun", "buffers", "cost", "function", "future", "job", "losses", "marks", "number", "original",
+                 "pace", "pickles", "results", "spare")
 
     def __init__(self, job: "Job", future: Future, pace: str, function: Shared | None, pickles: list[bytes | Shared],
                  buffers: list[bytes | Shared], marks: set[Any]) -> None:

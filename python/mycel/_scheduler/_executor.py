@@ -12,17 +12,7 @@ from typing import TYPE_CHECKING, Any
 from mycel._base._bar import Bar, during_map
 from mycel._base._errors import UsageError
 from mycel._scheduler import _dask
-from mycel._scheduler._calls import (
-    FUNCTIONS_KEPT,
-    Call,
-    Future,
-    Job,
-    Needs,
-    Original,
-    Shared,
-    run_here,
-    settle,
-)
+from mycel._scheduler._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Original, Shared, run_here, settle
 from mycel._scheduler._generators import Places
 from mycel._scheduler._tasks import log, truster
 from mycel._shipping import _memmaps, _reach
@@ -87,7 +77,7 @@ class Executor(concurrent.futures.Executor):
     """Runs calls on the members that lend themselves; `Mesh.executor` makes one. For the first `here` seconds they run on this machine alone.
     `falls_back`: calls that no member can run rightly run on this machine, unless they have special needs."""
 
-    def __init__(self, mesh: "Mesh", trust: Any = None, wanted: Needs = NO_NEEDS, here: float = 0,
+    def __init__(self, mesh: "Mesh", trust: object = None, wanted: Needs = NO_NEEDS, here: float = 0,
                  packages: tuple[str, ...] = (), initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (),
                  falls_back: bool = False) -> None:
         if not here >= 0:
@@ -99,7 +89,8 @@ class Executor(concurrent.futures.Executor):
         fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
         self._open: set[Future] = set()
         self.places = Places(self.pool.warn, wanted.world.draws, self._open)
-        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, packages, Caller().add, self.places.hear, falls_back and fits_here)
+        self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, packages, Caller().add,
+                       self.places.hear, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
         self._trusts_all = trust is True

@@ -29,17 +29,7 @@ from typing import TYPE_CHECKING, Any
 from mycel._base import _bar
 from mycel._scheduler import _recruiter, _tasks
 from mycel._scheduler._calls import Call, Job, Needs, Packer, settle
-from mycel._scheduler._channel import (
-    EXCEEDED,
-    EXITED,
-    LOST,
-    REFUSED,
-    STARTED,
-    STATE,
-    WAITS,
-    YIELDED,
-    Worker,
-)
+from mycel._scheduler._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, YIELDED, Worker
 from mycel._scheduler._tasks import TaskError, ending, log
 from mycel._shipping import _memmaps, _reach
 from mycel._workers import _watch
@@ -566,7 +556,8 @@ class Pool:
         for worker in self._recruiter.recruit(first, sum(len(job.queue) for job in jobs) if urgent else 0, workers, now):
             self._add(worker)
         refused = not any(one.waits for one in workers) and self._recruiter.is_answered(first)
-        if refused and first.private and first.falls_back and (first.takes_turns or not first.here):  # trusted members may still come
+        # Trusted members may still come.
+        if refused and first.private and first.falls_back and (first.takes_turns or not first.here):
             first.fall_back()
             self.warn(first.queue[0].pace, first.staying(), first.why_private())
         elif refused and now > since + TOLD_SECONDS:

@@ -65,10 +65,10 @@ def ending(status: Any) -> str:
 
 
 class Task(abc.ABC):
-    """Calls of one job under way, one in each part. They share the future `total`, so the first one that fails settles it.
+    """Calls of one job under way, one in each part. They share the future `total`, which the first failure settles.
 
-    Once a member lacks this Python, tasks take it along (mycel/_shipping/_interpreter.py); one that nobody can run begins again with it. So does one
-    whose parts were left with members where it doesn't start."""
+    Once a member lacks this Python, tasks take it along (mycel/_shipping/_interpreter.py); one that nobody can run
+    begins again with it. So does one whose parts were left with members where it doesn't start."""
 
     def __init__(self, mesh: "Mesh", calls: list[Call], op: str) -> None:
         self.mesh, self.calls, self.op = mesh, calls, op
@@ -131,8 +131,9 @@ class Task(abc.ABC):
         python = _interpreter.command(self.python) if self.python else [_interpreter.NAME]
         stored = [word for name in (*self.stored, self.python) if name for word in ("--stored", name)]
         return subprocess.Popen(
-            ["sh", "-c", KEEPER, self.folder, *self.program, "task", "run", "--each", f"1-{len(self.calls)}", "--send", "call", *stored,
-             "--reduce", self.op, "--json", "--retries", str(min(self.retries, RETRIES_MOST)), "--attached", *self.job.needs.flags(),
+            ["sh", "-c", KEEPER, self.folder, *self.program, "task", "run", "--each", f"1-{len(self.calls)}",
+             "--send", "call", *stored, "--reduce", self.op, "--json",
+             "--retries", str(min(self.retries, RETRIES_MOST)), "--attached", *self.job.needs.flags(),
              "--", *python, "call/worker.py", "{}", self.op],
             cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True,
             env=dict(_reach.environment(self.job.needs.world)))
@@ -154,7 +155,8 @@ class Task(abc.ABC):
         """Begins the task again, if that may help."""
         if self.unstarted:
             others = {one["peer"] for one in _workers(self.mesh, self.id) if one["parts"]} - {one.get("peer") for one in self.unstarted.values()}
-            if len(self.unstarted) == len(self.calls) and not others or self.retries >= RETRIES_MOST:  # others may still be fetching it
+            # Others may still be fetching it.
+            if len(self.unstarted) == len(self.calls) and not others or self.retries >= RETRIES_MOST:
                 last = self.unstarted.popitem()[1]
                 words = " ".join(lines(last.get("last_words", "")))
                 raise TaskError(f"no member can run your Python: install {_interpreter.NAME} there, under /usr. {last.get('peer')} said: {words}")
@@ -302,8 +304,8 @@ def error_in(data: bytes) -> str:
 
 
 def truster(mesh: "Mesh", trust: Any) -> Callable[[dict[str, Any]], bool]:
-    """Whether the pickles of a result may be opened: this machine's own, and those of the members that the caller named, or by default
-    of those that the peer's owner trusts."""
+    """Whether the pickles of a result may be opened: this machine's own, and those of the members that the caller
+    named, or by default of those that the peer's owner trusts."""
     if trust is True:
         return lambda _: True
     keys = set(mesh._roster.trusted()) if trust is None else {mesh.member(who).key for who in trust or ()} | {mesh.members()[0].key}

@@ -17,13 +17,7 @@ from typing import TYPE_CHECKING
 
 from mycel._base import _secret_files, _version
 from mycel._base._errors import Refused, UsageError
-from mycel._scripts import (
-    _launch_hub,
-    _launch_modules,
-    _launch_secrets,
-    _launch_store,
-    _launch_variables,
-)
+from mycel._scripts import _launch_hub, _launch_modules, _launch_secrets, _launch_store, _launch_variables
 from mycel._scripts._launch_calls import Plan
 from mycel._scripts._launch_member import COMMAND, TREE, Command
 from mycel._scripts._launch_missed import find_start_time

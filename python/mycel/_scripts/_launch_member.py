@@ -18,13 +18,7 @@ import traceback
 from typing import Any, NoReturn
 
 from mycel._base._errors import Mismatch, UsageError
-from mycel._scripts import (
-    _launch_cards,
-    _launch_libraries,
-    _launch_missed,
-    _launch_paths,
-    _launch_variables,
-)
+from mycel._scripts import _launch_cards, _launch_libraries, _launch_missed, _launch_paths, _launch_variables
 from mycel._scripts._launch_calls import Call, Matcher, Plan
 from mycel._scripts._launch_pipes import MISSES, WARNS, Pipes
 

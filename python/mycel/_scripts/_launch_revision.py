@@ -17,14 +17,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error, Mismatch, NotFound
-from mycel._scripts import (
-    _launch,
-    _launch_modules,
-    _launch_secrets,
-    _launch_store,
-    _launch_variables,
-    _training,
-)
+from mycel._scripts import _launch, _launch_modules, _launch_secrets, _launch_store, _launch_variables, _training
 from mycel._scripts._launch_calls import Plan
 from mycel._scripts._launch_code import Fingerprint, Items, argument_items, digest
 from mycel._scripts._launch_member import COMMAND, TREE

@@ -23,24 +23,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mycel._base import _refusals
-from mycel._base._errors import (
-    LimitReached,
-    MemberLost,
-    Refused,
-    Restarted,
-    Unsupported,
-    UsageError,
-)
+from mycel._base._errors import LimitReached, MemberLost, Refused, Restarted, Unsupported, UsageError
 from mycel._scheduler import _generators, _tasks
-from mycel._scheduler._calls import (
-    CALL_SECONDS,
-    LARGE,
-    SECONDS_MOST,
-    Call,
-    Future,
-    Needs,
-    Shared,
-)
+from mycel._scheduler._calls import CALL_SECONDS, LARGE, SECONDS_MOST, Call, Future, Needs, Shared
 from mycel._scheduler._channel import BOOT
 from mycel._scheduler._environment import Environment, Environments
 from mycel._scheduler._executor import Executor
@@ -361,7 +346,8 @@ class Functions:
             draws, may_share = _streams.Draws(), order.streams is not None and not order.streams.all_are_shared
             try:
                 total, made = _steps.run(self._mesh, _steps.PYTHON, inputs, arguments, program=program, outputs=[(None, ())] * (mode == _holder.KEEP),
-                                         members=order.members, note=functools.partial(self._note, order, skipped, draws), each=each)
+                                         members=order.members, each=each,
+                                         note=functools.partial(self._note, order, skipped, draws))
                 if may_share and draws.is_shared:
                     raise _streams.Shared
                 if self._lacks_python(skipped):

@@ -33,7 +33,8 @@ class Reduction(Task):
 
     def __init__(self, executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> None:
         total, packed = Future(), executor.pickle(function)
-        calls = [executor.pack(total, executor.places.add((function, (one, *args), {}), packed), packed) for one in inputs]
+        calls = [executor.pack(total, executor.places.add((function, (one, *args), {}), packed), packed)
+                 for one in inputs]
         if executor.job.private:  # every member can read a task's files
             raise DependenceError(f"{executor.job.why_private()}True")
         super().__init__(executor.mesh, calls, op)

@@ -13,17 +13,7 @@ from collections.abc import Iterable, Mapping
 
 from mycel._base._errors import UsageError
 from mycel._workers import _watch
-from mycel._workers._world import (
-    FILES,
-    NETWORK,
-    NOISE,
-    PARAMETERS,
-    VARIABLES,
-    ZONES,
-    Pairs,
-    World,
-    is_within,
-)
+from mycel._workers._world import FILES, NETWORK, NOISE, PARAMETERS, VARIABLES, ZONES, Pairs, World, is_within
 
 Folders = str | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 Env = str | Iterable[str] | Mapping[str, str] | None

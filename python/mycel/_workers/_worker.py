@@ -1,9 +1,9 @@
 """The program that runs Python calls: as a warm worker (mycel/_scheduler/_channel.py), in a member's sandbox or as a child of the caller, or for one part
-of a task, `python3.X call/worker.py NUMBER OP` (mycel/_scheduler/_tasks.py). It travels as a text, with mycel/_workers/_values.py, _world.py, _watch.py
-and _installed.py.
+of a task, `python3.X call/worker.py NUMBER OP` (mycel/_scheduler/_tasks.py). It travels as a text, with
+mycel/_workers/_values.py, _world.py, _watch.py and _installed.py.
 
-A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_scheduler/_calls.py). A part's call lies in `inputs`, and
-its result is the part's value.
+A call is (function, pickles, buffers); a number in place of bytes names shared ones (mycel/_scheduler/_calls.py).
+A part's call lies in `inputs`, and its result is the part's value.
 """
 import contextlib
 import functools

@@ -165,7 +165,8 @@ def audits_need_enough_allowed_members(world: World) -> None:
     env, loop = prepare(world) | CACHE | audited, (PYTHON, world.file("loop.py", LOOP), "mesh", "1", "2")
     limit = "only those of MYCEL_HOLDERS count"
     says(attempt(world, env | {"MYCEL_HOLDERS": "p2"}, *loop), 1, "MYCEL_AUDITS needs another member", limit)
-    says(attempt(world, env | {"MYCEL_HOLDERS": "p2,card"}, *loop), 1, "launch 1 of kernel heat gave different bits on the members", "no third member", limit)
+    says(attempt(world, env | {"MYCEL_HOLDERS": "p2,card"}, *loop), 1,
+         "launch 1 of kernel heat gave different bits on the members", "no third member", limit)
     expect(not outvoted_in_doctor(card), "one member has outvoted another")
     for percent in ("101", "-1", "five", "5 ", "."):
         says(attempt(world, env | {"MYCEL_AUDITS": percent}, *loop), 1, "invalid MYCEL_AUDITS: expected 0 to 100 percent")

@@ -135,7 +135,8 @@ def the_caller_names_its_holders(world: World) -> None:
     """By name or id. Unknown names are refused."""
     first, (second, _, _) = lenders(world, 4)
     env, script = prepare(world) | {"MYCEL_HOME": first.home, "MYCEL_SPREAD": "3"}, world.file("places.py", PLACES)
-    equal(run(world, env | {"MYCEL_HOLDERS": f"p4,{second.json('status')['id'][:8]}"}, PYTHON, script), "p2,p4\n", "the holders")
+    named = f"p4,{second.json('status')['id'][:8]}"
+    equal(run(world, env | {"MYCEL_HOLDERS": named}, PYTHON, script), "p2,p4\n", "the holders")
     for names, words in (("p2,p9", "member 'p9' not found"), (",", "invalid MYCEL_HOLDERS")):
         ran = subprocess.run([PYTHON, script], env=env | {"MYCEL_HOLDERS": names}, capture_output=True, text=True, timeout=GUARD, check=False)
         expect(ran.returncode and words in ran.stderr, ran.stderr)

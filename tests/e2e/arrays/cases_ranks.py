@@ -6,17 +6,7 @@ import pathlib
 import socket
 import struct
 
-from harness import (
-    GUARD,
-    Peer,
-    Skipped,
-    World,
-    await_lending,
-    case,
-    equal,
-    expect,
-    until,
-)
+from harness import GUARD, Peer, Skipped, World, await_lending, case, equal, expect, until
 from support.kernels.checkpoints import folders
 from support.kernels.fake_gpus import FAKE, fake
 from support.tasks import lenders

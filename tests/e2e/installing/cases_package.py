@@ -76,7 +76,8 @@ def debian_package(world):
     may_open_cards(world, tree)
     control = subprocess.run(["dpkg-deb", "-f", package, "Depends"], capture_output=True, text=True, check=True).stdout
     for library in ("libc6", "libzmq5", "libsodium23", "libhwloc15", "libssl3", "libpng16-16", "zlib1g", "libzstd1", "libzip[45]", "libexpat1", "libstemmer0d",
-                    r"libminiupnpc\d+", "bubblewrap", "libmsgpack-?c2", "libseccomp2", "libfuse3-3", "python3-cloudpickle"):
+                    r"libminiupnpc\d+", "bubblewrap", "libmsgpack-?c2", "libseccomp2", "libfuse3-3",
+                    "python3-cloudpickle"):
         expect(re.search(rf"\b{library}(t64)?\b", control), f"it does not depend on {library}: {control}")
     version = subprocess.run([os.path.join(tree, "usr/bin/mycel"), "version"], capture_output=True, text=True, check=True)
     equal(version.stdout, world.run("version").out, "the unpacked binary's version")

@@ -3,17 +3,7 @@ import os
 import re
 import subprocess
 
-from harness import (
-    GUARD,
-    ROOT,
-    World,
-    await_lending,
-    c_compiler,
-    case,
-    equal,
-    expect,
-    until,
-)
+from harness import GUARD, ROOT, World, await_lending, c_compiler, case, equal, expect, until
 from support.apps import answer, environment, start
 
 COVERS = ("client", "node/apps", "python", "examples")

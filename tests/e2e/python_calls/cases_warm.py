@@ -12,18 +12,7 @@ import struct
 import subprocess
 import sys
 
-from harness import (
-    GUARD,
-    ROOT,
-    Peer,
-    Skipped,
-    World,
-    await_lending,
-    case,
-    equal,
-    expect,
-    until,
-)
+from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, case, equal, expect, until
 from support.apps import environment
 from support.attacks import Mesh
 from support.tasks import lenders

@@ -6,19 +6,7 @@ import socket
 import subprocess
 import sys
 
-from harness import (
-    GUARD,
-    ROOT,
-    Peer,
-    World,
-    c_compiler,
-    case,
-    equal,
-    expect,
-    tiny_run,
-    until,
-    wait_for_round,
-)
+from harness import GUARD, ROOT, Peer, World, c_compiler, case, equal, expect, tiny_run, until, wait_for_round
 from support.apps import environment
 from support.script_runs import StandIn, check_results, counted
 

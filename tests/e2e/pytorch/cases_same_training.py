@@ -6,18 +6,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from harness import (
-    GUARD,
-    ROOT,
-    Peer,
-    Skipped,
-    World,
-    case,
-    equal,
-    expect,
-    free_port,
-    until,
-)
+from harness import GUARD, ROOT, Peer, Skipped, World, case, equal, expect, free_port, until
 from released import tree_of
 from support.apps import environment
 from support.pytorch import FOLDER, start

@@ -8,18 +8,7 @@ import tempfile
 import venv
 from collections.abc import Iterator
 
-from harness import (
-    GUARD,
-    ROOT,
-    Peer,
-    World,
-    case,
-    equal,
-    expect,
-    files_with,
-    shifted,
-    until,
-)
+from harness import GUARD, ROOT, Peer, World, case, equal, expect, files_with, shifted, until
 from support.apps import environment
 from support.kernels.launches import gpu_lender
 from support.script_runs import LENDS, report

@@ -70,6 +70,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_end_with_their_status), cmocka_unit_test(an_agent_sends_only_its_own_kinds),
-        cmocka_unit_test(a_tilde_escapes_only_at_a_lines_start), cmocka_unit_test(the_last_switch_names_the_screen),
-        return cmocka_run_group_tests(tests, NULL, NULL);
+        cmocka_unit_test(a_tilde_escapes_only_at_a_lines_start), cmocka_unit_test(the_last_switch_names_the_screen)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

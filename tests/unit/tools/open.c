@@ -179,9 +179,8 @@ static void errands_are_followed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wishes_become_commands),
-        cmocka_unit_test(other_wishes_are_refused),
-        cmocka_unit_test(errands_are_followed),
+        cmocka_unit_test(wishes_become_commands),  cmocka_unit_test(other_wishes_are_refused),
+        cmocka_unit_test(talks_stay_and_files_go), cmocka_unit_test(errands_are_followed),
         cmocka_unit_test(the_way_out_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,15 +18,7 @@ from mycel.group import OPERATIONS, TYPES
 from . import memory, versions
 from .collective import Collective, Kind
 from .link import KINDS
-from .memory import (
-    agreed_slices,
-    bytes_of,
-    flattened,
-    is_its_bytes,
-    on_cpu,
-    piece_of,
-    write_back,
-)
+from .memory import agreed_slices, bytes_of, flattened, is_its_bytes, on_cpu, piece_of, write_back
 
 if TYPE_CHECKING:
     from .link import Link

@@ -11,10 +11,11 @@ A program that needs a large state goes OUTSIDE again while it fetches, so that 
 that have passed meanwhile (_diloco/history.py), and then joins. It keeps its rank if the group has no more than `min_ranks` programs.
 
 1. Only a TRAINING member offers its state: operations count from 0 again in a group that was made anew.
-2. A member never goes back to an earlier round. It keeps its state, which causes a Mismatch, after which the highest round wins.
+2. A member never goes back to an earlier round. It keeps its state, which causes a Mismatch, after which the
+   highest round wins.
 
     question, to torch/GROUP/states     member, topic, digest, and program if the asker can use means
-    offer, a request to that topic      operation, object, rank, round; while TRAINING also digest, options, model, history
+    offer, a request to that topic      operation, object, rank, round; in TRAINING also digest, options, model, history
     notice, to torch/GROUP/counted      operation, program, after a round that lacks somebody
 
 Threads: one at a time joins or exchanges, one answers, one may save, and one may renew leases.
@@ -407,7 +408,8 @@ class Member:
         if (others := group.size - 1) <= 0:
             return []
         topic = f"{self._topic}/{self._id}{secrets.token_hex(4)}"
-        question = {"member": self._mesh.members()[0].id, "topic": topic, "digest": [self.state.round, self.state.digest]}
+        question = {"member": self._mesh.members()[0].id, "topic": topic,
+                    "digest": [self.state.round, self.state.digest]}
         if by_means:
             question["program"] = self._id
         offers: dict[int, Offer] = {}  # by rank

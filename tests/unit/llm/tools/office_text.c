@@ -127,6 +127,12 @@ static void hidden_text_is_left_out(void **state)
     leaves_out("5 hidden texts");
 }
 
+static void pages_have_all_named_letters(void **state)
+{
+    file_gives("a.html", "&Lstrok;&oacute;d&zacute; &fjlig;ord &CounterClockwiseContourIntegral; &semi; &Amp;",
+               "Łódź fjord ∳ ; &Amp;\n\n");
+}
+
 static void numbers_stay_what_they_are(void **state)
 {
     static const char expected[] = "10⁻⁶ H₂O 2nd 2^(n+1) fee 25, 50 µg 5 kΩ, 1 1/2 +³√8.\n\n";
@@ -148,8 +154,6 @@ static void numbers_stay_what_they_are(void **state)
                    O_SPAN("old", "20") "25, 50 " O_SPAN("greek", "&#xF06D;") "g 5 k" O_SPAN("greek", "W") ", 1"
                    "<draw:frame><draw:object xlink:href='./Object 1'/><draw:image/></draw:frame>."), expected);
     leaves_out("1 deleted or struck-out text");
-    file_gives("a.html", "&Lstrok;&oacute;d&zacute; &fjlig;ord &CounterClockwiseContourIntegral; &semi; &Amp;",
-               "Łódź fjord ∳ ; &Amp;\n\n");
     file_gives("a.html", "10<sup>&minus;6</sup> H<sub>2</sub>O 2<sup>nd</sup> 2<sup>n+1</sup> fee <s>20</s>25, 50 "
                "&micro;g 5 k&Omega;, 1"
                "<math><mfrac><mn>1</mn> <mn>2</mn></mfrac><mo>+</mo><mroot><mn>8</mn><mn>3</mn></mroot></math>.",
@@ -307,10 +311,11 @@ static void spans_and_nesting_are_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(cells_keep_their_columns),   cmocka_unit_test(hidden_text_is_left_out),
-        cmocka_unit_test(numbers_stay_what_they_are), cmocka_unit_test(only_the_pages_text_is_read),
-        cmocka_unit_test(lists_have_their_numbers),   cmocka_unit_test(tables_of_questions_stand_anywhere),
-        cmocka_unit_test(headings_end_answers),       cmocka_unit_test(spans_and_nesting_are_bounded),
+        cmocka_unit_test(cells_keep_their_columns),           cmocka_unit_test(hidden_text_is_left_out),
+        cmocka_unit_test(numbers_stay_what_they_are),         cmocka_unit_test(pages_have_all_named_letters),
+        cmocka_unit_test(only_the_pages_text_is_read),        cmocka_unit_test(lists_have_their_numbers),
+        cmocka_unit_test(tables_of_questions_stand_anywhere), cmocka_unit_test(headings_end_answers),
+        cmocka_unit_test(spans_and_nesting_are_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
