@@ -83,8 +83,9 @@ pub fn libraries(c: *build.Context, strip: bool) Libraries {
     var flags = std.ArrayList([]const u8).empty;
     flags.appendSlice(b.allocator, c.flags()) catch @panic("OOM");
     for (prefixedNames(b)) |name| flags.append(b.allocator, b.fmt("-D{0s}=libmycel_{0s}", .{name})) catch @panic("OOM");
-    // The first number is the soname's. Functions are added, none is removed.
-    const numbers = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
+    // The first number is the soname's. It stays 1 in every release, since functions are added and none is removed.
+    const release = std.SemanticVersion.parse(version.text(b)) catch @panic("MYCEL_VERSION isn't MAJOR.MINOR.PATCH");
+    const numbers = std.SemanticVersion{ .major = 1, .minor = 100 * release.major + release.minor, .patch = release.patch };
     const static = b.addLibrary(.{ .name = "mycel", .linkage = .static, .root_module = rootOf(c, flags.items, strip) });
     // Zig would compile each source again for a shared library, so that one is linked from the static one.
     const linked = c.moduleFor(layers.named("hip/toolkit"), c.target);

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "core/check.h"
 #include "gossip/level.h"
@@ -572,7 +571,8 @@ bool members_age(struct members *m, uint64_t now_ms)
             has_unmarked = true;
         }
         if (members_state(member) < GOSSIP_DEAD || id_equal(&r->id, &m->self)) continue;
-        const uint64_t absent_ms = MAX(member->since_ms, members_other_release_ms(member));
+        const uint64_t answered_ms = members_other_release_ms(member);
+        const uint64_t absent_ms = answered_ms > member->since_ms ? answered_ms : member->since_ms;
         uint64_t keep_ms = r->left ? MEMBERS_LEFT_KEEP_MS : MEMBERS_DEAD_KEEP_MS;
         uint64_t quiet_ms = r->left ? MEMBERS_LEFT_QUIET_MS : MEMBERS_DEAD_QUIET_MS;
         if (level_ephemeral(&r->id, r->session)) {

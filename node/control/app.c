@@ -320,6 +320,11 @@ static void name_program(struct app *a, int socket)
 void verb_connect(const struct work_parts *p, struct session *s)
 {
     const uint32_t version = session_count(s, "version", 0);
+    if (version && version < FRAME_VERSION) {
+        session_fail(s, CORE_ERR_UNKNOWN_VERSION, "upgrade its Python package, or build it again",
+                     "this program has a libmycel from before 1.6");
+        return;
+    }
     if (!version || s->answered) {
         session_fail(s, CORE_ERR_USAGE, "use libmycel (docs/c.md)", "the request lacks a valid protocol version");
         return;
@@ -333,7 +338,7 @@ void verb_connect(const struct work_parts *p, struct session *s)
     name_program(a, s->fd);
     s->state = a;
     s->hooks = (struct session_hooks){.input = take_input, .file = take_open_file, .closed = close_app};
-    session_send(s, json_pack("{s:i}", "connected", version < FRAME_VERSION ? (int)version : FRAME_VERSION));
+    session_send(s, json_pack("{s:i}", "connected", FRAME_VERSION));
 }
 
 struct app *app_find(struct control_server *server, uint64_t serial)

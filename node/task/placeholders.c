@@ -151,6 +151,7 @@ static void write_word(struct expansion *e, const char *word)
 static void write_assignment(struct expansion *e, const struct shell_scan *scan, const struct placeholder *p,
                              const char *variable)
 {
+    write_text(&e->out, "export ");  // for a function that the script passes to another shell
     write_text(&e->out, variable);
     write_text(&e->out, looks_like_option(p) && shell_scan_begins_word(scan) ? "='./" : "='");
     for (size_t i = 0; i < p->value.size; i++) {

@@ -242,15 +242,13 @@ static void acknowledge(struct run *r, struct round *round, struct outbox *out)
     check(!err);
     const struct job_options *o = r->job->options;
     const struct signed_commit *signed_commit = &round->commits[round->sums.self];
-    // Members outside the run pass broadcasts on, and would exclude a peer that sends them messages they can't read.
-    const bool all_read = !o->lowest_level || o->lowest_level(o->context) >= commit_level(&c);
-    if (all_read) outbox_cast(out, TOPIC_COMMIT, (struct slice){bytes, w.size});
+    outbox_cast(out, TOPIC_COMMIT, (struct slice){bytes, w.size});
     // The proposer of the cut also gets the commit directly, so that the round doesn't wait for the repair of a lost
     // broadcast.
     const struct core_id *proposer = chain_member_at(r->job->chain, chain_status(r->job->chain).proposer);
     for (uint32_t i = 0; i < round->manifest.member_count; i++) {
         const struct core_id *to = &round->manifest.members[i].id;
-        const bool wanted = !all_read || (proposer && id_equal(to, proposer));
+        const bool wanted = proposer && id_equal(to, proposer);
         if (wanted && !id_equal(to, &o->key->id) && !run_gone(r, to)) run_send_commit(r, signed_commit, to, out);
     }
 }

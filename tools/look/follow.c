@@ -211,6 +211,7 @@ static void print_plan(const struct output *out, const json_t *plan)
     print_line(plan);
     print_speedup_plan(json_object_get(plan, "speedup"));
     print_seed(json_object_get(plan, "seed_turned_off"));
+    const json_t *sent = json_object_get(plan, "sent_bytes");
     if (json_is_integer(sent))
         printf("trust      %.0f of them may lie; each sends %s in a round\n", field_number(plan, "may_lie", 0),
                text_bytes(bytes, (double)json_integer_value(sent)));

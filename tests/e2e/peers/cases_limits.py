@@ -29,7 +29,7 @@ def programs_leave_room_for_the_owner(world: World) -> None:
     peer = world.founder("anna")
     with contextlib.ExitStack() as programs:
         for number in range(1024):
-            last = programs.enter_context(peer.request("connect", version=1))
+            last = programs.enter_context(peer.request("connect", version=2))
             expect(b'"connected"' in last.readline(), f"program {number + 1} is connected")
         equal(limits_reached(peer), "", "limits before a refusal")
         said = answer(world, peer, "")

@@ -17,7 +17,8 @@ def all_parts_have_one_version(world: World) -> None:
     version, commit = told["version"], told["commit"]
     prefix = pathlib.Path(world.binary).resolve().parent.parent
     expect(f"Version: {version}\n" in (prefix / "lib/pkgconfig/mycel.pc").read_text(), "pkg-config's version")
-    expect((prefix / f"lib/libmycel.so.{version}").exists(), "the library's file")
+    major, minor, patch = map(int, version.split("."))
+    equal((prefix / "lib/libmycel.so.1").resolve().name, f"libmycel.so.1.{100 * major + minor}.{patch}", "the library")
     python = subprocess.check_output([sys.executable, "-c", "import mycel; print(mycel.__version__)"], cwd=f"{ROOT}/python", text=True)
     equal(python.strip(), version, "the Python package's version")
     equal(re.findall(r"^## (\S+)", pathlib.Path(ROOT, "CHANGELOG.md").read_text(), re.M)[0], version.rsplit(".", 1)[0], "the changelog's")
