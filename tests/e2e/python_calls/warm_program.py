@@ -17,11 +17,12 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-import mycel
 import warm_calls as calls
+
+import mycel
 from mycel._scheduler import _pool, _recruiter
-from mycel._scheduler._executor import Executor
 from mycel._shards import _reduce
+from mycel._scheduler._executor import Executor
 
 GUARD = 180
 mesh = mycel.connect()

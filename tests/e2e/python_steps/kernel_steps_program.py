@@ -10,8 +10,9 @@ import sys
 import time
 
 import kmeans_kernel
-import mycel
 import numpy as np
+
+import mycel
 
 mesh = mycel.connect()
 homes = sys.argv[2:]

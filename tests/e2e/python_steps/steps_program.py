@@ -17,8 +17,9 @@ import threading
 import time
 import zipfile
 
-import mycel
 import numpy as np
+
+import mycel
 from mycel._shards import _reduce
 
 GUARD = 180

@@ -13,15 +13,16 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from unittest import mock
 
-import mycel
 import torch
 from harness import GUARD, until
+from torch import Tensor, nn
+from torch.nn.utils import parameters_to_vector
+
+import mycel
 from mycel.torch import DiLoCo
 from mycel.torch._diloco.history import History, Holders
 from mycel.torch._diloco.mean import Mean, Rounding, take_mean
 from mycel.torch._diloco.state import State
-from torch import Tensor, nn
-from torch.nn.utils import parameters_to_vector
 
 MODES: list[dict[str, Any]] = [{}, {"bits": 4}, {"eager": True}, {"eager": True, "bits": 4}]
 WARNINGS: list[str] = []
