@@ -91,9 +91,7 @@ pub fn libraries(c: *build.Context, strip: bool) Libraries {
     const linked = c.moduleFor(layers.named("hip/toolkit"), c.target);
     linked.strip = strip;
     linked.linkLibrary(static);
-    // Built programs and Python ask for libmycel.so.1, whose interface only grows. The file of release 2.3 is 1.203.
-    const interface = std.SemanticVersion{ .major = 1, .minor = 100 * numbers.major + numbers.minor, .patch = numbers.patch };
-    const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = interface, .root_module = linked });
+    const shared = b.addLibrary(.{ .name = "mycel", .linkage = .dynamic, .version = numbers, .root_module = linked });
     for (whole_modules) |name| for (sources.filesOf(b, layers.named(name))) |file| keepExported(b, file, shared);
     shared.setVersionScript(b.path("client/libmycel.map"));
     if (!c.whole) system.omitCompilerLibrary(shared);

@@ -410,8 +410,8 @@ uint64_t gossip_next_ms(const struct gossip *g)
 enum core_err gossip_cast(struct gossip *g, enum cast_topic topic, struct slice payload, uint64_t now_ms,
                           struct outbox *out)
 {
-    check(topic > 0 && topic < TOPIC_COUNT && topic != TOPIC_MEMBER && topic != TOPIC_SUSPICION &&
-          topic != TOPIC_NEWCOMERS);
+    check(topic > 0 && topic < TOPIC_COUNT);
+    check(topic != TOPIC_MEMBER && topic != TOPIC_SUSPICION && topic != TOPIC_NEWCOMERS);
     return gossip_own_cast(g, topic, payload, now_ms, out);
 }
 

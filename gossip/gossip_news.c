@@ -191,6 +191,7 @@ enum core_err gossip_cast_received(struct gossip *g, const struct core_id *from,
     const struct gossip_callbacks *callbacks = &g->options.callbacks;
     struct members_change change = {0};
     enum core_err err = CORE_ERR_OK;
+    bool is_ours = true;
     switch (c->topic) {
     case TOPIC_MEMBER: err = members_record_put(&g->members, c->payload, now_ms, &change); break;
     case TOPIC_SUSPICION: err = accusations_put(g, c->payload, true, now_ms, out, &change.pass); break;
@@ -198,6 +199,7 @@ enum core_err gossip_cast_received(struct gossip *g, const struct core_id *from,
     case TOPIC_FORGET: err = gossip_notices_put(g, c->payload, out, &change.pass); break;
     case TOPIC_OTHER_RELEASE: err = gossip_other_release_put(g, c->payload, now_ms, out, &change.pass); break;
     default:
+        is_ours = false;
         if (callbacks->payload_valid &&
             !callbacks->payload_valid(callbacks->context, &c->origin, (enum cast_topic)c->topic, c->payload))
             err = CORE_ERR_BAD_SIGNATURE;
@@ -210,8 +212,6 @@ enum core_err gossip_cast_received(struct gossip *g, const struct core_id *from,
         g->counts.limited++;
         return CORE_ERR_OK;
     }
-    const bool is_ours = c->topic == TOPIC_MEMBER || c->topic == TOPIC_SUSPICION || c->topic == TOPIC_NEWCOMERS ||
-                         c->topic == TOPIC_FORGET || c->topic == TOPIC_OTHER_RELEASE;
     if (is_ours && !change.pass) return CORE_ERR_OK;
     broadcast_accept(&g->broadcast, from, c, now_ms, out);
     if (!is_ours) {

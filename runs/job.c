@@ -176,6 +176,24 @@ bool job_given_up(const struct job *j)
     return job_abandoned(j) || (j->requests.commanded && j->requests.command.kind == RUN_CANCEL && !job_ended(j));
 }
 
+void job_count(struct job *j, uint64_t now_ms)
+{
+    if (j->counted_ms && now_ms < j->counted_ms + JOB_COUNT_MS) return;
+    j->counted_ms = now_ms;
+    const bool short_of = chain_alive(j->chain) < chain_quorum(j->chain);
+    if (short_of == j->stuck) {
+        j->stuck_ms = 0;
+    } else if (!j->stuck_ms) {
+        j->stuck_ms = now_ms;
+    } else if (now_ms >= j->stuck_ms + JOB_STUCK_MS) {
+        j->stuck = short_of;
+        j->stuck_ms = 0;
+        j->stuck_since_ms = now_ms;
+        event_emit(&j->options->events, short_of ? "run.stuck" : "run.unstuck", EV_HASH("run", &j->run),
+                   EV_U64("members", chain_members(j->chain)), EV_U64("alive", chain_alive(j->chain)));
+    }
+}
+
 struct job_status job_status(const struct job *j)
 {
     struct job_status status = {0};

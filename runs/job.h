@@ -227,6 +227,7 @@ struct job {
     uint64_t unfit_ms;            // since when
     bool stuck;                   // lacks a quorum, or has had one again for too short a time
     uint64_t stuck_ms;            // since when the quorum contradicts `stuck`; 0: it doesn't
+    uint64_t counted_ms;          // time of the last count of its members
     uint64_t stuck_since_ms;      // when it last became stuck
     uint64_t now_ms;              // time of the current event
     uint32_t wake_repeats;        // remaining announcements that this peer computes again
@@ -290,7 +291,9 @@ bool job_obeys(const struct job *j, const struct core_id *member, enum run_comma
 bool job_abandoned(const struct job *j);
 // A member has cancelled the run, but too few members are present to decide that; or it is abandoned.
 bool job_given_up(const struct job *j);
-enum { JOB_STUCK_MS = 15000 };
+// Counts its living members, at most once in JOB_COUNT_MS, and sets `stuck`.
+void job_count(struct job *j, uint64_t now_ms);
+enum { JOB_STUCK_MS = 15000, JOB_COUNT_MS = 500 };
 
 // An ephemeral member decides only where no lasting one can: it may vanish together with all others of its batch job.
 bool job_ephemeral(const struct job *j, const struct core_id *member);

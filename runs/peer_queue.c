@@ -8,10 +8,9 @@
 //     after the other, and delays nobody else;
 //   - there is memory for the state that it keeps (peer_memory_limit_set).
 // The other runs wait, and become active in this order as soon as possible. All peers decide by the same facts, which
-// gossip spreads: each run's maker and time of creation, and whether it has begun. So
-// they soon hold back the same runs. A member that lacks the memory for a run leaves it, and enters again once it has
-// the memory. It leaves only after another member has done a round's work: otherwise all members may lack the memory,
-// and all would leave (job.c).
+// gossip spreads: each run's maker and time of creation, and whether it has begun. So they soon hold back the same
+// runs. A member that lacks the memory for a run leaves it, and enters again once it has the memory. It leaves only
+// after another member has done a round's work: otherwise all members may lack the memory, and all would leave (job.c).
 //
 // All runs of one maker together get the same share of this peer's time as those of another maker; runs of this peer's
 // owner get four times as much. A maker divides its share by the weights of its runs.
@@ -81,11 +80,12 @@ void peer_memory_limit_set(struct peer *p, uint64_t bytes)
     p->memory_limit = bytes;
 }
 
-static void choose(struct peer *p)
+static void choose(struct peer *p, uint64_t now_ms)
 {
     uint32_t ranks[RANKS] = {0};
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
+        if (!job_ended(j) && j->started) job_count(j, now_ms);
         if (queues(j)) ranks[j->rank = rank_of(j)]++;
     }
     p->active_count = 0;
@@ -157,7 +157,7 @@ static void take_turns(struct peer *p, uint64_t now_ms)
 
 void peer_jobs_queue(struct peer *p, uint64_t now_ms)
 {
-    choose(p);
+    choose(p, now_ms);
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
         const bool given_up = !job_ended(j) && job_given_up(j);

@@ -24,6 +24,8 @@ import terms
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 FOLDERS = ("core", "client", "gossip", "mesh", "sched", "hip", "runs", "llm", "node", "tools", "bench", "tests")
+INNER_FOLDERS = ("bench/sim", "hip/arrays", "hip/toolkit", "mesh/store", "node/atlas", "node/job", "node/job/mount",
+                 "node/sandbox", "runs/ledger", "runs/train")  # that need a README, too
 SOURCES = (".c", ".h", ".inc", ".cpp", ".py", ".sh", ".js", ".css", ".html", ".go", ".zig")
 FREE_OF_NAMES = ("CHANGELOG.md",)  # tells of what was
 FREE_OF_TERMS = (*FREE_OF_NAMES, "build/style/terms.md")
@@ -235,7 +237,7 @@ def main() -> int:
                     say(line, what)
             if (is_c(path) or name.endswith((".md", ".zig"))) and name not in FREE_OF_NAMES:
                 check_names(name, text, names, folders, say)
-        for folder in FOLDERS:
+        for folder in (*FOLDERS, *INNER_FOLDERS):
             if (ROOT / folder).is_dir() and not (ROOT / folder / "README.md").is_file():
                 findings.append(f"{folder}/:1: has no README.md: what it is, what it must never do, where to start")
         findings += check_metrics()

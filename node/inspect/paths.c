@@ -133,9 +133,8 @@ static void watch(struct inspect *all, const struct gossip_member *m)
 {
     const uint64_t now_ms = all->parts->rt->now_ms;
     struct path_watch *free_one = NULL;
-    if (m->self || m->stopped || m->other_release || m->state == GOSSIP_LEFT || !m->heard_ms ||
-        now_ms > m->heard_ms + HEARD_MS)
-        return;
+    if (m->other_release) return;
+    if (m->self || m->stopped || m->state == GOSSIP_LEFT || !m->heard_ms || now_ms > m->heard_ms + HEARD_MS) return;
     for (struct path_watch *w = all->paths.watched; w < all->paths.watched + PATHS_WATCHED; w++) {
         if (id_equal(&w->member, &m->id)) return;
         if (id_is_zero(&w->member)) free_one = w;
