@@ -5,8 +5,13 @@ other by its address, and one key must never run twice: a lock keeps copies apar
 """
 import fcntl
 import glob
+import hashlib
 import json
 import os
+import pathlib
+import re
+import signal
+import struct
 import tarfile
 import tempfile
 
@@ -58,6 +63,51 @@ def train(world: World, peer: Peer, name: str) -> str:
                      "--deadline", "0s")["run"]  # nobody is too late
 
 
+def kill_at_once(peers: list[Peer]) -> None:
+    """As in a power cut: none sees another's end."""
+    pids = [peer.pid() for peer in peers]
+    for number in (signal.SIGSTOP, signal.SIGKILL):
+        for pid in pids:
+            os.kill(pid, number)
+    until(lambda: not any(peer.pid() for peer in peers), "the peers have ended")
+
+
+def pack(world: World, names: list[str], archive: pathlib.Path) -> None:
+    """Packs these files and folders of the world, without their owner and what a home tells of its machine."""
+    def keep(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        entry.uid = entry.gid = 0
+        entry.uname = entry.gname = "root"
+        return None if entry.name.partition("/")[2] in ("log", "lock", "rates") else entry
+
+    with tarfile.open(archive, "w:xz", preset=9) as tar:
+        for name in names:
+            tar.add(world.path(name), name, filter=keep)
+
+
+def journal_record(kind: int, payload: bytes) -> bytes:
+    """As node/home/journal.h describes it."""
+    checksum = hashlib.blake2b(struct.pack("<I", kind) + payload, digest_size=32).digest()[:8]
+    return struct.pack("<II", len(payload), kind) + checksum + payload
+
+
+def expect_whole_journals(peer: Peer) -> None:
+    """A starting peer takes a damaged record for a crash's torn end, and silently drops it with all that follows."""
+    for journal in pathlib.Path(peer.home).glob("runs/*/journal"):
+        rest = journal.read_bytes()
+        while rest:
+            size, kind = struct.unpack_from("<II", rest)
+            record = journal_record(kind, rest[16:16 + size])
+            expect(rest.startswith(record), f"{journal} has a damaged record")
+            rest = rest[len(record):]
+
+
+def expect_readable(*peers: Peer) -> None:
+    """A peer starts in spite of a file that it can't read, and only logs that."""
+    for peer in peers:
+        problems = re.findall(r"problem\.(?:journal|members|tombstones|heirs) .*", peer.log())
+        expect(not problems, f"{os.path.basename(peer.home)} can't read its home: {problems}")
+
+
 def unpacked(world: World, version: str) -> None:
     with tarfile.open(os.path.join(FOLDER, version, "homes.tar.xz")) as tar:
         tar.extractall(world.folder)
@@ -67,11 +117,13 @@ def unpacked(world: World, version: str) -> None:
         os.utime(record)  # A peer deletes those that are older than 30 days.
 
 
-def start(peers: list[Peer]) -> list[Peer]:
+def start(peers: list[Peer], *flags: str) -> list[Peer]:
     for peer in peers:
-        peer.up("--cpus", "1")
+        expect_whole_journals(peer)
+        peer.up("--cpus", "1", *flags)
+    expect_readable(*peers)
     for peer in peers:
-        until(lambda p=peer: list(p.states().values()) == ["alive"] * 2, "the peers find each other")
+        until(lambda p=peer: list(p.states().values()) == ["alive"] * len(peers), "the peers find each other")
     return peers
 
 
@@ -122,4 +174,5 @@ def story(peers: list[Peer], ids: dict[str, str], version: str) -> dict:
     for name, run in ids.items():
         told[name] = run_of(first, run)
         expect(run_of(second, run) == told[name], f"the peers tell the run {name} differently")
+    expect_readable(*peers)
     return told

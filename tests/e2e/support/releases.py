@@ -1,13 +1,9 @@
-"""Peers of earlier releases, and programs that those releases compiled."""
+"""Peers of earlier releases, and cases that run once for each of several releases."""
 import copy
-import pathlib
+from collections.abc import Callable, Iterable
 
-from harness import ROOT, Skipped, World
+from harness import Skipped, World, case
 from released import FIRST, Missing, released
-
-PROGRAMS = pathlib.Path(ROOT, "tests", "fixtures", "programs")
-# The sum of 1 to 1,000, of which the kernel has tripled each, and then the 20th number of Fibonacci.
-PRINTED = f"thread 7 of block 1\nsum {3 * 1000 * 1001 // 2}\nfibonacci 6765\n"
 
 
 def as_released(world: World, version: str = FIRST) -> World:
@@ -18,3 +14,18 @@ def as_released(world: World, version: str = FIRST) -> World:
     except Missing as why:
         raise Skipped(f"NO RELEASED PROGRAM HERE, NOTHING IS TESTED BESIDE IT: {why}") from why
     return old
+
+
+def named(name: str, versions: Iterable[str]) -> list[str]:
+    return [f"{name}_{version.replace('.', '_')}" for version in versions]
+
+
+def case_for(versions: Iterable[str]) -> Callable[[Callable[[World, str], None]], None]:
+    """Makes a case of the function for each version: NAME_1_0."""
+    def register(function: Callable[[World, str], None]) -> None:
+        for version, name in zip(versions, named(function.__name__, versions), strict=True):
+            def one(world: World, version: str = version) -> None:
+                function(world, version)
+            one.__name__, one.__doc__, one.__module__ = name, function.__doc__, function.__module__
+            case(one)
+    return register
