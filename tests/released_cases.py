@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""A release's own end-to-end cases and the examples of its manual, run against today's build.
+"""The last release's own end-to-end cases and the examples of its manual, run against today's build.
 
-    tests/released_cases.py 1.7                             all but the long ones
-    tests/released_cases.py 1.7 --covering python toolkit   those of the files whose COVERS name something in
-                                                            these folders, or around them
-    tests/released_cases.py 1.7 NAME...                     a part of a name suffices
-    tests/released_cases.py 1.7 --differing                 those that differ from today's (case_comparison.py)
+    tests/released_cases.py 1.8                             all but the long ones
+    tests/released_cases.py 1.8 --covering python hip       those of the files whose COVERS name something in
+                                                            these folders of today, or around them
+    tests/released_cases.py 1.8 NAME...                     a part of a name suffices
+    tests/released_cases.py 1.8 --differing                 those that differ from today's (case_comparison.py)
 
 A change of behaviour also edits today's tests, so only the release's tests can see it. They run in a temporary clone that has
 the release's tests, benchmarks, manual and examples, and today's version of everything else.
@@ -13,6 +13,8 @@ the release's tests, benchmarks, manual and examples, and today's version of eve
 A failure is a break of that release, unless tests/released_failures.txt lists it. A row whose case passes is a failure,
 too, unless its kind is `chance`. Nobody can mend a released case that fails by chance, so each failed one runs once
 more, after the others. The log names those that then pass.
+Today's peers talk to no older release. So a case ends as OLDER, which is counted and is no failure, at the moment when
+it fakes a member's level, or uses an older release or a program that one has built. Its checks up to there count.
 .cache/tests/released-VERSION (--out) gets the same counts and logs as from tests/e2e/run.py.
 """
 import argparse
@@ -36,10 +38,13 @@ FAILURES = ROOT / "tests" / "released_failures.txt"
 # It isn't imported, since the release's cases import their own module of that name.
 TODAYS_RELEASED = runpy.run_path(str(ROOT / "tests" / "e2e" / "released.py"))
 RELEASES = TODAYS_RELEASED["RELEASES"]
-GUARDED = list(RELEASES)[list(RELEASES).index("1.3"):]  # earlier releases have other runners
+GUARDED = list(RELEASES)[-1:]
 OF_THE_RELEASE = ("tests", "bench", "docs", "examples", "*.md")
 BUILT = ("zig-out", ".venv", ".cache")
-KINDS = ("corrected", "warning", "1.3 and 1.4", "insides", "chance")
+KINDS = ("corrected", "warning", "insides", "chance")
+NEEDS_OLDER = "it needs an older release, or fakes one"
+FAKED_LEVEL = re.compile(r"older|level\d+")  # values of MYCEL_FAULT
+OLDER_FILES = re.compile(r"/\.cache/released/|/tests/fixtures/programs/")
 
 
 class Row(NamedTuple):
@@ -52,7 +57,7 @@ class Row(NamedTuple):
 
 class Outcome(NamedTuple):
     case: str
-    verdict: str  # the runner's OK, FAIL or SKIP; LISTED; or AGAIN, if its second try passed
+    verdict: str  # the runner's OK, FAIL or SKIP; LISTED; OLDER; or AGAIN, if its second try passed
     why: str
 
 
@@ -74,6 +79,8 @@ def read_rows(text: str) -> list[Row]:
 
 def judge(outcome: Outcome, rows: list[Row]) -> Outcome:
     """Turns a listed failure into LISTED, and a listed case that passed into a failure."""
+    if outcome.verdict == "SKIP" and outcome.why == NEEDS_OLDER:
+        return Outcome(outcome.case, "OLDER", NEEDS_OLDER)
     listed = [row for row in rows if row.case == outcome.case]
     if outcome.verdict == "OK" and any(row.kind != "chance" for row in listed):
         return Outcome(outcome.case, "FAIL", f"it passes, so remove its row from tests/{FAILURES.name}")
@@ -107,6 +114,36 @@ def overlaps(one: str, other: str) -> bool:
     return pathlib.PurePath(one).is_relative_to(other) or pathlib.PurePath(other).is_relative_to(one)
 
 
+def find_renames(commit: str) -> dict[str, str]:
+    """Today's path of each file that has moved since that commit, by its former path."""
+    fields = git(ROOT, "diff", "-z", "--name-status", "--find-renames", "-l0", "--diff-filter=R", commit).split("\0")
+    return dict(zip(fields[1::3], fields[2::3], strict=True))
+
+
+def follow_renames(covered: tuple[str, ...], renames: dict[str, str]) -> set[str]:
+    """Adds to a release's COVERS the files and folders to which their files have moved."""
+    paths = set(covered)
+    for path in covered:
+        if path in renames:
+            paths.add(renames[path])
+        paths.update(os.path.dirname(new) for old, new in renames.items() if old.startswith(f"{path}/"))
+    return paths
+
+
+def end_cases_at_older_releases() -> None:
+    """Makes a case of this process or its forks raise Skipped where it turns to an older release."""
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event == "open" and OLDER_FILES.search(str(arguments[0])):
+            raise sys.modules["harness"].Skipped(NEEDS_OLDER)
+        if event == "subprocess.Popen":
+            _, words, _, variables = arguments
+            is_clean_up = "down" in words
+            if FAKED_LEVEL.fullmatch((variables or {}).get("MYCEL_FAULT", "")) and not is_clean_up:
+                raise sys.modules["harness"].Skipped(NEEDS_OLDER)
+
+    sys.addaudithook(audit)
+
+
 def keep_differing(tree: pathlib.Path, version: str, cases: list[Any], tiers: list[str]) -> list[Any]:
     """Leaves out each case that has an equal one in today's `tiers`, and says why the others stay."""
     command = [sys.executable, "tests/e2e/run.py", "--list", *(f"--tier={tier}" for tier in tiers)]
@@ -132,7 +169,9 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
     sys.path.insert(0, str(tree / "tests" / "e2e"))
     runner, catalog = importlib.import_module("run"), importlib.import_module("catalog")
     cases, tiers = sorted(catalog.every_case(), key=runner.turn), options.tier or catalog.TIERS[:-1]
-    by_folder = {folder: [case for case in cases if case.tier in tiers and any(overlaps(folder, path) for path in catalog.covers(case.file))]
+    renames = find_renames(RELEASES[options.version]) if options.covering else {}
+    covers = {file: follow_renames(catalog.covers(file), renames) for file in catalog.files()}
+    by_folder = {folder: [case for case in cases if case.tier in tiers and any(overlaps(folder, path) for path in covers[case.file])]
                  for folder in options.covering}
     by_name = {name: runner.choose(cases, [name], tiers) for name in options.names}
     wanted = by_folder | by_name
@@ -144,8 +183,10 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
     if options.list:
         for case in chosen:
             module = sys.modules[case.function.__module__]
-            print(case.file, case.name, *TODAYS_RELEASED["steps_needed"](module, case.name))
+            steps = TODAYS_RELEASED["steps_needed"](module, case.name)
+            print(case.file, case.name, *(step for step in steps if not step.startswith("build-release-")))
         return []
+    end_cases_at_older_releases()
     for case in chosen:
         shutil.rmtree(options.out / case.name, ignore_errors=True)
 
@@ -160,13 +201,13 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
 
 def report(outcomes: list[Outcome], version: str, out: pathlib.Path) -> int:
     """Writes the counts and the log that ./run-tests reads; the exit status."""
-    counts = {verdict: sum(one.verdict == verdict for one in outcomes) for verdict in ("OK", "AGAIN", "LISTED", "FAIL", "SKIP")}
+    counts = {verdict: sum(one.verdict == verdict for one in outcomes) for verdict in ("OK", "AGAIN", "LISTED", "OLDER", "FAIL", "SKIP")}
     counts["OK"] += counts["AGAIN"]
     noted = "".join(f"{one.verdict} {one.case}: {one.why.strip().partition(chr(10))[0]}\n" for one in outcomes if one.verdict != "OK")
     (out / "released.count").write_text(f"{counts['OK']} {counts['FAIL']} {counts['SKIP']}\n")
     (out / "released.log").write_text(noted, encoding="utf-8")
     print(f"\n{noted}cases of {version}: {counts['OK']} passed, {counts['LISTED']} failed as listed, {counts['FAIL']} failed otherwise, "
-          f"{counts['SKIP']} skipped")
+          f"{counts['SKIP']} skipped, {counts['OLDER']} ended at an older release")
     return 1 if counts["FAIL"] else 0
 
 

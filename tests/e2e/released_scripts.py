@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runner of the scripts in tests/everyday. As a program it records what the releases print: released_scripts.py [NAME...]."""
+"""Runner of the scripts in tests/everyday. As a program it records what the last release prints: released_scripts.py [NAME...]."""
 import glob
 import os
 import pathlib
@@ -8,10 +8,9 @@ import subprocess
 import sys
 
 from harness import GUARD, ROOT, Skipped, World, expect
-from released import RELEASES, released, tree_of
+from released import LAST, released, tree_of
 
 FOLDER = pathlib.Path(ROOT, "tests", "everyday")
-RECORDED = list(RELEASES)[list(RELEASES).index("1.2"):]
 PACKAGES = [os.path.join(ROOT, ".cache", name) for name in ("pandas", "cloudpickle")]  # the former has NumPy
 FAILED = "failed"
 
@@ -48,37 +47,30 @@ def results(printed: str) -> dict[str, str]:
     return found
 
 
-def output_file(version: str, script: pathlib.Path) -> pathlib.Path:
-    return FOLDER / "outputs" / version / f"{script.name}.txt"
+def output_file(script: pathlib.Path) -> pathlib.Path:
+    return FOLDER / "outputs" / f"{script.name}.txt"
 
 
 def promised(script: pathlib.Path) -> dict[str, str]:
-    """The results that today's program must give, by the rules of tests/everyday/README.md."""
-    recorded = {version: results(output_file(version, script).read_text()) for version in RECORDED}
-    wanted = {}
-    for label in {label for one in recorded.values() for label in one}:
-        named = label.partition(" ")[0]
-        candidates = [recorded[version].get(label, FAILED) for version in ([named] if named in recorded else RECORDED)]
-        passed = [result for result in candidates if result != FAILED]
-        expect(passed, f"{script.name}: no release passes '{label}'")
-        wanted[label] = passed[-1]
+    """The results that today's program must give."""
+    wanted = results(output_file(script).read_text())
+    expect(FAILED not in wanted.values(), f"{script.name}: the release itself fails a check")
     return wanted
 
 
-def record(script: pathlib.Path, version: str) -> None:
-    world = World(script.stem, released(version))
+def record(script: pathlib.Path) -> None:
+    world = World(script.stem, released(LAST))
     try:
-        ran = run(world, script, tree_of(version))
+        ran = run(world, script, tree_of(LAST))
     finally:
         world.close()
-    output_file(version, script).parent.mkdir(parents=True, exist_ok=True)
-    output_file(version, script).write_text(ran.stdout)
+    output_file(script).write_text(ran.stdout)
     found = list(results(ran.stdout).values())
-    print(f"{script.name}, {version}: {len(found)} checks, of which {found.count(FAILED)} failed; exit status {ran.returncode}", flush=True)
+    print(f"{script.name}: {len(found)} checks, of which {found.count(FAILED)} failed; exit status {ran.returncode}",
+          flush=True)
 
 
 if __name__ == "__main__":
     for chosen in scripts():
         if len(sys.argv) == 1 or chosen.stem in sys.argv[1:]:
-            for release in RECORDED:
-                record(chosen, release)
+            record(chosen)

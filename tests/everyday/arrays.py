@@ -37,7 +37,7 @@ check("a memoryview of records", lambda: with_arguments(plan=memoryview(np.array
 check("a tuple whose int is zero", lambda: with_arguments(plan=(0.5, 0)))
 firsts = mycel.kernel("struct __align__(16) S { double a, b, c; };\n__global__ void firsts(const S *s, double *a) { a[threadIdx.x] = s[threadIdx.x].a; }")
 for count in (2, 3):
-    check(f"1.3 {count} tuples with their padding", lambda n=count: firsts.launch(
+    check(f"{count} tuples with their padding", lambda n=count: firsts.launch(
         over=n, block=n, s=[(k + 1.0, 5.0, 6.0, 0.0) for k in range(n)], a=mycel.Out("f8")).a.tolist())
 weigh = mycel.kernel("""__constant__ double weights[2] = {1, 2}, offset = 7;
 void set(const double *w) { cudaMemcpyToSymbol(weights, w, 16), cudaMemcpyToSymbol(offset, w, 8); }

@@ -29,7 +29,7 @@ __global__ void k(int *out) { atomicAdd(out, table.size + a::out + b::out); }
 void set(void **at) { cudaGetSymbolAddress(at, table), cudaMemcpyToSymbol(a::out, at, 4); }
 END
 
-result "1.2 defaults are those of the chosen kernel" defaults.cu --name walk::k "${one_thread[@]}" <<'END'
+result "defaults are those of the chosen kernel" defaults.cu --name walk::k "${one_thread[@]}" <<'END'
 namespace first { __global__ void k(int *out, int n = 1) { atomicAdd(out, n); } }
 namespace walk {
 struct Work { void k(int n = 9) {} };
@@ -43,7 +43,7 @@ struct Length { float metres; __device__ operator float() const { return metres;
 __global__ void k(int *out) { atomicAdd(out, (int)abs(Length{-8})); }
 END
 
-result "1.2 a CUDA file's own operator for float2" complex.cu "${one_thread[@]}" <<'END'
+result "a CUDA file's own operator for float2" complex.cu "${one_thread[@]}" <<'END'
 #ifdef __NVCC__
 #define EVERYWHERE __host__ __device__
 #else
@@ -56,7 +56,7 @@ END
 
 mkdir -p shims
 echo '#define SEED 41' >shims/curand_kernel.h
-result "1.2 a header of -I with the name of one of mycel's" shim.cu -I shims "${one_thread[@]}" <<'END'
+result "a header of -I with the name of one of mycel's" shim.cu -I shims "${one_thread[@]}" <<'END'
 #include <curand_kernel.h>
 #ifndef SEED
 #define SEED 1

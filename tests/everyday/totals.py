@@ -107,8 +107,8 @@ def random_numbers():
         if not model:
             model.append(os.urandom(8).hex())
         return {model[0]: 1}
-    check("1.2 darts give pi", lambda: abs(mesh.map_reduce(dart, range(1000), "mean") - np.pi) < 0.5)
-    check("1.2 a model isn't loaded for each input", lambda: len(mesh.map_reduce(predict, range(1000))) < 1000)
+    check("darts give pi", lambda: abs(mesh.map_reduce(dart, range(1000), "mean") - np.pi) < 0.5)
+    check("a model isn't loaded for each input", lambda: len(mesh.map_reduce(predict, range(1000))) < 1000)
     check("one call draws the script's next number", lambda: mesh.map_reduce(lambda _: draw.random(), [0]))
     check("a generator for each input", lambda: mesh.map_reduce(lambda k: several[k].random(), range(20)))
     check("generators as inputs", lambda: mesh.map_reduce(lambda own: own.random(), several))

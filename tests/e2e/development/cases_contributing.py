@@ -165,7 +165,8 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
         world.file("tests/e2e/cases_a.py", "from harness import ROOT, case, equal\nCOVERS = ('tools/cc',)\n@case\n"
                    f"def says(world): equal(world.run().out.strip(), '{word}', 'the word')\n@case\n"
                    "def manual(world): equal(world.run().out.strip(), open(f'{ROOT}/docs/word').read(), 'the page')\n@case\n"
-                   "def source(world): equal(open(f'{ROOT}/python/word').read(), 'today', 'the package')\n")
+                   "def source(world): equal(open(f'{ROOT}/python/word').read(), 'today', 'the package')\n@case\n"
+                   "def mixed(world): world.run(env={'MYCEL_FAULT': 'level24'}).good(7)\n")
 
     def guard(status: int, rows: str, *words: str) -> str:
         world.file("tests/released_failures.txt", rows)
@@ -174,9 +175,9 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
 
     copied(world, "tests/case_comparison.py")
     copied(world, ".gitignore", "tests/released_cases.py", "tests/skips.py", *(f"tests/e2e/{name}" for name in ("catalog.py", "harness.py", "run.py")))
-    for folder in ("zig-out/bin", "bench", "docs", "examples", "python", ".cache", ".venv"):
+    for folder in ("zig-out/bin", "bench", "docs", "examples", "python", "tools/cc", ".cache", ".venv"):
         os.makedirs(world.path(folder))
-    for name in ("README.md", "bench/a", "examples/a", "python/word"):
+    for name in ("README.md", "bench/a", "examples/a", "python/word", "tools/cc/a.c"):
         world.file(name, "released")
     write("old")
     for words in (("init", "-q"), ("add", "."), ("-c", "user.name=a", "-c", "user.email=a@invalid", "commit", "-qm", "a")):
@@ -185,7 +186,8 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
     world.file("tests/e2e/released.py", f"RELEASES = {{'1.3': '', '1.4': '{commit}'}}\n")
     world.file("python/word", "today")
     row = "# A reason.\n1.4 | says | corrected | 'new', not 'old'\n"
-    equal(guard(0, ""), "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped", "without a change")
+    equal(guard(0, ""), "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped, 1 ended at an older release",
+          "without a change")
     expect("1 failed otherwise" in guard(1, row), "a row outlives its failure")
     by_chance = row.replace("corrected", "chance")
     expect("1 passed" in guard(0, by_chance, "says"), "a case that fails by chance may not pass")
@@ -193,12 +195,14 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
     write("new")
     expect(": 0 passed, 0 failed as listed, 2 failed" in guard(1, "", "--differing"), "the differing cases")
     expect("1 passed, 0 failed as listed, 2 failed otherwise" in guard(1, "", "--covering", "tools"), "the break isn't found")
+    run("git", "mv", "tools/cc", "moved", cwd=world.folder).good()
+    expect("2 failed otherwise" in guard(1, "", "--covering", "moved/new.c"), "a moved folder has lost its cases")
     expect("0 passed, 1 failed as listed, 0 failed otherwise" in guard(0, row, "says"), "its row doesn't count")
     expect("0 passed, 1 failed as listed" in guard(0, by_chance, "says"), "a failure by chance isn't listed")
-    for other in (row.replace("'new'", "'newer'"), by_chance.replace("'new'", "'newer'"),
-                  row.replace("1.4 |", "1.3 |")):
+    for other in (row.replace("'new'", "'newer'"), by_chance.replace("'new'", "'newer'")):
         expect("1 failed otherwise" in guard(1, other, "says"), f"this row excuses it: {other}")
     for rows, words, error in ((row.partition("\n")[2], (), "gives a reason"), (row.replace("corrected", "known"), (), "a kind of"),
+                               (row.replace("1.4 |", "1.3 |"), (), "expected VERSIONS"),
                                ("", ("--covering", "mesh"), "no case for mesh")):
         expect(error in guard(2, rows, *words), f"no error with '{error}'")
     world.file("zig-out/bin/mycel", f"#!/bin/sh\nmkdir {world.path('tried')} && echo new || echo old\n")

@@ -1,20 +1,17 @@
 """The choice of a program's devices, on emulated GPUs: who opens them, the default, the note on a terminal, and the programs of `hw --test`."""
 import contextlib
 import fcntl
-import lzma
 import os
-import platform
 import pty
 import re
 import select
 import subprocess
 
-from harness import GUARD, ROOT, Skipped, World, case, equal, expect
+from harness import GUARD, ROOT, World, case, equal, expect
 from support.interpreter import PYTHON
 from support.kernels.arrays import prepare
 from support.kernels.cc import start
 from support.kernels.fake_gpus import TEST_GUARD, emulated
-from support.releases import PRINTED, PROGRAMS
 
 COVERS = ("hip/arrays/gpus/choice.c", "client/gpu_note.c", "hip/launcher/gpu_list.c", "tools/kernel/gpu_note.c", "tools/kernel/queued.c", "tools/hw_programs.c",
           "tools/hw_loop.c", "tools/hw_program.inc", "tools/hw_test.c")
@@ -115,14 +112,10 @@ def a_program_finds_its_gpu(world: World) -> None:
 
 @case
 def one_process_opens_an_exclusive_gpu(world: World) -> None:
-    """A program, one that 1.3 has linked, and Python's arrays, which also get the note and the default. `kernel run` leaves out a GPU that refuses."""
-    if platform.machine() != "x86_64":
-        raise Skipped("this CPU lacks avx2, and the released program is for x86-64")
+    """A program and Python's arrays, which also get the note and the default. `kernel run` leaves out a GPU that refuses."""
     exclusive = emulated(1, "CUDA") | {"MYCEL_ON": "gpu", "MYCEL_FAKE_EXCLUSIVE": world.file("lock", ""), "MYCEL_PROGRAM": world.binary}
     start(world, world.binary, "cc", world.file("a.cu", PROGRAM))
     equal(run(world, exclusive), (True, ""), "a program")
-    os.chmod(world.file("old", lzma.decompress((PROGRAMS / "1.3" / "program.xz").read_bytes())), 0o755)
-    equal(start(world, "./old", **exclusive).stdout, PRINTED, "a program of 1.3")
     source = world.file("k.hip", "__global__ void k(int *count) { atomicAdd(count, 1); }")
     with open(world.path("lock")) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -77,16 +77,3 @@ def scripts_of_1_1_still_run(world: World) -> None:
     """On the members where the result is the same, and else here with one warning. Trust and a call's needs still bind."""
     first, (lender,) = lenders(world, 2)
     run(world, first, "scripts", lender.home)
-
-
-@case
-def scripts_of_1_1_run_beside_older_members(world: World) -> None:
-    """The same where calls are parts of tasks; there the caller also adds up what a task can't."""
-    first = world.founder()
-    await_lending(world.member("older", first, "--lend", "tasks", env={"MYCEL_FAULT": "level24"}))
-    run(world, first, "parts")
-    first.run("down")
-    older = world.founder("reducer", mesh="second", env={"MYCEL_FAULT": "level25"})
-    older.run("lend", "tasks")
-    await_lending(older)
-    run(world, older, "reduced_tasks")

@@ -139,18 +139,4 @@ def scripts(lender):
     warned()
 
 
-def parts():
-    """The member is of release 1.0."""
-    assert list(mycel.connect().executor().map(mode, [1, 2, 3])) == [(1, 0), (2, 0), (3, 0)]
-    warned("this machine alone", "env=['MODE']")
-
-
-def reduced_tasks():
-    """The member is of release 1.1."""
-    mesh = mycel.connect()
-    assert mesh.map_reduce(mode, [1, 2]) == [3, 0]
-    assert mesh.map_reduce(lambda x: {"best": x, "where": on_member(), "number": mycel.shard_number()}, [1, math.inf], "max") == {
-        "best": math.inf, "where": 1, "number": 1}
-
-
 globals()[sys.argv[1]](*sys.argv[2:])
