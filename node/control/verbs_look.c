@@ -209,6 +209,7 @@ void verb_status(const struct work_parts *p, struct session *s)
     json_object_set_new(o, "coordinates", located ? coordinates_json(&at) : json_null());
     json_object_set_new(o, "version", json_string(NODE_VERSION));
     json_object_set_new(o, "level", json_integer(self.level));
+    json_object_set_new(o, "protocol", json_integer(MESSAGE_VERSION));
     json_object_set_new(o, "state", json_string(p->rt->state == NODE_UP ? "up" : "leaving"));
     json_object_set_new(o, "resting", rest_control_json(p->rest_control));
     json_object_set_new(o, "home", json_path(p->rt->home.path));

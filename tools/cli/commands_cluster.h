@@ -98,7 +98,8 @@ static const struct flag cluster_run_flags[] = {
     {"cluster", "upgrade", "NAME HOSTS..", 1, ARGS_WORDS_MAX, false, FLAGS(cluster_upgrade_flags),                     \
      "restart the hosts' peers with this program",                                                                     \
      "Goes host by host, so training runs continue, and stops at a host whose peer doesn't come back. Each host "      \
-     "first finishes its running parts of tasks. Without hosts it takes all of 'cluster up'.",                         \
+     "first finishes its running parts of tasks. From a release with another protocol, all hosts restart at once. "    \
+     "Without hosts it takes all of 'cluster up'.",                                                                    \
      command_cluster_upgrade},                                                                                         \
     {"cluster", "down", "NAME HOSTS..", 1, ARGS_WORDS_MAX, false, FLAGS(cluster_down_flags),                           \
      "stop the hosts' peers, also for later boots",                                                                    \

@@ -3,13 +3,11 @@
 //
 //   up        connect and copy; restart peers of an older version; start; choose seeds and certify administrators, then
 //             hand over the changed file; wait until all see all; examine the hosts
-//   upgrade   connect and copy; drain and restart host by host, and stop at a host that doesn't come back
+//   upgrade   connect and copy; drain and restart the hosts (tools/cluster/restart.h)
 //   down      connect; stop
 //
 // HOME/hosts of the administrator lists the hosts on which `up` has started a peer, for commands that name none.
 #include <errno.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -19,40 +17,18 @@
 #include "core/json_values.h"
 #include "core/text.h"
 #include "mesh/identity/identity.h"
-#include "node/clock.h"
 #include "node/machine.h"
 #include "tools/cli/client.h"
-#include "tools/cli/running_jobs.h"
 #include "tools/cli/tour_build.h"
-#include "tools/cluster/host_list.h"
+#include "tools/cluster/fleet.h"
 #include "tools/cluster/place.h"
 #include "tools/cluster/readiness.h"
-#include "tools/cluster/remote.h"
+#include "tools/cluster/restart.h"
 #include "tools/cluster/verbs.h"
 
 enum {
-    WORKERS = 10,  // sshd drops connections at random while more than 10 log in, as they would at a jump host
     SEEDS = 3,
     LIST_BYTES = HOST_LIST_MAX * HOST_LIST_NAME,
-};
-
-struct fleet {
-    struct call *call;
-    struct host_list named, known, administrators;
-    bool all_known;  // the call named no hosts
-    struct cluster_file file;
-    char text[CLUSTER_TEXT_MAX];  // the file's
-    char folder[CHARTER_NAME_MAX + 16];
-    struct cluster_paths paths;  // empty: no file is written
-    struct remote_plan plan;
-    struct remote *hosts;   // as in `named`
-    bool changed;           // the administrator's home
-    bool has_new_settings;  // so running peers restart
-    atomic_uint running;    // parts on all hosts, while they are drained
-    json_t *ids;            // of the started peers, as keys
-    uint64_t end_ms;
-    void (*step)(struct fleet *f, struct remote *host);
-    atomic_size_t next;
 };
 
 static int refuse(const struct call *call, char *error)
@@ -215,26 +191,6 @@ static void certify(struct fleet *f, struct remote *host)
 
 // ---- steps ----
 
-static void *work(void *context)
-{
-    struct fleet *f = context;
-    for (size_t i; (i = atomic_fetch_add(&f->next, 1)) < f->named.count;)
-        if (!f->hosts[i].cause[0]) f->step(f, &f->hosts[i]);
-    return NULL;
-}
-
-static void on_all(struct fleet *f, void step(struct fleet *f, struct remote *host))
-{
-    pthread_t threads[WORKERS - 1];
-    size_t count = 0;
-    f->step = step;
-    atomic_store(&f->next, 0);
-    while (count + 1 < WORKERS && count + 1 < f->named.count && pthread_create(&threads[count], NULL, work, f) == 0)
-        count++;
-    work(f);
-    while (count) pthread_join(threads[--count], NULL);
-}
-
 static void prepare(struct fleet *f, struct remote *host)
 {
     (void)f;
@@ -253,81 +209,10 @@ static void stop(struct fleet *f, struct remote *host)
     remote_stop(host);
 }
 
-static void await(struct fleet *f, struct remote *host)
-{
-    remote_await(host, f->ids, f->end_ms);
-    remote_ask_lending(host);
-}
-
 static void examine(struct fleet *f, struct remote *host)
 {
     (void)f;
     readiness_examine(host);
-}
-
-// Before one host's peers restart: waits for their parts, and with --drain for their jobs. It names what it ends.
-static void finish_parts(struct fleet *f, struct remote *host)
-{
-    const struct output *out = &f->call->out;
-    char work[RUNNING_TEXT_SIZE], told[RUNNING_TEXT_SIZE] = "";
-    bool drains = f->plan.drains, has_warned = false;
-    do {
-        json_t *jobs = json_object();
-        const uint32_t parts = remote_drain(host, &drains, jobs);
-        if (!f->plan.awaits_jobs && json_object_size(jobs) && !has_warned) {
-            output_note(out, "Warning: the restart of %s ends %s (--drain waits instead).", host->destination,
-                        running_work_text(work, 0, jobs));
-            has_warned = true;
-        }
-        running_work_text(work, parts, f->plan.awaits_jobs ? jobs : NULL);
-        json_decref(jobs);
-        if (!work[0]) return;
-        if (!drains)
-            output_note(out, "Ending %s on %s%s.", work, host->destination,
-                        f->plan.drains ? ", whose mycel is too old to drain" : "");
-        else if (strcmp(work, told) != 0)
-            output_note(out, "Waiting for %s on %s (--now doesn't).", work, host->destination);
-        memcpy(told, work, sizeof told);
-    } while (drains);
-}
-
-static void count_running(struct fleet *f, struct remote *host)
-{
-    bool drains = f->plan.awaits_jobs;
-    host->jobs = json_object();
-    atomic_fetch_add(&f->running, remote_drain(host, &drains, host->jobs));
-}
-
-// Returns the jobs of all hosts, and sets `f->running`.
-static json_t *find_running(struct fleet *f)
-{
-    json_t *jobs = json_object();
-    atomic_store(&f->running, 0);
-    on_all(f, count_running);
-    for (struct remote *host = f->hosts; host < f->hosts + f->named.count; host++) {
-        json_object_update_new(jobs, host->jobs);
-        host->jobs = NULL;
-    }
-    return jobs;
-}
-
-// Before all hosts' peers stop or restart: says what that ends, or with --drain waits for it.
-static void finish_all_parts(struct fleet *f)
-{
-    char work[RUNNING_TEXT_SIZE], told[RUNNING_TEXT_SIZE] = "";
-    for (;;) {
-        json_t *jobs = find_running(f);
-        const char *sequel = json_object_size(jobs) ? "" : ", to begin again from the start";
-        running_work_text(work, atomic_load(&f->running), jobs);
-        json_decref(jobs);
-        if (!work[0]) return;
-        if (!f->plan.awaits_jobs) {
-            output_note(&f->call->out, "Ending %s%s (--drain waits instead).", work, sequel);
-            return;
-        }
-        if (strcmp(work, told) != 0) output_note(&f->call->out, "Waiting for %s.", work);
-        memcpy(told, work, sizeof told);
-    }
 }
 
 static void take_down(struct fleet *f)
@@ -339,59 +224,15 @@ static void take_down(struct fleet *f)
             output_note(&f->call->out, "%s has given %s with unfetched results; fetch them on another host.",
                         host->destination, text_things(count, tasks, "task"));
     }
-    finish_all_parts(f);
-    on_all(f, stop);
-}
-
-// A program that fails on one host may fail on all, so the others keep theirs.
-static void replace_programs(struct fleet *f)
-{
-    const char *failed = NULL;
-    for (struct remote *host = f->hosts; host < f->hosts + f->named.count; host++) {
-        if (host->cause[0] || !host->replaces) continue;
-        if (failed) {
-            remote_fail(host, "not upgraded, since that failed on %s; its peer runs as before", failed);
-            continue;
-        }
-        finish_parts(f, host);
-        output_note(&f->call->out, "Restarting %s.", host->destination);
-        remote_replace(host);
-        if (host->cause[0]) failed = host->destination;
-    }
-}
-
-// Hosts that miss only the peers of a smaller group aren't at fault.
-static void await_all(struct fleet *f)
-{
-    struct remote *const end = f->hosts + f->named.count;
-    size_t most = 0, least = SIZE_MAX;
-    f->ids = json_object();
-    for (const struct remote *host = f->hosts; host < end; host++)
-        for (size_t i = 0; i < host->peer_count && !host->cause[0]; i++)
-            json_object_set_new(f->ids, host->peers[i].id, json_true());
-    const size_t wanted = json_object_size(f->ids);
-    if (wanted > 1) output_note(&f->call->out, "Waiting until the %zu peers see each other.", wanted);
-    f->end_ms = node_clock_ms() + f->plan.wait_ms;
-    on_all(f, await);
-    for (const struct remote *host = f->hosts; host < end; host++) {
-        if (!host->cause[0] && host->seen > most) most = host->seen;
-        if (!host->cause[0] && host->seen < least) least = host->seen;
-    }
-    for (struct remote *host = f->hosts; host < end; host++)
-        if (host->seen < wanted && (host->seen < most || least == most))
-            remote_fail(
-                host,
-                "its peer runs, but sees only %zu of %zu; open TCP ports %u and %u between the hosts, and check "
-                "that they resolve the seeds' names (--seeds)",
-                host->seen, wanted, host->peers[0].port, host->peers[0].port + 1);
-    json_decref(f->ids);
+    restart_finish_all_parts(f);
+    fleet_on_all(f, stop);
 }
 
 static int bring_up(struct fleet *f)
 {
-    replace_programs(f);
-    if (f->has_new_settings) finish_all_parts(f);
-    on_all(f, start);
+    restart_with_new_program(f);
+    if (f->has_new_settings) restart_finish_all_parts(f);
+    fleet_on_all(f, start);
     // Only now it is known which hosts work, and at which ports.
     if (!f->file.seeds.count) {
         as_caller(f, true);
@@ -400,12 +241,12 @@ static int bring_up(struct fleet *f)
         as_caller(f, false);
         const int status = store_file(f);
         if (status) return status;
-        on_all(f, start);
+        fleet_on_all(f, start);
     }
     for (size_t i = 0; i < f->named.count; i++)
         if (host_list_has(&f->administrators, f->named.names[i])) certify(f, &f->hosts[i]);
-    await_all(f);
-    on_all(f, examine);
+    fleet_await_all(f);
+    fleet_on_all(f, examine);
     return 0;
 }
 
@@ -473,15 +314,16 @@ static int report(const struct fleet *f)
     }
     for (size_t i = 0; i < f->named.count && !call->out.json; i++) print_host(f, &f->hosts[i], (int)width);
     if (call->out.json)
-        output_json(json_pack("{s:o,s:s,s:o,s:b,s:O}", "mesh", json_hash(&f->file.charter.id), "name",
-                              f->file.charter.name, "home", output_text(call->home), "changed", changed, "hosts",
-                              hosts));
+        output_json(json_pack("{s:o,s:s,s:o,s:b,s:O,s:O}", "mesh", json_hash(&f->file.charter.id), "name",
+                              f->file.charter.name, "home", output_text(call->home), "changed", changed, "hosts", hosts,
+                              "other_releases", f->other_releases));
     json_decref(hosts);
     fflush(stdout);
     if (working && f->plan.verb == REMOTE_UP) {
         readiness_print_table(call, f->hosts, f->named.count);
         readiness_print_next(call, working, f->paths.lasting);
     }
+    restart_print_other_releases(f);
     if (failed)
         output_note(&call->out, "%zu of %zu hosts failed. Repeat this command when they are mended.", failed,
                     f->named.count);
@@ -514,11 +356,12 @@ static int visit_hosts(struct fleet *f)
             .destination = f->named.names[i], .plan = &f->plan, .gpus = json_array(), .lacks = json_array()};
     output_note(&f->call->out, "Connecting to %s.", text_things(count, (double)f->named.count, "host"));
     as_caller(f, true);
-    on_all(f, prepare);
+    fleet_on_all(f, prepare);
     as_caller(f, false);
     int status = f->plan.verb == REMOTE_UP ? bring_up(f) : 0;
-    if (f->plan.verb == REMOTE_UPGRADE) replace_programs(f);
+    if (f->plan.verb == REMOTE_UPGRADE) restart_with_new_program(f);
     if (f->plan.verb == REMOTE_DOWN) take_down(f);
+    f->other_releases = f->plan.verb == REMOTE_DOWN ? json_array() : restart_list_other_releases(f);
     for (size_t i = 0; i < f->named.count; i++) ssh_close(&f->hosts[i].ssh);
     if (!status) status = store_hosts(f);
     if (!status && f->paths.lasting[0]) status = cluster_paths_save(f->call, &f->paths);
@@ -527,6 +370,7 @@ static int visit_hosts(struct fleet *f)
         json_decref(f->hosts[i].gpus);
         json_decref(f->hosts[i].lacks);
     }
+    json_decref(f->other_releases);
     free(f->hosts);
     return status;
 }

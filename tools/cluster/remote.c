@@ -8,6 +8,7 @@
 
 #include "client/mycel.h"
 #include "core/check.h"
+#include "core/message.h"
 #include "node/clock.h"
 #include "tools/cli/client.h"
 #include "tools/cli/running_jobs.h"
@@ -81,6 +82,7 @@ static void look_at(struct remote *r, struct remote_peer *peer)
     json_t *status = remote_ask(r, peer, "status");
     peer->pid = (int)field_number(status, "pid", 0);
     peer->port = (unsigned)field_number(status, "port", 0);
+    peer->has_other_protocol = peer->pid && field_number(status, "protocol", 0) != MESSAGE_VERSION;
     copy_text(peer->name, sizeof peer->name, field_text(status, "name", ""));
     copy_text(peer->id, sizeof peer->id, field_text(status, "id", ""));
     json_decref(status);
@@ -90,6 +92,13 @@ bool remote_runs(const struct remote *r)
 {
     for (size_t i = 0; i < r->peer_count; i++)
         if (r->peers[i].pid) return true;
+    return false;
+}
+
+bool remote_has_other_protocol(const struct remote *r)
+{
+    for (size_t i = 0; i < r->peer_count; i++)
+        if (r->peers[i].has_other_protocol) return true;
     return false;
 }
 
@@ -280,6 +289,36 @@ bool remote_pause(const struct remote *r, uint64_t end_ms)
     return true;
 }
 
+// For a row of `peers`. A member that has been off since the upgrade has refused no link, so only its version tells.
+static bool has_other_release(const json_t *member)
+{
+    const long major = strtol(field_text(member, "version", MYCEL_VERSION), NULL, 10);
+    return field_true(member, "other_release") || major != strtol(MYCEL_VERSION, NULL, 10);
+}
+
+json_t *remote_list_other_releases(struct remote *r)
+{
+    const struct remote_peer *peer = r->peers;
+    check(remote_runs(r));
+    while (!peer->pid) peer++;
+    json_t *answer = remote_ask(r, peer, "peers"), *others = json_array();
+    const json_t *member;
+    size_t i;
+    json_array_foreach(json_object_get(answer, "peers"), i, member)
+    {
+        if (!has_other_release(member) || strcmp(field_text(member, "state", ""), "left") == 0) continue;
+        json_t *other = json_object();
+        for (const char *const *key = (const char *const[]){"id", "name", "version", NULL}; *key; key++) {
+            char text[sizeof peer->id];
+            copy_text(text, sizeof text, field_text(member, *key, ""));
+            json_object_set_new(other, *key, output_text(text));
+        }
+        json_array_append_new(others, other);
+    }
+    json_decref(answer);
+    return others;
+}
+
 // The ids of the members that the peer sees alive, as keys; only those among `ids`, unless that is NULL. A restarted
 // peer takes those in its home for alive, so one without a link sees only itself.
 static json_t *list_alive(struct remote *r, const struct remote_peer *peer, const json_t *ids)
@@ -293,7 +332,7 @@ static json_t *list_alive(struct remote *r, const struct remote_peer *peer, cons
     json_array_foreach(json_object_get(answer, "peers"), i, member)
     {
         const char *id = field_text(member, "id", "");
-        if (!linked && !field_true(member, "self")) continue;
+        if ((!linked && !field_true(member, "self")) || has_other_release(member)) continue;
         if (strcmp(field_text(member, "state", ""), "alive") == 0 &&
             (ids ? json_object_get(ids, id) != NULL : !field_true(member, "ephemeral")))
             json_object_set_new(alive, id, json_true());
@@ -317,6 +356,7 @@ void remote_await(struct remote *r, const json_t *ids, uint64_t end_ms)
 {
     r->seen = json_object_size(ids);
     for (size_t i = 0; i < r->peer_count; i++) {
+        if (!r->peers[i].pid) continue;
         const size_t seen = await_members(r, &r->peers[i], ids, end_ms);
         if (seen < r->seen) r->seen = seen;
     }
@@ -370,7 +410,6 @@ static void await_runs(struct remote *r, const struct remote_peer *peer, const j
     json_decref(back);
 }
 
-// A peer of 1.1 can't be drained, but tells what it runs.
 static uint32_t count_parts(const json_t *status)
 {
     json_t *task;
@@ -381,25 +420,16 @@ static uint32_t count_parts(const json_t *status)
     return parts;
 }
 
-static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool *drains, json_t *jobs)
+static uint32_t drain_peer(struct remote *r, const struct remote_peer *peer, bool drains, json_t *jobs)
 {
-    json_t *status = remote_ask(r, peer, "status"), *answer = NULL;
-    if (*drains) {
-        answer = remote_ask(r, peer, "lend drain --timeout 1s");
-        *drains = answer;
-    }
-    const uint32_t parts = answer ? (uint32_t)field_number(answer, "parts", 0) : count_parts(status);
-
-    // A drain of 1.6 neither lists jobs nor waits for them.
-    const json_t *rows = json_object_get(answer, "jobs");
-    running_jobs_add(jobs, rows ? rows : json_object_get(status, "work"), true);
-    if (!rows && r->plan->awaits_jobs && json_object_size(jobs)) nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+    json_t *answer = remote_ask(r, peer, drains ? "lend drain --timeout 1s" : "status");
+    const uint32_t parts = drains ? (uint32_t)field_number(answer, "parts", 0) : count_parts(answer);
+    running_jobs_add(jobs, json_object_get(answer, drains ? "jobs" : "work"), true);
     json_decref(answer);
-    json_decref(status);
     return parts;
 }
 
-uint32_t remote_drain(struct remote *r, bool *drains, json_t *jobs)
+uint32_t remote_drain(struct remote *r, bool drains, json_t *jobs)
 {
     uint32_t parts = 0;
     for (size_t i = 0; i < r->peer_count; i++)
@@ -409,9 +439,9 @@ uint32_t remote_drain(struct remote *r, bool *drains, json_t *jobs)
 
 static void await_drain(struct remote *r, const struct remote_peer *peer)
 {
-    for (bool drains = r->plan->drains, is_busy = true; drains && is_busy;) {
+    for (bool is_busy = r->plan->drains; is_busy;) {
         json_t *jobs = json_object();
-        is_busy = drain_peer(r, peer, &drains, jobs) > 0;
+        is_busy = drain_peer(r, peer, true, jobs) > 0;
         is_busy |= r->plan->awaits_jobs && json_object_size(jobs);
         json_decref(jobs);
     }
@@ -430,6 +460,37 @@ uint32_t remote_count_unfetched(struct remote *r)
     return count;
 }
 
+// ---- restarting ----
+
+static void stop_peer(struct remote *r, const struct remote_peer *peer)
+{
+    if (run(r, no_input, "ask %s down --if-needed", peer->index)) fail_with(r, "cannot stop its peer");
+}
+
+static void end_restart(struct remote *r, bool as_service)
+{
+    const size_t said = strlen(r->cause);
+    if (said && !remote_runs(r))
+        snprintf(r->cause + said, sizeof r->cause - said, "; then `mycel cluster up` starts it");
+    record_peers(r, as_service);
+    r->upgraded = !r->cause[0];
+}
+
+void remote_halt(struct remote *r)
+{
+    for (size_t i = 0; i < r->peer_count; i++)
+        if (r->peers[i].pid) stop_peer(r, &r->peers[i]);
+}
+
+void remote_resume(struct remote *r)
+{
+    const bool as_service = run(r, no_input, "has_services") == 0;
+    try_program(r, "$NEW");
+    for (size_t i = 0; i < r->peer_count; i++)
+        if (r->peers[i].pid) start_peer(r, &r->peers[i], as_service);
+    end_restart(r, as_service);
+}
+
 void remote_replace(struct remote *r)
 {
     const bool as_service = run(r, no_input, "has_services") == 0;
@@ -440,7 +501,7 @@ void remote_replace(struct remote *r)
         // Its drain may have ended while the host's other peers restarted.
         if (i) await_drain(r, peer);
         json_t *members = list_alive(r, peer, NULL), *rounds = list_rounds(r, peer);
-        if (run(r, no_input, "ask %s down --if-needed", peer->index)) fail_with(r, "cannot stop its peer");
+        stop_peer(r, peer);
         start_peer(r, peer, as_service);
         const uint64_t end_ms = node_clock_ms() + r->plan->wait_ms;
         const size_t seen = await_members(r, peer, members, end_ms), wanted = json_object_size(members);
@@ -449,9 +510,5 @@ void remote_replace(struct remote *r)
         json_decref(members);
         json_decref(rounds);
     }
-    const size_t said = strlen(r->cause);
-    if (said && !remote_runs(r))
-        snprintf(r->cause + said, sizeof r->cause - said, "; then `mycel cluster up` starts it");
-    record_peers(r, as_service);
-    r->upgraded = !r->cause[0];
+    end_restart(r, as_service);
 }

@@ -4,7 +4,8 @@
 //
 //   HOST, HOST-N       homes (client/home_path.h)
 //   .programs/HASH/    a copied program (tools/cluster/program_archive.h); removed when no host's record names it
-//   .hosts/HOST        a host's record: a line each for its program's path, its peers' GPUs and its fingerprint
+//   .hosts/HOST        a host's record: a line each for its program's path, its peers' GPUs and its fingerprint, and
+//                      then the copied programs that still ran there
 //
 // A renamed host keeps its record and its homes, and symbolic links lead there from its new name. NOW is its present
 // name, and H the one that its homes have.
@@ -116,8 +117,10 @@ static const char remote_script[] =
     "    printf '%s\\n' \"$k\" >\"$s/mycel-cluster.pth\"\n"
     "}\n"
 
+    // A waiting job outlasts its peer's restart, and later starts the Python package that lies beside its own program.
+    "in_use() { readlink /proc/[0-9]*/exe 2>/dev/null | grep -F \"/$CLUSTER/.programs/\" | sort -u; }\n"
     "record() {\n"
-    "  mkdir -p \"$D/.hosts\" && printf '%s\\n' \"$P\" \"$1\" \"$(fingerprint)\" >\"$RECORD.new\" &&\n"
+    "  mkdir -p \"$D/.hosts\" && printf '%s\\n' \"$P\" \"$1\" \"$(fingerprint)\" \"$(in_use)\" >\"$RECORD.new\" &&\n"
     "    mv \"$RECORD.new\" \"$RECORD\" || return\n"
     "  [ \"$H\" = \"$NOW\" ] || link_new_name\n"
     "  [ -n \"$(installed)\" ] || { mkdir -p \"$HOME/.local/bin\" && ln -sfn \"$P\" \"$HOME/.local/bin/mycel\"; }\n"

@@ -214,7 +214,16 @@ static int start_ssh(struct ssh *s, const char *destination, int socket)
     posix_spawn_file_actions_adddup2(&actions, socket, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&actions, socket, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&actions, s->errors, STDERR_FILENO);
-    const int number = posix_spawnp(&s->pid, words[0], &actions, NULL, (char *const *)words, environ);
+    // Ctrl-C reaches ssh, too, but the caller may have to finish a step. ssh ends with its input when the caller does.
+    posix_spawnattr_t attributes;
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGINT);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &blocked);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    const int number = posix_spawnp(&s->pid, words[0], &actions, &attributes, (char *const *)words, environ);
+    posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
     return number;
 }
