@@ -93,7 +93,9 @@ static void place_of(void *context, uint64_t *site, int32_t at[TREE_AXES])
 
 static uint32_t nobody(void *context, struct core_id *ids, uint32_t max)
 {
-    (void)context, (void)ids, (void)max;
+    (void)context;
+    (void)ids;
+    (void)max;
     return 0;
 }
 

@@ -141,6 +141,18 @@ static void say(uint8_t from, const struct message *m)
     assert_int_equal(peer_message(rig.peer, &id, m, rig.now_ms, &rig.out), CORE_ERR_OK);
 }
 
+static void stuck_jobs_wait_for_a_maker_with_another_release(void **state)
+{
+    struct core_hash run;
+    const struct core_id maker = key_of(3).id;
+    assert_int_equal(flood(3), JOBS_MAX);
+    peer_other_release(rig.peer, &maker, rig.now_ms, &rig.out);
+    pass_seconds(200);
+    assert_int_equal(hear(3, false, &run), CORE_ERR_LIMIT);
+    pass_seconds(GOSSIP_OTHER_RELEASE_MS / 1000);
+    assert_int_equal(hear(3, false, &run), CORE_ERR_OK);
+}
+
 static void only_its_voters_make_a_peer_give_a_job_up(void **state)
 {
     struct message forgotten = {.type = MESSAGE_RUN_FORGOTTEN}, head = {.type = MESSAGE_RUN_HEAD, .run_head.height = 1};
@@ -177,6 +189,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(members_leave_room_for_each_other, setup, teardown),
         cmocka_unit_test_setup_teardown(stuck_jobs_go_only_if_they_take_room, setup, teardown),
+        cmocka_unit_test_setup_teardown(stuck_jobs_wait_for_a_maker_with_another_release, setup, teardown),
         cmocka_unit_test_setup_teardown(only_its_voters_make_a_peer_give_a_job_up, setup, teardown),
         cmocka_unit_test_setup_teardown(a_task_goes_when_its_maker_has_forgotten_it, setup, teardown),
     };
