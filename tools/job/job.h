@@ -12,8 +12,8 @@
 //              <-- stop             after a cancellation, or at a time limit
 //   outcome    --> and its exit
 //
-// The left column has the notes' kinds. `place` and `outcome` have the job's *findings*, which the next Python's order repeats. They stay off the disk, as do
-// its variables.
+// The left column has the notes' kinds. `place` and `outcome` have the job's *findings*, which the next Python's order
+// repeats. They stay off the disk, as do its variables.
 #ifndef TOOLS_JOB_JOB_H
 #define TOOLS_JOB_JOB_H
 

@@ -1,8 +1,8 @@
 // The role of a channel (warm.h): a table of everything in which the kinds of channels differ. The words of an order
 // choose the role, at both ends alike. The roles of jobs come from node/job, through struct job_hooks (tasks.h).
 //
-//   the lender's end   open -> [admit -> adopt -> its first turn -> prepare -> the process -> started] -> kill -> release
-//   the asker's end    asker_opened -> hear, for WAITS and STARTED -> asker_ended
+//   the lender   open -> [admit -> adopt -> its first turn -> prepare -> its process -> started] -> kill -> release
+//   the asker    asker_opened -> hear, for WAITS and STARTED -> asker_ended
 //
 // The steps in brackets are those of warm_lender_open_worker. A channel may end after any step.
 //
@@ -53,7 +53,7 @@ struct warm_role {
 
 extern const struct warm_role warm_program_role, warm_holder_role, warm_keeper_role;
 
-const struct warm_role *warm_role_of(const struct tasks *all, struct slice program);
+const struct warm_role *warm_role_of(const struct tasks *all, struct slice program);  // in warm_program.c
 
 // Are the words just these, which a literal separates by zero bytes?
 #define WARM_HAS_WORDS(program, words) \

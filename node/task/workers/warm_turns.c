@@ -32,7 +32,8 @@ static void begin_turn(struct task_part *p)
     if (c->has_affinity) p->affinity = c->affinity, p->limits.cpus = SANDBOX_CPUS;
     const uint64_t memory = c->is_script ? part_room_memory(c->all) : part_room_memory_left(c->all);
     // Without control groups the peer's memory that a worker maps counts as its own. A GPU's driver needs much, too.
-    if ((c->is_local && c->all->watched[0]) || (c->device && (c->is_local || c->role->holds_arrays)))
+    const bool has_gpu_driver = c->device && (c->is_local || c->role->holds_arrays);
+    if ((c->is_local && c->all->watched[0]) || has_gpu_driver)
         p->limits.memory_bytes = memory / (c->gpu_holders ? c->gpu_holders : 1);
     if (c->task->offered) p->limits.memory_bytes = part_room_memory(c->all);  // it has a copy of the files
     if (!warm_worker_start(c)) return;

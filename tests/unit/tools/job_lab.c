@@ -136,7 +136,7 @@ static pid_t start_python(const struct job_interpreter *interpreter, const char 
                           int *line)
 {
     const struct supervisor *s = &world.running->supervisor;
-    struct job *j = &world.running->jobs[s->has_begun_sweep ? atoi(words[0]) : 0];
+    struct job *j = &world.running->jobs[s->has_begun_sweep ? strtoul(words[0], NULL, 10) : 0];
     const struct supervised_job *supervised = s->jobs;
     while (supervised->number != j->number) supervised = supervised->next;
     const bool restarts_at_once = supervised->machine.restarts > j->restarts && !j->has_lost_peer;
@@ -203,8 +203,11 @@ static void open_sweep(struct lab_command *c)
     static char number[] = "{}";
     static char *lines[PEOPLE][10];
     char *words[] = {mycel, job, run, list, c->list, most, c->most_live, end, number, NULL};
-    for (uint32_t i = 1; i <= c->sweep_size; i++) sprintf(c->list + strlen(c->list), i > 1 ? ",%u" : "%u", i);
-    sprintf(c->most_live, "%u", 1 + draw(8));
+    for (uint32_t i = 1; i <= c->sweep_size; i++) {
+        const size_t used = strlen(c->list);
+        snprintf(c->list + used, sizeof c->list - used, i > 1 ? ",%u" : "%u", i);
+    }
+    snprintf(c->most_live, sizeof c->most_live, "%u", 1 + draw(8));
     memcpy(lines[c->person], words, sizeof words);
     require(!args_parse(&c->call.args, &command_table, 9, lines[c->person]), c->call.args.error);
     require(!sweep_open(&c->sweep, &c->call, &c->supervisor.submission), "a sweep is refused");

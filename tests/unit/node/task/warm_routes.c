@@ -106,7 +106,10 @@ static int setup(void **state)
     if (rig_open(state)) return 1;
     all.warm.carry = carry;
     memset(&line, 0, sizeof line);
-    for (uint32_t i = 0; i < 2; i++) open_rank(i, &warm_holder_role), enrol(i, EPOCH);
+    for (uint32_t i = 0; i < 2; i++) {
+        open_rank(i, &warm_holder_role);
+        enrol(i, EPOCH);
+    }
     return 0;
 }
 
@@ -273,7 +276,11 @@ static void other_workers_and_programs_have_no_such_frames(void **state)
     rig_turn();
     rig_expect_notice(ranks[1].program, WARM_EXCEEDED);
     assert_null(all.warm.first);
-    for (uint32_t i = 0; i < 2; i++) close(ranks[i].program), close(ranks[i].worker), open_rank(i, &warm_program_role);
+    for (uint32_t i = 0; i < 2; i++) {
+        close(ranks[i].program);
+        close(ranks[i].worker);
+        open_rank(i, &warm_program_role);
+    }
     send_roster(0, EPOCH, far, far);
     say(1, EPOCH, 0, "a");
     rig_turn();

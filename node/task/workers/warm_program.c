@@ -1,6 +1,4 @@
-// The choice of a channel's role, and the role of plain programs (warm_role.h).
-#include "node/task/workers/warm_role.h"
-
+// The role of plain programs, which a channel gets if its order's words choose no other (warm_role.h).
 #include <stdio.h>
 #include <string.h>
 
