@@ -25,9 +25,8 @@ enum warm_frame_kind { WARM_PIECE, WARM_LAST, WARM_NOTE, WARM_NOTICE, WARM_ROUTE
 // peer (core/standings.h): twice the audits that it has passed, plus 1 if it was wrong.
 //
 // A further roster of the same epoch only fills ranks that had zeros, or appends some.
-#define ARRAY_HOLDER_WORD     "mycel-holder"
-#define ARRAY_KEEPER_WORD     "mycel-keeper"
-#define ARRAY_HOLDER_1_3_WORD "mycel-arrays"
+#define ARRAY_HOLDER_WORD "mycel-holder"
+#define ARRAY_KEEPER_WORD "mycel-keeper"
 enum { WARM_ROUTE_HEAD = 10, WARM_RANKS_MAX = 1024 };
 enum warm_audit { WARM_AUDIT_PASSED = 1, WARM_AUDIT_OUTVOTED };
 
