@@ -128,6 +128,7 @@ struct gossip_member {
     bool dormant;               // it needs no share of its host (gossip_dormant_set)
     bool site_found;            // its site isn't one that its owner named
     bool other_release;         // it runs, but with another wire version, so `state` is or becomes GOSSIP_DEAD
+    bool is_newer;              // that wire version is above this peer's
     uint64_t other_release_ms;  // its last answer in another wire version, from which deadlines count; 0: none
     uint32_t line;              // class of its line (gossip/level.h); 0: unknown
     uint64_t incarnation;
@@ -189,7 +190,8 @@ void gossip_link_down(struct gossip *g, const struct core_id *peer, uint64_t now
 // A dial failed, whether gossip or another module had asked for it.
 void gossip_dial_failed(struct gossip *g, const struct core_id *peer, uint64_t now_ms, struct outbox *out);
 // The member has proved its key, and then spoken another wire version (gossip/gossip_release.c).
-void gossip_other_release(struct gossip *g, const struct core_id *id, uint64_t now_ms, struct outbox *out);
+void gossip_other_release(struct gossip *g, const struct core_id *id, bool is_newer, uint64_t now_ms,
+                          struct outbox *out);
 // A gossip message from an authenticated peer. False if the type isn't one of gossip's. A malformed body is counted in
 // `refused`; `err` is then CORE_ERR_MALFORMED (or BAD_SIGNATURE), to be counted against the sender.
 bool gossip_message(struct gossip *g, const struct core_id *from, const struct message *m, uint64_t now_ms,

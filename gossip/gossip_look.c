@@ -33,6 +33,7 @@ static void describe(const struct gossip *g, const struct member *member, struct
                                   .ephemeral = level_ephemeral(&r->id, r->session),
                                   .stopped = !member->other_release && level_stopped(&r->id, r->session),
                                   .other_release = member->other_release,
+                                  .is_newer = member->is_newer,
                                   .other_release_ms = members_other_release_ms(member),
                                   .line = level_line(&r->id, r->session),
                                   .dialable = r->addresses.size > 0 && !level_hidden(&r->id, r->session)};

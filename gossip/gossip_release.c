@@ -40,11 +40,13 @@ static void mark(struct gossip *g, struct member *member, uint64_t now_ms, struc
     members_mark_other_release(&g->members, member, now_ms);
 }
 
-void gossip_other_release(struct gossip *g, const struct core_id *id, uint64_t now_ms, struct outbox *out)
+void gossip_other_release(struct gossip *g, const struct core_id *id, bool is_newer, uint64_t now_ms,
+                          struct outbox *out)
 {
     struct member *member = find_unlinked(g, id);
     if (!member || (member->other_release && now_ms < members_other_release_ms(member) + REPORT_MS)) return;
     mark(g, member, now_ms, out);
+    member->is_newer = is_newer;
     if (!may_be_reported(member)) return;
     const struct slice report = {id->bytes, sizeof id->bytes};
     const enum core_err err = gossip_own_cast(g, TOPIC_OTHER_RELEASE, report, now_ms, out);

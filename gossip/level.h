@@ -48,5 +48,6 @@ uint32_t level_line(const struct core_id *id, uint64_t session);
 uint32_t level_with_line(uint32_t random, uint32_t class);
 // The release of this level, such as "1.0"; ">2.0" if it is newer than this program.
 const char *level_version(uint32_t level);
+#define LEVEL_BELOW_NOW "<2.0"  // stands for an unknown older release
 
 #endif

@@ -61,6 +61,7 @@ struct member {
     uint64_t heard_ms;                                       // last message over a link; 0: never
     uint32_t other_release_s;                                // as other_release_ms of gossip_member
     bool other_release;                                      // the mark of gossip_release.c
+    bool is_newer;                                           // as in gossip_member
     bool dead;                                               // its time to refute is over
     bool quiet;                                              // removed from the digest
 };

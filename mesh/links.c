@@ -61,7 +61,7 @@ void links_refuse(struct links *l, enum link_reason reason, const uint8_t *curve
     // Errors that an honest peer can cause cost it only the connection.
     bool innocent = reason == LINK_NO_INVITATION || reason == LINK_LIMIT || reason == LINK_NO_HELLO ||
                     reason == LINK_BANNED || reason == LINK_TOO_FAST || reason == LINK_HANDSHAKE;
-    innocent |= reason == LINK_UNKNOWN_VERSION;  // It may be upgraded at any moment.
+    innocent |= link_reason_is_release(reason);  // It may be upgraded at any moment.
     // A cluster's machine may have a new certificate for its key at any moment.
     innocent |= charter_is_cluster(l->options.charter) && (reason == LINK_REVOKED || reason == LINK_EXPIRED);
     if (curve && !innocent) gate_ban(l->gate, curve, (uint64_t)l->options.penalty_ms);

@@ -53,7 +53,7 @@ struct zmq_pollitem_t;  // <zmq.h>
     X(TURNED_AWAY, "it rejected this peer's key (banned or too many tries)")                      \
     X(NO_HELLO, "the handshake timed out")                                                        \
     X(MALFORMED, "malformed bytes")                                                               \
-    X(UNKNOWN_VERSION, "it runs another release of mycel")                                        \
+    X(UNKNOWN_VERSION, "it runs an older release of mycel")                                       \
     X(UNKNOWN_TYPE, "an unknown type of message")                                                 \
     X(TOO_LARGE, "more bytes than allowed")                                                       \
     X(WRONG_MESH, "another mesh")                                                                 \
@@ -72,7 +72,8 @@ struct zmq_pollitem_t;  // <zmq.h>
     X(LANE, "its bulk channel failed")                                                            \
     X(UNKNOWN_NAME, "unknown host name")                                                          \
     X(NO_RESOLVER, "DNS lookup failed: no resolver answers")                                      \
-    X(OURSELVES, "that is this peer's own address")
+    X(OURSELVES, "that is this peer's own address")                                               \
+    X(NEWER_VERSION, "it runs a newer release of mycel")
 
 enum link_reason {
 #define LINK_REASON_ENUM(name, text) LINK_##name,
@@ -84,6 +85,7 @@ enum link_reason {
 const char *link_reason_text(enum link_reason reason);
 const char *link_reason_name(enum link_reason reason);  // "WRONG_KEY"
 enum core_err link_reason_error(enum link_reason reason);
+bool link_reason_is_release(enum link_reason reason);  // UNKNOWN_VERSION or NEWER_VERSION
 
 // How messages are queued, limited and counted.
 enum link_class { LINK_CLASS_CONTROL, LINK_CLASS_CAST, LINK_CLASS_BULK, LINK_CLASS_COUNT };

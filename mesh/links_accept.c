@@ -376,7 +376,7 @@ static void receive_stranger(struct links *l, struct conn *c, struct socket_mess
     struct message m;
     enum core_err err = wire_decode(&head, 1, &l->options.charter->id, &m);
     if (err)
-        conn_refuse(l, c, links_reason_of(err));
+        conn_refuse(l, c, links_reason_of_greeting(err, head));
     else if (m.type == MESSAGE_HELLO)
         receive_hello(l, c, raw, &m);
     else if (m.type == MESSAGE_ADMIT)

@@ -194,18 +194,15 @@ static void read_monitor(struct links *l, struct link *link, struct channel *cha
 static void receive_greeting(struct links *l, struct link *link, uint32_t index, struct socket_message *raw)
 {
     struct message m;
-    enum core_err err = CORE_ERR_MALFORMED;
-    if (raw->count == 1) {
-        struct slice head = socket_part(raw, 0);
-        err = wire_decode(&head, 1, &l->options.charter->id, &m);
-    }
+    const struct slice head = raw->count == 1 ? socket_part(raw, 0) : (struct slice){0};
+    const enum core_err err = wire_decode(&head, 1, &l->options.charter->id, &m);
     if (!err && m.type == MESSAGE_REFUSED) {
         char text[REFUSAL_TEXT];
         enum link_reason reason = links_refusal_read(&m, text);
         channel_ended(l, link, reason, text);
         return;
     }
-    enum link_reason reason = links_reason_of(err);
+    enum link_reason reason = links_reason_of_greeting(err, head);
     struct certificate certificate;
     if (!err && m.type != MESSAGE_HELLO) reason = LINK_NOT_ALLOWED;
     if (!reason) reason = hello_verify(&l->self, &m, link->curve, l->options.revoked, links_clock_s(), &certificate);

@@ -242,6 +242,7 @@ struct link *links_take(struct links *l, const struct core_id *id);  // a free o
 // Counts refused bytes and reports them to the owner; penalises key and address if the reason is hostile.
 void links_refuse(struct links *l, enum link_reason reason, const uint8_t *curve, const char *address);
 enum link_reason links_reason_of(enum core_err err);
+enum link_reason links_reason_of_greeting(enum core_err err, struct slice head);  // for a connection's first message
 enum { REFUSAL_TEXT = 128 };
 // Write a REFUSED for that reason, and read one, with its text made safe for a terminal.
 void links_refusal(enum link_reason reason, struct message *out);

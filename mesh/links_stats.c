@@ -45,6 +45,7 @@ static const struct {
     {LINK_NONE, CORE_ERR_OK},
     {LINK_MALFORMED, CORE_ERR_MALFORMED},
     {LINK_UNKNOWN_VERSION, CORE_ERR_UNKNOWN_VERSION},
+    {LINK_NEWER_VERSION, CORE_ERR_UNKNOWN_VERSION},
     {LINK_UNKNOWN_TYPE, CORE_ERR_UNKNOWN_TYPE},
     {LINK_TOO_LARGE, CORE_ERR_TOO_LARGE},
     {LINK_WRONG_MESH, CORE_ERR_WRONG_MESH},
@@ -76,6 +77,16 @@ enum link_reason links_reason_of(enum core_err err)
     for (size_t i = 0; i < sizeof error_of / sizeof error_of[0]; i++)
         if (error_of[i].err == err) return error_of[i].reason;
     return err == CORE_ERR_REFUSED ? LINK_NOT_ALLOWED : LINK_MALFORMED;
+}
+
+enum link_reason links_reason_of_greeting(enum core_err err, struct slice head)
+{
+    return err == CORE_ERR_UNKNOWN_VERSION && wire_is_newer(head) ? LINK_NEWER_VERSION : links_reason_of(err);
+}
+
+bool link_reason_is_release(enum link_reason reason)
+{
+    return link_reason_error(reason) == CORE_ERR_UNKNOWN_VERSION;
 }
 
 void links_refusal(enum link_reason reason, struct message *out)

@@ -122,6 +122,11 @@ enum core_err wire_header_decode(struct slice head, const struct core_hash *mesh
     return out->body.size > info->body_limit ? CORE_ERR_TOO_LARGE : CORE_ERR_OK;
 }
 
+bool wire_is_newer(struct slice head)
+{
+    return head.size >= WIRE_HEADER_MIN && head.data[sizeof magic] > MESSAGE_VERSION;
+}
+
 // Walks the body without the library: exactly one array of `count` items, each an unsigned integer or a bin that lies
 // within the bytes. After this msgpack-c allocates for `count` objects and no more, whatever the sender wrote.
 static bool body_is_flat(struct slice body, uint32_t count)

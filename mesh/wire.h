@@ -52,6 +52,9 @@ struct wire_header {
 CORE_MUST_USE enum core_err wire_header_decode(struct slice head, const struct core_hash *mesh,
                                                struct wire_header *out);
 
+// For a head that has given CORE_ERR_UNKNOWN_VERSION: is its version above this program's?
+bool wire_is_newer(struct slice head);
+
 // Decodes a whole message; BYTES fields and the bulk are views into the frames, of which there are `count` (1 or 2). A
 // bulk frame without its flag, or the other way round, is CORE_ERR_MALFORMED, one above the limit CORE_ERR_TOO_LARGE.
 CORE_MUST_USE enum core_err wire_decode(const struct slice *frames, size_t count, const struct core_hash *mesh,

@@ -557,9 +557,9 @@ enum core_err peer_certificate_set(struct peer *p, struct slice name, struct sli
     return err;
 }
 
-void peer_other_release(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out)
+void peer_other_release(struct peer *p, const struct core_id *other, bool is_newer, uint64_t now_ms, struct outbox *out)
 {
-    gossip_other_release(p->gossip, other, now_ms, peer_step_begin(p, now_ms));
+    gossip_other_release(p->gossip, other, is_newer, now_ms, peer_step_begin(p, now_ms));
     peer_step_finish(p, now_ms, out);
 }
 

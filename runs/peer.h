@@ -106,7 +106,8 @@ void peer_link_up(struct peer *p, const struct core_id *other, uint64_t now_ms, 
 void peer_link_down(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
 void peer_dial_failed(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
 // As gossip_other_release.
-void peer_other_release(struct peer *p, const struct core_id *other, uint64_t now_ms, struct outbox *out);
+void peer_other_release(struct peer *p, const struct core_id *other, bool is_newer, uint64_t now_ms,
+                        struct outbox *out);
 // Handles any message from an authenticated member but HELLO, ADMIT*, REFUSED, CREDIT, CHUNK* and DATA. An error counts
 // against the sender: MALFORMED, BAD_SIGNATURE, REFUSED; UNKNOWN_TYPE: the message is for another module.
 CORE_MUST_USE enum core_err peer_message(struct peer *p, const struct core_id *from, const struct message *m,

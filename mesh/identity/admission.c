@@ -214,12 +214,10 @@ static enum core_err take_answer(struct join *j, struct socket_message *raw, boo
     struct message m;
     *final = true;
     const struct slice head = raw->count == 1 ? socket_part(raw, 0) : (struct slice){0};
-    struct wire_header header;
-    enum core_err err = wire_header_decode(head, &j->order->token->mesh, &header);
-    if (!err) err = wire_decode(&head, 1, &j->order->token->mesh, &m);
+    enum core_err err = wire_decode(&head, 1, &j->order->token->mesh, &m);
     if (err == CORE_ERR_UNKNOWN_VERSION) {
         snprintf(j->out->why, sizeof j->out->why, "the sponsor runs %s release of mycel",
-                 header.version > MESSAGE_VERSION ? "a newer" : "an older");
+                 wire_is_newer(head) ? "a newer" : "an older");
         return err;
     }
     if (!err && m.type == MESSAGE_RELAY_CALL) {  // the answer follows

@@ -130,7 +130,7 @@ static bool said_goodbye(const struct work_parts *p, const struct dial_note *not
 static bool is_known_by_release(const struct work_parts *p, const struct dial_note *note)
 {
     struct gossip_member m;
-    return note->reason == LINK_UNKNOWN_VERSION && gossip_member_find(peer_gossip(p->protocol->peer), &note->id, &m);
+    return link_reason_is_release(note->reason) && gossip_member_find(peer_gossip(p->protocol->peer), &note->id, &m);
 }
 
 static void dials(const struct work_parts *p, struct checks *c)

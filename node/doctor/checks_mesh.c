@@ -163,6 +163,7 @@ void checks_dial(struct checks *c, const struct checks_dial_facts *f)
     case LINK_HANDSHAKE:
     case LINK_WRONG_KEY: checks_add(c, TROUBLE_MESH_STRANGER, NULL, "who", f->name, "address", f->address, NULL); break;
     case LINK_UNKNOWN_VERSION:
+    case LINK_NEWER_VERSION:
         checks_add(c, TROUBLE_MESH_RELEASE, NULL, "who", f->name, "address", f->address, "version", NODE_VERSION, NULL);
         break;
     case LINK_REVOKED:

@@ -12,13 +12,14 @@ enum { NAMES_SHOWN = 6, NAME_SIZE = CHECKS_NAME_MAX + 16, NAMES_SIZE = (NAMES_SH
 
 bool checks_is_older(const struct gossip_member *m)
 {
-    return m->other_release && m->level < LEVEL_NOW;
+    return m->other_release && !m->is_newer;
 }
 
 const char *checks_release_of(const struct gossip_member *m)
 {
-    const bool is_newer = m->other_release && !checks_is_older(m);
-    return level_version(is_newer ? LEVEL_NOW + 1 : m->level);
+    if (!m->other_release) return level_version(m->level);
+    if (m->is_newer) return level_version(LEVEL_NOW + 1);
+    return m->level < LEVEL_NOW ? level_version(m->level) : LEVEL_BELOW_NOW;
 }
 
 json_t *checks_releases_json(const struct peer *peer)

@@ -30,9 +30,10 @@ static bool find_by_curve(struct network *net, const uint8_t *curve, struct core
 
 void other_release_event(struct network *net, const struct link_event *e)
 {
-    if (e->reason != LINK_UNKNOWN_VERSION) return;
+    if (!link_reason_is_release(e->reason)) return;
     struct core_id id = e->id;
     const bool has_called = e->kind == LINK_EVENT_REFUSED && e->curve && find_by_curve(net, e->curve, &id);
     if (has_called || e->kind == LINK_EVENT_ADDRESS_FAILED)
-        peer_other_release(net->protocol->peer, &id, net->rt->now_ms, &net->protocol->out);
+        peer_other_release(net->protocol->peer, &id, e->reason == LINK_NEWER_VERSION, net->rt->now_ms,
+                           &net->protocol->out);
 }

@@ -58,7 +58,7 @@ static const struct flag sim_flags[] = {
     {"faster", 0, FLAG_NUMBER, "N", "one peer trains N times as fast, and gets more work", false},
     {"slower", 0, FLAG_NUMBER, "N", "the first peer takes N times as long to train", false},
     {"stranger", 0, FLAG_SWITCH, NULL, "a hostile stranger takes part", false},
-    {"older", 0, FLAG_SWITCH, NULL, "the run has the rules of release 0.1, as a stored one may", false},
+    {"older", 0, FLAG_SWITCH, NULL, "the run has the rules of release 0.1", false},
     {"beside", 0, FLAG_SWITCH, NULL, "simulate a second run at the same time", false},
     {"yields", 0, FLAG_SWITCH, NULL, "leaving members hand over their votes (some seeds)", false},
     {"nights", 0, FLAG_SWITCH, NULL, "machines of people, which leave, come back and rest", false},

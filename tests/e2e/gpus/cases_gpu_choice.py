@@ -112,7 +112,7 @@ def a_program_finds_its_gpu(world: World) -> None:
 
 @case
 def one_process_opens_an_exclusive_gpu(world: World) -> None:
-    """A program and Python's arrays, which also get the note and the default. `kernel run` leaves out a GPU that refuses."""
+    """A program and Python's arrays, which also get the note and the default. `kernel run` skips a GPU that refuses."""
     exclusive = emulated(1, "CUDA") | {"MYCEL_ON": "gpu", "MYCEL_FAKE_EXCLUSIVE": world.file("lock", ""), "MYCEL_PROGRAM": world.binary}
     start(world, world.binary, "cc", world.file("a.cu", PROGRAM))
     equal(run(world, exclusive), (True, ""), "a program")

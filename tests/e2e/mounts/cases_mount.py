@@ -6,18 +6,7 @@ import subprocess
 
 from harness import World, case, equal, expect
 from support.mounts import allow_mounts
-from support.rank_jobs import (
-    Job,
-    command_of,
-    copy,
-    hand_over,
-    mesh,
-    mesh_on_hosts,
-    real_torch,
-    script,
-    stand_in,
-    write,
-)
+from support.rank_jobs import Job, command_of, copy, hand_over, mesh, mesh_on_hosts, real_torch, script, stand_in, write
 
 COVERS = ("node/job/mount", "python")
 MAIN_CASES = ("mounted_projects_are_read_and_written",)

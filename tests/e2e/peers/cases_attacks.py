@@ -93,9 +93,8 @@ def nonsense_from_a_member(world):
         result = mesh.attack(name, home=members[3], victim=k, seed=20 + k, seconds=GUARD)
         equal(result["closed"], 1, f"{name}: the link ends")
         mesh.counted(error, victim=k)
-    # Any link may end where the machine stands still; after this message it doesn't.
-    until(lambda: mesh.attack("unknown-type", home=members[3], victim=2, seed=22, seconds=3)["closed"] == 0,
-          "a later program's message costs nothing but itself")
+    result = mesh.attack("unknown-type", home=members[3], victim=2, seed=22, seconds=GUARD)
+    equal(result["closed"], 1, "an unknown type ends the link")
     mesh.counted("UNKNOWN_TYPE", victim=2)
     mesh.holds("malformed messages")
 

@@ -36,7 +36,7 @@ def in_one_line(text: str) -> str:
 
 @case
 def members_of_another_release_are_named(world: World) -> None:
-    """By `status`, `peers`, `doctor` and `join`, with the remedy, and not as dead. They are found after their upgrade."""
+    """By `status`, `peers`, `doctor` and `join`, with the remedy. They are found after their upgrade."""
     old = as_released(world, LAST)
     anna = old.founder("anna", port=free_port())
     ben = old.member("ben", anna)
@@ -62,6 +62,10 @@ def members_of_another_release_are_named(world: World) -> None:
     cleo = world.peer("cleo")
     cleo.run("join", token, "--name", "cleo", "--listen", "127.0.0.1:0", "--cpus", "1", "--detach")
     await_reunion([anna, ben, cleo])
+
+    cleo.run("down")
+    old.peer("cleo").up("--cpus", "1")  # as by a service that still has the former program
+    until(lambda: other_releases(ben) == {"cleo": "<2.0"}, "ben knows that cleo's release is older")
 
 
 def fetched(world: World, peer: Peer, name: str) -> str:

@@ -176,7 +176,7 @@ def no_hidden_leader(world):
         begin = max(peer.round(run) for peer in peers)
         peers[0].run("runs", "resume", run)
         wait_for_round(peers, run, begin + 30)
-        since = [b - a for a, b in zip(before, moved())]
+        since = [b - a for a, b in zip(before, moved(), strict=True)]
         rounds = range(begin + 1, peers[0].round(run) + 1)
         return all(peers[0].closed(run, round=r).get("peers") == 4 for r in rounds) and since
 

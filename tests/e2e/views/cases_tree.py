@@ -88,7 +88,7 @@ def tree_has_every_worker(world: World) -> None:
 
 @case
 def tree_marks_what_it_lacks(world: World) -> None:
-    """A member that is away or restarted stays in the tree with its parts, and no subtotal or count of bytes stands in for its own."""
+    """A member that is away or restarted stays in the tree with its parts, and no other's figures stand in."""
     anna, *rest = two_sites(world, "--lend", "tasks")
     task = start_sum(anna)
     anna.run("task", "get", task)

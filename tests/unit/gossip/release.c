@@ -43,7 +43,7 @@ static void start_mesh(uint32_t level)
 static void answer_for(uint32_t minutes)
 {
     for (uint32_t i = 0; i < minutes; i++) {
-        gossip_other_release(world.peers[WITNESS].gossip, &world.peers[OLD].key.id, world.now_ms, &world.out);
+        gossip_other_release(world.peers[WITNESS].gossip, &world.peers[OLD].key.id, false, world.now_ms, &world.out);
         world_perform(&world, WITNESS);
         world_run(&world, MINUTE_MS);
     }

@@ -237,10 +237,17 @@ static void refuse_header(uint8_t seed, size_t at, uint8_t value, enum link_reas
     until(refused_of(0, reason) == before + 1);
     assert_int_equal(stranger_answer(s), link_reason_error(reason));
     until(strangers_at(0) == 0);
-    // The key is kept out for a while; the same one, with a good HELLO, is turned away.
+    // The key is kept out for a while, unless it only has another release.
     uint64_t banned = refused_of(0, LINK_BANNED);
     struct stranger *again = stranger_open(0, &key, NULL);
-    until(refused_of(0, LINK_BANNED) > banned);
+    if (link_reason_is_release(reason)) {
+        stranger_encode(again, &m, &mesh.id);
+        again->head[at] = value;
+        stranger_send(again);
+        until(refused_of(0, reason) == before + 2);
+    } else {
+        until(refused_of(0, LINK_BANNED) > banned);
+    }
     stranger_close(again);
     stranger_close(s);
 }
@@ -248,8 +255,9 @@ static void refuse_header(uint8_t seed, size_t at, uint8_t value, enum link_reas
 static void lying_headers_are_refused_by_name(void **state)
 {
     open_peer(0);
-    refuse_header(60, 0, 'X', LINK_MALFORMED);                   // magic
-    refuse_header(61, 2, 9, LINK_UNKNOWN_VERSION);               // version
+    refuse_header(60, 0, 'X', LINK_MALFORMED);      // magic
+    refuse_header(61, 2, 2, LINK_UNKNOWN_VERSION);  // the version of 1.8
+    refuse_header(59, 2, 9, LINK_NEWER_VERSION);
     refuse_header(62, 4, 0xee, LINK_UNKNOWN_TYPE);               // type
     refuse_header(63, 3, 0x80, LINK_MALFORMED);                  // a flag that does not exist
     refuse_header(64, 3, WIRE_FLAG_BULK, LINK_TOO_LARGE);        // bulk where the type has none

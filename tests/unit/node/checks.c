@@ -361,7 +361,8 @@ static void dials(void **state)
     has(c, TROUBLE_MESH_STRANGER, "at 1.2.3.4:6173, a program with another key answers, not p1");
     has(c, TROUBLE_CERTIFICATE_REVOKED, "p1 says so");
     has(c, TROUBLE_CERTIFICATE_DISPUTED, "p1 says");
-    assert_int_equal(troubles(c), 5);  // a handshake and a key are both a stranger's
+    has(c, TROUBLE_MESH_RELEASE, "p1 at 1.2.3.4:6173 runs another release");
+    assert_int_equal(troubles(c), 7);  // a handshake and a key are both a stranger's
     f.told_by_peer = false;            // it is the other one's certificate
     f.reason = LINK_REVOKED;
     checks_dial(start(state), &f);
@@ -465,6 +466,10 @@ static void what_the_daemon_names(void **state)
     checks_add(c, TROUBLE_LIMIT_REACHED, NULL, "most", "4096", "what", "names", "count", "2", "ago", "5 s", "remedy",
                "give ids", NULL);
     has(c, TROUBLE_LIMIT_REACHED, "at most 4096 names: 2 refused");
+    checks_add(c, TROUBLE_MESH_OLDER, NULL, "names", "p2 (1.8)", "version", "2.0.0", NULL);
+    has(c, TROUBLE_MESH_OLDER, "older release can't talk to mycel 2.0.0: p2 (1.8)");
+    checks_add(c, TROUBLE_MESH_NEWER, NULL, "names", "p3 (>2.0)", "version", "2.0.0", NULL);
+    has(c, TROUBLE_MESH_NEWER, "newer release can't talk to mycel 2.0.0: p3 (>2.0)");
     checks_add(c, TROUBLE_GATEWAY_REFUSES, NULL, "why", "there is no gateway", "port", "6173", NULL);
     has(c, TROUBLE_GATEWAY_REFUSES, "no gateway");
     checks_add(c, TROUBLE_BULK_CLOSED, NULL, "port", "6173", "bulk", "6174", NULL);

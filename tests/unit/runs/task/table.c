@@ -146,7 +146,7 @@ static void stuck_jobs_wait_for_a_maker_with_another_release(void **state)
     struct core_hash run;
     const struct core_id maker = key_of(3).id;
     assert_int_equal(flood(3), JOBS_MAX);
-    peer_other_release(rig.peer, &maker, rig.now_ms, &rig.out);
+    peer_other_release(rig.peer, &maker, false, rig.now_ms, &rig.out);
     pass_seconds(200);
     assert_int_equal(hear(3, false, &run), CORE_ERR_LIMIT);
     pass_seconds(GOSSIP_OTHER_RELEASE_MS / 1000);
