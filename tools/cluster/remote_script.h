@@ -118,7 +118,11 @@ static const char remote_script[] =
     "}\n"
 
     // A waiting job outlasts its peer's restart, and later starts the Python package that lies beside its own program.
-    "in_use() { readlink /proc/[0-9]*/exe 2>/dev/null | grep -F \"/$CLUSTER/.programs/\" | sort -u; }\n"
+    "in_use() {\n"
+    "  for p in \"$D\"/.programs/*/bin/mycel; do\n"
+    "    for e in /proc/[0-9]*/exe; do if [ \"$e\" -ef \"$p\" ]; then echo \"$p\"; break; fi; done\n"
+    "  done\n"
+    "}\n"
     "record() {\n"
     "  mkdir -p \"$D/.hosts\" && printf '%s\\n' \"$P\" \"$1\" \"$(fingerprint)\" \"$(in_use)\" >\"$RECORD.new\" &&\n"
     "    mv \"$RECORD.new\" \"$RECORD\" || return\n"

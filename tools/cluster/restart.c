@@ -50,7 +50,7 @@ void restart_finish_all_parts(struct fleet *f)
     }
 }
 
-// Before an upgrade: waits for the parts of the hosts that stop, and with --drain for their jobs. It names what it ends.
+// Waits for the parts of the hosts that stop, and with --drain for their jobs. It names what it ends.
 static void finish_parts(struct fleet *f, const char *hosts)
 {
     const struct output *out = &f->call->out;
