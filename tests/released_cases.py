@@ -18,6 +18,7 @@ it fakes a member's level, or uses an older release or a program that one has bu
 .cache/tests/released-VERSION (--out) gets the same counts and logs as from tests/e2e/run.py.
 """
 import argparse
+import collections
 import compileall
 import importlib
 import os
@@ -171,7 +172,8 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
     cases, tiers = sorted(catalog.every_case(), key=runner.turn), options.tier or catalog.TIERS[:-1]
     renames = find_renames(RELEASES[options.version]) if options.covering else {}
     covers = {file: follow_renames(catalog.covers(file), renames) for file in catalog.files()}
-    by_folder = {folder: [case for case in cases if case.tier in tiers and any(overlaps(folder, path) for path in covers[case.file])]
+    by_folder = {folder: [case for case in cases
+                          if case.tier in tiers and any(overlaps(folder, path) for path in covers[case.file])]
                  for folder in options.covering}
     by_name = {name: runner.choose(cases, [name], tiers) for name in options.names}
     wanted = by_folder | by_name
@@ -201,7 +203,7 @@ def run_cases(tree: pathlib.Path, options: argparse.Namespace, rows: list[Row]) 
 
 def report(outcomes: list[Outcome], version: str, out: pathlib.Path) -> int:
     """Writes the counts and the log that ./run-tests reads; the exit status."""
-    counts = {verdict: sum(one.verdict == verdict for one in outcomes) for verdict in ("OK", "AGAIN", "LISTED", "OLDER", "FAIL", "SKIP")}
+    counts = collections.Counter(one.verdict for one in outcomes)
     counts["OK"] += counts["AGAIN"]
     noted = "".join(f"{one.verdict} {one.case}: {one.why.strip().partition(chr(10))[0]}\n" for one in outcomes if one.verdict != "OK")
     (out / "released.count").write_text(f"{counts['OK']} {counts['FAIL']} {counts['SKIP']}\n")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runner of the scripts in tests/everyday. As a program it records what the last release prints: released_scripts.py [NAME...]."""
+"""Runner of the scripts in tests/everyday. `released_scripts.py [NAME...]` records the last release's output."""
 import glob
 import os
 import pathlib

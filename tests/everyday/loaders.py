@@ -80,10 +80,15 @@ with mycel.local(1) as mesh:
     check("a log, and files beside the file", lambda: (fresh("data/cats/labels.txt"), loaded(logged_with_index, "data/cats/1.txt"))[1])
     check("a database that is open", lambda: count_while_open("shop.db"))
     check("a file's time", lambda: (os.utime(fresh("old.txt"), (0, 1000)), loaded(lambda path: os.path.getmtime(path) == 1000, "old.txt"))[1])
-    check("unpacking leaves an edited file", lambda: (loaded(unpack_beside, fresh(fresh("f.csv", b"edited") + ".gz", gzip.compress(b"text"))), read("f.csv")))
+    check("unpacking leaves an edited file",
+          lambda: (loaded(unpack_beside, fresh(fresh("f.csv", b"edited") + ".gz", gzip.compress(b"text"))),
+                   read("f.csv")))
     check("a path as a URI", lambda: loaded(lambda path: path.as_uri()[:4], pathlib.Path("a.txt")))
     check("a program in another folder", lambda: loaded(cat_elsewhere, "a.txt"))
-    check("unpacking leaves the file", lambda: (loaded(gunzip, fresh("packed/notes.gz", gzip.compress(b"text"))), os.listdir("packed")))
-    check("a change stays in the copy", lambda: (loaded(append, fresh("c.txt"), os.path.abspath(fresh("d.txt"))), read("c.txt"), read("d.txt")))
+    check("unpacking leaves the file",
+          lambda: (loaded(gunzip, fresh("packed/notes.gz", gzip.compress(b"text"))), os.listdir("packed")))
+    check("a change stays in the copy",
+          lambda: (loaded(append, fresh("c.txt"), os.path.abspath(fresh("d.txt"))), read("c.txt"), read("d.txt")))
     check("removing leaves the file", lambda: (loaded(os.remove, fresh("e.txt")), os.path.exists("e.txt")))
-    check("each archive has a folder of its own", lambda: loaded(unzip, archive("zips/1.zip", "one.csv"), archive("zips/2.zip", "two.csv")))
+    check("each archive has a folder of its own",
+          lambda: loaded(unzip, archive("zips/1.zip", "one.csv"), archive("zips/2.zip", "two.csv")))

@@ -186,7 +186,8 @@ def a_releases_cases_find_its_breaks(world: World) -> None:
     world.file("tests/e2e/released.py", f"RELEASES = {{'1.3': '', '1.4': '{commit}'}}\n")
     world.file("python/word", "today")
     row = "# A reason.\n1.4 | says | corrected | 'new', not 'old'\n"
-    equal(guard(0, ""), "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped, 1 ended at an older release",
+    equal(guard(0, ""),
+          "cases of 1.4: 3 passed, 0 failed as listed, 0 failed otherwise, 0 skipped, 1 ended at an older release",
           "without a change")
     expect("1 failed otherwise" in guard(1, row), "a row outlives its failure")
     by_chance = row.replace("corrected", "chance")

@@ -15,11 +15,15 @@ from support.releases import as_released
 
 COVERS = ("tools/cluster",)
 MAIN_CASES = ()
-RELEASES_NEEDED = dict.fromkeys(("last_release_cluster_goes_on_with_its_work", "last_release_cluster_is_not_split_silently",
+RELEASES_NEEDED = dict.fromkeys(("last_release_cluster_goes_on_with_its_work",
+                                 "last_release_cluster_is_not_split_silently",
                                  "last_release_cluster_is_upgraded_in_spite_of_ctrl_c"), LAST)
 NAMES = ("n1", "n2", "n3")
 PRIMES_BELOW_10_MILLION = 664_579
-SWEEP = "mycel job run --host n2 --list a,b,c --jobs 1 --detach {} -- sh -c 'echo $0 >>swept' {{}}"
+TRAIN = """import os, pathlib, torch
+pathlib.Path("trained").write_text(f"on {os.environ['MYCEL_WORKER']} with {torch.cuda.device_count()} GPU")
+"""
+SWEEP = "mycel job run --host n2 --list a,b,c --jobs 1 --detach -- sh -c 'echo $0 >>swept' {}"
 
 
 def cluster(hosts: Hosts, verb: str, *words: str, program: str = "") -> Result:
@@ -45,6 +49,10 @@ def remaining(result: Result) -> list[str]:
     return [member["name"] for member in result.json["other_releases"]]
 
 
+def await_job(hosts: Hosts, job: str) -> None:
+    shell(hosts, "n1", f"mycel job wait {job} || ! mycel job logs {job} >&2").good()
+
+
 def readme_command(beginning: str) -> str:
     return re.findall(rf"(?m)^{re.escape(beginning)}.*", pathlib.Path(ROOT, "README.md").read_text())[0]
 
@@ -68,7 +76,7 @@ def install_on_laptop(world: World) -> None:
     record, = pathlib.Path(world.path("n1/home/lab")).glob(".local/state/*/*/.hosts/n1")
     program = pathlib.Path(world.path("n1" + record.read_text().splitlines()[0]))
     home = pathlib.Path(world.path("n4/home/lab"))
-    for folder in ("bin", "lib"):
+    for folder in ("bin", "lib", "spare"):  # A running peer would crash if its files were overwritten.
         shutil.rmtree(home / ".local" / folder, ignore_errors=True)
     shutil.copytree(program.parents[1], home / ".local", symlinks=True, dirs_exist_ok=True)
     shutil.copy(world.path("lab.cluster"), home)
@@ -80,11 +88,12 @@ def run_readme(hosts: Hosts, project: pathlib.Path, python: str) -> None:
     expect(f"count = {PRIMES_BELOW_10_MILLION}\n" in counted, counted)
 
     shell(hosts, "n1", f"{readme_command('seq ')} && {readme_command('mycel task run')}").good()
-    equal(shell(hosts, "n1", "zcat numbers-??.gz").good().out.split(), [str(k) for k in range(1, 100_001)], "the task's files")
+    equal(shell(hosts, "n1", "zcat numbers-??.gz").good().out.split(), [str(k) for k in range(1, 100_001)],
+          "the task's files")
 
     submit = readme_command("mycel job run").replace("ben", "n3")
     job = shell(hosts, "n1", f"PATH={python}/bin:$PATH; {submit}").good().out.strip()
-    shell(hosts, "n1", f"mycel job wait {job} || ! mycel job logs {job} >&2").good()
+    await_job(hosts, job)
     equal((project / "trained").read_text(), "on n3 with 1 GPU", "the job's file")
 
 
@@ -104,38 +113,34 @@ def last_release_cluster_goes_on_with_its_work(world: World) -> None:
         shutil.copytree(f"{ROOT}/examples/kernels", project / "examples/kernels")
         (project / "text.txt").write_text(sentences(200_000))
         (project / "tiny.model").write_text(TINY_MODEL)
-        (project / "train.py").write_text("import os, pathlib, torch\npathlib.Path('trained').write_text("
-                                          "f\"on {os.environ['MYCEL_WORKER']} with {torch.cuda.device_count()} GPU\")\n")
+        (project / "train.py").write_text(TRAIN)
         must("chown", "-R", f"{USER}:{USER}", str(project))
 
         shell(hosts, "n1", "mycel store put text.txt --name letters --copies 3").good()
-        run = hosts.ask("n1", "train --data project/text.txt --model project/tiny.model --rounds 100000 --inner-steps 4 "
-                              "--seed 1 --detach")["run"]
-        before = until(lambda: (shown := hosts.ask("n1", f"runs show {run}")).get("peers") == 3 and shown, "all train")
+        run = hosts.ask("n1", "train --data project/text.txt --model project/tiny.model --rounds 100000 "
+                              "--inner-steps 4 --seed 1 --detach")["run"]
+        until(lambda: hosts.ask("n1", f"runs show {run}").get("round", 0) > 2, "the run closes rounds")
+        before = hosts.ask("n1", f"runs show {run} --round 2")["params_hash"]
         shell(hosts, "n2", "mycel lend pause").good()
-        sweep = shell(hosts, "n1", SWEEP.format("")).good().out.strip()
+        sweep = shell(hosts, "n1", SWEEP).good().out.strip()
         until(lambda: "waiting" in shell(hosts, "n1", f"mycel job logs {sweep}").out, "the sweep waits")
         until(lambda: "lab-n4" in str(hosts.ask("n1", "peers")), "n1 knows the personal peer")
 
         said = cluster(hosts, "upgrade").good()
-        print(said.err + said.out, end="", flush=True)
         equal(upgraded(hosts), list(NAMES), "the upgraded hosts")
         equal(re.findall(r"(?m)^ +(\S+) \(mycel (\d+\.\d+)", said.err), [("lab-n4", LAST)], "the members that remain")
         expect("mycel down && mycel up --detach" in said.err, f"no remedy in: {said.err}")
 
+        shell(hosts, "n2", "mycel lend resume").good()
         restarted = hosts.ask("n1", f"runs show {run}")["round"]
         until(lambda: (shown := hosts.ask("n3", f"runs show {run}"))["round"] > restarted + 2 and shown["peers"] == 3,
               "all train on")
-        equal(hosts.ask("n2", f"runs show {run} --round {before['round']}")["params_hash"],
-              before["history"][-1]["params_hash"], "a round from before the upgrade")
+        equal(hosts.ask("n2", f"runs show {run} --round 2")["params_hash"], before, "a round from before the upgrade")
         hosts.ask("n1", f"runs cancel {run}")
-        equal(shell(hosts, "n3", "mycel store get n1/letters -o letters >&2; cat letters").good().out, sentences(200_000),
-              "the stored file")
+        equal(shell(hosts, "n3", "mycel store get n1/letters -o letters >&2; cat letters").good().out,
+              sentences(200_000), "the stored file")
 
-        shell(hosts, "n2", "mycel lend resume").good()
-        if shell(hosts, "n1", f"mycel job wait {sweep}").status:
-            print(f"     the sweep needs --resume after:\n{shell(hosts, 'n1', f'mycel job logs {sweep}').out}", flush=True)
-            shell(hosts, "n1", f"{SWEEP.format('--resume')} && mycel job wait {sweep}").good()
+        await_job(hosts, sweep)
         equal((project / "swept").read_text().split(), ["a", "b", "c"], "the sweep's jobs")
         run_readme(hosts, project, python)
 
@@ -160,7 +165,8 @@ def last_release_cluster_is_not_split_silently(world: World) -> None:
         programs.chmod(0o700)
         hosts.power_off("n3")
         held = cluster(hosts, "upgrade").good(1)
-        expect("is it on?" in held.out and "To upgrade without n3, name the other hosts" in held.err, held.out + held.err)
+        expect("is it on?" in held.out and "To upgrade without n3, name the other hosts" in held.err,
+               held.out + held.err)
         equal(hosts.ask("n1", "status")["pid"], pid, "the process of a host that was held back")
 
         conf = programs.parent / "n2/mycel.conf"

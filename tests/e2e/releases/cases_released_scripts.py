@@ -19,7 +19,8 @@ def case_of(script: pathlib.Path) -> Callable[[World], None]:
                        if found.get(label) != wanted.get(label)]
         expect(not differences and not ran.returncode, "\n".join([f"exit status {ran.returncode}", *differences, ran.stderr[-3000:]]))
 
-    compare.__name__, compare.__doc__ = f"everyday_script_{script.stem}", f"tests/everyday/{script.name} gives the last release's results."
+    compare.__name__ = f"everyday_script_{script.stem}"
+    compare.__doc__ = f"tests/everyday/{script.name} gives the last release's results."
     return compare
 
 
