@@ -245,16 +245,6 @@ for outcome, mib in (word.split("=") for word in sys.argv[1:]):
         raises(mycel.LimitReached, "the members lend at most", lambda: mesh.zeros(int(mib) << 20, "u1"))
 """
 
-# For the library of 1.3.
-ONE_HOLDER = COMMON + """
-mesh, plate = mycel.connect(), np.random.default_rng(1).random((512, 500), "f4")
-a, _ = heat_steps(mesh.array(plate), mesh.array(plate), 200)
-assert np.array_equal(np.asarray(a), heated(plate, 200))
-random_program(mesh, 2, 40)
-check_totals(mesh)
-check_faults(mesh, [(1, "past the end of 'to' (on mixed")])
-"""
-
 # Seven members lend.
 MANY = COMMON + """
 import resource
