@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Texts that other programs, other members and files on disk know us by: none may get lost.
+"""Texts that other programs and files on disk know us by: none may get lost.
 
     tests/promised.py                     everything that tests/fixtures/promised.txt lists is still in the sources
     tests/promised.py --draw COMMIT       prints that list as COMMIT has it; draw it anew from each release
@@ -9,11 +9,10 @@ A line is a kind and a text:
     signed     what is hashed or signed with a value: another text makes other ids and signatures
     message    a row of core/message.def: number, name, channel, limits and fields
     error      a name of core/error.h with its exit status; names come out as JSON
-    word       any literal without spaces: verbs, flags, JSON keys, events, routes, files on disk, names of profiles
+    word       a literal without spaces that the manual or a stored file has: verbs, flags, JSON keys, routes, files
     phrase     a literal with spaces that peers or clients compare, or that is hashed: PHRASES below
 
-A rename that changes one of these is found here before it is found by somebody's script. Words that nobody outside has
-seen may leave the list (UNSEEN below); all others stay for ever.
+A rename that changes one of these is found here before it is found by somebody's script.
 """
 import pathlib
 import re
@@ -25,6 +24,8 @@ from io import BytesIO
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 LIST = ROOT / "tests" / "fixtures" / "promised.txt"
 NOT_THE_PROGRAM = re.compile(r"(tests|bench|examples|docs|sim(?!/lab))/")
+SOURCES = r".*\.(c|h|def)"
+MANUAL = r"(docs/.*|README|CHANGELOG)\.md|client/mycel\.h|node/home/home\.h"  # the last lists a home's files
 TOKEN = re.compile(r'//[^\n]*|/\*.*?\*/|\'(?:\\.|[^\'\\\n])+\'|"((?:\\.|[^"\\\n])*)"|[^\s\\]', re.S)
 SIGNED = re.compile(r"mycel [a-z0-9 -]+ v\d+|mycel [a-z0-9-]+ \d+: .+|mycel level")
 WORD = re.compile(r"(?=.*[a-z])[\w./:-]{1,60}")
@@ -45,32 +46,11 @@ PHRASES = {
     r"These passages are from my documents:\n", r"\nAnswer from them: ", "[%s omitted: this model reads text only]",
     "%s%s[image omitted: this model reads text only]",
 }
-UNSEEN = {
-    "word .scope", "word .service",  # they only recognised the names of systemd's control groups
-    "word lives",  # a word inside an error message
-    "word some",  # a label in the vectoriser's text
-    "word --clearenv",  # an option that only bubblewrap was given
-    # function words and endings of the search by words
-    *(f"word {word}" for word in (
-        "al alle als am an ar auch auf aus aux avec bei beim bis can ce ces cet cette ci combien could da dans das dass de dem den der des die do dos "
-        "du ed ein eine einem einen einer eines elle em er es est etre ez fait faut fur gibt hab haben hat ich ihr il im ing ist its ja je kann "
-        "konnen la les leur may me mein meine ment mes mich mit mon muss my nach nous our par pas peut peux pour puis qu quand que quel quell quelle "
-        "qui sa se ses should sich sie sind so son sont sur that the their they um un une uns unser vom vos votre vous wan wann was wen wenn wer werd "
-        "werden which wie will wir wird wiviel wo would you your zu zum zur").split()),
-    "word lib/libmycel.so.1",  # the archive of `cluster up` has that name still, joined from two literals
-    "word /var/lib",  # a lent folder still hides /var/lib/mycel, which core/secret_places.def has as one literal
-    "word draw_xorwow", "word seed_philox", "word seed_xorwow",  # kernels of a text that each program contains
-    "word MRG32k3a",  # a word inside an error message
-    "word -layout",  # an option of pdftotext
-    *(f"word hip/cpu/answer_{name}.inc" for name in ("neon", "plain", "x86")),  # files that the compiler includes
-    "word -Xclang", "word -iquote", "word -working-directory",  # options of Clang
-    "word switch",  # an instruction of LLVM
-    # Tokens of LLVM's text, and parts of them.
-    *(f"word {name}" for name in (".is.fpclass .p0 DIDerivedType addrspace addrspacecast mycel_link_barrier mycel_link_shuffle mycel_this "
-                                  "reference_type").split()),
-    # Names within the documents that are read.
-    *(f"word {name}" for name in ("_x article blockquote dd div dl dt figcaption figure h1 h2 h3 h4 h5 h6 hr main nav option "
-                                  "ppt/ section table:shapes word/ xl/ ymdhsYMDHS").split()),
+# Words of the list that the sources have lost on purpose. Empty this when you draw the list from the next release.
+RETIRED = {
+    "amp", "minus", "prime",  # entities of HTML, which a generated table has now
+    "continues", "has_waited", "job-waiter", "peak",  # the hand-over of a waiting job of 1.7
+    "--without-warm-workers", "jobs-older", "member-outdated",  # they concerned members of older releases
 }
 
 
@@ -108,31 +88,52 @@ def drawn(sources: dict[str, str]) -> set[str]:
     lines |= {f'phrase "{text}"' for text in PHRASES & said}
     lines |= {f"message {row}" for row in messages(sources["core/message.def"])}
     lines |= {f"error {name} {status}" for name, status in re.findall(r"\bX\((\w+), (\d+), \"", sources["core/error.h"])}
-    return lines - UNSEEN
+    return lines
 
 
-def at_commit(commit: str) -> dict[str, str]:
-    """Sources by name, as a commit has them."""
+def at_commit(commit: str, names: str) -> dict[str, str]:
+    """The files whose names match a pattern, as a commit has them."""
     packed = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=True).stdout
     with tarfile.open(fileobj=BytesIO(packed)) as tar:
         return {entry.name: member.read().decode("utf-8", "replace") for entry in tar
-                if entry.name.endswith((".c", ".h", ".def")) and (member := tar.extractfile(entry))}
+                if re.fullmatch(names, entry.name) and (member := tar.extractfile(entry))}
+
+
+def stored_texts() -> list[str]:
+    """The names and contents of the files in the fixtures' archives."""
+    texts = []
+    for archive in LIST.parent.glob("**/*.tar.xz"):
+        with tarfile.open(archive) as tar:
+            texts += tar.getnames()
+            files = (tar.extractfile(entry) for entry in tar if entry.isfile())
+            texts += [file.read().decode("latin-1") for file in files if file]
+    return texts
+
+
+def draw_list(commit: str) -> list[str]:
+    """The list for a release: its lines, without the words that only its sources have."""
+    text = " ".join([*at_commit(commit, MANUAL).values(), *stored_texts()])
+    seen = {word for pattern in (r"[\w./:-]+", r"[\w-]+", r"\w+") for word in re.findall(pattern, text)}
+    seen |= {word.strip(".:") for word in seen} | {word.lstrip("-") for word in seen}
+    lines = drawn(at_commit(commit, SOURCES))
+    return sorted(line for line in lines if not line.startswith("word ") or line.removeprefix("word ") in seen)
 
 
 def here() -> dict[str, str]:
     """Sources by name, as they lie here."""
     names = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True)
     return {name: (ROOT / name).read_text(encoding="utf-8", errors="replace") for name in names.stdout.splitlines()
-            if name.endswith((".c", ".h", ".def")) and (ROOT / name).is_file()}
+            if re.fullmatch(SOURCES, name) and (ROOT / name).is_file()}
 
 
 def main() -> int:
     """Exit status 0 where nothing is missing."""
     if sys.argv[1:2] == ["--draw"]:
-        print("\n".join(sorted(drawn(at_commit(sys.argv[2])))))
+        print("\n".join(draw_list(sys.argv[2])))
         return 0
     promised = set(LIST.read_text(encoding="utf-8").splitlines())
-    missing = sorted((promised | {f'phrase "{text}"' for text in PHRASES}) - drawn(here()))
+    wanted = (promised | {f'phrase "{text}"' for text in PHRASES}) - {f"word {word}" for word in RETIRED}
+    missing = sorted(wanted - drawn(here()))
     for line in missing:
         print(f"MISSING: {line}")
     print(f"promised: {len(promised)} texts, {len(missing)} missing")

@@ -303,8 +303,7 @@ static uint64_t choose_round(struct traces *all, const struct local_run *run, co
     return head == 0 || (status->stage != ROUND_ENDED && now_us > before_us && before_us >= 0) ? head + 1 : head;
 }
 
-// Finds the run that the request names. Without a name (older clients send ""), the latest active run, or else the
-// latest.
+// Finds the run that the request names. Without a name, the latest active run, or else the latest.
 static bool choose_run(struct traces *all, struct session *s, struct local_run **run, struct run_status *status)
 {
     const char *text = session_text(s, "run");

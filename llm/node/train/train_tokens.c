@@ -129,7 +129,7 @@ static enum core_err tokenise(struct train_data *d, struct base_models *bases, s
     if (lesson && talks && (d->retains || !d->mix.documents.size)) err = pack_lesson(d, &chat, spec, out, why);
     const struct corpus_sink parts = {.write = spec_retention(spec)->general ? write_held_out : train_parts_write,
                                       .context = out};
-    // A short private text is cut as with an older member, since it may be too short to hold a part out.
+    // A short private text isn't packed, since it may be too short to hold a part out.
     const bool packs = spec->packed && d->talks && !lesson && !(spec->own_text[0] && d->brief);
     struct row_packer *packer = packs ? row_packer_new(spec_model(spec)->context, &parts) : NULL;
     struct corpus_sink sink = packer ? row_packer_sink(packer) : parts;

@@ -324,7 +324,7 @@ static bool find_text(struct work_parts *p, struct session *s, struct train_stat
     return true;
 }
 
-// Names and sizes of the files, to be searched; an older command line, and a named text, have one name for all.
+// Names and sizes of the files, to be searched; a named text has one name for all.
 static json_t *files_of(const struct train_request *r, const struct train_file *file)
 {
     json_t *files = r->files;

@@ -94,8 +94,7 @@ static char *next_question(struct chat_session *t, char **line, size_t *capacity
     }
 }
 
-// The model must be available before the user types. A peer with an older program reports a missing one only after a
-// question.
+// The model must be available before the user types.
 static int find_model(const struct chat_session *t)
 {
     json_t *fields = json_pack("{s:s, s:[], s:b}", "model", t->model, "messages", "search", false);

@@ -52,7 +52,7 @@ def help_has_no_numbers_of_its_own(world: World) -> None:
     expect(table, "no command table")
     equal(re.findall(r'FLAG_\w+,[^{}]*?"([^"\n]*\([^()"]*(?<![a-z\d])(?:0\.\d|[1-9])[^()"]*\))",\s*(?:\\\s*)?(?:true|false)', read(table)), [], "defaults as literals")
     header = os.path.join(ROOT, "core", "defaults.h")
-    sources = [path for top in ("jobs", "llm", "mesh", "node", "sched", "sim", "store", "tools", "train")
+    sources = [path for top in ("bench/sim", "llm", "mesh", "node", "runs", "sched", "tools")
                for path in glob.glob(os.path.join(ROOT, top, "**", "*.[ch]"), recursive=True) if path not in table]
     applied = set(re.findall(r"\bDEFAULT_\w+", read(sources)))
     equal([name for name in re.findall(r"#define (DEFAULT_\w+) +\d", read([header])) if name not in applied], [], "defaults that nothing applies")

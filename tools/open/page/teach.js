@@ -66,8 +66,7 @@ function tested(id, { questions, right, before, general, general_right: kept, an
   return [el("p", said.join(" ")), ...(list.children.length ? [more] : [])];
 }
 
-// An older peer tells only the rounds, whose number is an estimate.
-function shareTrained(r) { return r.progress ? r.progress.share : r.round / (r.rounds || 1); }
+function shareTrained(r) { return r.progress?.share ?? 0; }
 
 // By the rounds so far; before the first one, as the peer expects it.
 function timeLeft(r) {

@@ -429,14 +429,12 @@ static struct core_hash hash_inquiry(const struct exchange *x)
     return hash_end(&s);
 }
 
-// Would this machine write the text that another one began? Older members, which don't say what they asked, only ask
-// machines with the same file.
+// Would this machine write the text that another one began?
 static bool can_go_on(struct exchange *x)
 {
     const struct answer_place *place = x->given ? &x->given->known : NULL;
     if (!place || !place->count || !x->request.stream) return true;
-    const bool same = place->whole ? hash_equal(&place->question, &x->inquiry) && !hash_is_zero(&x->inquiry)
-                                   : !x->adapter.params && !x->passages.receipt;
+    const bool same = hash_equal(&place->question, &x->inquiry) && !hash_is_zero(&x->inquiry);
     return same || request_refuse(&x->why, 409, "model", "other_text",
                                   "'%.64s' would generate a different text on this machine", x->model->name);
 }

@@ -6,7 +6,7 @@
 #include "core/signed.h"
 #include "core/text.h"
 
-enum { VERSION = 1, OFFER_ROOM = 256, PLACE_END = INT32_MAX, PLACE_MORE = CORE_HASH_SIZE / 4 + 4 };
+enum { VERSION = 1, OFFER_ROOM = 256 };
 
 _Static_assert((int)MODEL_OFFERS_MAX *OFFER_ROOM <= (int)MODEL_OFFERS_BYTES, "room for all models");
 
@@ -97,13 +97,10 @@ size_t answer_place_write(const struct answer_place *p, uint8_t out[ANSWER_PLACE
     struct writer w = writer_over(out, ANSWER_PLACE_MAX);
     write_u32(&w, p->events);
     for (uint32_t i = 0; i < p->count; i++) write_u32(&w, p->tokens[i]);
-    if (p->whole) {
-        write_hash(&w, &p->question);
-        write_u32(&w, p->prompt);
-        write_u32(&w, p->cached);
-        write_u32(&w, p->written);
-        write_u32(&w, PLACE_END);
-    }
+    write_hash(&w, &p->question);
+    write_u32(&w, p->prompt);
+    write_u32(&w, p->cached);
+    write_u32(&w, p->written);
     check(!w.overflowed);
     return w.size;
 }
@@ -113,17 +110,9 @@ enum core_err answer_place_read(struct slice bytes, struct answer_place *out)
     struct reader r = reader_over(bytes.data, bytes.size);
     *out = (struct answer_place){0};
     if (!bytes.size) return CORE_ERR_OK;
-    if (bytes.size % 4 || bytes.size > ANSWER_PLACE_MAX) return CORE_ERR_MALFORMED;
+    if (bytes.size % 4 || bytes.size < ANSWER_PLACE_MIN || bytes.size > ANSWER_PLACE_MAX) return CORE_ERR_MALFORMED;
     out->events = read_u32(&r);
-    uint32_t words = (uint32_t)bytes.size / 4 - 1;
-    if (words >= PLACE_MORE) {
-        struct reader end = reader_over(bytes.data + bytes.size - 4, 4);
-        out->whole = read_u32(&end) == PLACE_END;
-    }
-    if (out->whole) words -= PLACE_MORE;
-    if (words > REQUEST_CHOICES_MAX) return CORE_ERR_MALFORMED;
-    while (out->count < words) out->tokens[out->count++] = read_u32(&r);
-    if (!out->whole) return CORE_ERR_OK;
+    while (out->count < (bytes.size - ANSWER_PLACE_MIN) / 4) out->tokens[out->count++] = read_u32(&r);
     out->question = read_hash(&r);
     out->prompt = read_u32(&r);
     out->cached = read_u32(&r);

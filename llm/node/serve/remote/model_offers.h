@@ -5,8 +5,7 @@
 //           u32 size, name | hash of the file | hash `text` | u64 bytes | u64 parameters | u64 since | u32 context |
 //           u32 width | u32 size, weights | u32 size, family | u8 flags
 //   place   u32 events of the stream so far | for each choice: u32 tokens, and bit 31 if it has ended |
-//           hash `question` | u32 tokens of the prompt | u32 of them from a cache | u32 written tokens | u32 2^31 - 1
-//           Programs of level 22 may leave out the second line, and ignore it.
+//           hash `question` | u32 tokens of the prompt | u32 of them from a cache | u32 written tokens
 #ifndef LLM_NODE_SERVE_REMOTE_MODEL_OFFERS_H
 #define LLM_NODE_SERVE_REMOTE_MODEL_OFFERS_H
 
@@ -19,8 +18,8 @@
 enum { MODEL_OFFERS_MAX = 32, MODEL_OFFERS_BYTES = 15 << 10 };
 enum {
     ANSWER_PLACE_ENDED = 1u << 31,
-    ANSWER_PLACE_SHORT = 4 + 4 * REQUEST_CHOICES_MAX,  // without what follows the choices
-    ANSWER_PLACE_MAX = ANSWER_PLACE_SHORT + CORE_HASH_SIZE + 4 * 4,
+    ANSWER_PLACE_MIN = 4 + CORE_HASH_SIZE + 3 * 4,  // without choices
+    ANSWER_PLACE_MAX = ANSWER_PLACE_MIN + 4 * REQUEST_CHOICES_MAX,
 };
 
 struct model_offer {
@@ -50,7 +49,6 @@ struct answer_place {
     uint32_t tokens[REQUEST_CHOICES_MAX];
     struct core_hash question;         // what the model was asked (exchange_ask.c); zero: nobody else can go on
     uint32_t prompt, cached, written;  // tokens
-    bool whole;                        // it has these four fields
 };
 size_t answer_place_write(const struct answer_place *p, uint8_t out[ANSWER_PLACE_MAX]);
 // MALFORMED. Empty bytes are a place before everything.

@@ -76,8 +76,7 @@ static struct slice place_of(const struct exchange *x, uint8_t out[ANSWER_PLACE_
                              .question = x->inquiry,
                              .prompt = u.prompt,
                              .cached = u.cached,
-                             .written = u.output,
-                             .whole = true};
+                             .written = u.output};
     for (uint32_t i = 0; i < x->count; i++)
         p.tokens[i] = x->choices[i].told.tokens | (x->choices[i].told.end ? ANSWER_PLACE_ENDED : 0);
     return (struct slice){out, answer_place_write(&p, out)};

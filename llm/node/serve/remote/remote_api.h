@@ -17,7 +17,7 @@ enum {
     REMOTE_REPLY_MAX = 64 << 20,   // of a whole reply
     REMOTE_PENDING_MAX = 4 << 20,  // of a stream without a place to go on from
     REMOTE_RECEIPT_MAX = 12 << 10,
-    REMOTE_GUEST = 1 << 16,  // in a path's number, from level 23 on: a guest of the asking peer asks
+    REMOTE_GUEST = 1 << 16,  // in a path's number: a guest of the asking peer asks
     REMOTE_FORGOTTEN = 410,  // status of a question that isn't open here, or no longer: another machine can be asked
 };
 

@@ -231,9 +231,9 @@ static bool take_place(struct exchange *x, struct slice bytes)
         return false;
     }
     q->refusal.size = 0;
-    q->comparable = place.whole && !hash_is_zero(&place.question);
+    q->comparable = !hash_is_zero(&place.question);
     x->reply.events = place.events;
-    if (place.whole) x->reply.usage = (struct usage){place.prompt, place.cached, place.written, 0, 0};
+    if (bytes.size) x->reply.usage = (struct usage){place.prompt, place.cached, place.written, 0, 0};
     q->place_size = bytes.size;
     if (bytes.size) memcpy(q->place, bytes.data, bytes.size);
     return true;

@@ -90,7 +90,6 @@ static void ask(struct remote_questions *all, struct parcel *p)
     const struct model_offer *offer = NULL;
     char why[PARCEL_WHY];
     const struct remote_member *to = remote_choose(all, p, &offer, why);
-    struct slice *place = &p->message.model_ask.place;
     struct open_question *q = add(&all->asked, to ? &to->id : &p->peer, p->number);
     if (!q) {
         free(p);
@@ -99,7 +98,6 @@ static void ask(struct remote_questions *all, struct parcel *p)
     q->unsent = p;
     heard(all, q, SEND_QUEUE_REACH_MS);
     if (offer) q->text = offer->text;
-    if (offer && !offer->compares && place->size > ANSWER_PLACE_SHORT) place->size = ANSWER_PLACE_SHORT;
     if (p->guest) p->message.model_ask.path |= REMOTE_GUEST;
     if (to)
         send_question(all, q);

@@ -1,5 +1,5 @@
-// Settings of retention (llm/model/retention.h) for a lesson, and which runs get it. The others, such as runs with
-// older members, learn the general answers like the lesson's own.
+// Settings of retention (llm/model/retention.h) for a lesson, and which runs get it. The others learn the general
+// answers like the lesson's own.
 #ifndef LLM_NODE_TRAIN_LESSON_LESSON_RETENTION_H
 #define LLM_NODE_TRAIN_LESSON_LESSON_RETENTION_H
 

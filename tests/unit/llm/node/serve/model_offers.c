@@ -58,33 +58,19 @@ static void names_that_mean_something_else_are_refused(void **state)
 
 static void places_are_read_as_written(void **state)
 {
-    struct answer_place place = {.events = 12, .count = 2, .tokens = {40, 17 | ANSWER_PLACE_ENDED}}, got;
+    struct answer_place place = {.events = 12, .question = {{5}}, .prompt = 39, .written = 57}, got;
     uint8_t bytes[ANSWER_PLACE_MAX + 4] = {0};
-    for (int whole = 0; whole < 2; whole++) {
+    for (place.count = 0; place.count <= REQUEST_CHOICES_MAX; place.count++) {
+        if (place.count) place.tokens[place.count - 1] = place.count | ANSWER_PLACE_ENDED;
         const size_t size = answer_place_write(&place, bytes);
         assert_int_equal(answer_place_read((struct slice){bytes, size}, &got), CORE_ERR_OK);
         assert_memory_equal(&got, &place, sizeof got);
         assert_int_equal(answer_place_read((struct slice){bytes, size - 1}, &got), CORE_ERR_MALFORMED);
-        place.whole = true;
-        place.question = (struct core_hash){{5}};
-        place.prompt = 39;
-        place.written = 57;
     }
+    assert_int_equal(answer_place_read((struct slice){bytes, ANSWER_PLACE_MIN - 4}, &got), CORE_ERR_MALFORMED);
     assert_int_equal(answer_place_read((struct slice){NULL, 0}, &got), CORE_ERR_OK);
     assert_int_equal(got.count, 0);
     assert_int_equal(answer_place_read((struct slice){bytes, sizeof bytes}, &got), CORE_ERR_MALFORMED);
-}
-
-// A member of level 22 passes on only so much of a place, and reads what follows the choices as more of them.
-static void older_members_read_the_beginning_of_a_place(void **state)
-{
-    struct answer_place place = {.events = 3, .count = REQUEST_CHOICES_MAX, .whole = true}, got;
-    uint8_t bytes[ANSWER_PLACE_MAX];
-    for (uint32_t i = 0; i < place.count; i++) place.tokens[i] = i + 1;
-    assert_int_equal(answer_place_write(&place, bytes), ANSWER_PLACE_MAX);
-    assert_int_equal(answer_place_read((struct slice){bytes, ANSWER_PLACE_SHORT}, &got), CORE_ERR_OK);
-    assert_false(got.whole);
-    assert_memory_equal(got.tokens, place.tokens, sizeof got.tokens);
 }
 
 int main(void)
@@ -93,7 +79,6 @@ int main(void)
         cmocka_unit_test(lists_are_read_as_written),
         cmocka_unit_test(names_that_mean_something_else_are_refused),
         cmocka_unit_test(places_are_read_as_written),
-        cmocka_unit_test(older_members_read_the_beginning_of_a_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
