@@ -17,7 +17,7 @@
 //   1   1.7: set if the member is a personal peer, which its cluster doesn't miss
 //
 // The whole session of 0.1 is random, and reads as level 0. The numbers between those of the releases occur only in
-// descriptions (runs/train/run_spec.h). Pure; any thread.
+// stored descriptions (runs/train/run_spec.h). Pure; any thread.
 #ifndef GOSSIP_LEVEL_H
 #define GOSSIP_LEVEL_H
 
@@ -27,7 +27,6 @@
 
 enum { LEVEL_0_2 = 5, LEVEL_0_3 = 19, LEVEL_1_0 = 24, LEVEL_1_1 = 25, LEVEL_1_2 = 26, LEVEL_1_3 = 27, LEVEL_1_4 = 28 };
 enum { LEVEL_1_5 = 29, LEVEL_1_6 = 30, LEVEL_1_7 = 31, LEVEL_1_8 = 32, LEVEL_2_0 = 33, LEVEL_NOW = LEVEL_2_0 };
-enum { LEVEL_TASK_NEEDS = 22 };  // in descriptions of tasks whose parts need processors, memory or a GPU
 
 // Bits of a session's `random`.
 enum { LEVEL_BIT_HIDDEN = 1, LEVEL_BIT_HELPER = 2, LEVEL_BIT_STOPPED = 64, LEVEL_BIT_EPHEMERAL = 128 };

@@ -373,14 +373,12 @@ static void set_flags(struct launch *l)
         (void)host_refuse(MYCEL_HOST_OK, "note: kernel %s reads the clock, so bits that depend on it aren't fixed",
                           l->kernel->name);
     }
-    if (!(traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS)) || l->kernel->has_warned || l->lists) return;
+    if (!(traits & KERNEL_TRAIT_SHOWS_ORDER) || l->kernel->has_warned || l->lists) return;
     l->kernel->has_warned = true;
     (void)host_refuse(MYCEL_HOST_OK,
-                      "note: kernel %s shows the order of its threads, by %s, so its bits may differ between devices "
-                      "and runs",
-                      l->kernel->name,
-                      traits & KERNEL_TRAIT_ROUNDS_SUMS ? "atomicAdd on floats that can't be summed exactly"
-                                                        : "an atomic's old value or a swap");
+                      "note: kernel %s shows the order of its threads, by an atomic's old value or a swap, so its "
+                      "bits may differ between devices and runs",
+                      l->kernel->name);
 }
 
 static void note_source(const struct launch *l)

@@ -54,7 +54,6 @@ struct core_hash compilation_key(const struct compilation *c, const char *what)
     hash_add(&state, c->tools.identity.bytes, CORE_HASH_SIZE);
     hash_add(&state, head, (size_t)size + 1);
     hash_add(&state, c->source.hash.bytes, CORE_HASH_SIZE);
-    hash_add(&state, &(bool){has_runtime_1_4(r)}, sizeof(bool));
     hash_add(&state, &(bool){takes_any_block(r)}, sizeof(bool));
     hash_given_variables(&state, c);
     return hash_end(&state);
@@ -100,16 +99,15 @@ enum core_err compilation_write_text(struct compilation *c)
     if (c->module.data && whole_needs_only_threads(c->module)) fputs("#define MYCEL_ONLY_THREADS\n", to);
     if (c->needs.divides_wide) fputs("#define MYCEL_DIVIDES_WIDE\n", to);
     if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
-    if (has_runtime_1_4(r)) fputs("#define MYCEL_CUDA_GRID\n", to);
+    if (module_is(r->source)) fputs("#define MYCEL_CUDA_GRID\n", to);
     if (takes_any_block(r)) fputs("#define MYCEL_ANY_BLOCK\n", to);
-    fprintf(to, "#define MYCEL_EXCHANGES %d\n", has_runtime_1_4(r) && may_exchange(&r->usage));
+    fprintf(to, "#define MYCEL_EXCHANGES %d\n", module_is(r->source) && may_exchange(&r->usage));
     const bool has_volatile = c->module.data && ir_has_word((const char *)c->module.data, "volatile");
     if (has_volatile || r->usage.uses_old_values || r->usage.fences) fputs("#define MYCEL_MAY_SIGNAL\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
-    if (!r->usage.rounds_sums) fputs("#define MYCEL_EXACT_SUMS\n", to);
+    fputs(r->usage.has_running_sums ? "#define MYCEL_RUNNING_SUMS\n" : "#define MYCEL_EXACT_SUMS\n", to);
     if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
-    if (r->usage.has_running_sums) fputs("#define MYCEL_RUNNING_SUMS\n", to);
-    if (has_runtime_1_4(r) && kernel_usage_locks(&r->usage)) fputs("#define MYCEL_LOCKS\n", to);
+    if (module_is(r->source) && kernel_usage_locks(&r->usage)) fputs("#define MYCEL_LOCKS\n", to);
     if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
     fprintf(to, "#define MYCEL_BLOCK_X %u\n#define MYCEL_BLOCK_Y %u\n#include <mycel_runtime.h>\n", r->block_x,
             r->block_y);
@@ -184,7 +182,7 @@ static void prove_reach(struct compilation *c, struct slice module)
 // A warp whose threads may wait for each other in loops can't meet at each step (device/entry.inc).
 static void find_lockstep(struct compilation *c, struct slice module)
 {
-    if (!has_runtime_1_4(c->request)) return;
+    if (!module_is(c->request->source)) return;
     const struct kernel_lockstep found = kernel_lockstep_find(module);
     if (c->needs.polls) {
         c->needs.fences_volatiles = !c->needs.lockstep && (found.at_stores || found.at_loads);
@@ -229,9 +227,8 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y * block_depth(r));
     if (!err && module_is(r->source))
         whole_settle_atomics(&c->bundle.signature, &r->usage, kernel_request_defines(r, "MYCEL_ROUNDED_SUMS"));
-    if (!err) c->needs.polls = r->usage.may_wait = has_runtime_1_4(r) && kernel_may_wait(module);
+    if (!err) c->needs.polls = r->usage.may_wait = module_is(r->source) && kernel_may_wait(module);
     if (!err) c->needs.is_steady = c->needs.polls && !r->usage.keeps_calls && kernel_loops_are_steady(module);
-    if (!err) r->usage.has_running_sums = r->usage.rounds_sums && has_runtime_1_4(r);
     if (!err) find_lockstep(c, module);
     if (!err && !takes_any_block(r)) prove_reach(c, module);
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");

@@ -59,27 +59,21 @@ static inline uint32_t threads_of(const struct kernel_request *r)  // of a block
     return r->block_x * r->block_y * block_depth(r);
 }
 
-// A program that was linked with release 1.3 has an engine that knows no turns, threads' reports or running sums.
-static inline bool has_runtime_1_4(const struct kernel_request *r)
-{
-    return module_is(r->source) && kernel_request_defines(r, "MYCEL_RUNTIME_1_4");
-}
-
 static inline bool translates_addresses(const struct kernel_request *r)  // on GPUs (translation.h)
 {
-    return has_runtime_1_4(r) && (r->usage.follows_pointers || r->usage.stores_pointers);
+    return module_is(r->source) && (r->usage.follows_pointers || r->usage.stores_pointers);
 }
 
 // A program's traced image also reports its threads and their barriers (thread_races.h).
 static inline bool traces_threads(const struct kernel_request *r)
 {
-    return r->traced && has_runtime_1_4(r);
+    return r->traced && module_is(r->source);
 }
 
 // The images take the size of a block from each call, and the request has its limit (queued.h).
 static inline bool takes_any_block(const struct kernel_request *r)
 {
-    return has_runtime_1_4(r) && kernel_request_defines(r, "MYCEL_ANY_BLOCK");
+    return module_is(r->source) && kernel_request_defines(r, "MYCEL_ANY_BLOCK");
 }
 
 // A box's origin needs a value that no parameter has (buffers.h).

@@ -50,7 +50,7 @@ struct kernel_request {
 CORE_MUST_USE enum core_err kernel_compile(struct kernel_request *r);
 
 // Some macros choose how a kernel is compiled: MYCEL_FLOAT_MATH (device/math.inc), and for a program's module
-// MYCEL_ROUNDED_SUMS (whole.h) and MYCEL_RUNTIME_1_4 (compilation.h).
+// MYCEL_ROUNDED_SUMS (whole.h).
 bool kernel_request_defines(const struct kernel_request *r, const char *macro);
 
 #endif

@@ -284,7 +284,7 @@ static const char *refuse_by_usage(const struct making *k)
     if (!u->shows_order) return "it has no list or flag";  // so the image only has its line
     if (u->follows_pointers || u->keeps_calls) return "it follows stored pointers";
     if (u->reads_clock) return "it reads the clock";
-    if (u->rounds_sums) return "it also adds floats to an array that is no small total";
+    if (u->has_running_sums) return "it also adds floats to an array that is no small total";
     if (u->asserts && kernel_printed_parameter(k->signature) >= 0) return "it has both printf and assert";
     // The last two values have other uses (buffers.h).
     return k->signature->count + HIT_RECORDER_PARAMETERS > KERNEL_VALUE_ORIGIN ? "it has more than 28 parameters" : "";

@@ -53,7 +53,7 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
         write_u8(w, granule ? (uint8_t)granule : 1);
         write_u16(w, mergeable_totals(u, &s->parameters[i], i));
     }
-    const int sums = u->has_running_sums ? KERNEL_TRAIT_RUNNING_SUMS : u->rounds_sums ? KERNEL_TRAIT_ROUNDS_SUMS : 0;
+    const int sums = u->has_running_sums ? KERNEL_TRAIT_RUNNING_SUMS : 0;
     const int traits = (u->fences || (u->follows_pointers && u->atomics) ? KERNEL_TRAIT_SERIAL : 0) |
                        (u->may_wait ? KERNEL_TRAIT_MAY_WAIT : 0) | (u->reads_clock ? KERNEL_TRAIT_READS_CLOCK : 0) |
                        (u->asserts ? KERNEL_TRAIT_ASSERTS : 0) |
@@ -62,7 +62,7 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
                        (u->shows_order ? KERNEL_TRAIT_SHOWS_ORDER : 0) | sums;
     write_u8(w, (uint8_t)traits);
     const int locks = kernel_usage_locks(u) ? KERNEL_TRAIT_LOCKS : 0;
-    if (has_runtime_1_4(r)) write_u8(w, (uint8_t)((traits | locks | traits_for_gpus(r)) >> 8));
+    if (module_is(r->source)) write_u8(w, (uint8_t)((traits | locks | traits_for_gpus(r)) >> 8));
 }
 
 // One core gives blocks whose stores meet an order, and so fixed bits. Such a kernel gets no copies.
@@ -84,9 +84,8 @@ static bool may_have_tallies(const struct kernel_usage *u, bool has_rows)
 {
     // A swap passes for an atomicXor (device/link.inc).
     const bool may_order = u->shows_order || u->fences || u->may_wait;
-    const bool rounds_each = u->rounds_sums && !u->has_running_sums;
     const bool may_reach_any = u->far_changes || (u->follows_pointers && u->bins.has_unaligned_words);
-    if (may_order || rounds_each || may_reach_any) return false;
+    if (may_order || may_reach_any) return false;
     return !u->stores_pointers && kernel_usage_stores_apart(u, has_rows);
 }
 
@@ -137,7 +136,7 @@ enum core_err kernel_compile_for_queue(struct kernel_request *r)
     if (prints) err = kernel_refuse(r->log, "printf isn't offered in a launch over arrays: try 'mycel kernel run'");
     if (!err && r->traced_bundle.data) err = add_traced(b, r->traced_bundle);
     r->usage.follows_pointers |= r->needs_cores;  // no GPU takes such a launch
-    const bool asks_for_hits = has_runtime_1_4(r) && kernel_request_defines(r, "MYCEL_RECORD_HITS");
+    const bool asks_for_hits = module_is(r->source) && kernel_request_defines(r, "MYCEL_RECORD_HITS");
     if (!err && asks_for_hits && r->usage.atomics) err = hit_recorder_make(r, &b->signature, &hits);
     if (hits.data) b->images[b->image_count++] = (struct kernel_image){.target = KERNEL_HITS_IMAGE, .code = hits};
     if (!err) {

@@ -3,7 +3,7 @@
 //
 //   traced-x86-64, traced-neon   the image for the race detector (race_detector.h)
 //   uses                         for each parameter: u8 enum kernel_use | u8 alignment | u8 granule | u16 totals;
-//                                then enum kernel_trait: u16 for a program with the runtime of 1.4, and otherwise u8
+//                                then enum kernel_trait: u16 for a whole program's kernel, and otherwise u8
 //   merges                       for each parameter: u8 enum kernel_reduction (usage.h). It is left out if all are NONE
 //   bins                         for each bin set of a tally (bins.h): u8 parameter | u8 enum kernel_reduction |
 //                                u32 period | i64 low | i64 high. It is left out if there is none
@@ -41,7 +41,6 @@ enum kernel_trait {           // only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_SERIAL = 1,  // it has a fence, or may have atomics on any array
     KERNEL_TRAIT_FOLLOWS_POINTERS = 2,
     KERNEL_TRAIT_SHOWS_ORDER = 4,
-    KERNEL_TRAIT_ROUNDS_SUMS = 8,  // only for programs with the runtime of 1.3
     KERNEL_TRAIT_READS_CLOCK = 16,
     KERNEL_TRAIT_ASSERTS = 32,   // it needs KERNEL_VALUE_TABLE
     KERNEL_TRAIT_MAY_WAIT = 64,  // its blocks must take turns (hip/arrays/cores/waiting_blocks.h)

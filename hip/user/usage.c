@@ -434,7 +434,7 @@ bool kernel_usage_locks(const struct kernel_usage *u)
     uint32_t changes = u->far_changes;
     for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) changes |= u->changes[i];
     const bool changes_integers = changes & ((1u << KERNEL_CHANGE_EXACT) - (1u << KERNEL_CHANGE_ADD));
-    return u->uses_old_values && changes_integers && !u->may_wait && !u->rounds_sums;
+    return u->uses_old_values && changes_integers && !u->may_wait && !u->has_running_sums;
 }
 
 static bool is_within_stride(const struct kernel_block_span *s)

@@ -61,8 +61,7 @@ struct kernel_usage {
     uint32_t summed;        // by whole_settle_atomics: a bit for each parameter to whose elements it adds floats
     uint16_t far_changes;   // as `changes`, through the pointers that it follows
     uint16_t atomics;       // as `changes`, on any memory
-    bool rounds_sums;       // by whole_settle_atomics: it adds floats to elements, and not to totals ..
-    bool has_running_sums;  // .. and these stay exact (hip/arrays/cores/running_sums.h)
+    bool has_running_sums;  // by whole_settle_atomics: it adds floats to elements (hip/arrays/cores/running_sums.h)
     bool shows_order;       // it uses an atomic's old value, or swaps
     bool uses_old_values;
     bool fences, asserts, reads_clock;

@@ -167,8 +167,8 @@ void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bo
         if (may_be_total) s->parameters[i].type = type_of_total(u->changes[i]);
         rounds_sums |= u->changes[i] & reals && s->parameters[i].type == KERNEL_OTHER;
     }
-    u->rounds_sums = rounds_sums && u->atomics & reals;
-    for (uint32_t i = 0; i < s->count && u->rounds_sums; i++) {
+    u->has_running_sums = rounds_sums && u->atomics & reals;
+    for (uint32_t i = 0; i < s->count && u->has_running_sums; i++) {
         if (!(u->changes[i] & reals)) continue;
         u->summed |= 1u << i;
         u->changes[i] = (uint16_t)((u->changes[i] & ~reals) | 1u << KERNEL_CHANGE_BITS);

@@ -1377,7 +1377,7 @@ static void read_description(struct bytes entry)
     int last = -1;
     at("the run's description");
     if (take_number(&from, 1) != 3) unable("its version isn't 3: the run had members with mycel 0.1");
-    take(&from, 1); /* the level that a member needs */
+    take(&from, 1); /* the level of its rules */
     if (take_number(&from, 2) != 1) unable("this job isn't training; 'mycel record verify' checks a kernel");
     take_hash(&from, run.maker);
     run.made = take_number(&from, 8);

@@ -82,19 +82,6 @@ bool config_same_form(const struct model_config *a, const struct model_config *b
     return true;
 }
 
-enum config_since config_since(const struct model_config *config)
-{
-    const struct fields form = fields_of_form();
-    if (config->family > FAMILY_QWEN3_NEXT) return SINCE_WIDE;
-    for (const struct field *f = form.first + FORM_FIELDS_SINKS; f < form.first + form.count; f++)
-        if (field_get(config, f) != 0) return SINCE_WIDE;
-    if (config->head_width > 256) return SINCE_WIDE;
-    if (config->family > FAMILY_GEMMA3) return SINCE_SINKS;
-    for (const struct field *f = form.first + FORM_FIELDS_FIRST; f < form.first + form.count; f++)
-        if (field_get(config, f) != 0) return SINCE_SINKS;
-    return form_is_plain(config) ? SINCE_EVER : SINCE_FORMS;
-}
-
 uint32_t config_targets(const struct model_config *config)
 {
     if (config->form.experts) return (1 << PROJECTION_GATE) - 1;

@@ -251,15 +251,6 @@ CORE_MUST_USE enum core_err config_check(const struct model_config *config, char
 // `why`.
 CORE_MUST_USE enum core_err config_parse(const char *text, size_t size, struct model_config *config, char *why);
 
-// Oldest program version that can compute a model's layers.
-enum config_since {
-    SINCE_EVER,
-    SINCE_FORMS,  // the first fields of struct model_form
-    SINCE_SINKS,  // families and fields of the form from gpt-oss on
-    SINCE_WIDE,   // families and fields of the form from Gemma 4 on, and heads more than 256 wide
-};
-enum config_since config_since(const struct model_config *config);
-
 bool config_same_form(const struct model_config *a, const struct model_config *b);
 // Whether such a model can be trained, by an adapter or `whole`; `why` gets the reason if not.
 bool config_learns(const struct model_config *config, bool whole, char *why);

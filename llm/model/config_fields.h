@@ -10,7 +10,6 @@
 struct fields fields_of_model(bool bytes);
 // Fields of struct model_form, by their permanent numbers, from 1.
 struct fields fields_of_form(void);
-enum { FORM_FIELDS_FIRST = 16, FORM_FIELDS_SINKS = 33 };  // fields of the first version; fields before Gemma 4's
 
 // Whether all fields of the form are 0, so that the canonical bytes have none.
 bool form_is_plain(const struct model_config *config);

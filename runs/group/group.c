@@ -14,10 +14,8 @@ static void put_number(struct writer *w, uint16_t tag, uint64_t number)
 void group_spec_encode(struct writer *w, const struct group_spec *spec, const struct core_key *creator,
                        struct core_hash *run)
 {
-    const struct description d = {.level = spec->hosts.size ? LEVEL_1_6 : GROUP_LEVEL,
-                                  .kind = GROUP_KIND,
-                                  .creator = creator->id,
-                                  .created_ms = spec->created_ms};
+    const struct description d = {
+        .level = LEVEL_NOW, .kind = GROUP_KIND, .creator = creator->id, .created_ms = spec->created_ms};
     description_begin(w, &d);
     description_put(w, FIELD_NAME, spec->name);
     put_number(w, FIELD_RANKS, spec->ranks);

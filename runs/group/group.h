@@ -12,7 +12,6 @@
 
 enum {
     GROUP_KIND = 6,        // kind number in runs/description.h
-    GROUP_LEVEL = 21,      // of its description, or LEVEL_1_6 if the group is closed
     GROUP_NAME_MAX = 128,  // bytes of UTF-8
     GROUP_DECIDERS_MAX = 7,
     GROUP_PROGRAMS_MAX = 16,  // programs of one peer

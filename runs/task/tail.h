@@ -1,7 +1,5 @@
-// Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so a
-// task without a tail keeps the bytes and the id that 1.1 gave it, and equal tails have equal bytes. A task with a tail
-// has LEVEL_1_2, from field 53 on LEVEL_1_3, from 59 on LEVEL_1_4, from 62 on LEVEL_1_5, and from 63 on LEVEL_1_7.
-// To add a field, give it a member here and a row in tail.c. Pure; any thread.
+// Tail of a task's description: the fields that came after 1.1. A field that is zero or empty is never written, so
+// equal tails have equal bytes. To add a field, give it a member here and a row in tail.c. Pure; any thread.
 //
 //   32 folders   33 u64 1: the network   34 names of variables   35 their hash   36 working folder     (reach.h)
 //   48 u64 placeholders   49 u64 jobs   50 u64 halt   51 ids of earlier tasks   52 u64 1: measured

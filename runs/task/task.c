@@ -50,27 +50,6 @@ bool task_spec_has_side_effects(const struct task_spec *spec)
     return task_reach_has_side_effects(&spec->tail.reach);
 }
 
-static bool is_new_kernel(const struct task_spec *spec)
-{
-    const struct slice words = spec->program;
-    const uint8_t *last = words.size && task_spec_is_kernel(spec) ? memrchr(words.data, 0, words.size - 1) : NULL;
-    return last && last[1] == TASK_KERNEL_NEW;
-}
-
-uint32_t task_spec_level(const struct task_spec *spec)
-{
-    const struct task_tail *tail = &spec->tail;
-    if (tail->gpu_memory) return LEVEL_1_7;
-    if (tail->crash_retries) return LEVEL_1_5;
-    if (tail->mixed || tail->arbitrated) return LEVEL_1_4;
-    if (tail->shell_1_3 || tail->gpus || tail->hosts.size || tail->large_leases || tail->queue || tail->carried)
-        return LEVEL_1_3;
-    if (is_new_kernel(spec)) return LEVEL_1_2;
-    if (!task_tail_is_empty(&spec->tail)) return LEVEL_1_2;
-    const bool scores = spec->program.size && task_builtin_of(spec->program) == TASK_BUILTIN_SCORE;
-    return spec->reduce || scores ? LEVEL_1_1 : task_spec_has_needs(spec) ? LEVEL_TASK_NEEDS : TASK_LEVEL;
-}
-
 uint32_t task_spec_distinct(const struct task_spec *spec)
 {
     return spec->replicas > 1 ? spec->parts / spec->replicas : spec->parts;
@@ -141,7 +120,7 @@ void task_spec_encode(struct writer *w, const struct task_spec *spec, const stru
                       struct core_hash *run)
 {
     const struct description d = {
-        .level = task_spec_level(spec), .kind = TASK_KIND, .creator = creator->id, .created_ms = spec->created_ms};
+        .level = LEVEL_NOW, .kind = TASK_KIND, .creator = creator->id, .created_ms = spec->created_ms};
     description_begin(w, &d);
     task_spec_write_fields(w, spec);
     description_end(w, creator, run);
@@ -171,10 +150,10 @@ static bool queue_sound(const struct task_spec *spec)
     return is_one_word && !has_order && spec->replicas == 1 && !spec->reduce && hash_is_zero(&spec->inputs);
 }
 
-static bool tail_sound(const struct task_spec *spec, uint32_t level)
+static bool tail_sound(const struct task_spec *spec)
 {
     if (task_tail_is_empty(&spec->tail)) return true;
-    if (level < task_spec_level(spec) || !task_tail_is_sound(&spec->tail)) return false;
+    if (!task_tail_is_sound(&spec->tail)) return false;
     const bool is_compared = task_spec_workers_needed(spec) > 1;
     if (spec->tail.audits && (!spec->tail.arbitrated || spec->replicas > 1)) return false;
     if (spec->tail.arbitrated && (!is_compared || spec->tail.queue)) return false;
@@ -239,20 +218,20 @@ static enum core_err take_fields(struct description *d, struct task_spec *spec)
         if ((tag < DESCRIPTION_SHOWN || (tag >= FIELD_SHORT && tag <= FIELD_PRIORITY)) &&
             !take_field(spec, d, tag, value))
             return CORE_ERR_UNKNOWN_VERSION;
-    const bool sound = !d->fields.failed && spec->parts > 0 && spec->parts <= TASK_PARTS_MAX &&
-                       program_sound(spec->program) && spec->parts % spec->replicas == 0 && spec->first <= INT64_MAX &&
-                       spec->seconds > 0 && spec->seconds <= TASK_SECONDS_MAX && spec->retries <= TASK_RETRIES_MAX &&
-                       spec->cpus <= TASK_CPUS_MAX && spec->short_from < spec->parts &&
-                       aggregate_is_ranking(spec->reduce) == (spec->best > 0) &&
-                       (!spec->reduce || d->level >= LEVEL_1_1);
-    return sound && tail_sound(spec, d->level) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+    if (d->fields.failed || !program_sound(spec->program)) return CORE_ERR_MALFORMED;
+    const bool has_parts = spec->short_from < spec->parts && spec->parts <= TASK_PARTS_MAX &&
+                           spec->parts % spec->replicas == 0 && spec->first <= INT64_MAX;
+    const bool has_limits = spec->seconds > 0 && spec->seconds <= TASK_SECONDS_MAX &&
+                            spec->retries <= TASK_RETRIES_MAX && spec->cpus <= TASK_CPUS_MAX;
+    const bool has_ranks = aggregate_is_ranking(spec->reduce) == (spec->best > 0);
+    return has_parts && has_limits && has_ranks && tail_sound(spec) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
 bool task_spec_read_fields(struct slice bytes, struct task_spec *spec)
 {
-    struct description d = {.level = LEVEL_1_4, .fields = reader_over(bytes.data, bytes.size)};
+    struct description d = {.fields = reader_over(bytes.data, bytes.size)};
     *spec = (struct task_spec){0};
-    return take_fields(&d, spec) == CORE_ERR_OK;
+    return take_fields(&d, spec) == CORE_ERR_OK && !spec->tail.crash_retries && !spec->tail.gpu_memory;
 }
 
 enum core_err task_spec_decode(struct slice bytes, struct task_spec *spec, struct core_hash *run)

@@ -4,8 +4,7 @@
 //   1 u64 parts   2 the program and its words, each ended by a zero byte   3 u64 the first part's number
 //   4 hash of the object that lists the input files (node/task/inputs.h); none: parts are numbers without input files
 //   5 u64 time limit for a part in seconds   6 u64 retries of a failed part   7 ids of the first voters
-//   8 u64 processors that a part needs   9 u64 bytes of memory that it needs   10 u64 1: it needs a GPU. Members that
-//     don't know these fields take no part
+//   8 u64 processors that a part needs   9 u64 bytes of memory that it needs   10 u64 1: it needs a GPU
 //   32 and above: the tail (tail.h)
 //   0x8001 u64 first short part: short parts are begun last, so that all peers end together. Advisory
 //   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/bundle.h). Advisory
@@ -13,7 +12,7 @@
 //
 // If two peers have to run each part so that their results can be compared, the first word is "mycel:twice", followed
 // by the program. The number of parts is doubled: the second half repeats the first. "mycel:digits-3" pads numbers with
-// zeros, as in 001. No machine has such programs, so a peer that doesn't know these words takes no part.
+// zeros, as in 001.
 #ifndef RUNS_TASK_TASK_H
 #define RUNS_TASK_TASK_H
 
@@ -23,7 +22,6 @@
 
 enum {
     TASK_KIND = 2,  // kind number in runs/description.h
-    TASK_LEVEL = 4,
     TASK_DECIDERS_MAX = 7,
     TASK_PARTS_MAX = 100000,
     TASK_COPIES = 3,           // of each part of an arbitrated task
@@ -71,8 +69,6 @@ bool task_spec_has_needs(const struct task_spec *spec);
 uint32_t task_spec_gpus(const struct task_spec *spec);  // that a part needs
 // A part with a writable folder or the network has side effects. It gets no speculative copy and no replica.
 bool task_spec_has_side_effects(const struct task_spec *spec);
-// The level that its description names: that of the release which has brought its newest field.
-uint32_t task_spec_level(const struct task_spec *spec);
 // Number of parts without repetitions.
 uint32_t task_spec_distinct(const struct task_spec *spec);
 // The number above those of all copies of parts. Copy c is of part c % task_spec_distinct; those from `parts` on run

@@ -197,27 +197,9 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     if (spec->searched) put_hash(w, FIELD_DOCUMENTS, &spec->documents);
 }
 
-static uint32_t common_level(const struct run_spec *spec)
-{
-    if (spec->may_be_sparse) return RUN_SPEC_LEVEL_SPARSE;
-    if (spec->steps_most) return RUN_SPEC_LEVEL_LINE;
-    if (spec->yields) return RUN_SPEC_LEVEL_YIELDS;
-    if (spec->hurries) return RUN_SPEC_LEVEL_HURRIES;
-    if (spec->by_learned) return RUN_SPEC_LEVEL_LEARNED;
-    if (spec->audit_rate || spec->windows_most) return RUN_SPEC_LEVEL_AUDITS;
-    return 0;
-}
-
-uint32_t run_spec_needs(const struct run_spec *spec)
-{
-    const uint32_t common = common_level(spec), own = run_trainer(spec)->needed_level(spec);
-    return common > own ? common : own;
-}
-
 void run_spec_encode(struct writer *w, struct run_spec *spec, const struct core_key *creator, struct core_hash *run)
 {
     check(spec->member_count >= 1 && spec->member_count <= RUN_MEMBERS_MAX && spec->tensors <= TENSORS_MAX);
-    check(spec->level >= run_spec_needs(spec));
     spec->creator = creator->id;
     sort_members(spec);
     if (spec->level == 0) {
@@ -398,13 +380,12 @@ static enum core_err read_fields(struct description *d, struct run_spec *spec)
     const bool whole = (here & common) == common && here & RUN_FIELD_BIT(run_trainer(spec)->main_field);
     // Rounding errors are never carried over, since any vector could hide in them.
     const bool hides = spec->hyper.residual_decay > 0;
-    const bool told = d->level >= run_spec_needs(spec);
     const bool ends = !spec->hurries || !spec->hyper.carry_state;  // a trainer that may stop early keeps no state
     const bool one_text = !spec->own_text[0] || (hash_is_zero(&spec->dataset) && !spec->hyper.carry_state);
     const bool audited = !spec->audit_rate || run_spec_replays(spec);
     // A member that decides alone is trusted; it must be able to repeat work that only it has done.
     const bool yields = !spec->yields || (spec->fault_model == LEDGER_TRUSTED && !spec->hyper.carry_state);
-    const bool is_complete = !d->fields.failed && whole && told && spec->val_windows > 0;
+    const bool is_complete = !d->fields.failed && whole && spec->val_windows > 0;
     const bool has_sound_units = ends && one_text && !hides && spec->ramp <= spec->hyper.inner_steps;
     if (!is_complete || !has_sound_units) return CORE_ERR_MALFORMED;
     return audited && yields && run_spec_sound(spec) ? CORE_ERR_OK : CORE_ERR_MALFORMED;

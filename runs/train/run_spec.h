@@ -1,24 +1,15 @@
 // Description of a training run: everything that its result depends on. The peer that starts the run writes and signs
 // it once; the run's id is the hash of these bytes. Pure; any thread.
 //
-// The level (gossip/level.h) is the least that all members must support, and it selects the rules.
-// docs/specs/run-format.md has both forms of the bytes. Level 0: the old form; trainers keep inner state from round
-// to round, and the first proposer measures the held-out loss with the outer step. Level 1: the description says
-// whether trainers keep state; where they don't, a trainer's part of a round is a function of description, manifest,
-// dataset and slot. Level 2: the run can name an existing model, whose weights stay fixed while an adapter is trained.
-// Level 3: there can be no common dataset; each trainer learns from its own text, which stays with it. Level 4: members
-// can audit each other's work (runs/train/audit.h), and a trainer's share can follow its speed
-// (runs/train/pace.h). Level 5: for meshes whose members may lie; each member computes the sums itself. Level 6:
-// windows can be chosen by how many of their tokens count for training. Level 7: a trainer may stop after fewer steps,
-// when the others are done or the run's time is up; its commit has their number. Level 10: the present members vote.
-// Level 17: the summing members are chosen so that the busiest line carries least. Level 24: an adapter can be trained
-// with retention (llm/model/retention.h). Level 25: rows can be packed (llm/model/data.h), a run can count epochs
-// (runs/train/epochs.h), and its rounds can follow the line (runs/train/line.h). Level 29: users' programs
-// can be the trainers (runs/train/program/program.h), and updates can be sparse (runs/train/update_code.h).
+// A new run has LEVEL_NOW (gossip/level.h), and a stored one keeps the rules of its level. docs/specs/run-format.md has
+// both forms of the bytes. Level 0 has the old form: trainers keep inner state from round to round, and the first
+// proposer measures the held-out loss with the outer step. From level 1 on, the description says whether trainers keep
+// state; where they don't, a trainer's part of a round is a function of description, manifest, dataset and slot.
 #ifndef RUNS_TRAIN_RUN_SPEC_H
 #define RUNS_TRAIN_RUN_SPEC_H
 
 #include "core/defaults.h"
+#include "gossip/level.h"
 #include "runs/description.h"
 #include "runs/members.h"
 #include "runs/ledger/vote.h"
@@ -27,24 +18,8 @@
 #include "runs/train/update/layout.h"
 
 enum {
-    RUN_SPEC_LEVEL_BASE = 2,
-    RUN_SPEC_LEVEL_OWN = 3,
-    RUN_SPEC_LEVEL_AUDITS = 4,
-    RUN_SPEC_LEVEL_LIARS = 5,
-    RUN_SPEC_LEVEL_LEARNED = 6,
-    RUN_SPEC_LEVEL_HURRIES = 7,
-    RUN_SPEC_LEVEL_YIELDS = 10,
-    RUN_SPEC_LEVEL_FORMS = 13,    // training of models with other layers than LLaMA's or Qwen's
-    RUN_SPEC_LEVEL_LESSONS = 15,  // computed by profile lesson-q8
-    RUN_SPEC_LEVEL_WIDE = 16,     // training of models from Gemma 4 on, or with heads wider than 256
-    RUN_SPEC_LEVEL_WAYS = 17,     // members report how many others they reach only through a relay
-    RUN_SPEC_LEVEL_WINDOWS = 19,  // training on texts longer than the windows of the model's layers
-    RUN_SPEC_LEVEL_RETENTION = 24,
-    RUN_SPEC_LEVEL_ROWS = 25,
-    RUN_SPEC_LEVEL_LINE = 25,
-    RUN_SPEC_LEVEL_PROGRAMS = 29,
-    RUN_SPEC_LEVEL_SPARSE = 29,
-    RUN_SPEC_LEVEL_RULES = 30,           // PROGRAM_RULES_1_6
+    RUN_SPEC_LEVEL_HURRIES = 7,          // from here on, only a seed keeps a run from `hurries`
+    RUN_SPEC_LEVEL_WAYS = 17,            // from here on, members report how many others they reach only by a relay
     RUN_SPEC_KIND = 1,                   // in runs/description.h
     RUN_SPEC_OLD_VERSION = 2,            // first byte of descriptions for level 0
     RUN_SPEC_LIMIT = DESCRIPTION_LIMIT,  // bytes, signature included
@@ -73,7 +48,7 @@ struct run_claims {
 enum trainer_kind { TRAINER_BUILT_IN, TRAINER_PROGRAM, TRAINER_KINDS };
 
 struct run_spec {
-    uint32_t level;  // level that a member's program needs
+    uint32_t level;  // of its rules
     struct core_id creator;
     uint64_t created_ms;  // Unix time, for display and queueing only
     uint64_t seed;
@@ -93,7 +68,7 @@ struct run_spec {
     struct run_member members[RUN_MEMBERS_MAX];  // with `absent` 0 and `fresh` true
     int8_t exponents[TENSORS_MAX];               // for round 0
 
-    // Since level 1.
+    // The old form lacks all that follows.
     // training time after which the run ends, `rounds` being an estimate; 0: it ends after `rounds`
     uint64_t time_ms;
     // warm-up steps in each round, since the optimizer's moments are fresh (runs/train/update/schedule.h)
@@ -106,34 +81,27 @@ struct run_spec {
     char name[RUN_NAME_SIZE];  // for display; "": none
     struct run_claims claims;
 
-    // Since level 2.
     bool has_base;
     struct core_hash base;  // store's object root of the model's GGUF file
     struct {
         uint64_t tokens, bytes;  // of the held-out text, to display the loss in bits a byte; 0: a token is a byte
     } held_out;
 
-    // Since level 3.
     char own_text[RUN_OWN_SIZE];  // name of each trainer's own text, while `dataset` is zero; "": all use one dataset
 
-    // Since level 4.
     // in how many of RUN_AUDIT_UNIT rounds a member audits another's work instead of training; 0: none
     uint32_t audit_rate;
     // upper limit for a trainer's windows a step, which follow its speed; 0: all use the model's batch
     uint32_t windows_most;
 
-    // Since level 6.
     bool by_learned;  // windows are chosen by how many of their tokens count for training (llm/model/data.h)
 
-    // Since level 7.
     bool hurries;  // a trainer may take fewer steps than `hyper` says
 
-    // Since level 10.
     // a leaving member hands its vote to those that stay, and of two members one decides alone
     // (runs/train/voters.h)
     bool yields;
 
-    // Since level 25.
     // limit for the steps that a round wants, which follow the line (runs/train/line.h); 0: each has `inner_steps`
     uint32_t steps_most;
     bool packed;  // the text may be packed
@@ -142,11 +110,9 @@ struct run_spec {
         uint32_t windows;  // of one epoch (data_windows); times `count` at most UINT32_MAX
     } epochs;
 
-    // Since level 29.
     // Each manifest says whether its round's updates are sparse (line.h), and audits cover the shards (audit.h).
     bool may_be_sparse;
 
-    // For any level above 0.
     bool searched;  // the result also answers from the texts that it learned from ..
     // .. which are in this object of the store (llm/node/documents/run_documents.h); zero: each member has its own, or
     // run_spec_classifies
@@ -168,8 +134,6 @@ static inline bool run_spec_classifies(const struct run_spec *spec)
 bool run_spec_carries(const struct run_spec *spec);
 // Can any peer repeat a trainer's part of a round with the same bits, given the same profile?
 bool run_spec_replays(const struct run_spec *spec);
-// The level that this description requires of a member's program.
-uint32_t run_spec_needs(const struct run_spec *spec);
 // Bytes that each member sends and receives a round where members may lie: each sends its update to all the others.
 uint64_t run_spec_sent(const struct run_spec *spec, uint32_t members);
 // Bits of an update's element in runs whose updates and sums travel bit-packed (gossip/reduce/sum.h); 0: in whole

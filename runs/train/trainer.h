@@ -42,7 +42,6 @@ struct run_trainer {
     enum core_err (*read_field)(struct reader *r, struct run_spec *spec, enum run_field field);
     bool (*is_sound)(const struct run_spec *spec);   // its part agrees with the common settings, ..
     bool (*has_sizes)(const struct run_spec *spec);  // .. and with `elements` and `tensors`
-    uint32_t (*needed_level)(const struct run_spec *spec);
 
     // ---- updates (update_code.h) ----
     uint64_t (*exact_elements)(const struct run_spec *spec);  // before the first tensor; a sparse round sends them all

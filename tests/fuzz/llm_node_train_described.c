@@ -17,7 +17,7 @@
 #include "llm/node/train/held_out.h"
 #include "unit/sched/synthetic.h"
 
-enum { BASES = 3, LEVEL_LEAST = 3, STEPS_MAX = 2, ROWS_MAX = 512, TEXT_MAX = 4096, MEMORY = 96 << 20 };
+enum { BASES = 3, STEPS_MAX = 2, ROWS_MAX = 512, TEXT_MAX = 4096, MEMORY = 96 << 20 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -124,7 +124,7 @@ static bool describe(const struct rig *r, struct reader *in, struct run_spec *s)
     uint8_t numbers[5] = {0};
     if (kind & 128) read_bytes(in, numbers, sizeof numbers);
     *spec_retention(s) = (struct retention){numbers[0], numbers[1] % 4, numbers[2], numbers[3] % 6, numbers[4]};
-    s->level = run_spec_needs(s) > LEVEL_LEAST ? run_spec_needs(s) : LEVEL_LEAST;
+    s->level = LEVEL_NOW;
     s->member_count = 1;
     s->members[0] = (struct run_member){.id = r->key.id, .fresh = true};
     return !in->failed;

@@ -83,7 +83,7 @@ static void read_description(struct reader in, struct slice good)
     const struct slice bytes = mesh_spoilt(&in, good, 2 * good.size);
     (void)description_origin(bytes, &creator, &created_ms);
     if (!task_spec_decode(bytes, &other, &run))
-        check(task_spec_distinct(&other) && task_spec_level(&other) && (other.reduce || !task_spec_is_kernel(&other)));
+        check(task_spec_distinct(&other) && (other.reduce || !task_spec_is_kernel(&other)));
     free((void *)(uintptr_t)bytes.data);
 }
 

@@ -18,7 +18,7 @@ PYTHON = shlex.quote(sys.executable)
 CALL = "tests/runner/commands.sh"
 # Unit tests in these folders drive real sockets and processes. At the lowest priority, their threads miss the product's
 # deadlines, such as the 200 ms in which libzmq must send a refusal.
-FOLDERS_WITH_DEADLINES = ("mesh", "sandbox", "client", "node")
+FOLDERS_WITH_DEADLINES = ("mesh", "client", "node")
 TIER_NEEDS = {"main": ("build", "fetch-main"), "gate": ("build", "fetch-gate"), "deep": ("build", "fetch-deep"),
               "frozen": ("build", "fetch-deep"), "long": ("build", "fetch-long")}
 TORCH_SUITE_SHARDS = 3

@@ -14,6 +14,7 @@
 #include "hip/launcher/gpu_list.h"
 #include "hip/user/cache.h"
 #include "hip/user/cpu_image.h"
+#include "hip/user/module.h"
 #include "hip/user/toolchain.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
@@ -22,7 +23,6 @@
 
 enum { TARGETS_MS = 1000 };
 
-// A queue of release 1.3 names no targets.
 static uint32_t find_own_gpu_targets(void)
 {
     struct gpu_list gpus;
@@ -67,6 +67,14 @@ static void watch_caller(void)
     input_watch_begin();
 }
 
+// Every later runtime of a whole program defines this macro. That of 1.3 would misread today's images.
+static int refuse_runtime_of_1_3(struct call *call, const struct kernel_request *r)
+{
+    if (!module_is(r->source) || kernel_request_defines(r, "MYCEL_RUNTIME_1_4")) return 0;
+    output_error(&call->out, "UNSUPPORTED", "mycel 1.3 has built this program; build it again with 'mycel cc'");
+    return core_error_exit(CORE_ERR_UNSUPPORTED);
+}
+
 int command_kernel_compile(struct call *call)
 {
     static struct kernel_run run = {.is_queued = true};
@@ -77,6 +85,7 @@ int command_kernel_compile(struct call *call)
     if (args_has(&call->args, "attached")) run.request.dependencies = fopen(path, "wxe");
     snprintf(path, sizeof path, "%s/prepared", args_text(&call->args, "output", "."));
     int status = kernel_run_read_source(call, &run, 1, &grid);
+    if (!status) status = refuse_runtime_of_1_3(call, &run.request);
     if (!status) status = find_targets(call, &targets, &of_members);
     if (!status && args_has(&call->args, "attached")) watch_caller();
     const int turn = status ? -1 : kernel_cache_await_turn(run.request.source);

@@ -12,7 +12,6 @@
 // An update of 4 bits takes about 0.1 s on these lines, and the steps of a short round 0.04 s.
 static void follow_line(const struct world *w, struct run_spec *s)
 {
-    s->level = RUN_SPEC_LEVEL_LINE;
     s->hurries = true;
     s->hyper.carry_state = false;
     s->hyper.inner_steps = 2;
@@ -21,7 +20,6 @@ static void follow_line(const struct world *w, struct run_spec *s)
     s->rounds = 3 * w->options.rounds;
     s->elements *= 8;
     if (!sim_is_sparse(&w->options)) return;
-    s->level = RUN_SPEC_LEVEL_SPARSE;
     s->may_be_sparse = true;
     s->rounds = w->options.rounds;
 }
@@ -36,7 +34,7 @@ static void open_run(struct world *w)
     s->created_ms = 1;
     *spec_model(s) = *config_preset("small");
     s->has_base = !w->options.older && s->seed % 4 == 3;
-    s->level = w->options.older ? 0 : s->has_base ? RUN_SPEC_LEVEL_OWN : 1;
+    s->level = w->options.older ? 0 : LEVEL_NOW;
     s->hyper = hyper_defaults();
     if (s->level > 0) {
         s->hyper.carry_state = sim_chance(&w->sim, 2);
@@ -44,22 +42,16 @@ static void open_run(struct world *w)
         s->val_windows = RUN_VAL_WINDOWS;
     }
     if (w->options.audits && !w->options.older) {
-        s->level = RUN_SPEC_LEVEL_AUDITS;
         s->hyper.carry_state = false;
         s->audit_rate = w->options.audits * RUN_AUDIT_UNIT / 100;
     }
-    if (!w->options.older && (w->options.paced || s->seed % 8 == 7)) {
-        s->level = RUN_SPEC_LEVEL_AUDITS;
+    if (!w->options.older && (w->options.paced || s->seed % 8 == 7))
         s->windows_most = PACE_TIMES * spec_model(s)->batch;
-    }
     if (nights_alone(w)) s->hyper.carry_state = false;  // as in runs without replay
     s->yields =
         !w->options.older && !w->options.byzantine && (w->options.yields || (!s->hyper.carry_state && s->seed / 2 % 2));
     if (s->yields) s->hyper.carry_state = false;
     s->hurries = !w->options.older && !s->hyper.carry_state && (s->seed % 2 || nights_alone(w));
-    if (s->hurries) s->level = RUN_SPEC_LEVEL_HURRIES;
-    if (s->yields) s->level = RUN_SPEC_LEVEL_YIELDS;
-    if (w->options.reach != REACH_ALL && !w->options.older) s->level = RUN_SPEC_LEVEL_WAYS;
     s->elements = 64 * (uint64_t)(4 + sim_chance(&w->sim, 24));
     if (w->options.line) s->elements = LINE_ELEMENTS;
     s->tensors = 5;

@@ -36,7 +36,7 @@ enum chunk_what {
     ROUTE_ACK,
     ROUTE_REWIND,
     ROUTE_UNKNOWN,  // the answer to a PROBE for a pipeline that isn't open; the owner reads it
-    // From 1.7 on: as ROUTE_ADDEND and ROUTE_RESULT, in the form of gossip/reduce/float_pack.h.
+    // As ROUTE_ADDEND and ROUTE_RESULT, in the form of gossip/reduce/float_pack.h.
     ROUTE_PACKED_ADDEND,
     ROUTE_PACKED_RESULT,
 };

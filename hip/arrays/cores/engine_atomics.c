@@ -201,8 +201,7 @@ static bool may_lock(const struct array_operation *op)
 
 static bool may_copy(struct array_engine *e)
 {
-    const bool needs_order = e->op->code->traits & (KERNEL_TRAIT_SERIAL | KERNEL_TRAIT_ROUNDS_SUMS) ||
-                             e->op->flags & MYCEL_CALL_STORED_POINTERS;
+    const bool needs_order = e->op->code->traits & KERNEL_TRAIT_SERIAL || e->op->flags & MYCEL_CALL_STORED_POINTERS;
     return (!needs_order || e->op->tallies) && private_copies_find(&e->copies, e->op);
 }
 

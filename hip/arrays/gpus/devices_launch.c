@@ -31,13 +31,11 @@ static bool atomics_commute(const struct array_operation *op)
     return true;
 }
 
-enum { TOLD_OF_ORDER = KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS };  // by the program's runtime
-
 // One core gives its blocks an order, and its result may depend on that.
 static bool may_show_order(const struct array_operation *op)
 {
-    if (op->tallies && !(op->code->traits & TOLD_OF_ORDER)) return false;
-    const bool by_traits = op->code->traits & (TOLD_OF_ORDER | KERNEL_TRAIT_SERIAL);
+    if (op->tallies && !(op->code->traits & KERNEL_TRAIT_SHOWS_ORDER)) return false;
+    const bool by_traits = op->code->traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_SERIAL);
     return op->flags & MYCEL_CALL_SERIAL && (by_traits || !atomics_commute(op));
 }
 
@@ -402,7 +400,7 @@ static void review_plan(struct array_devices *d, uint64_t wall_ns)
 
 static void warn_of_order(struct array_devices *d, const struct array_operation *op)
 {
-    if (!(op->code->traits & TOLD_OF_ORDER) && may_show_order(op))
+    if (!(op->code->traits & KERNEL_TRAIT_SHOWS_ORDER) && may_show_order(op))
         warn_once(d, op->code, &op->code->has_warned_of_order, ARRAY_WARNING_PLAIN,
                   " may show the order of its threads on a GPU: ",
                   "its bits are fixed only if its atomics and fences meet no other access of the launch");

@@ -20,7 +20,7 @@
 
 enum {
     PASSES_WANTED = 2,  // of a device before the loop ends, since its first audit may be of one small launch
-    UNFIXED_TRAITS = KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS | KERNEL_TRAIT_READS_CLOCK,
+    UNFIXED_TRAITS = KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_READS_CLOCK,
 };
 
 struct leader_audit *leader_audit_new(void)

@@ -525,7 +525,7 @@ bool leader_repeats_unfixed_bits(const struct leader *l)
 static void note_unfixed_bits(struct leader *l, const struct array_operation *op)
 {
     const bool may_use_gpu = leader_has_gpus(l) && !op->keeps_order;
-    const uint32_t by_order = may_use_gpu ? KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_ROUNDS_SUMS : 0;
+    const uint32_t by_order = may_use_gpu ? KERNEL_TRAIT_SHOWS_ORDER : 0;
     if (op->code->traits & (KERNEL_TRAIT_READS_CLOCK | by_order))
         l->launches->unfixed_position = MAX(l->launches->unfixed_position, op->position);
 }

@@ -1,6 +1,6 @@
 // The functions that a whole file's module calls (whole.inc), for one target. Clang links the module to this text, and
 // inlines all of them. The driver defines MYCEL_EXACT_SUMS if each float that gets an atomicAdd is bound to an fsum.
-// Otherwise it defines MYCEL_RUNNING_SUMS, unless the program has the runtime of 1.3, which rounds each addition.
+// Otherwise it defines MYCEL_RUNNING_SUMS.
 
 #include "mycel_operations.h"
 
@@ -328,21 +328,17 @@ template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
     return *(volatile T *)at = before + x, before;
 #elif defined(MYCEL_EXACT_SUMS)
     return mycel_add_real(at, x, line), 0;
-#elif defined(MYCEL_RUNNING_SUMS) && defined(MYCEL_LANES)
+#elif defined(MYCEL_LANES)
     return mycel_sum(at, x, sizeof x, mycel_block_rank()), mycel_old_sum(at);
-#elif defined(MYCEL_RUNNING_SUMS) && defined(MYCEL_GPU)
+#elif defined(MYCEL_GPU)
     const auto table = (const kernel_table *)(const __attribute__((address_space(1))) char *)mycel_table();
     const bool is_shared = MYCEL_IS_SHARED(at);
     const unsigned shared_address = is_shared ? (uintptr_t)(__attribute__((address_space(3))) T *)at : 0;
     return mycel_add_to_sum(table, at, x, is_shared, shared_address, mycel_block_rank());
-#elif defined(MYCEL_RUNNING_SUMS)
-    const T old = *at;
-    return mycel_sum(at, x, sizeof x, mycel_block_rank()), old;
-#elif defined(MYCEL_GPU) || defined(MYCEL_LANES)
-    return MYCEL_FETCH(add, at, x);
 #else
     const T old = *at;
-    return *at = old + x, old;
+    mycel_sum(at, x, sizeof x, mycel_block_rank());
+    return old;
 #endif
 }
 MYCEL_LINK float mycel_link_add_float(float *at, float x, int line) { return mycel_add_to(at, x, line); }

@@ -156,7 +156,6 @@ const struct run_trainer built_in_trainer = {
     .read_field = built_in_read_field,
     .is_sound = built_in_is_sound,
     .has_sizes = has_sizes,
-    .needed_level = built_in_needed_level,
     .exact_elements = exact_elements,
     .tensor_elements = tensor_elements,
     .stretch = stretch_of,

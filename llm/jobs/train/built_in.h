@@ -9,7 +9,6 @@
 void built_in_write_field(struct writer *w, const struct run_spec *spec, enum run_field field);
 enum core_err built_in_read_field(struct reader *r, struct run_spec *spec, enum run_field field);
 bool built_in_is_sound(const struct run_spec *spec);
-uint32_t built_in_needed_level(const struct run_spec *spec);
 
 // ---- built_in_units.c ----
 enum turn_need built_in_need(const struct run *r);

@@ -31,12 +31,11 @@ void line_plan(struct run_spec *spec)
     const uint32_t steps = spec->hyper.inner_steps;
     uint64_t most = (uint64_t)spec->rounds * steps / LINE_ROUNDS_LEAST;
     if (most > LINE_STEPS_MOST) most = LINE_STEPS_MOST;
-    check(spec->hurries && spec->level >= RUN_SPEC_LEVEL_LINE);
+    check(spec->hurries);
     spec->steps_most = most > steps ? (uint32_t)most : steps;
     const bool few = run_spec_frozen(spec) && may_round(spec) && spec->member_count > 1;
     if (few && spec->hyper.bits > LINE_FEW_BITS) spec->hyper.bits = LINE_FEW_BITS;
     spec->may_be_sparse = spec->member_count > 1 && may_round(spec) && line_suits_sparse(spec->elements);
-    if (spec->may_be_sparse) spec->level = RUN_SPEC_LEVEL_SPARSE;
 }
 
 void application_describe_state(struct run_spec *spec, const char *name, uint64_t elements, struct step_batch batch)
@@ -52,18 +51,6 @@ bool built_in_is_sound(const struct run_spec *spec)
     if (spec->windows_most && spec->windows_most < spec_model(spec)->batch) return false;
     if (spec->may_be_sparse && !may_round(spec)) return false;
     return config_learns(spec_model(spec), run_spec_whole(spec), why);
-}
-
-uint32_t built_in_needed_level(const struct run_spec *spec)
-{
-    if (spec->packed || spec->epochs.count) return RUN_SPEC_LEVEL_ROWS;
-    if (spec_retention(spec)->general) return RUN_SPEC_LEVEL_RETENTION;
-    if (spec_model(spec)->form.window && spec_model(spec)->context > spec_model(spec)->form.window)
-        return RUN_SPEC_LEVEL_WINDOWS;
-    if (config_since(spec_model(spec)) == SINCE_WIDE) return RUN_SPEC_LEVEL_WIDE;
-    if (config_since(spec_model(spec)) != SINCE_EVER) return RUN_SPEC_LEVEL_FORMS;
-    if (spec->own_text[0] || spec_model(spec)->adapter.first_frozen || run_spec_whole(spec)) return RUN_SPEC_LEVEL_OWN;
-    return spec->has_base ? RUN_SPEC_LEVEL_BASE : 0;
 }
 
 // ---- bytes (docs/specs/run-format.md) ----

@@ -356,7 +356,7 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
 {
     const struct peer *peer = p->protocol->peer;
     spec->member_count = peer_electorate(peer, spec->members);
-    if (spec->level >= RUN_SPEC_LEVEL_WAYS) peer_electorate_ways(peer, spec->members, spec->member_count);
+    peer_electorate_ways(peer, spec->members, spec->member_count);
     // Programs enter one by one, as long as the limits leave a place.
     if (run_is_program(spec) && spec->member_count > 2) spec->member_count = 2;
     spec->elements = tensors_elements(spec_model(spec));

@@ -43,13 +43,6 @@ struct hyper_parameters train_plan_hyper(const struct train_request *r, const st
     return h;
 }
 
-// Returns `wanted`. The description of a run that gets a feature must have that feature's level.
-static bool grants(const struct planning *p, bool wanted, uint32_t level)
-{
-    if (wanted && p->spec->level < level) p->spec->level = level;
-    return wanted;
-}
-
 static enum core_err no_plan(const struct planning *p, enum core_err err, const char *why, const char *remedy)
 {
     p->plan->why = why;
@@ -63,7 +56,7 @@ static enum core_err plan_profile(const struct planning *p)
     struct run_spec *spec = p->spec;
     enum hip_profile profile;
     if (!p->r->profile) {
-        const bool integers = grants(p, trains_adapter(spec) && !p->r->old_method, RUN_SPEC_LEVEL_LESSONS);
+        const bool integers = trains_adapter(spec) && !p->r->old_method;
         if (!integers && trains_adapter(spec)) p->plan->seed_off |= SEED_OFF_PROFILE;
         spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
     }
@@ -71,7 +64,6 @@ static enum core_err plan_profile(const struct planning *p)
     if (!trains_adapter(spec))
         return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model",
                        "leave --profile out");
-    grants(p, true, RUN_SPEC_LEVEL_LESSONS);
     return CORE_ERR_OK;
 }
 
@@ -90,7 +82,7 @@ static enum core_err plan_audits(const struct planning *p)
     const uint32_t rate = train_given(p->r->audits) ? (uint32_t)(percent * RUN_AUDIT_UNIT / 100)
                           : p->r->seed_given        ? 0
                                                     : RUN_AUDIT_RATE;
-    if (grants(p, replays && rate, RUN_SPEC_LEVEL_AUDITS)) spec->audit_rate = rate;
+    if (replays && rate) spec->audit_rate = rate;
     return CORE_ERR_OK;
 }
 
@@ -125,19 +117,16 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->val_every = train_count(r->val_every, looks.every);
     // If most tokens of a text don't count for training, as with letters and their answers, most windows would have
     // nothing to train on.
-    spec->by_learned = grants(p, spec->has_base, RUN_SPEC_LEVEL_LEARNED);
+    spec->by_learned = spec->has_base;
     // Batch sizes by speed pay off only for pretrained models. Passes with more windows than a batch must end at chunks
     // of the numerics, which other context lengths reach only with many windows.
     const uint32_t context = spec_model(spec)->context, windows = PACE_TIMES * spec_model(spec)->batch;
-    if (grants(p, spec->has_base && !r->seed_given && !(context & (context - 1)), RUN_SPEC_LEVEL_AUDITS))
+    if (spec->has_base && !r->seed_given && !(context & (context - 1)))
         spec->windows_most = windows < RUN_WINDOWS_MAX ? windows : RUN_WINDOWS_MAX;
-    spec->hurries = grants(p, !r->seed_given, RUN_SPEC_LEVEL_HURRIES);
-    p->plan->follows_line =
-        grants(p, spec->hurries && !train_given(r->rounds) && !train_given(r->inner_steps), RUN_SPEC_LEVEL_LINE);
+    spec->hurries = !r->seed_given;
+    p->plan->follows_line = spec->hurries && !train_given(r->rounds) && !train_given(r->inner_steps);
     // If members may lie, no member decides alone.
-    spec->yields = grants(p, spec->fault_model == LEDGER_TRUSTED, RUN_SPEC_LEVEL_YIELDS);
-    // Homes with links to each other also sum, not only members that can be reached from outside.
-    grants(p, true, RUN_SPEC_LEVEL_WAYS);
+    spec->yields = spec->fault_model == LEDGER_TRUSTED;
 }
 
 enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, bool has_file,
@@ -169,13 +158,11 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                        "--epochs needs one text that the members share, and private texts differ in length",
                        "give --rounds or --for");
     if (!plan->retains || r->data) *spec_retention(spec) = (struct retention){0};
+    spec->level = LEVEL_NOW;
     spec->by_learned = spec->hurries = spec->yields = false;
-    spec->level = spec->audit_rate = spec->windows_most = spec->steps_most = 0;
+    spec->audit_rate = spec->windows_most = spec->steps_most = 0;
     spec->may_be_sparse = false;
     spec->val_every = train_count(r->val_every, most.every);
-    uint32_t needs = run_spec_needs(spec);
-    if (spec->fault_model == LEDGER_BYZANTINE && needs < RUN_SPEC_LEVEL_LIARS) needs = RUN_SPEC_LEVEL_LIARS;
-    grants(&p, true, needs ? needs : 1);
     const enum core_err err = plan_profile(&p);
     if (err) return err;
     plan_rounds(&p, most);
@@ -201,7 +188,6 @@ enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *t
     const struct dataset *data = &text->text.data;
     // Other members' private texts may have conversations, whatever this one has.
     if (!spec->own_text[0]) spec->packed = data_packed(data, spec_model(spec));
-    if (spec->packed && spec->level < RUN_SPEC_LEVEL_ROWS) spec->level = RUN_SPEC_LEVEL_ROWS;
     if (!text->brief || text->lesson_parts.bytes) plan->seed_off &= ~(uint32_t)SEED_OFF_LESSON;
     if (!text->talks || text->brief) plan->seed_off &= ~(uint32_t)SEED_OFF_PACKING;
     lesson_retention_settle(spec, data, plan->given, budget);

@@ -43,17 +43,12 @@ static void derive(struct run_spec *spec)
     spec->epochs.count = (p->steps - 1) / p->epoch_steps + 1;
 }
 
-uint32_t program_level(const struct run_spec *spec)
-{
-    return spec->program.rules == PROGRAM_RULES_1_6 ? RUN_SPEC_LEVEL_RULES : RUN_SPEC_LEVEL_PROGRAMS;
-}
-
 void program_describe(struct run_spec *spec)
 {
     check(!program_fault(&spec->program));
     spec->trainer = TRAINER_PROGRAM;
     derive(spec);
-    spec->level = program_level(spec);
+    spec->level = LEVEL_NOW;
     spec->elements = program_layout(&spec->program).elements;
     spec->tensors = spec->program.tensors;
     spec->hyper = (struct hyper_parameters){

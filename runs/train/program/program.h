@@ -45,7 +45,6 @@ void program_describe(struct run_spec *spec);
 bool program_fits(const struct run_spec *spec);
 
 // runs/train/trainer.h describes these.
-uint32_t program_level(const struct run_spec *spec);
 void program_write_field(struct writer *w, const struct run_spec *spec, enum run_field field);
 enum core_err program_read_field(struct reader *r, struct run_spec *spec, enum run_field field);
 

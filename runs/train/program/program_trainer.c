@@ -110,7 +110,6 @@ const struct run_trainer program_trainer = {
     .read_field = program_read_field,
     .is_sound = program_fits,
     .has_sizes = program_fits,
-    .needed_level = program_level,
     .exact_elements = exact_elements,
     .tensor_elements = tensor_elements,
     .stretch = program_stretch,

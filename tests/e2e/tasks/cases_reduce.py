@@ -66,7 +66,7 @@ def one_request_reduces(world: World) -> None:
 def words_are_counted_with_a_peer_killed(world: World) -> None:
     """This project's own files, as sort and uniq count them. MYCEL_FULL: 1,000 files."""
     first, rest = lenders(world, 4)
-    found = sorted(f for folder in ("docs", "gossip", "jobs", "mesh", "model", "node", "sim", "tests/unit", "tools")
+    found = sorted(f for folder in ("docs", "gossip", "runs", "mesh", "node", "tests/unit", "tools")
                    for ending in ("md", "c", "h") for f in glob.glob(f"{ROOT}/{folder}/**/*.{ending}", recursive=True))
     count = 1000 if os.environ.get("MYCEL_FULL") else 120
     for number in range(count):

@@ -38,7 +38,6 @@ void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, 
     if (!spec_retention(spec)->general) return;
     if (trainer_memory(spec_model(spec)) + subspace_memory(spec_model(spec), spec_retention(spec)->directions) > budget)
         spec_retention(spec)->directions = spec_retention(spec)->sampled = 0;
-    if (spec->level < RUN_SPEC_LEVEL_RETENTION) spec->level = RUN_SPEC_LEVEL_RETENTION;
     if (!given.rate && spec->member_count == 1 && spec->hyper.inner_rate > RATE_ALONE)
         spec->hyper.inner_rate = RATE_ALONE;
     if (given.outer) return;

@@ -19,8 +19,8 @@ static struct slice find_sets(const char *body)
     make_module(r);
     *r = (struct kernel_request){.source = r->source,
                                  .file = "k.hip",
-                                 .defines = {"MYCEL_UNTRACED", "MYCEL_RUNTIME_1_4", "MYCEL_ROUNDED_SUMS"},
-                                 .define_count = 3,
+                                 .defines = {"MYCEL_UNTRACED", "MYCEL_ROUNDED_SUMS"},
+                                 .define_count = 2,
                                  .block_x = 64,
                                  .block_y = 1};
     if (kernel_compile_for_queue(r) || kernel_bundle_read(&b.bundle, r->bundle)) fail_msg("%s", r->log);

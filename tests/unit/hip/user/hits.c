@@ -14,8 +14,8 @@ static void compile_module(struct slice module, const char *option, uint32_t tar
     struct kernel_request *r = &b.request;
     *r = (struct kernel_request){.source = module,
                                  .file = "k.hip",
-                                 .defines = {"MYCEL_UNTRACED", "MYCEL_RUNTIME_1_4", option},
-                                 .define_count = option ? 3 : 2,
+                                 .defines = {"MYCEL_UNTRACED", option},
+                                 .define_count = option ? 2 : 1,
                                  .block_x = 64,
                                  .block_y = 1,
                                  .targets = targets};

@@ -124,14 +124,12 @@ static struct model_config llama(void)
                                  .adapter = {8, 16, PROJECTIONS_ALL, false}};
 }
 
-static void wide_heads_are_newer(void **state)
+static void heads_are_at_most_512_wide(void **state)
 {
     char why[CONFIG_WHY_SIZE];
     struct model_config config = llama();
-    assert_int_equal(config_since(&config), SINCE_EVER);
     config.head_width = 512;
     assert_int_equal(config_check(&config, why), CORE_ERR_OK);
-    assert_int_equal(config_since(&config), SINCE_WIDE);
     config.head_width = 514;
     assert_int_equal(config_check(&config, why), CORE_ERR_USAGE);
 }
@@ -277,7 +275,7 @@ int main(void)
         cmocka_unit_test(a_model_file_starts_from_a_preset),
         cmocka_unit_test(a_wrong_model_file_is_explained),
         cmocka_unit_test(bytes_come_back_and_only_their_own),
-        cmocka_unit_test(wide_heads_are_newer),
+        cmocka_unit_test(heads_are_at_most_512_wide),
         cmocka_unit_test(other_families_are_version_2),
         cmocka_unit_test(other_forms_are_version_3),
         cmocka_unit_test(what_an_architecture_cannot_be_is_explained),

@@ -56,19 +56,17 @@ static void a_description_comes_back(void **state)
     }
 }
 
-// Members that don't know these fields would run the parts without what they need.
-static void needs_ask_for_a_newer_member(void **state)
+static void needs_come_back(void **state)
 {
     uint8_t bytes[2048];
     struct core_hash run;
     struct task_spec spec, wanted = sound;
     size_t size = describe(bytes, sizeof bytes, wanted, &run);
-    assert_int_equal(description_level((struct slice){bytes, size}), TASK_LEVEL);
+    assert_int_equal(description_level((struct slice){bytes, size}), LEVEL_NOW);
     wanted.cpus = 4;
     wanted.memory_bytes = UINT64_C(5) << 30;
     wanted.gpu = true;
     size = describe(bytes, sizeof bytes, wanted, &run);
-    assert_int_equal(description_level((struct slice){bytes, size}), LEVEL_TASK_NEEDS);
     assert_int_equal(task_spec_decode((struct slice){bytes, size}, &spec, &run), CORE_ERR_OK);
     assert_int_equal(spec.cpus, 4);
     assert_true(spec.memory_bytes == UINT64_C(5) << 30 && spec.gpu);
@@ -80,7 +78,7 @@ static void needs_ask_for_a_newer_member(void **state)
 #define TEXTS(literal) ((struct slice){(const uint8_t *)(literal), sizeof(literal)})
 static const uint8_t some_hash[CORE_HASH_SIZE] = {1};
 
-static void a_tail_comes_back_and_needs_1_2(void **state)
+static void a_tail_comes_back(void **state)
 {
     uint8_t bytes[2048];
     struct core_hash run, plain;
@@ -92,7 +90,6 @@ static void a_tail_comes_back_and_needs_1_2(void **state)
                                             .workdir = TEXTS("/data/run 1")};
     const size_t size = describe(bytes, sizeof bytes, wanted, &run);
     assert_false(hash_equal(&run, &plain));
-    assert_int_equal(description_level((struct slice){bytes, size}), LEVEL_1_2);
     assert_int_equal(task_spec_decode((struct slice){bytes, size}, &spec, &run), CORE_ERR_OK);
     assert_true(task_tail_equal(&spec.tail, &wanted.tail));
     assert_false(task_spec_has_side_effects(&spec));
@@ -369,12 +366,18 @@ static void a_value_is_whole_or_none(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_description_comes_back),        cmocka_unit_test(needs_ask_for_a_newer_member),
-        cmocka_unit_test(a_tail_comes_back_and_needs_1_2), cmocka_unit_test(a_tail_has_one_form),
-        cmocka_unit_test(numbers_keep_their_digits),       cmocka_unit_test(a_part_can_be_done_by_two),
-        cmocka_unit_test(what_no_task_can_be_is_refused),  cmocka_unit_test(a_report_is_its_workers),
-        cmocka_unit_test(a_result_has_its_usage),          cmocka_unit_test(a_report_is_short),
-        cmocka_unit_test(a_value_is_whole_or_none),        cmocka_unit_test(a_report_carries_small_results),
+        cmocka_unit_test(a_description_comes_back),
+        cmocka_unit_test(needs_come_back),
+        cmocka_unit_test(a_tail_comes_back),
+        cmocka_unit_test(a_tail_has_one_form),
+        cmocka_unit_test(numbers_keep_their_digits),
+        cmocka_unit_test(a_part_can_be_done_by_two),
+        cmocka_unit_test(what_no_task_can_be_is_refused),
+        cmocka_unit_test(a_report_is_its_workers),
+        cmocka_unit_test(a_result_has_its_usage),
+        cmocka_unit_test(a_report_is_short),
+        cmocka_unit_test(a_value_is_whole_or_none),
+        cmocka_unit_test(a_report_carries_small_results),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,7 +23,7 @@ static uint32_t below(uint32_t limit)
 
 static void begin(uint32_t windows, uint32_t members)
 {
-    spec = (struct run_spec){.level = RUN_SPEC_LEVEL_ROWS,
+    spec = (struct run_spec){.level = LEVEL_NOW,
                              .hyper = {.inner_steps = STEPS},
                              .windows_most = 32,
                              .tensors = 1,

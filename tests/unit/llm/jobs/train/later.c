@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "gossip/level.h"
 #include "runs/description.h"
 #include "llm/jobs/train/model_spec.h"
 
@@ -111,24 +110,12 @@ static void words_are_signed_by_who_says_them(void **state)
     }
 }
 
-// Programs that know lessons are older than Gemma 4.
-static void wide_heads_ask_for_a_level_of_their_own(void **state)
-{
-    struct run_spec spec = {0};
-    *spec_model(&spec) = *config_preset("small");
-    assert_int_equal(run_spec_needs(&spec), 0);
-    spec_model(&spec)->head_width = 512;
-    assert_int_equal(run_spec_needs(&spec), 16);
-    assert_true(RUN_SPEC_LEVEL_LESSONS < 16 && LEVEL_NOW >= 16);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(jobs_that_are_not_known_are_passed_over, setup, teardown),
         cmocka_unit_test(fields_come_in_order_and_once),
         cmocka_unit_test(words_are_signed_by_who_says_them),
-        cmocka_unit_test(wide_heads_ask_for_a_level_of_their_own),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@ enum { HOME_LINE = 2500, STEP_MS = 128 };  // 20 Mbit/s; 128 tokens at 500 GFLOP
 
 static struct run_spec spec_of(uint32_t rounds)
 {
-    struct run_spec s = {.level = RUN_SPEC_LEVEL_LINE,
+    struct run_spec s = {.level = LEVEL_NOW,
                          .hyper = hyper_of_adapter(),
                          .elements = ELEMENTS,
                          .tensors = 1,
@@ -26,7 +26,7 @@ static struct run_spec spec_of(uint32_t rounds)
     for (uint32_t i = 0; i < HOMES; i++) s.members[i] = (struct run_member){.slot = i, .dialable = true};
     line_plan(&s);
     s.may_be_sparse = false;  // as in a stored run from before 1.5
-    s.level = RUN_SPEC_LEVEL_LINE;
+    s.level = LEVEL_NOW;
     return s;
 }
 
@@ -133,7 +133,7 @@ static void only_adapters_of_several_members_get_few_bits(void **state)
     s[4].own_text[0] = 'a';
     for (size_t i = 0; i < 5; i++) {
         line_plan(&s[i]);
-        assert_int_equal(s[i].level == RUN_SPEC_LEVEL_SPARSE, i == 0 || i == 3);
+        assert_int_equal(s[i].may_be_sparse, i == 0 || i == 3);
         assert_int_equal(s[i].hyper.bits, i ? 8 : 4);
     }
 }

@@ -72,11 +72,11 @@ static void the_rules_are_in_the_description(void **state)
     describe(1, 10, 25);
     spec.program.visit_every = 7;
     assert_int_equal(encode_and_decode(&read), CORE_ERR_OK);
-    assert_true(read.program.rules == PROGRAM_RULES_1_6 && read.program.visit_every == 7 && read.level == 30);
+    assert_true(read.program.rules == PROGRAM_RULES_1_6 && read.program.visit_every == 7);
     spec.program.rules = PROGRAM_RULES_1_5;
     program_describe(&spec);
     assert_int_equal(encode_and_decode(&read), CORE_ERR_OK);
-    assert_true(read.program.rules == PROGRAM_RULES_1_5 && read.program.visit_every == 0 && read.level == 29);
+    assert_true(read.program.rules == PROGRAM_RULES_1_5 && read.program.visit_every == 0);
 }
 
 // ---- shares ----

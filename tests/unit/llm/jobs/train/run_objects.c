@@ -116,10 +116,9 @@ static void described_specs_round_trip(void **state)
     }
 }
 
-// A run with a base says so, and can't be taken for one that older programs know.
-static void a_base_needs_its_level(void **state)
+static void a_base_comes_back(void **state)
 {
-    static uint8_t bytes[RUN_SPEC_LIMIT], more[RUN_SPEC_LIMIT];
+    static uint8_t bytes[RUN_SPEC_LIMIT];
     struct run_spec s = make_spec(), back;
     const struct core_key key = key_of(10);
     struct core_hash run;
@@ -127,29 +126,17 @@ static void a_base_needs_its_level(void **state)
     s.hyper.residual_decay = 0;
     s.val_windows = 256;
     s.has_base = true;
-    spec_model(&s)->adapter.rank = 8;
-    assert_int_equal(run_spec_needs(&s), RUN_SPEC_LEVEL_BASE);
     spec_model(&s)->adapter.rank = 0;  // all of the base is trained
-    s.level = RUN_SPEC_LEVEL_OWN;
-    assert_int_equal(run_spec_needs(&s), s.level);
+    s.level = LEVEL_NOW;
     s.base = hash_of(8);
     s.held_out.tokens = 300;
     s.held_out.bytes = 1000;
-    struct writer w = writer_over(bytes, sizeof bytes), low = writer_over(more, sizeof more);
+    struct writer w = writer_over(bytes, sizeof bytes);
     run_spec_encode(&w, &s, &key, &run);
     assert_int_equal(description_level((struct slice){bytes, w.size}), s.level);
     assert_int_equal(run_spec_decode((struct slice){bytes, w.size}, &back, &run), CORE_ERR_OK);
     assert_true(back.has_base && hash_equal(&back.base, &s.base));
     assert_true(back.held_out.tokens == 300 && back.held_out.bytes == 1000);
-    struct description d;
-    struct slice value;
-    uint16_t tag;
-    assert_int_equal(description_read((struct slice){bytes, w.size}, &d, &run), CORE_ERR_OK);
-    d.level = s.level - 1;
-    description_begin(&low, &d);
-    while (description_field(&d, &tag, &value)) description_put(&low, tag, value);
-    description_end(&low, &key, &run);
-    assert_int_equal(run_spec_decode((struct slice){more, low.size}, &back, &run), CORE_ERR_MALFORMED);
 }
 
 // A text that stays at home: there is no dataset beside it, its name can be a file's, and contributions are summed in
@@ -160,7 +147,7 @@ static void texts_of_ones_own_are_told_apart(void **state)
     struct run_spec s = make_spec(), back;
     const struct core_key key = key_of(10);
     struct core_hash run;
-    s.level = RUN_SPEC_LEVEL_OWN;
+    s.level = LEVEL_NOW;
     s.hyper.carry_state = false;
     s.hyper.residual_decay = 0;
     s.val_windows = 256;
@@ -246,11 +233,9 @@ static void later_fields_are_known_or_for_people(void **state)
     assert_int_equal(read_with(DESCRIPTION_SHOWN + 99, &d, &back), CORE_ERR_OK);
     assert_true(back.created_ms == 5 && back.rounds == 150);
     assert_int_equal(read_with(99, &d, &back), CORE_ERR_UNKNOWN_VERSION);
-    assert_int_equal(read_with(22, &d, &back), CORE_ERR_MALFORMED);  // audits need their level
-    const struct description high = {.level = RUN_SPEC_LEVEL_AUDITS, .kind = RUN_SPEC_KIND, .creator = d.creator};
-    assert_int_equal(read_with(22, &high, &back), CORE_ERR_OK);
+    assert_int_equal(read_with(22, &d, &back), CORE_ERR_OK);
     assert_int_equal(back.audit_rate, 5);
-    assert_int_equal(read_with(24, &high, &back), CORE_ERR_UNKNOWN_VERSION);  // 5 is no way to choose windows
+    assert_int_equal(read_with(24, &d, &back), CORE_ERR_UNKNOWN_VERSION);  // 5 is no way to choose windows
     const struct description other = {.level = 1, .kind = 77, .creator = d.creator};
     assert_int_equal(read_with(DESCRIPTION_SHOWN + 99, &other, &back), CORE_ERR_MALFORMED);
 }
@@ -561,7 +546,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(spec_round_trip),
         cmocka_unit_test(described_specs_round_trip),
-        cmocka_unit_test(a_base_needs_its_level),
+        cmocka_unit_test(a_base_comes_back),
         cmocka_unit_test(texts_of_ones_own_are_told_apart),
         cmocka_unit_test(commits_tell_of_a_text),
         cmocka_unit_test(later_fields_are_known_or_for_people),

@@ -15,7 +15,7 @@ static struct core_key key_of(uint8_t n)
 
 static struct run_spec make_spec(void)
 {
-    struct run_spec s = {.level = RUN_SPEC_LEVEL_YIELDS, .created_ms = 1, .rounds = 5, .yields = true};
+    struct run_spec s = {.level = LEVEL_NOW, .created_ms = 1, .rounds = 5, .yields = true};
     *spec_model(&s) = *config_preset("small");
     s.hyper = hyper_defaults();
     s.hyper.carry_state = false;
@@ -44,7 +44,7 @@ static void descriptions_say_whether_votes_move(void **state)
 {
     struct run_spec s = make_spec(), back;
     assert_int_equal(read_back(&s, &back), CORE_ERR_OK);
-    assert_true(back.yields && back.level == RUN_SPEC_LEVEL_YIELDS);
+    assert_true(back.yields && back.level == LEVEL_NOW);
     s.fault_model = LEDGER_BYZANTINE;
     assert_int_equal(read_back(&s, &back), CORE_ERR_MALFORMED);
     s.fault_model = LEDGER_TRUSTED;

@@ -39,7 +39,7 @@ static struct run_spec lesson(void)
     s.member_count = 1;
     s.members[0] = (struct run_member){.id = maker().id, .fresh = true};
     *spec_retention(&s) = lesson_retention_of(spec_model(&s), GENERAL);
-    s.level = RUN_SPEC_LEVEL_RETENTION;
+    s.level = LEVEL_NOW;
     return s;
 }
 
@@ -84,8 +84,8 @@ static void given_rates_hold(void **state)
     assert_true(spec_retention(&unfit)->general == 0 && unfit.hyper.outer_momentum == 0.5f);
 }
 
-// Decodes a lesson's description that was signed with this level and this value of the field.
-static enum core_err decode_with(uint32_t level, const uint32_t numbers[5], size_t size, struct run_spec *back)
+// Decodes a lesson's description that was signed with this value of the field.
+static enum core_err decode_with(const uint32_t numbers[5], size_t size, struct run_spec *back)
 {
     static uint8_t bytes[RUN_SPEC_LIMIT], changed[RUN_SPEC_LIMIT];
     uint8_t field[24] = {0};
@@ -99,7 +99,6 @@ static enum core_err decode_with(uint32_t level, const uint32_t numbers[5], size
     for (int i = 0; i < 5; i++) write_u32(&f, numbers[i]);
     run_spec_encode(&w, &s, &key, &run);
     assert_int_equal(description_read((struct slice){bytes, w.size}, &d, &run), CORE_ERR_OK);
-    d.level = level;
     description_begin(&again, &d);
     for (uint16_t tag; description_field(&d, &tag, &value);)
         description_put(&again, tag, tag == RETENTION_TAG ? (struct slice){field, size} : value);
@@ -116,14 +115,13 @@ static void unsound_descriptions_are_refused(void **state)
         {8, 3, 5, 9, 7}, {70, 3, 5, 65, 7}, {70, 3, 5, 0, 7}, {70, 3, 5, 9, 0}, {70, 3, 5, 9, 257},
     };
     struct run_spec back;
-    assert_int_equal(decode_with(24, good, 20, &back), CORE_ERR_OK);
+    assert_int_equal(decode_with(good, 20, &back), CORE_ERR_OK);
     const struct retention r = *spec_retention(&back);
     assert_true(r.general == 70 && r.period == 3 && r.weight == 1000 && r.sampled == 64 && r.directions == 256);
-    assert_int_equal(decode_with(23, good, 20, &back), CORE_ERR_MALFORMED);
-    assert_int_equal(decode_with(24, good, 19, &back), CORE_ERR_MALFORMED);
-    assert_int_equal(decode_with(24, good, 21, &back), CORE_ERR_MALFORMED);
+    assert_int_equal(decode_with(good, 19, &back), CORE_ERR_MALFORMED);
+    assert_int_equal(decode_with(good, 21, &back), CORE_ERR_MALFORMED);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        assert_int_equal(decode_with(24, bad[i], 20, &back), CORE_ERR_MALFORMED);
+        assert_int_equal(decode_with(bad[i], 20, &back), CORE_ERR_MALFORMED);
 }
 
 int main(void)

@@ -1,13 +1,10 @@
-// What a training run will be, from its request and the members' level.
+// What a training run will be, from its request.
 #include "llm/node/train/train_plan.h"
 
 #include "unit_test.h"
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/node/train/held_out.h"
-
-// The levels of the releases: docs/specs/wire-format.md.
-enum { OF_1_1 = 25 };
 
 static struct run_spec adapter(void)
 {
@@ -66,7 +63,7 @@ static void rounds_follow_the_line_unless_they_are_given(void **state)
         struct run_spec s = adapter();
         assert_int_equal(plan_of(requests[i], &s, &plan), CORE_ERR_OK);
         assert_int_equal(plan.follows_line, i < 2);
-        if (plan.follows_line) assert_int_equal(s.level, OF_1_1);
+        assert_int_equal(s.level, LEVEL_NOW);
     }
 }
 
@@ -89,19 +86,6 @@ static void a_whole_model_takes_at_most_30_bytes_a_parameter(void **state)
     assert_in_range(work_whole_memory(&c) / tensors_parameters(&c), 16, 29);
 }
 
-// run_spec_encode ends the program where a description has a lower level than it needs.
-static void a_description_has_the_level_that_it_needs(void **state)
-{
-    for (int form = 0; form < 4; form++) {
-        struct train_plan plan;
-        struct run_spec s = adapter();
-        s.fault_model = form & 1 ? LEDGER_BYZANTINE : LEDGER_TRUSTED;
-        spec_model(&s)->form.window = form & 2 ? 16 : 0;
-        assert_int_equal(plan_of("{\"seed\": 1}", &s, &plan), CORE_ERR_OK);
-        assert_true(s.level >= run_spec_needs(&s));
-    }
-}
-
 static void held_out_windows_follow_the_time_unless_they_are_given(void **state)
 {
     struct train_plan plan;
@@ -122,7 +106,6 @@ int main(void)
         cmocka_unit_test(rounds_follow_the_line_unless_they_are_given),
         cmocka_unit_test(held_out_windows_follow_the_time_unless_they_are_given),
         cmocka_unit_test(a_whole_model_takes_at_most_30_bytes_a_parameter),
-        cmocka_unit_test(a_description_has_the_level_that_it_needs),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

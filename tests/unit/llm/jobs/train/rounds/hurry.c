@@ -23,7 +23,7 @@ void who_is_slow_gives_the_steps_that_it_has(void **state)
 void an_epoch_is_read_whoever_is_slow_or_dies(void **state)
 {
     enum { WINDOWS = 2000, BATCH = 12 };
-    more = (struct more){.hurries = true, .level = RUN_SPEC_LEVEL_ROWS, .epoch_windows = WINDOWS};
+    more = (struct more){.hurries = true, .level = LEVEL_NOW, .epoch_windows = WINDOWS};
     open_world(4, 5000);
     world.train_ms[2] = 3 * world.train_ms[0];
     run_to(0, 2, 20000);

@@ -365,12 +365,8 @@ void begin_run(uint64_t set, uint32_t rounds, uint32_t deadline_ms)
         s.time_ms = more.time_ms;
         s.weight = more.weight;
     }
-    if (more.windows_most) {
-        s.level = RUN_SPEC_LEVEL_AUDITS;
-        s.windows_most = more.windows_most;
-    }
+    s.windows_most = more.windows_most;
     s.hurries = more.hurries;
-    if (s.hurries) s.level = RUN_SPEC_LEVEL_HURRIES;
     if (more.level) s.level = more.level;
     s.epochs.count = more.epoch_windows > 0;
     s.epochs.windows = more.epoch_windows;

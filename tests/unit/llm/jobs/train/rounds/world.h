@@ -53,11 +53,11 @@ void wake_node(uint32_t index);
 struct more {
     uint32_t val_every;
     uint64_t time_ms;
-    uint32_t windows_most;           // of level 4: who is faster gets more to train
+    uint32_t windows_most;           // who is faster gets more to train
     uint32_t weight;                 // of its maker's turns
-    bool hurries;                    // of level 7: who is slow gives the steps that it has
-    uint32_t epoch_windows;          // of level 25: one epoch of so many windows
-    uint32_t level;                  // more than the others ask for
+    bool hurries;                    // who is slow gives the steps that it has
+    uint32_t epoch_windows;          // one epoch of so many windows
+    uint32_t level;                  // in place of 0 or 1
     uint64_t hidden;                 // peers that nobody reaches from outside, ..
     uint64_t apart;                  // .. and of them those to whom others of them have no link of their own
     enum core_err fails[PEERS_MAX];  // what comes of their training
