@@ -1,6 +1,5 @@
 // Built-in parts: code of mycel itself, so that any peer may run them. A task requests one by the first word of its
-// program. No machine has programs of these names, so a peer whose mycel doesn't know the word lacks the program and
-// takes no part.
+// program. No machine has programs of these names.
 //
 //   mycel:nothing {}           does nothing, to measure the overhead of tasks (mycel bench tasks)
 //   mycel:hash {}              BLAKE2b-256 of a file

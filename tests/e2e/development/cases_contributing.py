@@ -16,7 +16,8 @@ GATE_CASES = ("quick_finds_fitting_cases",)
 def quick_finds_fitting_cases(world: World) -> None:
     """A change picks the cases of its module; a module without one, and a file of cases that names no folder, are errors."""
     for file, fitting in {"llm/api/x.c": "anthropic_package_asks_for_messages", "llm/search/x.c": "documents_answer_questions",
-                          "sandbox/x.c": "task_runs_a_program_over_files", "jobs/task/x.c": "task_runs_a_program_over_files",
+                          "node/sandbox/x.c": "task_runs_a_program_over_files",
+                          "runs/task/x.c": "task_runs_a_program_over_files",
                           "python/mycel/x.py": "arrays_of_all_kinds_come_back_whole"}.items():
         chosen = run(sys.executable, "tests/quick.py", "cases", file).good().out.split()
         expect(fitting in chosen and "whole_mesh_restarts" not in chosen, f"for {file}: {chosen}")

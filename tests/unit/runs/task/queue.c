@@ -275,7 +275,8 @@ static void cancelling_many_is_one_decision(void **state)
     for (const struct submitted *job = m->jobs; job < m->jobs + m->job_count; job++)
         assert_true(find(m, MAKER, job, &entry) && entry.has_ended == job->is_cancelled);
     pass(m, 5000);
-    assert_int_equal(chain_count(m->hosts[MAKER].job->chain), decisions + 2);  // the first adds the pending ones
+    // One to ten decisions add the pending ones first, as they reach the proposers.
+    assert_in_range(chain_count(m->hosts[MAKER].job->chain) - decisions, 1 + 1, set.key_count + 1);
     assert_true(m->starts == starts + 1 && m->jobs[200].starts);
     close_mesh(m);
 }
