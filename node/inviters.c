@@ -37,6 +37,7 @@ static void find_founder(const struct work_parts *p, struct inviters *out)
         member_name(p->protocol->peer, id, out->founder);
         out->founder_self = self;
         out->founder_there = there;
+        out->founder_other_release = known && m.other_release;
         out->away_ms = away_ms;
     }
 }

@@ -16,6 +16,7 @@ struct inviters {
     char founder[64];               // the founder's name; of several founders, a present one
     bool founder_self;              // this peer is the founder
     bool founder_there;             // .. or the founder is alive
+    bool founder_other_release;     // it runs, but can't talk to this peer
     uint64_t away_ms;               // time since the founder was lost; 0: unknown, or present
     uint32_t others;                // members beside the founder that haven't left
     uint32_t sponsors;              // those of them that may invite, ..

@@ -207,7 +207,9 @@ static bool refuse(const struct apps *all, struct app *app, uint64_t call, const
         return true;
     }
     member_name(all->parts->protocol->peer, to, name);
-    if (!m.self && m.state >= GOSSIP_DEAD && !outlasts_drop(all, app, to))
+    if (m.other_release)
+        app_fail(app, call, MYCEL_UNREACHABLE, "%s " OTHER_RELEASE_CAUSE "; " OTHER_RELEASE_REMEDY, name);
+    else if (!m.self && m.state >= GOSSIP_DEAD && !outlasts_drop(all, app, to))
         app_fail(app, call, MYCEL_UNREACHABLE, "%s is offline; 'mycel peers' shows who is online", name);
     else if (open_to(all, to) >= APPS_OPEN_MAX) {
         runtime_refused(all->parts->rt, APPS_OPEN_MAX, "open requests to one member",

@@ -117,7 +117,18 @@ bool member_resolve(const struct peer *peer, struct session *s, const char *text
 
 bool member_resolve_living(const struct peer *peer, struct session *s, const char *text, struct core_id *out)
 {
-    return resolve(peer, s, text, true, out);
+    char name[64];
+    if (!resolve(peer, s, text, true, out)) return false;
+    if (!member_has_other_release(peer, out)) return true;
+    session_fail(s, CORE_ERR_UNREACHABLE, OTHER_RELEASE_REMEDY, "%s " OTHER_RELEASE_CAUSE,
+                 member_name(peer, out, name));
+    return false;
+}
+
+bool member_has_other_release(const struct peer *peer, const struct core_id *id)
+{
+    struct gossip_member m;
+    return gossip_member_find(peer_gossip(peer), id, &m) && m.other_release;
 }
 
 bool member_is_trusted(const struct self *self, const struct gossip_member *m)

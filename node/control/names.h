@@ -25,9 +25,15 @@ const char *host_id_text(const struct core_hash *host, char out[HOST_ID_SIZE]);
 // Finds a member by name, id or unique prefix of one; fails the session otherwise. Absent members count, so that
 // nobody gets another's permissions by taking its name while its machine is off.
 bool member_resolve(const struct peer *peer, struct session *s, const char *text, struct core_id *out);
-// The same for commands that permit nothing: of several, it takes the only living one. A machine that was set up again
-// has a new key, but keeps its name.
+// The same for commands that ask the member, and permit nothing: of several, it takes the only living one. A machine
+// that was set up again has a new key, but keeps its name. A member of another release fails the session.
 bool member_resolve_living(const struct peer *peer, struct session *s, const char *text, struct core_id *out);
+
+// A member of another release counts as dead, but it runs. So a message gives these in place of a dead member's cause
+// and remedy, which may be to give its work up.
+#define OTHER_RELEASE_CAUSE  "runs another release of mycel"
+#define OTHER_RELEASE_REMEDY "give both machines the same release, as 'mycel status' says"
+bool member_has_other_release(const struct peer *peer, const struct core_id *id);
 
 // ---- anything that has an id and a name ----
 // How well a text matches a candidate: the best matches exclude the others.

@@ -8,6 +8,7 @@
 #include "node/closed_lab.h"
 #include "node/control/control_server.h"
 #include "node/control/digits.h"
+#include "node/control/names.h"
 #include "node/control/verbs.h"
 #include "node/net/discovery.h"
 #include "node/inviters.h"
@@ -41,6 +42,9 @@ static void refuse_to_invite(const struct work_parts *p, struct session *s)
     inviters_find(p, &inviters);
     if (inviters.names[0])
         snprintf(ask, sizeof ask, "ask %s: `mycel invite` there", inviters.names);
+    else if (inviters.founder_other_release)
+        snprintf(ask, sizeof ask, "%s may invite, but " OTHER_RELEASE_CAUSE "; " OTHER_RELEASE_REMEDY,
+                 inviters.founder);
     else
         snprintf(ask, sizeof ask, "%s may invite, but is offline; docs/mesh.md says what to do if it is lost",
                  inviters.founder);

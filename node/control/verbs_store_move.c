@@ -355,13 +355,18 @@ static void get_failed(struct session *s, enum core_err err)
         if (!c.holds || c.alive || (any && c.gone_ms < last.gone_ms)) continue;
         last = c;
         any = true;
+        if (member_has_other_release(k->protocol->peer, &c.member)) break;
     }
     char name[64];
-    if (any && (err == CORE_ERR_NOT_FOUND || err == CORE_ERR_UNREACHABLE))
+    const bool is_missing = err == CORE_ERR_NOT_FOUND || err == CORE_ERR_UNREACHABLE;
+    if (is_missing && any && member_has_other_release(k->protocol->peer, &last.member))
+        session_fail(s, CORE_ERR_UNREACHABLE, OTHER_RELEASE_REMEDY, "%s has it, but " OTHER_RELEASE_CAUSE,
+                     member_name(k->protocol->peer, &last.member, name));
+    else if (is_missing && any)
         session_fail(s, CORE_ERR_UNREACHABLE, "wait until it is back",
                      "no peer that is online has all of it; %s had it last",
                      member_name(k->protocol->peer, &last.member, name));
-    else if (!any && (err == CORE_ERR_NOT_FOUND || err == CORE_ERR_UNREACHABLE))
+    else if (is_missing)
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel store ls' lists what there is", "no peer has the object");
     else if (err == CORE_ERR_NO_SPACE)
         session_fail(s, err, "free some space, then give the same command again",

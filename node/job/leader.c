@@ -124,7 +124,9 @@ static void ask(struct ranks_job *j, uint32_t index)
         hear(j, index);
     } else if (j->gang.candidates[index].want != GANG_LEAVE && is_unreachable(parts, &host->id) &&
                !sits_out_drop(j, index)) {
-        host->told = (struct ranks_answer){.answer = GANG_REFUSED, .why = "is offline"};
+        host->told = (struct ranks_answer){.answer = GANG_REFUSED};
+        snprintf(host->told.why, sizeof host->told.why,
+                 member_has_other_release(parts->protocol->peer, &host->id) ? OTHER_RELEASE_CAUSE : "is offline");
         gang_leader_hear(&j->gang, index, j->gang.serial, GANG_REFUSED, parts->rt->now_ms);
     } else if (send_queue_reach(parts->network, &host->id)) {
         (void)warm_send(parts->tasks, &host->id, &m);

@@ -281,6 +281,7 @@ static bool tell_wait(struct following *f, struct session *s, const struct task_
 {
     struct task_wait wait = {.cause = "the peers with the results are offline", .remedy = "wait until they are back"};
     char id[2 * CORE_HASH_SIZE + 1];
+    const bool awaits_upgrade = task_name_other_release(f->all, ref, &wait);
     if ((all_told && !is_held_up(f->all, ref, &wait)) || !f->work_ms) f->work_ms = now_ms;
     if (now_ms < f->work_ms + PATIENCE_MS) return true;
     if (wait.lasts && f->unattended && now_ms >= f->work_ms + UNATTENDED_MS) {
@@ -291,7 +292,7 @@ static bool tell_wait(struct following *f, struct session *s, const struct task_
     snprintf(f->waited, sizeof f->waited, "%s", wait.cause);
     const size_t used = strlen(wait.remedy);
     hex_encode(id, f->run.bytes, CORE_HASH_SIZE);
-    if (task_made_here(f->all, ref->job))
+    if (task_made_here(f->all, ref->job) && !awaits_upgrade)
         snprintf(wait.remedy + used, sizeof wait.remedy - used, ", or end it by 'mycel task cancel %.8s'", id);
     session_wait(s, wait.peer, wait.cause, wait.remedy);
     if (all_told) warn(f, s, &wait);

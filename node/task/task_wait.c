@@ -103,6 +103,24 @@ bool task_waits_for_card(const struct tasks *all, const struct task_ref *ref, st
     return false;
 }
 
+bool task_name_other_release(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
+{
+    const struct gossip *g = peer_gossip(all->protocol->peer);
+    const size_t used = strlen(wait->cause);
+    char name[64];
+    for (uint32_t i = 0; i < gossip_member_count(g); i++) {
+        struct gossip_member m;
+        gossip_member_at(g, i, &m);
+        if (!m.other_release || !task_tail_allows_host(&ref->it.spec.tail, &m.id)) continue;
+        snprintf(wait->cause + used, sizeof wait->cause - used, "; %s " OTHER_RELEASE_CAUSE,
+                 member_name(all->protocol->peer, &m.id, name));
+        text_mend(wait->cause);
+        snprintf(wait->remedy, sizeof wait->remedy, OTHER_RELEASE_REMEDY);
+        return true;
+    }
+    return false;
+}
+
 // No member lends itself, or those that do lack something.
 bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait)
 {
@@ -151,5 +169,6 @@ bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, str
     } else {
         snprintf(cause, TASK_WAIT_SIZE, "no peer accepts tasks");
     }
+    (void)task_name_other_release(all, ref, wait);
     return true;
 }

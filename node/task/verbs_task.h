@@ -91,6 +91,8 @@ struct task_wait {
     bool lasts;  // workers lack the program or what a part needs, which won't change by itself
 };
 
+// Adds a member of another release that the task could use to the cause, and replaces the remedy. False: there is none.
+bool task_name_other_release(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait);
 // True if too few members can work on the task; `wait` then says why.
 bool task_lacks_workers(const struct tasks *all, const struct task_ref *ref, struct task_wait *wait);
 // For a task of which no part runs. True: it needs a card, and `wait` names the work that holds one.

@@ -211,7 +211,7 @@ const char *top_safe(char out[ATLAS_LABEL_MAX + 1], const json_t *object, const 
 
 enum tint top_state_tint(const char *state)
 {
-    static const char *const words[] = {[TINT_DIM] = "|left|stopped|other release|idle|private|",
+    static const char *const words[] = {[TINT_DIM] = "|left|stopped|older|newer|idle|private|",
                                         [TINT_GOOD] = "|alive|up|running|done|ready|healthy|free|",
                                         [TINT_WARN] = "|suspect|waiting|paused|probing|warning|filled|",
                                         [TINT_BAD] = "|dead|lost|failed|failing|"};

@@ -53,7 +53,7 @@ static const json_t *load_of(const struct top_data *d, const json_t *peer)
 static const char *state_of(const json_t *peer)
 {
     const char *state = field_text(peer, "state", "?");
-    if (field_true(peer, "other_release")) return "other release";
+    if (field_true(peer, "other_release")) return field_true(peer, "older") ? "older" : "newer";
     if (field_true(peer, "stopped")) return "stopped";
     if (strcmp(state, "dead") == 0 && strcmp(field_text(peer, "health", ""), "absent") == 0) return "off";
     return strcmp(state, "alive") == 0 ? field_text(peer, "health", state) : state;

@@ -141,8 +141,9 @@ int task_list_read(const struct call *call, const char *path, struct text_buffer
     const char *encoding = converter_marked(text_buffer_from(text, 0));
     if (encoding && !converter_replace(text, 0, encoding))
         return task_refuse(call, "'%s' is " CONVERTER_MISSING, path, encoding);
-    const size_t mark = text_mark((const char *)text->data, text->size);
-    memmove(text->data, text->data + mark, text->size -= mark);
+    size_t marks = 0;  // A program that converts a marked file may add a second mark.
+    for (size_t mark; (mark = text_mark((const char *)text->data + marks, text->size - marks));) marks += mark;
+    memmove(text->data, text->data + marks, text->size -= marks);
     return 0;
 }
 

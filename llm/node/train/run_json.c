@@ -98,6 +98,9 @@ static json_t *wait_json(struct runs *runs, const struct run_status *status, con
         char name[64], cause[256], remedy[WAIT_REMEDY];
         const bool self = id_equal(&w->peer, &runs->self->key.id);
         const char *who = self ? runs->self->own.name : member_name(runs->protocol->peer, &w->peer, name);
+        if (member_has_other_release(runs->protocol->peer, &w->peer))
+            return json_pack("{s:s, s:s, s:s, s:b}", "peer", who, "cause", OTHER_RELEASE_CAUSE, "remedy",
+                             OTHER_RELEASE_REMEDY, "self", false);
         struct local_run *run = runs_find(runs, &status->run);
         const char *more = w->err && run && run->trouble[0] ? run->trouble : w->err ? core_error_text(w->err) : "";
         const bool starved = is_starved(runs, w);

@@ -277,7 +277,7 @@ def _check_own_peer(version: str) -> None:
     """Raises an error if the peer is of another release than this package, as after an upgrade until its restart."""
     if version.split(".")[:2] != _version.read().split(".")[:2]:
         raise Error(f"this machine's peer runs mycel {version}, and the job's Python package is {_version.read()}: "
-                    "restart the peer with 'mycel down' and 'mycel up --detach'")
+                    "restart the peer with 'mycel down' and 'mycel up --detach' and its usual flags")
 
 
 def find_member_id(mesh: Mesh, options: Options, name: str) -> str:

@@ -73,6 +73,8 @@ def files_from_windows(world: World) -> None:
     run = first.json("train", "--data", world.file("text", sentences(9000)), "--model", model, "--rounds", "1", "--inner-steps", "1",
                      "--detach")["run"]
     equal(first.show(run)["spec"]["model"]["layers"], 1, "layers")
+    table = world.file("table.csv", "\ufeffname,n\r\nspore,1\r\n".encode("utf-16"))  # with two marks
+    expect("echo spore" in first.run("task", "run", "--dry-run", "--table", table, "--", "echo", "{name}").out, "a row")
 
 
 @case

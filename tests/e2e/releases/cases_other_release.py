@@ -1,5 +1,6 @@
 """Peers of the last release beside today's: they can't talk, today's name them and keep their data, and all reunite."""
 import pathlib
+import re
 
 from harness import Peer, World, await_lending, case, equal, expect, free_port, hashes, tiny_run, until, wait_for_round
 from released import LAST
@@ -40,6 +41,8 @@ def members_of_another_release_are_named(world: World) -> None:
     old = as_released(world, LAST)
     anna = old.founder("anna", port=free_port())
     ben = old.member("ben", anna)
+    anna.run("store", "put", world.file("hers", "text"), "--copies", "1")
+    until(lambda: "hers" in ben.run("store", "ls").out, "ben knows her object")
     until(lambda: anna.states() == ben.states() == {"anna": "alive", "ben": "alive"}, "both see both")
     ben = upgraded(world, "ben", ben)
     until(lambda: other_releases(ben) == {"anna": LAST} and ben.states()["anna"] == "dead", "ben names anna")
@@ -52,6 +55,12 @@ def members_of_another_release_are_named(world: World) -> None:
         expect("dead" not in said and "out of reach" not in said, said)
     table = ben.run("peers")
     expect("other release" in table.out and f"anna runs mycel {LAST}: upgrade it" in table.err, table.out + table.err)
+
+    for words in ("ping", "anna"), ("logs", "anna"), ("invite",), ("store", "get", "anna/hers", "-o", "copy"):
+        refusal = ben.run(*words, status=None)
+        expect(refusal.status and re.search("anna.* runs another release", in_one_line(refusal.err)), refusal.err)
+    ben.run("task", "run", "--detach", "--host", "anna", "--", "true")
+    until(lambda: "anna runs another release" in in_one_line(ben.run("status", status=None).out), "the task's cause")
 
     token = anna.json("invite")["token"]
     said = in_one_line(world.peer("cleo").run("join", token, "--name", "cleo", "--detach", status=4).err)
