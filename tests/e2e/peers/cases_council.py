@@ -141,7 +141,7 @@ def a_mesh_decides_about_its_members(world: World) -> None:
     expect(ben.run("council", "propose", "end", "nothing", status=None).status != 0, "a run that nobody knows is to end")
     equal(len([p for p in proposals(ben).values() if p["act"] != "trust"]), 0, "proposals that can't be carried out")
 
-    admits = adopt(ben, [anna, ben], "admit", "eve")
+    admits = adopt(ben, [anna, ben, dora], "admit", "eve")
     token = until(lambda: proposals(ben)[admits].get("join"), "ben gets the invitation")
     equal([p for p in (anna, carl) if "join" in proposals(p)[admits]], [], "who else can read it")
     eve = world.peer("eve")
