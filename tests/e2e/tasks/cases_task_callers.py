@@ -114,7 +114,7 @@ def an_input_that_nobody_has_fails_its_task(world: World) -> None:
     until(lambda: len(tasks(first)) == 2, "both tasks are made")
 
     def copies(peer: Peer) -> list[pathlib.Path]:
-        return [path for path in pathlib.Path(peer.home).glob("mesh/store/chunks/*/*") if path.read_bytes() == data]
+        return [path for path in pathlib.Path(peer.home).glob("store/chunks/*/*") if path.read_bytes() == data]
 
     until(lambda: [o["copies"] for o in objects(first)] == [2] * 3, "the file and both lists are copied")
     for path in copies(first) + copies(second):
