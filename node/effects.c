@@ -78,6 +78,10 @@ static void perform_one(struct node *n, const struct effect *e, bool *failing)
         n->members.changed = true;
         borrowers_bind(&n->borrowers);
         keeper_member_changed(&n->keeper, &e->to);
+        // A fetch that began after the member's link had ended would wait for minutes.
+        if (gossip_state_of(peer_gossip(n->protocol.peer), &e->to) >= GOSSIP_DEAD &&
+            !links_is_up(n->network.links, &e->to))
+            transfers_gone(&n->transfers, &e->to);
         break;
     case EFFECT_WORK: drivers_work(&n->drivers, e->kind_of, e->payload); break;
     case EFFECT_KEEP: n->drivers.runs->keep(n->drivers.own_runs, (const void *)e->payload.data); break;
