@@ -80,8 +80,8 @@ def shard_files(home):
     count = 0
     for pid in family(pid_of(home)):
         with contextlib.suppress(OSError):
-            count += pathlib.Path(f"/proc/{pid}/maps").read_text().count("mycel-shard")
-            count += sum("mycel-shard" in os.readlink(link) for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
+            count += pathlib.Path(f"/proc/{pid}/maps").read_text().count("memfd:mycel-shard")
+            count += sum("memfd:mycel-shard" in os.readlink(link) for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
     return count
 
 
