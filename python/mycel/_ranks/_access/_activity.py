@@ -81,7 +81,7 @@ class Activity:
         self._reads: dict[str, float] = {}  # by terminal
 
     def _read_gpu_percent(self) -> int | None:
-        """Returns the utilisation of the job's busiest GPU. None: the peer has no reading, or is of 1.7."""
+        """Returns the utilisation of the job's busiest GPU. None: the peer has no reading."""
         with contextlib.suppress(Error), Mesh(self._home) as mesh:
             percent = mesh.command("ranks_bind", usage=True).get("gpu_percent")
             return None if percent is None else int(percent)
