@@ -225,10 +225,11 @@ static void who_rests_is_borne(void **state)
             .nodes = 2 + seed % 4, .rounds = 8, .seed = seed, .faults = FAULT_REST | (seed > 2 ? FAULT_ALL : 0)});
 }
 
+// About one seed in ten has such a night.
 static void a_night_without_rounds_is_caught(void **state)
 {
     bool caught = false;
-    for (uint64_t seed = 1; seed <= 12 && !caught; seed++) {
+    for (uint64_t seed = 1; seed <= 100 && !caught; seed++) {
         struct sim_report report;
         const struct sim_options options = {
             .nodes = 2, .rounds = 300, .seed = seed, .nights = true, .broken = BREAK_PROGRESS};
