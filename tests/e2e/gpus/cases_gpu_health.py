@@ -74,7 +74,12 @@ def a_job_whose_gpu_fails_its_check_goes_elsewhere(world: World) -> None:
     anna, host = mesh.peers[0], GpuHost(world, "ben", "nvidia", 3, MEMORY)
     ben = add_lender(mesh, "ben", host)
     until(lambda: ben.log().count("device.measured") == 4, "the peer has closed its GPUs")
+
+    def await_free(starter: Peer, count: int) -> None:
+        until(lambda: f" {count} free" in starter.run("top", "--gpus").out, "no earlier job holds a GPU")
+
     for number, starter in enumerate((ben, anna)):
+        await_free(starter, 3 - number)
         host.gpus[number].lost_file.touch()
         said = start_job(mesh, starter).ends(0, f"has withdrawn its GPU nvidia:{number}", f"on ben:{number + 1}")
         equal(said.count("\non ben:"), 1, "the command's starts")

@@ -118,7 +118,8 @@ def a_flood_takes_no_memory_and_stalls_no_other_pair(world: World) -> None:
         job.says("the pair is through", 2)
         grown = lab.measure_memory("anna") - before
         expect(grown < 64 * MIB, f"anna's peer has grown by {grown // MIB} MiB")
-        until(lambda: find_pairs(lab, job.text)["anna", "cleo"]["dropped_bytes"] > 400 * MIB, "top shows the loss")
+        until(lambda: find_pairs(lab, job.text).get(("anna", "cleo"), {}).get("dropped_bytes", 0) > 400 * MIB,
+              "top shows the loss")
         lab.set_cable("cleo", True)
         lab.signal("stop")
         equal(len(find_results(job.ends(0))), 3, job.text)
