@@ -43,9 +43,9 @@ def all_members_read_who_used_what(world: World) -> None:
     for peer in lab.peers:
         until(lambda peer=peer: [(row["state"], row["busy"], row.get("sweep")) for row in rows(peer)]
               == [("running", 2, counts)], lambda peer=peer: f"the sweep's row: {rows(peer)}")
-    for view in ("map", "top"):
-        text = " ".join(desk.run(view).out.split())
-        expect("2 running, 1 waiting, 1 done, 1 failed; on n1 (2)" in text, text)
+    line = "2 running, 1 waiting, 1 done, 1 failed; on n1 (2)"
+    for view in ("map", "top"):  # They take a host's count from its own reading of its load, which may be older.
+        until(lambda view=view: line in " ".join(desk.run(view).out.split()), lambda view=view: desk.run(view).out)
     expect("1 of 5 jobs (2 running, 1 waiting, 1 failed)" in desk.run("status", status=None).out, "the status")
     for columns, text in ((80, r"\[1/5, 1 failed\] rates"), (200, "rates +2 running, 1 waiting, 1 done, 1 failed")):
         table = shown(desk, columns, "job", "ls")
