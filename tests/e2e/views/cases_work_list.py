@@ -61,6 +61,12 @@ def all_work_in_one_list(world: World) -> None:
     start(world, anna, "calls", "7002")
     hosts["calls"] = host_of("sleep 7002")
     anna.run("task", "run", "--detach", "--", "sleep", "7003")
+
+    def has_one_host() -> bool:  # Two free members may begin the part, until one hears of the other's claim.
+        told = {tuple(host["peer"] for host in rows(w).get("task", {}).get("hosts", ())) for w in workers.values()}
+        return told == {(host_of("sleep 7003"),)}
+
+    until(has_one_host, "all workers name the task's host")
     hosts["task"] = host_of("sleep 7003")
     (hosts["kernel"],) = set(workers) - set(hosts.values())
     world.start("--home", anna.home, "kernel", "run", f"{ROOT}/examples/kernels/primes.hip", "--over", "4e9", "count=sum:1")
