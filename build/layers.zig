@@ -178,7 +178,7 @@ pub const llm = [_]Module{
         .name = "llm/node/models",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "llm/record", "node", "node/runs" },
     },
     // Runs models for whoever asks.
     .{

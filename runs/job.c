@@ -162,8 +162,9 @@ bool job_member(const struct job *j)
 bool job_obeys(const struct job *j, const struct core_id *member, enum run_command_kind kind)
 {
     const struct job_options *o = j->options;
-    return !j->kind->maker || id_equal(j->kind->maker(j->own), member) ||
-           (o->may_command && o->may_command(o->context, &j->run, member, kind));
+    if (id_equal(j->kind->maker ? j->kind->maker(j->own) : &j->origin.maker, member)) return true;
+    if (!j->kind->maker && !job_ephemeral(j, member)) return true;
+    return o->may_command && o->may_command(o->context, &j->run, member, kind);
 }
 
 bool job_abandoned(const struct job *j)

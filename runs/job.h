@@ -170,7 +170,7 @@ struct job_kind {
     void (*advance)(void *own, uint64_t now_ms, struct outbox *out);  // does all work that the current state allows
     uint64_t (*next_ms)(const void *own);                             // latest time of the next `advance`
     void (*get_status)(const void *own, struct job_status *status);
-    // The maker, if only it may pause, resume or cancel the run (job_obeys). May be NULL: all members may.
+    // The maker, if only it may pause, resume or cancel the run (job_obeys). NULL: lasting members may, too.
     const struct core_id *(*maker)(const void *own);
     // For an ended run: does this peer have all of it that it should have, and may its state be freed? May be NULL: a
     // short-lived job may, another one never rests.

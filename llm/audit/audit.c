@@ -920,6 +920,7 @@ struct person {
     uint8_t id[32];
     const char *name;
     uint64_t rounds, first, last, tokens, audits; /* what the person did in the run */
+    uint64_t unconfirmed; /* the first round with its update that no voter confirmed (8); 0: none */
 };
 
 static struct person *people;
@@ -1312,6 +1313,7 @@ static struct {
     uint64_t time, ramp;   /* ms to train in, instead of rounds; steps that are smaller at a round's begin */
     uint64_t byzantine;    /* 1: members may lie, so a quorum is larger */
     uint64_t audit_rate;   /* of 10,000 rounds, a member audits in so many */
+    uint64_t by_voters;    /* 1: the voters judge audits, and wrong work makes the record wrong */
     uint64_t most_windows; /* a faster member reads more passages, up to so many; 0: all read the same */
     uint64_t learned;      /* 1: passages are chosen by what is learned in them */
     uint64_t fewer_steps;  /* 1: a trainer may stop before its last step */
@@ -1435,6 +1437,10 @@ static void read_description(struct bytes entry)
         case 34:
             if (take_number(&field, 4) != 2) unable("its script follows unknown rules");
             take_number(&field, 4); /* the steps between visits */
+            break;
+        case 35:
+            run.by_voters = take_number(&field, 8);
+            if (run.by_voters != 1 || !run.audit_rate) unable("its audits follow unknown rules");
             break;
         case 10:
         case 11:
@@ -1753,6 +1759,7 @@ static int is_zero(const uint8_t hash[32])
 
 struct round {
     uint64_t number, members, able, first, from, trained, settled; /* sets of slots, but for the number */
+    uint64_t entrance, confirmed, doubted; /* units that newcomers draw from; that a voter confirmed; wrong or disputed */
     uint8_t id[MEMBERS][32], cut[32];
     struct claim claim[MEMBERS];
     int late[MEMBERS], known;
@@ -1766,13 +1773,23 @@ struct unit {
 static struct {
     struct round round[6];
     uint8_t last[MEMBERS][32]; /* whose commit was the last one of a slot */
-    int open;                  /* a unit is being judged */
+    uint64_t admitted;         /* slots whose member in `last` has passed an audit */
+    int waived;                /* newcomers needn't audit in the rest of this round */
+    uint64_t heard, accusers;  /* of the last cut that wasn't a judgement: its auditors; those not judged yet */
+    uint64_t accused;          /* who has accused anybody in this round */
+    struct unit units[MEMBERS];
+    struct claim claims[MEMBERS];
+    int open; /* a unit is being judged */
     struct unit unit;
-    uint64_t said; /* who claimed something about it, and what */
+    uint64_t jury, voters; /* who is heard about it; who of them counts for .. */
+    int quorum;            /* .. this quorum */
+    uint64_t said;         /* who claimed something about it, and what */
     struct claim claim[MEMBERS];
+    uint64_t wrong_from;        /* the first round whose parameters hold wrong work; 0: none */
     uint8_t found[MEMBERS][32]; /* who has to leave after the round in progress */
     int found_count;
     uint8_t withholder[32]; /* whose residual a quorum didn't get in that round; zeros: nobody's */
+    int convicted_withholder; /* that one was wrong, too */
 } court;
 
 static struct round *find_round(uint64_t number)
@@ -1795,14 +1812,43 @@ static int is_found(const uint8_t id[32])
     return 0;
 }
 
+static int is_convicted(const uint8_t id[32])
+{
+    return is_found(id) && (court.convicted_withholder || memcmp(id, court.withholder, 32));
+}
+
+static void note_wrong_work(uint64_t round)
+{
+    if (round && (!court.wrong_from || round < court.wrong_from)) court.wrong_from = round;
+}
+
+/* Notes a round's unconfirmed units with their trainers: all, or only those of convicted members. */
+static void note_unconfirmed(const struct round *round, int all)
+{
+    for (int slot = 0; round && slot < MEMBERS; slot++) {
+        if (!((round->trained & ~round->confirmed) >> slot & 1) || !(all || is_convicted(round->id[slot]))) continue;
+        struct person *person = find_person(round->id[slot]);
+        if (!person->unconfirmed || round->number + 1 < person->unconfirmed) person->unconfirmed = round->number + 1;
+    }
+}
+
+/* Members that have to audit before they may train */
+static uint64_t newcomers(const struct round *round)
+{
+    uint64_t known = 0;
+    for (int slot = 0; slot < MEMBERS; slot++)
+        if (!memcmp(court.last[slot], round->id[slot], 32)) known |= (uint64_t)1 << slot;
+    return round->members & ~(run.by_voters ? known & court.admitted : known);
+}
+
 static void begin_round(const struct manifest *manifest)
 {
     struct round *before = manifest->round ? find_round(manifest->round - 1) : 0;
     struct round *round = court.round + manifest->round % 6;
     for (int i = 0; i < 6; i++)
         for (int slot = 0; slot < MEMBERS; slot++)
-            if (is_found(court.round[i].id[slot]) && memcmp(court.round[i].id[slot], court.withholder, 32))
-                court.round[i].trained &= ~((uint64_t)1 << slot);
+            if (is_convicted(court.round[i].id[slot])) court.round[i].trained &= ~((uint64_t)1 << slot);
+    if (manifest->round >= 5) note_unconfirmed(find_round(manifest->round - 5), 1);
     memset(round, 0, sizeof *round);
     round->known = 1, round->number = manifest->round;
     memcpy(round->cut, manifest->cut, 32);
@@ -1812,10 +1858,12 @@ static void begin_round(const struct manifest *manifest)
         memcpy(round->id[member->slot], member->id, 32);
         round->members |= slot;
         if (!(member->flags & FRESH)) round->able |= slot;
-        if (memcmp(court.last[member->slot], member->id, 32)) round->first |= slot;
+        if (!(member->flags & SILENT) && before) round->entrance |= before->trained & slot;
     }
+    round->first = newcomers(round);
     if (before) round->from = before->trained;
-    court.found_count = 0, court.open = 0;
+    court.found_count = court.open = court.waived = court.convicted_withholder = 0;
+    court.accusers = court.accused = 0;
     memset(court.withholder, 0, 32);
 }
 
@@ -1830,10 +1878,10 @@ static void named_hash(uint8_t result[32], const char *name, const uint8_t *byte
 }
 
 /* Whose part the member in slot `own` has to audit with a chance of `rate` in 10,000; -1: nobody's */
-static int draw(const uint8_t secret[32], const struct round *round, int own, uint64_t rate)
+static int draw(const uint8_t secret[32], const struct round *round, uint64_t from, int own, uint64_t rate)
 {
     uint8_t bytes[64], drawn[32];
-    uint64_t others = round->from & ~((uint64_t)1 << own);
+    uint64_t others = from & ~((uint64_t)1 << own);
     memcpy(bytes, secret, 32);
     memcpy(bytes + 32, round->cut, 32);
     named_hash(drawn, "mycel audit draw", bytes, 64);
@@ -1880,7 +1928,7 @@ static int may_be_late(const struct commit *commit, const struct claim *claim, u
     }
     memcpy(secret, commit->secret, 32);
     for (uint64_t i = 0; i < late; i++) named_hash(secret, "mycel audit secret", secret, 32);
-    return memcmp(secret, zeros, 32) && draw(secret, then, commit->slot, run.audit_rate) == commit->unit &&
+    return memcmp(secret, zeros, 32) && draw(secret, then, then->from, commit->slot, run.audit_rate) == commit->unit &&
            unit->trained >> commit->unit & 1 && !same_claim(unit->claim + commit->unit, claim);
 }
 
@@ -1897,113 +1945,216 @@ static uint64_t agreeing(uint64_t slots, int slot, size_t first, size_t size)
     return slots;
 }
 
-/* Finds those of `slots` that a quorum of them contradicts in these bytes. True if there is a quorum. */
-static int find_wrong(uint64_t slots, int quorum, size_t first, size_t size)
+static int prevails(uint64_t slots)
+{
+    return count_slots(slots & court.voters) >= court.quorum && count_slots(slots) >= 2;
+}
+
+/* Those of `slots` whose claim prevails in these bytes, and expels the others; 0: no claim does. */
+static uint64_t find_right(const struct round *now, uint64_t slots, size_t first, size_t size)
 {
     for (int slot = 0; slot < MEMBERS; slot++) {
         uint64_t right = agreeing(slots, slot, first, size);
-        if (count_slots(right) < quorum) continue;
+        if (!prevails(right)) continue;
         for (int i = 0; i < MEMBERS; i++) {
-            const uint8_t *id = find_round(court.unit.round)->id[i];
-            if (!((slots & ~right) >> i & 1) || is_found(id)) continue;
+            const uint8_t *id = (i == court.unit.slot ? find_round(court.unit.round) : now)->id[i];
+            if (!((slots & ~right) >> i & 1) || is_convicted(id)) continue;
             printf("In round %llu a quorum computed slot %d again, and %s was wrong.\n",
                    (unsigned long long)court.unit.round + 1, court.unit.slot, find_person(id)->name);
+            if (!memcmp(id, court.withholder, 32)) court.convicted_withholder = 1;
             expel(id);
         }
-        return 1;
+        return right;
     }
     return 0;
 }
 
-/* Adds what this cut's audits say of the judged unit; a member's first word counts. True once both claims have a
- * quorum. */
-static int judge(const struct round *now, uint64_t heard, const struct unit *units, const struct claim *claims)
+/* Those of `heard` that audited this unit */
+static uint64_t auditors(uint64_t heard, const struct unit *units, const struct unit *unit)
 {
-    const struct round *then = find_round(court.unit.round);
+    for (int slot = 0; slot < MEMBERS; slot++)
+        if (heard >> slot & 1 && (units[slot].round != unit->round || units[slot].slot != unit->slot))
+            heard &= ~((uint64_t)1 << slot);
+    return heard;
+}
+
+static uint64_t convicted_slots(const struct round *now)
+{
+    uint64_t slots = 0;
+    for (int slot = 0; slot < MEMBERS; slot++)
+        if (now->members >> slot & 1 && is_convicted(now->id[slot])) slots |= (uint64_t)1 << slot;
+    return slots;
+}
+
+/* Chooses who judges a unit: the present members, or without tag 35 those of the unit's round. */
+static void choose_jury(const struct manifest *manifest, const struct unit *unit)
+{
+    const struct round *then = find_round(unit->round);
+    int all = run.by_voters ? 0 : count_slots(then->members);
+    court.jury = (uint64_t)1 << unit->slot, court.voters = 0;
+    for (const struct member *member = manifest->member; member < manifest->member + manifest->count; member++) {
+        int is_trainer = !memcmp(member->id, then->id[unit->slot], 32), votes = !(member->flags & SILENT);
+        uint64_t seat = (uint64_t)1 << (is_trainer ? unit->slot : member->slot);
+        if (run.by_voters) all += votes;
+        if (run.by_voters ? !is_trainer && member->slot == unit->slot : memcmp(member->id, then->id[member->slot], 32))
+            continue;
+        court.jury |= seat;
+        if (votes) court.voters |= seat;
+    }
+    if (!run.by_voters) court.voters = court.jury;
+    court.quorum = 1 + (run.byzantine ? 2 * all / 3 : all / 2);
+}
+
+/* Adds what these audits say of the judged unit; a member's first word counts. The judgement ends if both claims
+ * prevail, or if this is its own cut. */
+static void judge(const struct round *now, uint64_t heard, const struct unit *units, const struct claim *claims)
+{
+    struct round *then = find_round(court.unit.round);
     const uint8_t *trainer = then->id[court.unit.slot];
-    int members = count_slots(then->members), quorum = 1 + (run.byzantine ? 2 * members / 3 : members / 2);
-    uint64_t served = 0; /* those that got the residual */
+    uint64_t bit = (uint64_t)1 << court.unit.slot, served = 0; /* those that got the residual */
+    heard = auditors(heard, units, &court.unit) & court.jury & ~bit;
     for (int slot = 0; slot < MEMBERS; slot++) {
         uint8_t *digest = court.claim[slot].bytes + OF_STEPS;
-        if (heard >> slot & 1 && units[slot].round == court.unit.round && units[slot].slot == court.unit.slot &&
-            !memcmp(then->id[slot], now->id[slot], 32)) {
+        if (heard >> slot & 1) {
             if (!(court.said >> slot & 1)) court.claim[slot] = claims[slot];
             if (is_zero(digest)) memcpy(digest, claims[slot].bytes + OF_STEPS, OF_SHARDS);
             court.said |= (uint64_t)1 << slot;
         }
         if (!run.updates || !is_zero(digest)) served |= court.said & (uint64_t)1 << slot;
     }
-    int steps_judged = find_wrong(court.said, quorum, 0, OF_STEPS);
-    if (find_wrong(served, quorum, OF_STEPS, OF_SHARDS)) return steps_judged;
-    uint64_t unconfirmed = court.said & ~agreeing(served, court.unit.slot, OF_STEPS, OF_SHARDS);
-    if (court.open && served != court.said && !is_found(trainer) && count_slots(unconfirmed) >= quorum) {
+    uint64_t steps = find_right(now, court.said, 0, OF_STEPS), shards = find_right(now, served, OF_STEPS, OF_SHARDS);
+    int is_wrong = (steps && !(steps & bit)) || (shards && !(shards & bit));
+    if (is_wrong) then->doubted |= bit, then->confirmed &= ~bit;
+    if (is_wrong) note_wrong_work(then->number + 1);
+    court.open = !court.open && !(steps && shards);
+    if (court.open) return;
+
+    uint64_t confirming = agreeing(served, court.unit.slot, OF_STEPS, OF_SHARDS), dissenting = 0;
+    if (!shards && !is_wrong && served != court.said && prevails(court.said & ~confirming) && is_zero(court.withholder)) {
         printf("A quorum didn't get the residual that %s added in round %llu.\n", find_person(trainer)->name,
                (unsigned long long)court.unit.round + 1);
+        court.convicted_withholder = is_found(trainer);
         memcpy(court.withholder, trainer, 32);
         expel(trainer);
     }
-    return 0;
+    court.admitted |= steps & auditors(court.heard, court.units, &court.unit);
+    if (!steps) dissenting |= court.said & ~agreeing(court.said, court.unit.slot, 0, OF_STEPS);
+    if (!shards) dissenting |= served & ~confirming;
+    if (!is_wrong && dissenting & ~convicted_slots(now)) {
+        if (run.by_voters) printf("In round %llu slot %d is disputed.\n", (unsigned long long)then->number + 1, court.unit.slot);
+        then->doubted |= bit, then->confirmed &= ~bit;
+        note_wrong_work(then->number + 1);
+    } else if (steps & shards & bit) {
+        then->confirmed |= bit;
+    }
+}
+
+/* Begins to judge the unit of the first accuser that hasn't had its turn. */
+static void open_case(const struct manifest *manifest, const struct round *now)
+{
+    int accuser = 0;
+    while (!(court.accusers >> accuser & 1)) accuser++;
+    court.unit = court.units[accuser];
+    court.accusers &= ~auditors(court.heard, court.units, &court.unit);
+    choose_jury(manifest, &court.unit);
+    court.said = (uint64_t)1 << court.unit.slot;
+    court.claim[court.unit.slot] = find_round(court.unit.round)->claim[court.unit.slot];
+    judge(now, court.heard, court.units, court.claims);
+}
+
+/* Sorts the audits of a cut that isn't a judgement into confirmations and accusations. */
+static void hear_auditors(const struct manifest *manifest, struct round *now)
+{
+    court.accusers = 0;
+    for (int slot = 0; slot < MEMBERS; slot++) {
+        uint64_t bit = (uint64_t)1 << slot;
+        if (!(court.heard & bit)) continue;
+        const struct unit *unit = court.units + slot;
+        struct round *then = find_round(unit->round);
+        choose_jury(manifest, unit);
+        if (!memcmp(then->claim[unit->slot].bytes, court.claims[slot].bytes, OF_STEPS)) court.admitted |= bit;
+        if (!same_claim(then->claim + unit->slot, court.claims + slot))
+            court.accusers |= court.jury & bit;
+        else if (court.voters & bit)
+            then->confirmed |= (uint64_t)1 << unit->slot & ~then->doubted;
+    }
+    if (run.by_voters) court.accusers &= ~court.accused;
+    court.accused |= court.accusers;
+    if (!run.by_voters && court.accusers) open_case(manifest, now);
+    for (int slot = 0; slot < MEMBERS; slot++) {
+        if (!(court.heard >> slot & 1) || (!run.by_voters && court.accusers >> slot & 1)) continue;
+        now->settled |= (uint64_t)1 << slot;
+        now->late[slot] = (int)(manifest->round - 1 - court.units[slot].round);
+    }
+}
+
+/* Whose part of the last round a commit has to audit, outside of a judgement; -1: nobody's */
+static int find_due(const struct round *now, const struct commit *commit)
+{
+    uint64_t bit = (uint64_t)1 << commit->slot;
+    int is_newcomer = (now->first & bit) > 0;
+    if (!now->number || (commit->attempt && !(is_newcomer && run.by_voters && !court.waived))) return -1;
+    if (!is_newcomer) return draw(commit->secret, now, now->from, commit->slot, now->able & bit ? run.audit_rate : 0);
+    return draw(commit->secret, now, run.by_voters && now->entrance & ~bit ? now->entrance : now->from, commit->slot,
+                10000);
+}
+
+/* With tag 35: the other accusations' turns, and what the cut means for newcomers and for the convicted. */
+static void finish_hearing(const struct manifest *manifest, struct round *now, uint64_t slots, int was_open)
+{
+    while (!court.open && (court.accusers &= ~convicted_slots(now))) open_case(manifest, now);
+    court.admitted &= ~convicted_slots(now);
+    if (was_open || court.open || now->trained & convicted_slots(now)) now->trained = 0;
+    if (!now->number) court.admitted |= now->trained;
+    if (!now->trained) now->first = newcomers(now);
+    if (!now->trained && slots && !was_open && !(slots & ~now->first)) court.waived = 1;
+    for (uint64_t back = 1; back <= 5 && back <= now->number; back++) note_unconfirmed(find_round(now->number - back), 0);
+    for (int i = 0; i < court.found_count; i++)
+        if (is_convicted(court.found[i])) note_wrong_work(find_person(court.found[i])->unconfirmed);
 }
 
 /* Hears a cut's audits; true if its updates count. */
 static int hear_cut(const struct manifest *manifest, const struct commit *commits, int count)
 {
-    static const uint8_t zeros[32];
     struct round *now = find_round(manifest->round);
-    struct unit units[MEMBERS];
+    struct unit units[MEMBERS] = {{0, 0}};
     struct claim claims[MEMBERS];
-    uint64_t heard = 0;
-    int was_open = court.open, accuser = -1;
+    uint64_t heard = 0, slots = 0;
+    int was_open = court.open;
     now->trained = 0;
     for (int i = 0; i < count; i++) {
         const struct commit *commit = commits + i;
-        int slot = commit->slot, due = -1, in_time;
+        int slot = commit->slot, due = was_open ? -1 : find_due(now, commit), in_time;
         uint64_t bit = (uint64_t)1 << slot;
+        slots |= bit;
         claims[slot] = commit_claim(commit);
         units[slot].slot = commit->unit, units[slot].round = manifest->round - 1 - (uint64_t)commit->late;
         if (commit->tokens) {
+            if (run.by_voters && (is_convicted(commit->trainer) || (now->first & bit && (was_open || due >= 0))))
+                wrong("it has an update of a convicted member, or of a newcomer that had to audit");
             now->trained |= bit;
             now->claim[slot] = claims[slot];
-        } else if (memcmp(commit->trace, zeros, 32)) {
-            uint64_t rate = now->first & bit ? 10000 : now->able & bit ? run.audit_rate : 0;
-            if (court.open) {
+        } else if (!is_zero(commit->trace)) {
+            if (was_open)
                 in_time = units[slot].slot == court.unit.slot && units[slot].round == court.unit.round;
-            } else {
-                if (!commit->attempt && manifest->round) due = draw(commit->secret, now, slot, rate);
-                in_time = due < 0 ? may_be_late(commit, claims + slot, manifest->round)
-                                  : due == commit->unit && !commit->late;
-            }
+            else if (due < 0)
+                in_time = may_be_late(commit, claims + slot, manifest->round);
+            else
+                in_time = due == commit->unit && !commit->late;
             if (in_time) heard |= bit;
         }
+        if (memcmp(court.last[slot], commit->trainer, 32)) court.admitted &= ~bit;
         memcpy(court.last[slot], commit->trainer, 32);
-    }
-
-    uint64_t accusing = 0;
-    for (int slot = 0; slot < MEMBERS && !was_open; slot++) {
-        if (!(heard >> slot & 1)) continue;
-        const struct round *then = find_round(units[slot].round);
-        if (!memcmp(then->id[slot], now->id[slot], 32) && !same_claim(then->claim + units[slot].slot, claims + slot)) {
-            accusing |= (uint64_t)1 << slot;
-            if (accuser < 0) accuser = slot;
-        }
     }
     if (was_open) {
         judge(now, heard, units, claims);
-        court.open = 0;
-    } else if (accuser >= 0) {
-        const struct unit *unit = units + accuser;
-        court.unit = *unit;
-        court.said = (uint64_t)1 << unit->slot;
-        court.claim[unit->slot] = find_round(unit->round)->claim[unit->slot];
-        court.open = !judge(now, heard, units, claims);
+    } else {
+        court.heard = heard;
+        memcpy(court.units, units, sizeof units);
+        memcpy(court.claims, claims, sizeof claims);
+        hear_auditors(manifest, now);
     }
-    for (int slot = 0; slot < MEMBERS && !was_open; slot++) {
-        if (!(heard >> slot & 1)) continue;
-        int judged = accuser >= 0 && units[slot].slot == court.unit.slot && units[slot].round == court.unit.round;
-        if (accusing >> slot & 1 && !judged) continue;
-        now->settled |= (uint64_t)1 << slot;
-        now->late[slot] = (int)(manifest->round - 1 - units[slot].round);
-    }
+    if (run.by_voters) finish_hearing(manifest, now, slots, was_open);
     if (was_open || court.open) now->trained = 0;
     return now->trained != 0;
 }
@@ -4897,6 +5048,9 @@ int main(int count, char **words)
     check_council();
     check_objects();
     tell_story();
+    at("the model");
+    if (run.by_voters && court.wrong_from && !wanted_round)
+        wrong("it holds wrong work from round %llu on", (unsigned long long)court.wrong_from);
     at("any work");
     if (run.step_rows) unable("a script's units are signed, not checked");
     if (!part.found && wanted_round) unable("nobody trained in slot %llu of round %llu", wanted_slot, wanted_round);

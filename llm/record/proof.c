@@ -108,12 +108,20 @@ static bool same_claim(const struct record_unit *unit, const struct commit *a, c
            a->loss == b->loss;
 }
 
-static uint32_t quorum_of(const struct record_unit *unit)
+// Are these members enough to convict the unit's trainer (runs/train/audit.h)? A proof knows the votes only as of the
+// unit's round.
+static bool is_quorum(const struct record_unit *unit, const struct core_id *judges, uint32_t count)
 {
-    return ledger_quorum(unit->spec.fault_model, unit->manifest.member_count);
+    const struct manifest *m = &unit->manifest;
+    if (!unit->spec.judged_by_voters) return count >= ledger_quorum(unit->spec.fault_model, m->member_count);
+    uint32_t votes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        votes += !m->members[run_members_find(m->members, m->member_count, &judges[i])].silent;
+    return count >= 2 && votes >= ledger_quorum(unit->spec.fault_model, electorate_of(m).count);
 }
 
-// Finds the authors of audits in the round's cuts with the same claim as `first`, each once.
+// Finds the authors of audits in the round's cuts with the same claim as `first`, each once. Returns their
+// number; 0: they aren't a quorum.
 static uint32_t like(const struct record *r, const struct record_unit *unit, const struct commit *first,
                      struct slice *statements, struct cut *cut)
 {
@@ -133,7 +141,7 @@ static uint32_t like(const struct record *r, const struct record_unit *unit, con
             statements[count++] = cut->commits[i];
         }
     }
-    return count;
+    return is_quorum(unit, who, count) ? count : 0;
 }
 
 uint32_t proof_judges(const struct record *r, const struct record_unit *unit, struct slice *statements)
@@ -145,14 +153,14 @@ uint32_t proof_judges(const struct record *r, const struct record_unit *unit, st
         if (value_kind_of(value) != VALUE_CUT || value_round_of(value) <= unit->commit.round ||
             cut_decode(value, &cuts[0]))
             continue;
-        for (uint32_t i = 0; i < cuts[0].count && count < quorum_of(unit); i++) {
+        for (uint32_t i = 0; i < cuts[0].count && !count; i++) {
             struct commit c;
             if (!commit_read(cuts[0].commits[i], &c) && judges(unit, &c))
                 count = like(r, unit, &c, statements, &cuts[1]);
         }
     }
     free(cuts);
-    return count < quorum_of(unit) ? 0 : count;
+    return count;
 }
 
 static enum core_err read_judges(struct reader *in, struct proof *p, char why[RECORD_WHY_SIZE])
@@ -170,7 +178,7 @@ static enum core_err read_judges(struct reader *in, struct proof *p, char why[RE
         if (!same_claim(&p->unit, &first, &c)) return wrong(why, "the members in it disagree");
         who[p->judges++] = c.trainer;
     }
-    return p->judges && p->judges < quorum_of(&p->unit) ? wrong(why, "its members aren't a quorum") : CORE_ERR_OK;
+    return p->judges && !is_quorum(&p->unit, who, p->judges) ? wrong(why, "its members aren't a quorum") : CORE_ERR_OK;
 }
 
 enum core_err proof_write(const struct record *r, const struct record_unit *unit, struct writer *w)

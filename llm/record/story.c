@@ -9,6 +9,7 @@
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/record/decided.h"
+#include "llm/record/wrong_work_json.h"
 #include "runs/train/program/program_fields.h"
 
 struct person {
@@ -29,7 +30,8 @@ struct telling {
     json_t *rounds;
     json_t *wrong;     // units and audits that a quorum found wrong
     json_t *withheld;  // units whose residual a quorum didn't get
-    uint64_t tainted;  // the first round whose parameters contain a wrong unit; 0: none
+    struct taint taint;
+    uint64_t first_found;  // the first round whose parameters contain a unit that was found wrong; 0: none
 };
 
 const char *record_run_lacks(const struct run_spec *spec)
@@ -97,24 +99,24 @@ static json_t *people_json(const struct telling *t)
 static void tell_found(struct telling *t, uint32_t before)
 {
     const struct audits *a = &t->history.audits;
-    const struct audited_round *of = audits_round_of(a, &a->judged_unit);
     for (uint32_t i = before; i < a->found_count; i++) {
-        const uint32_t trainer = a->judged.trainer;
-        const bool unit = audits_unit_is_wrong(a) && id_equal(&a->found[i], &of->ids[trainer]);
+        const struct audited_round *of = audits_round_of(a, &a->found_units[i]);
+        const uint32_t trainer = a->found_units[i].slot;
+        const bool unit = audits_found_trainer(a, i);
         json_array_append_new(t->wrong,
                               json_pack("{s:s, s:I, s:i, s:o, s:o, s:I}", "what", unit ? "unit" : "audit", "round",
                                         (json_int_t)of->round + 1, "slot", (int)trainer, "id", json_id(&a->found[i]),
                                         "name", name_json(t->record, &a->found[i]), "found", (json_int_t)a->round + 1));
-        if (unit && (!t->tainted || of->round < t->tainted)) t->tainted = of->round + 1;
+        if (unit && (!t->first_found || of->round < t->first_found)) t->first_found = of->round + 1;
     }
 }
 
 static void tell_withheld(struct telling *t)
 {
     const struct audits *a = &t->history.audits;
-    const json_int_t round = (json_int_t)audits_round_of(a, &a->judged_unit)->round + 1;
+    const json_int_t round = (json_int_t)audits_round_of(a, &a->withheld_unit)->round + 1;
     json_array_append_new(t->withheld,
-                          json_pack("{s:I, s:i, s:o, s:o}", "round", round, "slot", (int)a->judged_unit.slot, "id",
+                          json_pack("{s:I, s:i, s:o, s:o}", "round", round, "slot", (int)a->withheld_unit.slot, "id",
                                     json_id(&a->withholder), "name", name_json(t->record, &a->withholder)));
 }
 
@@ -131,15 +133,16 @@ static json_t *audits_json(const struct telling *t)
     return list;
 }
 
-// When a wrong unit is found, marks the parameters of earlier rounds that contain it.
+// Marks the parameters that contain wrong work, by the run's own rules.
 static void mark_tainted(struct telling *t)
 {
+    const uint64_t first = t->history.spec.judged_by_voters ? t->taint.first.round : t->first_found;
     size_t i;
     json_t *round;
     json_array_foreach(t->rounds, i, round)
     {
         const uint64_t number = (uint64_t)json_integer_value(json_object_get(round, "round"));
-        json_object_set_new(round, "from_wrong", json_boolean(t->tainted && number >= t->tainted));
+        json_object_set_new(round, "from_wrong", json_boolean(first && number >= first));
     }
 }
 
@@ -209,14 +212,40 @@ static enum core_err tell_entries(struct telling *t, char why[RECORD_WHY_SIZE])
             snprintf(why, RECORD_WHY_SIZE, "height %u: %s", height, h->why);
             return err;
         }
-        if (h->head.round != round) tell_round(t);
+        if (h->head.round != round) {
+            tell_round(t);
+            taint_enter(&t->taint, &h->audits);
+        }
         if (value_kind_of(r->values[height]) != VALUE_CUT) continue;
+        taint_cut(&t->taint, &h->audits);
         tell_found(t, found);
         if (h->audits.withheld && !withheld) tell_withheld(t);
         if (cut_decode(r->values[height], &t->cut)) return CORE_ERR_VERIFY_FAILED;
     }
     mark_tainted(t);
     return CORE_ERR_OK;
+}
+
+// The latest round before the wrong work whose parameters are in the record.
+static uint64_t find_clean_round(const struct telling *t)
+{
+    const struct record *r = t->record;
+    struct manifest m;
+    for (uint32_t height = r->count - 1; height > 0; height--) {
+        const struct slice value = r->values[height];
+        if (value_kind_of(value) != VALUE_MANIFEST || value_round_of(value) >= t->taint.first.round) continue;
+        if (!manifest_decode(value, &m) && record_has(r, &m.params)) return m.round;
+    }
+    return record_has(r, &t->history.spec.params) ? 0 : WRONG_WORK_NO_ROUND;
+}
+
+static json_t *wrong_work_json(const struct telling *t)
+{
+    const struct wrong_work *w = &t->taint.first;
+    char name[CHARTER_NAME_MAX + 1];
+    if (!w->round) return json_null();
+    if (!record_name(t->record, &w->trainer, name)) hex_encode(name, w->trainer.bytes, 4);
+    return wrong_work_describe(&t->history.run, w, name, find_clean_round(t), "in this record");
 }
 
 static json_t *claims_json(const struct run_claims *c)
@@ -265,6 +294,8 @@ static json_t *whole_story(const struct telling *t)
     if (json_array_size(t->revisions)) json_object_set(o, "revisions", t->revisions);
     json_object_set(o, "wrong", t->wrong);
     json_object_set(o, "withheld", t->withheld);
+    json_object_set_new(o, "wrong_work", wrong_work_json(t));
+    json_object_set_new(o, "judged_by_voters", json_boolean(s->judged_by_voters));
     json_object_set(o, "history", t->rounds);
     return o;
 }
@@ -289,6 +320,7 @@ enum core_err record_tell(const struct record *r, json_t **story, char why[RECOR
     json_decref(t->revisions);
     json_decref(t->wrong);
     json_decref(t->withheld);
+    taint_close(&t->taint);
     free(t->people);
     free(t);
     return err;

@@ -9,7 +9,10 @@ static const struct flag export_flags[] = {
     {"weights", 0, FLAG_CHOICE, "f16|bf16|f32|q8_0", "number format of the weights (f16 where trained)", false},
     {"output", 'o', FLAG_FILE, "PATH", "output path", false},
     REPLACE_FLAG,
+    WRONG_WORK_FLAG,
 };
+
+static const struct flag watch_flags[] = {WRONG_WORK_FLAG};
 
 static const struct flag model_flags[] = {
     {"name", 0, FLAG_TEXT, "NAME", "name for the model on this peer (its own for hf:)", false},
@@ -68,6 +71,7 @@ static const struct flag chat_flags[] = {
     {"temperature", 0, FLAG_REAL, "T", "0: always the most likely token (model's, else " DEFAULT_OF(TEMPERATURE) ")",
      false},
     ANSWER_FLAGS,
+    WRONG_WORK_FLAG,
 };
 
 static const struct flag record_export_flags[] = {
@@ -89,6 +93,7 @@ static const struct flag generate_flags[] = {
     {"temperature", 0, FLAG_REAL, "T", "0: always the most likely token (model's, else " DEFAULT_OF(TEMPERATURE) ")",
      false},
     ANSWER_FLAGS,
+    WRONG_WORK_FLAG,
 };
 
 static const struct command training[] = {
@@ -102,7 +107,7 @@ static const struct command training[] = {
     {"runs", "ls", "", 0, 0, false, NULL, 0, "same as 'mycel runs'", NULL, command_runs},
     {"runs", "show", "ID", 1, 1, false, FLAGS(round_flags), "show a run, or one of its rounds", NULL,
      command_runs_show},
-    {"runs", "watch", "ID", 1, 1, false, NULL, 0, "follow a run, with a line per round", NULL, command_runs_watch},
+    {"runs", "watch", "ID", 1, 1, false, FLAGS(watch_flags), "follow a run, with a line per round", NULL, command_runs_watch},
     {"runs", "verify", "ID", 1, 1, false, FLAGS(verify_flags), "check a trainer's work by recomputing it here",
      "Repeats the trainer's steps with the same parameters and data, and compares the bits. If they differ, it "
      "names the first wrong tensor (exit status 6).",

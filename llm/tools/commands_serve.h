@@ -2,6 +2,7 @@
 #ifndef LLM_TOOLS_COMMANDS_SERVE_H
 #define LLM_TOOLS_COMMANDS_SERVE_H
 
+#include "llm/tools/commands_train.h"
 #include "tools/cli/args.h"
 
 static const struct flag serve_flags[] = {
@@ -18,6 +19,7 @@ static const struct flag serve_flags[] = {
     {"context", 0, FLAG_COUNT, "N", "context length (as much as memory allows)", false},
     {"cache", 0, FLAG_TEXT, "f32|f16|q8", "number format of the KV cache (f32)", false},
     {"keep-read", 0, FLAG_SIZE, "SIZE", "prompt cache on disk; survives restarts (none)", false},
+    WRONG_WORK_FLAG,
     {"ollama", 0, FLAG_SWITCH, NULL, "listen on Ollama's port 11434, too, if it is free", false},
     {"ahead", 0, FLAG_TEXT, "SMALL", "draft model for speculative decoding", false},
     {"spread", 0, FLAG_COUNT, "N", "split the layers among at least N peers", false},

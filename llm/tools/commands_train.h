@@ -4,6 +4,8 @@
 
 #include "tools/cli/args.h"
 
+#define WRONG_WORK_FLAG {"allow-wrong-work", 0, FLAG_SWITCH, NULL, "accept a model that audits found wrong", false}
+
 // clang-format off
 static const char train_help[] =
     "Prints the plan, then a line per round. After Ctrl-C the run continues (exit status 130). Up to 64 peers train "
@@ -49,6 +51,7 @@ static const struct flag train_flags[] = {
     {"licence", 0, FLAG_TEXT, "TEXT", "for the run's record: licence of the data", false},
     {"brought-by", 0, FLAG_TEXT, "NAME", "for the run's record: who provided the data", false},
     {"from", 0, FLAG_TEXT, "RUN[@ROUND]", "start from another run's parameters", false},
+    WRONG_WORK_FLAG,
     {"no-general", 0, FLAG_SWITCH, NULL, "don't protect answers to general questions", false},
     {"ask", 0, FLAG_TEXT, "QUESTION", "show how the model's answer changes; repeatable", true},
     {"rounds", 0, FLAG_COUNT, "N", "rounds to train (by model and text, see above)", false},

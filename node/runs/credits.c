@@ -107,7 +107,7 @@ static void add_members(struct reader *r, uint32_t kinds, struct credits *c)
 // After `value`, no earlier decision is needed.
 static void note(struct reading *r, struct slice value)
 {
-    const size_t size = 64 + value.size + r->rules->note_size + (size_t)r->credits->count * MEMBER_SIZE;
+    const size_t size = 64 + value.size + r->rules->note_size(r->own) + (size_t)r->credits->count * MEMBER_SIZE;
     uint8_t *bytes = realloc(r->note_bytes, size);
     if (!bytes) return;
     struct writer w = writer_over(bytes, size);

@@ -57,7 +57,7 @@ struct credit_rules {
     // continues from one; false: it can't be read.
     void (*note)(const void *own, struct slice value, struct writer *w);
     bool (*resume)(void *own, struct reader *r);
-    size_t note_size;
+    size_t (*note_size)(const void *own);
 };
 
 void credits_free(struct credits *c);

@@ -61,6 +61,7 @@ const char *task_builtin_fault_text(uint32_t code)
         [TASK_FAULT_NOT_FINITE] = "its loss isn't finite",
         [TASK_FAULT_TEXT] = "its text can't be tokenized for this model",
         [TASK_FAULT_NO_ROWS] = "it has no questions with answers",
+        [TASK_FAULT_LONG] = "it has more tokens than 'embed' takes for this model, at most 256: split it",
     };
     return code && code < sizeof texts / sizeof *texts ? texts[code] : "it failed";
 }

@@ -50,7 +50,8 @@ enum task_builtin_fault {
     TASK_FAULT_SHORT,
     TASK_FAULT_NOT_FINITE,
     TASK_FAULT_TEXT,
-    TASK_FAULT_NO_ROWS
+    TASK_FAULT_NO_ROWS,
+    TASK_FAULT_LONG
 };
 const char *task_builtin_fault_text(uint32_t code);
 

@@ -4,6 +4,7 @@
 
 #include "core/check.h"
 #include "core/signed.h"
+#include "runs/train/judgement.h"
 
 #define SLOT(n) (UINT64_C(1) << (n))
 
@@ -61,52 +62,6 @@ bool audit_drawn(const struct core_hash *secret, const struct core_hash *cut, ui
     return true;
 }
 
-// ---- verdict on one unit ----
-
-void audit_begin(struct audit_case *c, uint32_t trainer, const struct core_hash *committed, uint64_t members,
-                 uint32_t quorum)
-{
-    *c = (struct audit_case){.trainer = trainer, .quorum = quorum, .members = members, .claimed = SLOT(trainer)};
-    c->claims[trainer] = *committed;
-}
-
-static uint64_t who_claims(const struct audit_case *c, const struct core_hash *claim)
-{
-    uint64_t who = 0;
-    for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++)
-        if (c->claimed & SLOT(i) && hash_equal(&c->claims[i], claim)) who |= SLOT(i);
-    return who;
-}
-
-// The slots of a quorum with the same claim; 0: there is none.
-static uint64_t agreed(const struct audit_case *c)
-{
-    for (uint32_t i = 0; i < RUN_MEMBERS_MAX; i++) {
-        const uint64_t same = c->claimed & SLOT(i) ? who_claims(c, &c->claims[i]) : 0;
-        if ((uint32_t)__builtin_popcountll(same) >= c->quorum) return same;
-    }
-    return 0;
-}
-
-void audit_say(struct audit_case *c, uint32_t slot, const struct core_hash *claim)
-{
-    if (c->claimed & SLOT(slot) || !(c->members & SLOT(slot))) return;
-    c->claimed |= SLOT(slot);
-    c->claims[slot] = *claim;
-    const uint64_t same = c->verdict == AUDIT_OPEN ? agreed(c) : 0;
-    if (same) c->verdict = same & SLOT(c->trainer) ? AUDIT_RIGHT : AUDIT_WRONG;
-}
-
-void audit_end(struct audit_case *c)
-{
-    if (c->verdict == AUDIT_OPEN) c->verdict = AUDIT_DISPUTED;
-}
-
-uint64_t audit_leavers(const struct audit_case *c)
-{
-    return c->verdict == AUDIT_RIGHT || c->verdict == AUDIT_WRONG ? c->claimed & ~agreed(c) : 0;
-}
-
 // ---- audits of a run ----
 
 void audits_open(struct audits *a, const struct run_spec *spec)
@@ -115,6 +70,7 @@ void audits_open(struct audits *a, const struct run_spec *spec)
     a->rate = spec->audit_rate;
     a->model = spec->fault_model;
     a->covers_shards = spec->may_be_sparse;
+    a->by_voters = spec->judged_by_voters;
 }
 
 const struct audited_round *audits_round(const struct audits *a, uint64_t round)
@@ -143,6 +99,17 @@ static void forget_found(struct audits *a)
     }
 }
 
+static uint64_t newcomers_of(const struct audits *a, const struct manifest *m)
+{
+    uint64_t slots = 0;
+    for (const struct run_member *member = m->members; member < m->members + m->member_count; member++) {
+        const uint32_t slot = member->slot;
+        const bool spoke = !hash_is_zero(&a->shown[slot].secret) && id_equal(&a->shown[slot].id, &member->id);
+        if (a->by_voters ? audits_is_newcomer(a, member) : !spoke) slots |= SLOT(slot);
+    }
+    return slots;
+}
+
 void audits_enter(struct audits *a, const struct manifest *m)
 {
     if (!a->rate) return;
@@ -157,10 +124,11 @@ void audits_enter(struct audits *a, const struct manifest *m)
         now->ids[slot] = m->members[i].id;
         // A member that wasn't in the last cut may never have had the input of its units.
         if (!m->members[i].fresh) now->able |= SLOT(slot);
-        const bool spoke = !hash_is_zero(&a->shown[slot].secret) && id_equal(&a->shown[slot].id, &now->ids[slot]);
-        if (!spoke) now->first |= SLOT(slot);
+        if (!m->members[i].silent) now->entrance |= now->drawable & SLOT(slot);
     }
-    a->judging = a->withheld = false;
+    now->first = newcomers_of(a, m);
+    a->judging = a->withheld = a->waived = false;
+    a->accusers = a->heard = 0;
     a->found_count = 0;
 }
 
@@ -171,9 +139,22 @@ bool audits_found(const struct audits *a, const struct core_id *id)
     return false;
 }
 
-bool audits_unit_is_wrong(const struct audits *a)
+bool audits_found_trainer(const struct audits *a, uint32_t index)
 {
-    return a->judged.verdict == AUDIT_WRONG || a->judged_digest.verdict == AUDIT_WRONG;
+    check(index < a->found_count);
+    const struct audit_unit *unit = &a->found_units[index];
+    return id_equal(&a->found[index], &audits_round_of(a, unit)->ids[unit->slot]);
+}
+
+bool audits_bar(const struct audits *a, const struct core_id *id)
+{
+    return a->by_voters && audits_found(a, id);
+}
+
+bool audits_is_newcomer(const struct audits *a, const struct run_member *member)
+{
+    const bool is_admitted = a->admitted & SLOT(member->slot) && id_equal(&a->shown[member->slot].id, &member->id);
+    return a->by_voters && !is_admitted;
 }
 
 bool audits_remove(const struct audits *a, const struct core_id *id)
@@ -184,12 +165,6 @@ bool audits_remove(const struct audits *a, const struct core_id *id)
 static struct core_hash digest_of(const struct audits *a, const struct commit *c)
 {
     return a->covers_shards ? commit_digest(c) : (struct core_hash){0};
-}
-
-static bool confirms(const struct audited_round *e, uint32_t slot, const struct core_hash *claim,
-                     const struct core_hash *digest)
-{
-    return hash_equal(claim, &e->claims[slot]) && hash_equal(digest, &e->digests[slot]);
 }
 
 // A commit's claim about a unit; false: the auditor passed. A trainer's commit has the hash of the trace, an audit the
@@ -207,101 +182,14 @@ static bool claim_of(const struct commit *c, struct core_hash *claim)
     return !audit || !hash_is_zero(&c->state_out);
 }
 
-static bool same_unit(const struct audit_unit *a, const struct audit_unit *b)
+bool audits_is_by_admitted(const struct audits *a, const struct commit *c)
 {
-    return a->slot == b->slot && a->late == b->late;
-}
-
-// Does a slot refer to the same member in the round `e` and in the present one?
-static bool was_member(const struct audits *a, const struct audited_round *e, uint32_t slot)
-{
-    const struct audited_round *now = audits_round(a, a->round);
-    return e->members & SLOT(slot) && id_equal(&e->ids[slot], &now->ids[slot]);
-}
-
-static void say_all(struct audits *a)
-{
-    const struct audit_reports *h = &a->reports;
-    const struct audited_round *e = audits_round_of(a, &a->judged_unit);
-    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) {
-        if (!(h->auditors & SLOT(slot)) || !same_unit(&h->units[slot], &a->judged_unit) || !was_member(a, e, slot))
-            continue;
-        audit_say(&a->judged, slot, &h->claims[slot]);
-        if (a->covers_shards && hash_is_zero(&h->digests[slot]))
-            a->unserved |= SLOT(slot);
-        else
-            audit_say(&a->judged_digest, slot, &h->digests[slot]);
-    }
-}
-
-static bool is_withheld(const struct audits *a)
-{
-    const struct audit_case *c = &a->judged_digest;
-    const uint64_t unconfirmed = (a->unserved | c->claimed) & ~who_claims(c, &c->claims[c->trainer]);
-    return a->unserved & ~c->claimed && a->judged.verdict != AUDIT_WRONG &&
-           (uint32_t)__builtin_popcountll(unconfirmed) >= c->quorum && c->verdict == AUDIT_OPEN;
-}
-
-// Does the member's claim differ from that of the unit's trainer?
-static bool accuses(const struct audits *a, uint32_t slot)
-{
-    const struct audit_reports *h = &a->reports;
-    if (!(h->auditors & SLOT(slot))) return false;
-    const struct audited_round *e = audits_round_of(a, &h->units[slot]);
-    return was_member(a, e, slot) && !confirms(e, h->units[slot].slot, &h->claims[slot], &h->digests[slot]);
-}
-
-static void conclude(struct audits *a)
-{
-    const uint64_t leavers = audit_leavers(&a->judged) | audit_leavers(&a->judged_digest);
-    const struct audited_round *e = audits_round_of(a, &a->judged_unit);
-    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
-        if (leavers & SLOT(slot) && !audits_found(a, &e->ids[slot]) && a->found_count < RUN_MEMBERS_MAX)
-            a->found[a->found_count++] = e->ids[slot];
-}
-
-// Judges the first accused unit.
-static void judge_first(struct audits *a)
-{
-    uint32_t slot = 0;
-    while (slot < RUN_MEMBERS_MAX && !accuses(a, slot)) slot++;
-    if (slot == RUN_MEMBERS_MAX) return;
-    const struct audit_unit unit = a->judged_unit = a->reports.units[slot];
+    struct audit_unit unit;
+    struct core_hash claim;
+    if (!a->by_voters || a->judging || !commit_audited(c, &unit)) return true;
+    if (!(audits_round(a, a->round)->first & SLOT(c->slot))) return true;
     const struct audited_round *e = audits_round_of(a, &unit);
-    const uint32_t members = (uint32_t)__builtin_popcountll(e->members);
-    audit_begin(&a->judged, unit.slot, &e->claims[unit.slot], e->members, ledger_quorum(a->model, members));
-    audit_begin(&a->judged_digest, unit.slot, &e->digests[unit.slot], e->members, a->judged.quorum);
-    a->unserved = 0;
-    say_all(a);
-    a->judging = a->judged.verdict == AUDIT_OPEN || a->judged_digest.verdict == AUDIT_OPEN;
-    conclude(a);
-}
-
-// Settles the audits of a first cut. An accusation against a member that isn't judged now may be repeated.
-static void settle(struct audits *a)
-{
-    struct audited_round *now = present(a);
-    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) {
-        const struct audit_unit *unit = &a->reports.units[slot];
-        if (!(a->reports.auditors & SLOT(slot)) || (accuses(a, slot) && !same_unit(unit, &a->judged_unit))) continue;
-        now->settled |= SLOT(slot);
-        now->late[slot] = unit->late;
-    }
-}
-
-static void judge(struct audits *a)
-{
-    if (a->judging) {
-        say_all(a);
-        audit_end(&a->judged);
-        a->judging = false;
-        a->withheld = is_withheld(a);
-        a->withholder = audits_round_of(a, &a->judged_unit)->ids[a->judged_unit.slot];
-        conclude(a);
-    } else {
-        judge_first(a);
-        settle(a);
-    }
+    return e && claim_of(c, &claim) && hash_equal(&claim, &e->claims[unit.slot]);
 }
 
 // ---- which commits must be audits ----
@@ -314,10 +202,13 @@ bool audits_due(const struct audits *a, const struct manifest *m, uint32_t attem
         return true;
     }
     unit->late = 0;
-    if (!a->rate || attempt || !m->round) return false;
+    if (!a->rate || !m->round) return false;
     const struct audited_round *now = audits_round(a, m->round);
-    const uint32_t rate = now->first & SLOT(slot) ? RUN_AUDIT_UNIT : now->able & SLOT(slot) ? a->rate : 0;
-    return audit_drawn(secret, &now->cut, now->drawable, slot, rate, &unit->slot);
+    const bool is_newcomer = now->first & SLOT(slot), audits_again = is_newcomer && a->by_voters && !a->waived;
+    if (attempt && !audits_again) return false;
+    const uint32_t rate = is_newcomer ? RUN_AUDIT_UNIT : now->able & SLOT(slot) ? a->rate : 0;
+    const bool draws_voter = is_newcomer && a->by_voters && now->entrance & ~SLOT(slot);
+    return audit_drawn(secret, &now->cut, draws_voter ? now->entrance : now->drawable, slot, rate, &unit->slot);
 }
 
 // Has a cut settled the audit that the member on `slot` had to do for that round?
@@ -339,12 +230,13 @@ static bool came_late(const struct audits *a, const struct commit *c, const stru
     const uint64_t drawn = a->round - unit->late;
     const struct audited_round *e = audits_round_of(a, unit), *draw = audits_round(a, drawn);
     if (c->attempt || !unit->late || !e || !draw || drawn / AUDIT_CHAIN != a->round / AUDIT_CHAIN) return false;
-    if (!(draw->able & SLOT(c->slot)) || !was_member(a, draw, c->slot) || settled(a, drawn, c->slot)) return false;
+    if (!(draw->able & SLOT(c->slot)) || !judgement_was_member(a, draw, c->slot) || settled(a, drawn, c->slot)) return false;
     for (uint32_t i = 0; i < unit->late; i++) secret = before(&secret);
     const struct core_hash digest = digest_of(a, c);
     const bool was_due =
         audit_drawn(&secret, &draw->cut, draw->drawable, c->slot, a->rate, &drawn_unit) && drawn_unit == unit->slot;
-    return was_due && e->trained & SLOT(unit->slot) && claim_of(c, &claim) && !confirms(e, unit->slot, &claim, &digest);
+    return was_due && e->trained & SLOT(unit->slot) && claim_of(c, &claim) &&
+           !judgement_confirms(e, unit->slot, &claim, &digest);
 }
 
 // May the author announce this audit in this round?
@@ -353,7 +245,15 @@ static bool may_audit(const struct audits *a, const struct manifest *m, const st
     struct audit_unit due;
     const struct core_hash digest = commit_digest(c);
     if (!commit_audited(c, unit) || !(a->covers_shards || hash_is_zero(&digest))) return false;
-    return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? same_unit(unit, &due) : came_late(a, c, unit);
+    return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? audit_units_equal(unit, &due) : came_late(a, c, unit);
+}
+
+bool audits_allow_update(const struct audits *a, const struct manifest *m, const struct commit *c)
+{
+    struct audit_unit unit;
+    if (audits_bar(a, &c->trainer)) return false;
+    const bool is_newcomer = audits_round(a, a->round)->first & SLOT(c->slot);
+    return !is_newcomer || !audits_due(a, m, c->attempt, c->slot, &c->state_in, &unit);
 }
 
 bool audits_allow(const struct audits *a, const struct manifest *m, const struct commit *c)
@@ -362,7 +262,29 @@ bool audits_allow(const struct audits *a, const struct manifest *m, const struct
     const bool known = !hash_is_zero(&a->shown[c->slot].secret) && id_equal(&a->shown[c->slot].id, &c->trainer);
     if (known && !audit_secret_holds(&a->shown[c->slot].secret, a->shown[c->slot].round, &c->state_in, c->round))
         return false;
-    return commit_is_audit(c) ? may_audit(a, m, c, &unit) : !audits_due(a, m, c->attempt, c->slot, &c->state_in, &unit);
+    if (commit_is_audit(c)) return may_audit(a, m, c, &unit);
+    return audits_allow_update(a, m, c) && !audits_due(a, m, c->attempt, c->slot, &c->state_in, &unit);
+}
+
+// ---- cuts ----
+
+static bool has_barred_update(const struct audits *a)
+{
+    const struct audited_round *now = audits_round(a, a->round);
+    for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++)
+        if (now->trained & SLOT(slot) && audits_bar(a, &now->ids[slot])) return true;
+    return false;
+}
+
+// `committed`: the slots of the cut.
+static void admit(struct audits *a, const struct manifest *m, uint64_t committed, bool was_judgement)
+{
+    struct audited_round *now = present(a);
+    if (a->round == 0) a->admitted |= now->trained;
+    // A summed cut may be repeated without lost updates, so the rules for its commits must stay.
+    if (now->trained) return;
+    now->first = newcomers_of(a, m);
+    if (committed && !was_judgement && !(committed & ~now->first)) a->waived = true;
 }
 
 uint64_t audits_cut(struct audits *a, const struct manifest *m, const struct cut *cut)
@@ -388,11 +310,13 @@ uint64_t audits_cut(struct audits *a, const struct manifest *m, const struct cut
             h->claims[c.slot] = claim;
             h->digests[c.slot] = digest_of(a, &c);
         }
+        if (!id_equal(&a->shown[c.slot].id, &c.trainer)) a->admitted &= ~SLOT(c.slot);
         a->shown[c.slot].id = c.trainer;
         a->shown[c.slot].round = c.round;
         a->shown[c.slot].secret = c.state_in;
     }
-    judge(a);
-    if (judging || a->judging) now->trained = 0;
+    judgement_hear(a, m);
+    if (judging || a->judging || has_barred_update(a)) now->trained = 0;
+    if (a->by_voters) admit(a, m, cut->slots, judging);
     return now->trained;
 }

@@ -3,7 +3,8 @@
 //   u64 round; AUDIT_LATE + 2 times: bool, and where it is true u64 round, members, trained, able, drawable, first,
 //   settled (sets of slots), hash of the cut, u64 slots with claims, then ascending by slot each member's id, each
 //   claim (with its digest, where audits cover shards) and for each settled one u8 late; u64 slots with a revealed
-//   secret, for each id, u64 round, secret
+//   secret, for each id, u64 round, secret. With `by_voters` then u64 admitted, the present round's u64 entrance,
+//   and each round's u64 confirmed.
 #include <string.h>
 
 #include "core/signed.h"
@@ -50,6 +51,10 @@ void audits_write(struct writer *w, const struct audits *a)
         write_u64(w, a->shown[i].round);
         write_hash(w, &a->shown[i].secret);
     }
+    if (!a->by_voters) return;
+    write_u64(w, a->admitted);
+    write_u64(w, a->rounds[a->round % (AUDIT_LATE + 2)].entrance);
+    for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) write_u64(w, a->rounds[i].confirmed);
 }
 
 static void read_round(struct reader *r, struct audited_round *e, bool has_digests)
@@ -78,6 +83,11 @@ enum core_err audits_read(struct reader *r, struct audits *a)
         a->shown[i].id = read_id(r);
         a->shown[i].round = read_u64(r);
         a->shown[i].secret = read_hash(r);
+    }
+    if (a->by_voters) {
+        a->admitted = read_u64(r);
+        a->rounds[a->round % (AUDIT_LATE + 2)].entrance = read_u64(r);
+        for (uint32_t i = 0; i < AUDIT_LATE + 2; i++) a->rounds[i].confirmed = read_u64(r);
     }
     return r->failed ? CORE_ERR_MALFORMED : CORE_ERR_OK;
 }

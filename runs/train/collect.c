@@ -272,24 +272,36 @@ static uint64_t deadline_with_audits(const struct run *r, bool quorum)
     return may_audit && was_sparse && ms != UINT64_MAX ? ms + line_residual_ms(&r->head) : ms;
 }
 
+// A verdict needs the voters' claims, so members without a vote mustn't hasten a judgement's deadline.
+static bool awaits_voter(const struct run *r, uint64_t answered)
+{
+    for (uint32_t i = 0; i < r->head.member_count && r->audits.judging; i++) {
+        const struct run_member *m = &r->head.members[i];
+        if (!m->silent && !(answered & SLOT(m->slot)) && !run_gone(r, &m->id)) return true;
+    }
+    return false;
+}
+
 static void propose_cut(struct run *r, struct round *round, uint64_t now_ms, struct outbox *out)
 {
     enum run_state wanted;
     struct manifest voters;
     if (r->job->hold || run_wanted_state(r, &wanted) || run_voters_wanted(r, &voters)) return;
     const uint64_t slots = round_committed(round);
+    if (round_awaits_admitted(r, slots)) return;
     bool all = slots != 0;
     uint64_t idle = 0;
     for (uint32_t i = 0; i < round->manifest.member_count && all; i++) {
         const struct run_member *m = &round->manifest.members[i];
-        if (run_requests_idle(&r->job->requests, &m->id)) idle |= SLOT(m->slot);
+        if (run_requests_idle(&r->job->requests, &m->id) || audits_bar(&r->audits, &m->id)) idle |= SLOT(m->slot);
         all = ((slots | idle) & SLOT(m->slot)) ||
               (m->slot == round->sums.self ? round->sums.own_lost : run_gone(r, &m->id));
     }
     const uint32_t in = (uint32_t)__builtin_popcountll(slots | idle);
     const bool quorum = in >= chain_quorum(r->job->chain),
                most = in >= ledger_quorum(r->spec.fault_model, r->head.member_count);
-    const uint64_t wait = deadline_with_audits(r, most);
+    uint64_t wait = deadline_with_audits(r, most);
+    if (wait != UINT64_MAX && awaits_voter(r, slots | idle)) wait = deadline_with_audits(r, false);
     const bool late = wait != UINT64_MAX && now_ms >= round->started_ms + wait;
     // An empty cut, if no member can commit: a quorum of unable members votes for it.
     if ((slots && ((all && quorum) || late || round->cut_offered)) || (round_hopeless(round) && late)) {

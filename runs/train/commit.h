@@ -46,6 +46,11 @@ struct audit_unit {
     uint32_t late;  // 0: of the last round, 1: of the one before that ..
 };
 
+static inline bool audit_units_equal(const struct audit_unit *a, const struct audit_unit *b)
+{
+    return a->slot == b->slot && a->late == b->late;
+}
+
 static inline bool commit_is_audit(const struct commit *c)
 {
     return c->tokens == 0;

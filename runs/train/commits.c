@@ -35,6 +35,20 @@ uint32_t round_hash_count(const struct round *round)
     return commit_hash_count(round->sums.shards, round->manifest.sparse);
 }
 
+bool round_awaits_admitted(const struct run *r, uint64_t slots)
+{
+    const struct round *round = r->current;
+    bool one_works = false;
+    if (!slots || round->sums.decided) return false;
+    for (uint32_t i = 0; i < r->head.member_count; i++) {
+        const struct run_member *m = &r->head.members[i];
+        if (slots & SLOT(m->slot) && audits_is_by_admitted(&r->audits, &round->commits[m->slot].commit)) return false;
+        if (audits_is_newcomer(&r->audits, m) || run_requests_idle(&r->job->requests, &m->id)) continue;
+        one_works |= m->slot == round->sums.self ? !round->sums.own_lost : !run_gone(r, &m->id);
+    }
+    return one_works;
+}
+
 // Does a commit replace another one of its trainer? An acknowledged one replaces an announced one, a decided one any.
 static bool replaces(const struct round *round, const struct signed_commit *w, const struct commit *c,
                      enum commit_source source)
@@ -47,6 +61,7 @@ static bool replaces(const struct round *round, const struct signed_commit *w, c
 bool round_commit_holds(const struct run *r, const struct round *round, const struct commit *c)
 {
     if (round == r->current && !residuals_allow(&r->residuals, &round->manifest, c)) return false;
+    if (round == r->current && !commit_is_audit(c) && taint_has_convicted(&r->taint, &c->trainer)) return false;
     return run_trainer(&r->spec)->commit_holds(r, round, c);
 }
 

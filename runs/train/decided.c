@@ -29,6 +29,7 @@ static void open_round(struct run *r, uint64_t now_ms)
     }
     residuals_enter(&r->residuals, &r->audits);
     audits_enter(&r->audits, &r->head);
+    if (r->spec.judged_by_voters) taint_enter(&r->taint, &r->audits);
     const struct reduce sums = round->sums;
     memset(round, 0, sizeof *round);
     round->sums = sums;
@@ -176,6 +177,17 @@ static void take_cut(struct run *r, const struct cut *cut, uint64_t slots, const
     reduce_decide(&round->sums, cut->attempt, slots, r->distrusts_sums, now_ms, out);
 }
 
+static void note_wrong_work(struct run *r)
+{
+    const struct wrong_work *first = &r->taint.first;
+    const uint64_t known = first->round;
+    taint_cut(&r->taint, &r->audits);
+    if (first->round == known) return;
+    event_emit(&r->job->options->events, "round.wrong_work", EV_HASH("run", &r->job->run),
+               EV_U64("round", first->round), EV_TEXT("cause", wrong_cause_name(first->cause)),
+               EV_ID("peer", &first->trainer));
+}
+
 static void enter_cut(struct run *r, const struct cut *cut, const struct core_hash *hash, uint64_t now_ms,
                       struct outbox *out)
 {
@@ -183,10 +195,11 @@ static void enter_cut(struct run *r, const struct cut *cut, const struct core_ha
         enum core_err err = round_commit_add(r, r->current, cut->commits[i], COMMIT_DECIDED);
         check(!err);
     }
-    const bool was_judging = r->audits.judging;
-    const uint64_t slots = audits_cut(&r->audits, &r->current->manifest, cut);
+    const bool was_withheld = r->audits.withheld;
+    const uint64_t slots = audits_cut(&r->audits, &r->head, cut);
+    if (r->spec.judged_by_voters) note_wrong_work(r);
     residuals_cut(&r->residuals, &r->current->manifest, cut);
-    if (was_judging && r->audits.withheld)
+    if (r->audits.withheld && !was_withheld)
         event_emit(&r->job->options->events, "round.withheld", EV_HASH("run", &r->job->run),
                    EV_ID("peer", &r->audits.withholder), EV_U64("round", cut->round));
     for (uint32_t i = 0; i < r->audits.found_count; i++)
@@ -231,7 +244,8 @@ bool run_save(void *own, struct writer *w)
         write_hash(w, &r->carried_states.states[i]);
     }
     if (r->spec.may_be_sparse) residuals_write(w, &r->residuals);
-    return true;
+    if (r->spec.judged_by_voters) taint_write(w, &r->taint);
+    return !w->overflowed;  // after thousands of trainers, a restart reads the decisions instead
 }
 
 enum core_err run_load(void *own, uint64_t height, struct slice value, const struct core_hash *hash, struct slice state,
@@ -256,6 +270,7 @@ enum core_err run_load(void *own, uint64_t height, struct slice value, const str
         r->carried_states.states[i] = read_hash(&in);
     }
     if (r->spec.may_be_sparse) residuals_read(&in, &r->residuals);
+    if (r->spec.judged_by_voters) taint_read(&in, &r->taint);
     if (!reader_finished(&in)) return CORE_ERR_MALFORMED;
     return CORE_ERR_OK;
 }

@@ -86,6 +86,8 @@ static enum core_err add_commits(struct history *h, const struct cut *cut)
             return wrong(h, "a commit in the cut has another weight than the manifest gives its trainer");
         if (!run_trainer(&h->spec)->rows_hold(&h->head, &h->spec, &c))
             return wrong(h, "a commit in the cut names other rows than the manifest deals its trainer");
+        if (!commit_is_audit(&c) && h->audits.by_voters && !audits_allow_update(&h->audits, &h->head, &c))
+            return wrong(h, "the cut holds an update of a convicted member, or of a newcomer that had to audit");
         if (!residuals_allow(&h->residuals, &h->head, &c))
             return wrong(h, "a commit in the cut adds another residual than its trainer's last one");
         sum += c.loss * (double)c.tokens;

@@ -60,7 +60,7 @@
 //   6. A single lying member can't stop a run for good, nor change a result of its quorum (docs/design.md). Data
 //      that it only claims to have is requested from others, its sums are repeated where parameters differ, and its two
 //      signatures for one place are proof. Under the fault model byzantine no member uses another's sums at all.
-//   7. A member that reports what it computed is called a liar only if a quorum computed something else (audit.h).
+//   7. A member that reports what it computed is convicted only if a quorum of voters computed otherwise (audit.h).
 //
 // Files: decided.c enters decided values; values.c and next.c check and propose them; params.c dataset and parameters;
 // pace.c work of each trainer; commits.c trainers' signed commits; collect.c from training to the cut; own_audits.c
@@ -126,6 +126,7 @@ static void close_run(void *own)
     struct run *r = own;
     close_round(r->current);
     close_round(r->before);
+    taint_close(&r->taint);
     free(r);
 }
 

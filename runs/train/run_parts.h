@@ -9,6 +9,7 @@
 #include "runs/train/closed_rounds.h"
 #include "runs/train/pace.h"
 #include "runs/train/residuals.h"
+#include "runs/train/taint.h"
 #include "runs/train/runs.h"
 #include "runs/train/wire_limit.h"
 #include "runs/train/work.h"
@@ -178,6 +179,7 @@ struct run {
 
     enum program_presence program;
     struct audits audits;
+    struct taint taint;  // only with spec.judged_by_voters
     struct residuals residuals;
     // For runs that keep state: the state with which each trainer of the last cut ended, for the round in progress.
     struct {
@@ -276,6 +278,8 @@ bool round_hopeless(const struct round *round);
 uint32_t round_next_attempt(const struct round *round);                           // attempt of the next possible cut
 const struct run_member *round_member(const struct round *round, uint32_t slot);  // NULL: none
 uint32_t round_hash_count(const struct round *round);                             // a commit's `shard_count`
+// Would a cut of these commits waive the newcomers' audits (audit.h), although an admitted member is at work?
+bool round_awaits_admitted(const struct run *r, uint64_t slots);
 // Source of a commit, which says how far it was checked.
 enum commit_source {
     COMMIT_UNCHECKED,  // its signature isn't checked

@@ -190,6 +190,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     for (enum run_field field = FIELD_PACKED; field <= FIELD_PROGRAM; field++) put_trainer_field(w, spec, field);
     if (spec->may_be_sparse) description_put_number(w, FIELD_SPARSE, 1);
     put_trainer_field(w, spec, FIELD_PROGRAM_RULES);
+    if (spec->judged_by_voters) description_put_number(w, FIELD_JURY, 1);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);
@@ -325,6 +326,11 @@ static enum core_err read_field(struct description *d, struct run_spec *spec, ui
         spec->audit_rate = number_of(d, value);
         if (!spec->audit_rate || spec->audit_rate > RUN_AUDIT_UNIT) return CORE_ERR_MALFORMED;
         break;
+    case FIELD_JURY:
+        if (description_number(d, value) != 1) return CORE_ERR_UNKNOWN_VERSION;
+        if (!spec->audit_rate) return CORE_ERR_MALFORMED;
+        spec->judged_by_voters = true;
+        break;
     case FIELD_WINDOWS:
         spec->windows_most = number_of(d, value);
         if (!spec->windows_most || spec->windows_most > RUN_WINDOWS_MAX) return CORE_ERR_MALFORMED;
@@ -406,7 +412,10 @@ enum core_err run_spec_decode(struct slice bytes, struct run_spec *spec, struct 
         err = read_fields(&d, spec);
     }
     if (err) return err;
-    for (uint32_t i = 0; i < spec->member_count; i++)
-        if (spec->members[i].absent || !spec->members[i].fresh || spec->members[i].silent) return CORE_ERR_MALFORMED;
-    return CORE_ERR_OK;
+    uint32_t silent = 0;
+    for (uint32_t i = 0; i < spec->member_count; i++) {
+        if (spec->members[i].absent || !spec->members[i].fresh) return CORE_ERR_MALFORMED;
+        silent += spec->members[i].silent;
+    }
+    return !silent || (spec->yields && silent < spec->member_count) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }

@@ -91,6 +91,9 @@ struct run_spec {
 
     // in how many of RUN_AUDIT_UNIT rounds a member audits another's work instead of training; 0: none
     uint32_t audit_rate;
+    // Voters judge the audits, and wrong work makes the run's result wrong (audit.h, taint.h). Runs that 1.8 or an
+    // older release made lack this.
+    bool judged_by_voters;
     // upper limit for a trainer's windows a step, which follow its speed; 0: all use the model's batch
     uint32_t windows_most;
 

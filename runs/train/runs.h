@@ -7,6 +7,7 @@
 #include "runs/peer.h"
 #include "runs/train/manifest.h"
 #include "runs/train/run.h"
+#include "runs/train/taint.h"
 #include "runs/train/work.h"
 
 // Stage of a run on this peer, in the order of a round.
@@ -59,6 +60,7 @@ struct run_status {
     uint64_t stage_since_ms;
     uint64_t round_since_ms;     // when the head was learned
     uint32_t liars;              // members convicted of two contradicting statements for one place (peer_run_liar)
+    struct wrong_work wrong_work;
     uint32_t disputes;           // rounds in which others' sums gave other parameters than this peer's own
     bool broken;                 // WAIT_BROKEN
     struct run_failure failure;  // of all members' work, for which the run was cancelled

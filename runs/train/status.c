@@ -85,6 +85,7 @@ void run_status(const struct run *r, struct run_status *status)
         .stage_since_ms = r->stage_ms,
         .round_since_ms = r->head_ms,
         .liars = chain_liar_count(r->job->chain),
+        .wrong_work = r->taint.first,
         .disputes = r->disputes,
         .broken = chain_broken(r->job->chain),
         .failure = r->head.state == RUN_CANCELLED ? r->failing.ended : (struct run_failure){0},

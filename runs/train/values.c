@@ -81,6 +81,7 @@ static enum consensus_validity judge_cut(struct run *r, uint64_t height, struct 
         (void)round_commit_add(r, round, cut.commits[i], COMMIT_CHECKED);
     }
     // Objections based only on this peer's own state give way to a quorum's prevotes, since others may know more.
+    if (round_awaits_admitted(r, cut.slots)) return CONSENSUS_DOUBTED;
     if (!round->sums.decided) return cut.count == 0 && !round_hopeless(round) ? CONSENSUS_DOUBTED : CONSENSUS_VALID;
     if (round->apply == STEP_DONE) return CONSENSUS_DOUBTED;
     const uint64_t without = round->sums.set & ~cut.slots;  // are they lost, as far as this peer can know?

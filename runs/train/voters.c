@@ -258,6 +258,21 @@ static uint64_t eligible(const struct run *r, const struct manifest *m, uint64_t
     return ephemeral && one_works ? lasting : UINT64_MAX;
 }
 
+// Those of `there` without the newcomers, which get no vote while an admitted member works.
+static uint64_t without_newcomers(const struct run *r, const struct manifest *m, uint64_t there)
+{
+    uint64_t newcomers = 0;
+    bool one_works = false;
+    for (uint32_t i = 0; i < m->member_count; i++) {
+        const struct core_id *id = &m->members[i].id;
+        if (!audits_is_newcomer(&r->audits, &m->members[i]))
+            one_works |= there >> i & 1 && !run_requests_idle(&r->job->requests, id);
+        else if (!votes(r, id))
+            newcomers |= SLOT(i);
+    }
+    return one_works ? there & ~newcomers : there;
+}
+
 // Sets the voters among the members of `m`. Nothing changes if no member stays. Nor does it if several would vote and
 // this peer doesn't know that they reach each other: not all members of a mesh do, and only a member with links to all
 // of them can tell.
@@ -272,9 +287,9 @@ static void elect(const struct run *r, struct manifest *m)
         if (votes(r, id) || is_linked(r, id)) near |= SLOT(i);
         linked &= !votes(r, id) || is_linked(r, id);
     }
-    const uint64_t may = eligible(r, m, there);
-    there &= may;
-    near &= may;
+    there = without_newcomers(r, m, there);
+    there &= eligible(r, m, there);
+    near &= there;
     const bool several = __builtin_popcountll(near) >= 3, goes = r->job->options->availability.leaving_soon;
     if (several && !goes && !linked) return;
     if (!several || goes) {

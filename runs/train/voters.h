@@ -15,6 +15,9 @@
 // Ephemeral members vote only while no lasting member works in the run. Lasting voters never hand their votes to them:
 // if all lasting members stop, the run waits for one.
 //
+// A newcomer gets its vote when it has passed its first audit (audit.h), or when no admitted member works. Otherwise
+// keys that compute nothing could outvote the others in the judgement of that very audit.
+//
 // Not all members can reach each other. Several members vote only if one of them, which proposes this, hears from all.
 // "The one that stays" is a member on mains power rather than on battery, then the one with the longest uptime (struct
 // job_availability). The proposer chooses; only the decision counts.
@@ -22,7 +25,7 @@
 // Why a run's id can't get two histories:
 //   1. The values up to h - 1 define the voters at height h (run_members_voters): all that have these values agree on
 //      them.
-//   2. At height 1 all members vote, by the run's description, which the id identifies.
+//   2. The run's description, which the id identifies, names the voters at height 1.
 //   3. With one set of voters at h, two values would need two quorums. These share a member, and no member signs
 //      two values for one height and round, nor a later one against its lock (runs/ledger/consensus).
 //   4. So all members with a value at h have the same one, and by 1 the same voters at h + 1. By induction there is one

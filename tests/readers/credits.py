@@ -14,6 +14,7 @@ import sys
 import tlog
 
 MILLION = 10**6
+SILENT = 4
 
 
 class Bytes:
@@ -75,15 +76,16 @@ class Model:
         return 6 * (matrices + (norms + biases) * self.layers + self.width + head)
 
 
-def members(fields: Bytes) -> dict[int, str]:
-    """Slot -> id."""
-    found = {}
+def members(fields: Bytes) -> tuple[dict[int, str], set[str]]:
+    """Slot -> id, and the voters."""
+    found, voters = {}, set()
     for _ in range(fields.number(1)):
         member = fields.take(32).hex()
         fields.take(32 + 20)
         found[fields.number(1)] = member
-        fields.take(4)
-    return found
+        if not fields.take(4)[3] & SILENT:
+            voters.add(member)
+    return found, voters
 
 
 class Run:
@@ -111,14 +113,22 @@ class Run:
         self.rounds_vary = 28 in found  # in their steps, so an audit counts as much as the audited unit
         self.units: dict[tuple[int, int], int] = {}  # operations in millions, by round and slot
         self.audits, self.byzantine = any(found.get(22, b"")), any(found[13])
-        self.members = {0: members(Bytes(found[14]))}  # by round
+        first, self.voters = members(Bytes(found[14]))
+        self.members = {0: first}  # by round
+        self.by_voters = 35 in found
         self.said: dict[int, dict[int, tuple]] = {}  # by round and slot: what came of each unit that was summed
-        self.judged: tuple[int, int] | None = None  # the unit that all look at, by round and slot
-        self.words: dict[int, tuple] = {}  # about it
+        self.confirmed: set[tuple[int, int]] = set()  # units, by round and slot
+        self.convicted: set[str] = set()
+        self.docket: dict[str, tuple] = {}  # member -> its unit and claim, in the last cut that wasn't a judgement
+        self.accusers: list[str] = []  # whose units are still to be judged
+        self.heard: set[tuple[int, str]] = set()  # rounds, and who has accused in them
+        self.judged: tuple[int, int] | None = None  # the unit that all look at
+        self.jury: set[str] = set()  # those that count for its quorum
+        self.words: dict[str, tuple] = {}  # about it
 
-    def cut(self, fields: Bytes) -> tuple[list[tuple[str, str, int]], tuple[str, int] | None]:
-        """Who signed its commits, for which kind of work, and how much; whose earlier unit it finds wrong, and how much that
-        was. Read up to its kind."""
+    def cut(self, fields: Bytes) -> tuple[list[tuple[str, str, int]], list[tuple[int, int]]]:
+        """Who signed its commits, for which kind of work, and how much; the earlier units that lose their credit. Read up to
+        its kind."""
         fields.take(32 + 8)
         now = fields.number(8)
         fields.take(4 + 32)
@@ -135,37 +145,52 @@ class Run:
                 units[slot] = (loss, root, trace)
                 self.units[now, slot] = unit
             elif any(trace):  # else it could not look
-                looks[slot] = ((now - 1 - commit[224], commit[223]),
+                looks[trainer] = ((now - 1 - commit[224], commit[223]),
                                (loss, root, hashlib.blake2b(trace, digest_size=32).digest()))
             if not audit or any(root):
                 worked.append((trainer, "audits" if audit else self.kind, unit))
         self.said[now] = units
         return worked, self.judge(now, looks)
 
-    def judge(self, now: int, looks: dict[int, tuple]) -> tuple[str, int] | None:
-        def was_member(slot: int, of: int) -> bool:
-            return slot in self.members[now] and self.members[of].get(slot) == self.members[now][slot]
+    def judge(self, now: int, looks: dict[str, tuple]) -> list[tuple[int, int]]:
+        lost = []
+        if self.judged:
+            lost += self.hear(looks, last=True)
+        else:
+            if not self.by_voters:
+                looks = {who: look for who, look in looks.items() if who in self.members[look[0][0]].values()}
+            self.docket = looks
+            equal = {who for who, ((of, slot), claim) in looks.items() if claim == self.said[of][slot]}
+            self.confirmed |= {looks[who][0] for who in equal & self.voters}
+            self.accusers = [who for who in looks if who not in equal and (now, who) not in self.heard]
+            self.heard |= {(now, who) for who in self.accusers}
+        while not self.judged and (left := [who for who in self.accusers if who not in self.convicted]):
+            of, slot = self.judged = self.docket[left[0]][0]
+            self.accusers = [who for who in left if self.by_voters and self.docket[who][0] != self.judged]
+            self.jury = set(self.voters if self.by_voters else self.members[of].values())
+            self.words = {self.members[of][slot]: self.said[of][slot]}
+            lost += self.hear(self.docket, last=False)
+        return lost
 
-        last = self.judged is not None
-        if not last:
-            accused = [unit for slot, (unit, claim) in sorted(looks.items())
-                       if was_member(slot, unit[0]) and claim != self.said[unit[0]][unit[1]]]
-            if not accused:
-                return None
-            self.judged = accused[0]
-            self.words = {self.judged[1]: self.said[self.judged[0]][self.judged[1]]}
-        of, trainer = self.judged
-        for slot, (unit, claim) in looks.items():
-            if unit == self.judged and was_member(slot, of):
-                self.words.setdefault(slot, claim)
-        count = len(self.members[of])
-        quorum = 1 + (2 * count // 3 if self.byzantine else count // 2)
-        claims = list(self.words.values())
-        agreed = [claim for claim in claims if claims.count(claim) >= quorum]
-        if agreed or last:
-            self.judged = None
-        wrong = agreed and agreed[0] != self.words[trainer]
-        return (self.members[of][trainer], self.units[of, trainer]) if wrong else None
+    def hear(self, looks: dict[str, tuple], last: bool) -> list[tuple[int, int]]:
+        unit = self.judged
+        for who, (looked_at, claim) in looks.items():
+            if looked_at == unit:
+                self.words.setdefault(who, claim)
+        quorum = 1 + (2 * len(self.jury) // 3 if self.byzantine else len(self.jury) // 2)
+        sides = [{who for who in self.words if self.words[who] == claim} for claim in self.words.values()]
+        right = next((side for side in sides if len(side & self.jury) >= quorum and len(side) >= 2), set())
+        if not right and not last:
+            return []
+        self.judged = None
+        is_right = self.members[unit[0]][unit[1]] in right
+        self.confirmed = self.confirmed | {unit} if is_right else self.confirmed - {unit}
+        wrong = set(self.words) - right - self.convicted if right else set()
+        self.convicted |= wrong
+        if not self.by_voters:
+            return [unit] if right and not is_right else []
+        return [(of, slot) for of, units in self.said.items() for slot in units
+                if of + 1 in self.members and self.members[of][slot] in wrong and (of, slot) not in self.confirmed]
 
 
 def count(folder: pathlib.Path, table: dict[str, dict]) -> None:
@@ -187,17 +212,17 @@ def count(folder: pathlib.Path, table: dict[str, dict]) -> None:
         value = Bytes(entry)
         value.take(1)
         if value.number(1) == 1:
-            last, wrong = run.cut(value)
-            if wrong:
-                add(wrong[0], run.kind, wrong[1], -1)
+            last, lost = run.cut(value)
+            for of, slot in lost:
+                add(run.members[of][slot], run.kind, run.units[of, slot], -1)
             continue
         value.take(32 + 8)
         now = value.number(8)
+        value.take(4 + 4 * 32 + 4 * 8 + 1)
+        run.members[now], run.voters = members(value)
         if now > closed:
             for member, work, unit in last:
                 add(member, work, unit, 1)
-            value.take(4 + 4 * 32 + 4 * 8 + 1)
-            run.members[now] = members(value)
             closed = now
 
 

@@ -35,6 +35,7 @@ def seeds(prefix: str, part: Part, first: int, count: int) -> list[Step]:
     """So many histories with faults of each kind of world."""
     some = f"--seed {first} --seeds {count} --jobs 1"
     worlds = {"rounds": f"--vary {some}", "copies": f"--nodes 2 --rounds 24 --yields --nights {some}",
+              "cheats": f"--cheats {some}",
               "groups": f"--groups --vary {some}", "mesh": f"mesh --vary {some}",
               "steps": f"steps --seed {first} --seeds {count * 3 // 2}"}
     return [Step(f"{prefix}/{name}", part, CORE, 20, f"{SIM} {words}", BUILT) for name, words in worlds.items()]

@@ -8,6 +8,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/spawn.h"
 #include "tools/cluster/run.h"
+#include "tools/look/follow.h"
 
 enum { MISSING_SHOWN = 8, MEMBERS_MS = 200 };
 
@@ -133,7 +134,8 @@ static int gather(struct leader *l)
 
 // ---- results ----
 
-// NAME.gguf; without a name, or if that file exists, the run's first digits are added.
+// NAME.gguf; without a name, or if that file exists, the run's first digits are added. A model with wrong
+// work is saved, too, since the job's peers end with the job.
 static int export_model(const struct task_run *r, const json_t *run)
 {
     const char *id = field_text(run, "id", ""), *name = field_text(run, "name", "model");
@@ -143,7 +145,7 @@ static int export_model(const struct task_run *r, const json_t *run)
         char *ending = strrchr(path, '.');
         snprintf(ending, sizeof path - (size_t)(ending - path), "-%.8s.gguf", id);
     }
-    const char *words[] = {r->call->program, "model", "export", id, "-o", path, "-q", "--home", r->call->home, NULL};
+    const char *words[] = {r->call->program, "model", "export", id, "-o", path, "-q", "--allow-wrong-work", "--home", r->call->home, NULL};
     struct spawn s;
     const enum core_err err = spawn_start(&s, r->call->program, (char *const *)(uintptr_t)words, "");
     snprintf(said, sizeof said, "%s", core_error_text(err));
@@ -152,6 +154,7 @@ static int export_model(const struct task_run *r, const json_t *run)
         output_error(&r->call->out, "FAILED", "the model of run %.8s can't be saved: %s", id, said);
     else
         output_note(&r->call->out, "The model of run %.8s is %s", id, path);
+    if (!status && follow_print_wrong_work(stderr, "mycel: ", run)) return core_error_exit(CORE_ERR_VERIFY_FAILED);
     return status;
 }
 

@@ -396,6 +396,17 @@ static void print_asked(const struct output *out, const json_t *asked)
     fflush(stdout);
 }
 
+bool follow_print_wrong_work(FILE *to, const char *lead, const json_t *report)
+{
+    char text[1024];
+    const json_t *wrong_work = json_object_get(report, "wrong_work");
+    if (!json_is_object(wrong_work)) return false;
+    snprintf(text, sizeof text, "%s; %s.", field_text(wrong_work, "message", ""), field_text(wrong_work, "remedy", ""));
+    output_wrapped(to, (unsigned)strlen(lead), lead, text);
+    fflush(to);
+    return true;
+}
+
 static void print_end(const struct output *out, const json_t *end)
 {
     const char *state = field_text(end, "state", "?");
@@ -421,6 +432,7 @@ static void print_end(const struct output *out, const json_t *end)
     client_describe_wait(out, why, sizeof why, failure);
     if (json_is_object(failure)) output_wrapped(stdout, 8, "failed: ", why);
     fflush(stdout);
+    if (follow_print_wrong_work(stderr, "mycel: ", end)) return;
     if (strcmp(state, "done") == 0 && first >= 0)
         output_note(out, "\nNext:\n  mycel chat --model %.8s\n  mycel model export %.8s --as gguf -o model.gguf",
                     field_text(end, "run", ""), field_text(end, "run", ""));
@@ -449,6 +461,8 @@ static void print_answer(const struct output *out, const json_t *answer, bool la
         printf("%s\n", field_text(answer, "run", ""));
     } else if (last)
         print_end(out, answer);
+    else if (json_object_get(answer, "wrong_work"))
+        (void)follow_print_wrong_work(stdout, " wrong  ", answer);
     else if (json_object_get(answer, "learned") && !json_object_get(answer, "state")) {
         if (out->verbose) print_learned(json_object_get(answer, "learned"));
     } else if (json_object_get(answer, "tested") && !json_object_get(answer, "state")) {

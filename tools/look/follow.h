@@ -13,5 +13,7 @@ bool follow_shows_bar(const struct output *out);
 bool follow_describe_test(char *text, size_t size, const json_t *test);
 // The same for the measured speed-up of a run or a round.
 bool follow_describe_speedup(char *text, size_t size, const json_t *run);
+// Prints the `wrong_work` of a run or its record, with the remedy. False: it has none.
+bool follow_print_wrong_work(FILE *to, const char *lead, const json_t *report);
 
 #endif

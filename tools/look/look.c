@@ -8,6 +8,7 @@
 #include "tools/look/work_text.h"
 #include "tools/council.h"
 #include "tools/look/health.h"
+#include "tools/look/follow.h"
 
 static enum tint state_tint(const char *state)
 {
@@ -61,6 +62,7 @@ static void print_runs(const struct output *out, const json_t *runs)
                output_tint(out, state_tint(state)), state, output_plain(out), field_number(run, "round", 0),
                field_number(run, "rounds", 0), text_loss(loss, field_number(run, "loss", -1)));
         print_liars(out, run);
+        (void)follow_print_wrong_work(stdout, "         ", run);
         const char *decides = field_text(run, "decides", "");
         if (*decides) printf("%9sdecided by %s alone, until it goes\n", "", decides);
         const json_t *wait = json_object_get(run, "waiting"), *failure = json_object_get(run, "failure");

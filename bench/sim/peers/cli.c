@@ -31,7 +31,7 @@ static const char *const reach_names[REACH_KINDS] = {"all", "star", "some", "hom
 struct arguments {
     struct sim_options options;
     uint64_t seeds, jobs;
-    bool json, vary, groups;
+    bool json, vary, groups, cheats;
     char faults[128];
 };
 
@@ -53,7 +53,7 @@ static int usage(const char *what, const char *value)
         "                 [--older] [--beside] [--nights] [--down] [--apart 0] [--newcomer 0] [--groups]\n"
         "                 [--reach all|star|some|homes] [--line 0] [--unit 0] [--programs] [--sparse]\n"
         "                 [--liars 0] [--audits 0] [--wrong 0] [--late] [--faster 1] [--slower 1]\n"
-        "                 [--json] [-v]\n"
+        "                 [--cheats] [--json] [-v]\n"
         "       mycel sim audits ... (mycel sim audits --help)\n"
         "       mycel sim ephemeral ... (mycel sim ephemeral --help)\n"
         "       mycel sim life ...   (mycel sim life --help)\n"
@@ -105,7 +105,7 @@ static bool *parse_word(struct arguments *a, const char *flag)
         {"--byzantine", &o->byzantine}, {"--older", &o->older},   {"--beside", &o->beside},
         {"--late", &o->late},           {"-v", &o->verbose},      {"--yields", &o->yields},
         {"--nights", &o->nights},       {"--down", &o->down},     {"--groups", &a->groups},
-        {"--programs", &o->programs},   {"--sparse", &o->sparse},
+        {"--programs", &o->programs},   {"--sparse", &o->sparse}, {"--cheats", &a->cheats},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strcmp(flag, words[i].flag) == 0) return words[i].says;
@@ -195,11 +195,12 @@ static void print_replay(const struct arguments *a, uint64_t seed, const struct 
         {"nights", o->nights},       {"down", o->down},
     };
     fprintf(to, "FAIL seed %llu: %s\nreplay: mycel sim", (unsigned long long)seed, r->what);
-    if (a->vary) fprintf(to, " --vary");
-    if (!a->vary) fprintf(to, " --nodes %u --rounds %u --faults %s", o->nodes, o->rounds, a->faults);
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers && !a->vary; i++)
+    const bool is_drawn = a->vary || a->cheats;
+    if (is_drawn) fprintf(to, a->cheats ? " --cheats" : " --vary");
+    if (!is_drawn) fprintf(to, " --nodes %u --rounds %u --faults %s", o->nodes, o->rounds, a->faults);
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers && !is_drawn; i++)
         if (numbers[i].value) fprintf(to, " --%s %u", numbers[i].flag, numbers[i].value);
-    for (size_t i = 0; i < sizeof words / sizeof *words && !a->vary; i++)
+    for (size_t i = 0; i < sizeof words / sizeof *words && !is_drawn; i++)
         if (words[i].on) fprintf(to, " --%s", words[i].flag);
     if (a->groups) fprintf(to, " --groups");
     if (o->reach) fprintf(to, " --reach %s", reach_names[o->reach]);
@@ -236,6 +237,8 @@ static void add(struct totals *t, const struct sim_report *r)
     t->sum.forks += r->forks;
     t->sum.audits += r->audits;
     t->sum.found += r->found;
+    t->sum.overruns += r->overruns;
+    t->sum.tainted += r->tainted;
     t->sum.nights += r->nights;
     t->sum.held += r->held;
     t->sum.recomputed += r->recomputed;
@@ -255,6 +258,9 @@ static void print_text(const struct totals *t, const struct core_hash *trace)
     if (t->a->options.faster || t->a->options.slower)
         printf("the last units took from %llu to %llu ms to train\n", (unsigned long long)s->shortest_ms,
                (unsigned long long)s->longest_ms);
+    if (t->a->cheats)
+        printf("%llu runs ended with wrong work; in %llu, cheats got a quorum of the votes\n",
+               (unsigned long long)s->tainted, (unsigned long long)s->overruns);
     if (t->a->options.nights)
         printf("no round closed for %.1f s at most while a machine was there that may compute\n",
                (double)s->night_ms / 1e3);
@@ -318,6 +324,7 @@ static void run_one(void *context, uint64_t index, void *result)
     struct sim_options options = t->a->options;
     options.seed += index;
     if (t->a->vary) sim_vary(&options, options.seed);
+    if (t->a->cheats) sim_vary_cheats(&options, options.seed);
     (void)sim_run(&options, result);
 }
 

@@ -148,7 +148,7 @@ void node_boot(struct node *n)
                 .site = {(const uint8_t *)&"ab"[n->host.bytes[0] % 2], w -> options.kind->sited && w->options.seed % 2},
                 .host = n->host,
                 .incarnation = n->sim->life,
-                .ephemeral = n->index + w->options.ephemeral >= w->options.nodes,
+                .ephemeral = n->ephemeral || n->index + w->options.ephemeral >= w->options.nodes,
                 .members_max = 128,
                 .cast_count = 256,
                 .cast_bytes = 1 << 20,

@@ -31,7 +31,7 @@ static void describe(struct world *w, uint32_t index)
 static void describe_all(struct world *w)
 {
     for (uint32_t i = 0; i < w->options.nodes; i++)
-        if (i != w->joiner && i != w->hostile) w->members[w->member_count++] = w->nodes[i].key.id;
+        if (i != w->joiner && i != w->hostile && !w->nodes[i].comes_later) w->members[w->member_count++] = w->nodes[i].key.id;
     describe(w, 0);
     if (!w->options.beside) return;
     const uint64_t seed = w->options.seed;
@@ -78,7 +78,8 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
     if (lies && (options->nodes < 6 || !honest_quorum(w, options->nodes - 1))) w->joiner = UINT32_MAX;
     if (lies && !honest_quorum(w, options->nodes - 1)) w->hostile = UINT32_MAX;
     if (options->newcomer) w->joiner = options->returns ? UINT32_MAX : options->nodes - 1;
-    if (options->down || options->ephemeral || nights_alone(w)) w->joiner = w->leaver = w->victim = UINT32_MAX;
+    if (options->down || options->ephemeral || options->cheats || nights_alone(w)) w->joiner = w->leaver = w->victim = UINT32_MAX;
+    cheats_begin(w);
     hash_begin(&w->trace);
     enum core_err err = outbox_open(&w->out, RUN_OUT_EFFECTS, RUN_OUT_BYTES);
     check(!err);
@@ -94,7 +95,7 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
         sim_name(&w->sim, i, &n->key.id);
         n->host = hash_bytes(&host, sizeof host);
         n->slowness = sim_chance(&w->sim, 150) + options->unit_ms + (nights_alone(w) ? RUN_NIGHT_WORK_MS : 0);
-        if (!options->newcomer || i != w->joiner)
+        if (!n->comes_later && (!options->newcomer || i != w->joiner))
             sim_push(&w->sim, (struct sim_event){.kind = WORLD_BOOT, .node = i}, (uint64_t)sim_chance(&w->sim, 200000));
     }
     describe_all(w);
@@ -266,6 +267,7 @@ static bool run_finished(const struct world *w)
     if (end != RUN_DONE && !(w->cancelled && end == RUN_CANCELLED)) return false;
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         if (w->nodes[i].hostile || (!w->nodes[i].sim->up && w->nodes[i].down_ms == WORLD_FOR_EVER)) continue;
+        if (w->nodes[i].cheat) continue;  // it may have come after the end
         const struct job *j = node_job(&w->nodes[i]);
         if (!j || job_status(j).state != end) return false;
     }

@@ -88,6 +88,15 @@ enum sim_wrong {
     WRONG_KINDS,
 };
 
+// Behaviour of a cheat (train_cheats.c).
+enum sim_cheat {
+    CHEAT_NOTHING,
+    CHEAT_LAZY,     // it makes up all updates and audits
+    CHEAT_SKIPPER,  // it makes up its updates, and skips all audits
+    CHEAT_SLEEPER,  // it computes its first audit and the first two rounds, and makes up the rest
+    CHEAT_KINDS,
+};
+
 // Reachability between peers (reach.c). Votes, statements and broadcasts can be relayed, bulk can't.
 enum sim_reach {
     REACH_ALL,
@@ -132,6 +141,7 @@ struct sim_options {
     uint32_t faster;       // speed factor of node 0; 0: all similar
     uint32_t slower;       // slowdown factor of node 0; 0: as `faster`
     enum sim_wrong wrong;  // done by node SIM_WRONG_NODE
+    uint32_t cheats;  // the last so many peers cheat together; sim_vary_cheats sets it
     enum sim_break broken;
     const struct sim_kind *kind;  // of job (bench/sim/peers/kind.h); NULL: training
     bool verbose;                 // events of every peer on stderr
@@ -168,6 +178,7 @@ struct sim_report {
     uint64_t audits;               // done
     struct sim_draws draws;        // of audits
     uint64_t found;                // honest peers that learned of a faulty member through audits
+    uint64_t overruns, tainted;  // runs in which cheats held a quorum of the votes; runs with wrong work
     uint64_t residuals;            // that trainers have added
     uint64_t cheats_removed;       // times that the member with false shards or residuals had to leave
     uint64_t nights, held;         // times that a peer went to sleep; .. without having handed over its vote
@@ -187,6 +198,9 @@ bool sim_run(const struct sim_options *options, struct sim_report *report);
 
 // Options drawn from the seed: 3 to 8 peers, few rounds, some faults. `verbose` and `reach` stay.
 void sim_vary(struct sim_options *options, uint64_t seed);
+
+// Options drawn from the seed: 1 to 4 honest peers, more cheats, audits, some faults. `verbose` stays.
+void sim_vary_cheats(struct sim_options *options, uint64_t seed);
 
 // `mycel sim ...`: the exit status.
 int sim_main(int argc, char **argv);

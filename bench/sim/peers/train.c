@@ -44,6 +44,7 @@ static void open_run(struct world *w)
     if (w->options.audits && !w->options.older) {
         s->hyper.carry_state = false;
         s->audit_rate = w->options.audits * RUN_AUDIT_UNIT / 100;
+        s->judged_by_voters = true;
     }
     if (!w->options.older && (w->options.paced || s->seed % 8 == 7))
         s->windows_most = PACE_TIMES * spec_model(s)->batch;
@@ -74,6 +75,7 @@ static void open_run(struct world *w)
             .weight = 1,
             .dialable = reach_is_told(w, sim_find(&w->sim, &w->members[i])),
             .fresh = true,
+            .silent = w->nodes[sim_find(&w->sim, &w->members[i])].ephemeral,
         };
     if (w->options.programs) w->member_count = 1;
     s->member_count = w->member_count;
@@ -84,6 +86,8 @@ static void open_run(struct world *w)
     w->model = s->fault_model;
     manifest_genesis(&kept->watch.head, s, &w->run);
     kept->watch.head_hash = manifest_hash(&kept->watch.head);
+    while (s->members[w->member_count - 1].silent) w->member_count--;  // the world's members are the first voters
+    cheats_note_votes(w, &kept->watch.head);
 }
 
 static void close_run(struct world *w)
@@ -125,10 +129,12 @@ static void found(struct node *n, const struct core_id *id)
     struct world *w = n->world;
     const uint32_t at = sim_find(&w->sim, id);
     const bool computes_rightly = w->options.wrong == WRONG_WITHHELD || w->options.wrong == WRONG_UNSERVED;
-    const bool wrong = w->options.wrong && at == SIM_WRONG_NODE && !computes_rightly;
+    const bool wrong = w->nodes[at].cheat || (w->options.wrong && at == SIM_WRONG_NODE && !computes_rightly);
     if (n->hostile) return;
+    cheats_note_conviction(w, at);
     w->report->found += wrong;
-    if (!wrong && !w->nodes[at].hostile) world_fail(w, "audits: peer %u is honest, and was found wrong", at);
+    if (wrong || w->nodes[at].hostile || train_kept_of(w)->cheats.had_quorum) return;
+    world_fail(w, "audits: peer %u is honest, and was found wrong", at);
 }
 
 // Without faults every honest member's residual arrives.

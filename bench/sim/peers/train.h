@@ -64,9 +64,20 @@ struct sim_program {
     bool is_open, is_hurried, may_be_empty;
 };
 
+// What the cheats have done (train_cheats.c). Sets contain nodes.
+struct cheat_watch {
+    uint64_t convicted;
+    uint64_t summed;                    // a round has summed an update of theirs
+    uint64_t may_pass;                  // they have trained in round 0, or made an audit that may be confirmed
+    uint64_t first_false[WORLD_NODES];  // the first round with its false update, counted from 1; 0: none
+    bool have_voted, had_quorum;
+    bool had_few_voters;  // fewer than three, so that an accusation may end in a dispute
+};
+
 struct train_kept {  // world.kept
     struct run_spec spec;
     struct train_watch watch;
+    struct cheat_watch cheats;
     struct sim_program programs[WORLD_NODES];
     struct {
         bool here;
@@ -127,6 +138,14 @@ void train_put_update(struct node *n, const struct work_train *work, const int8_
 uint64_t train_audit_begins(struct node *n, const struct work_train *work);
 struct core_hash train_audit_digest(const struct node *n, const struct work_train *work, const int8_t *update);
 void train_check_cheat_left(struct world *w, const struct manifest *m);
+
+// ---- train_cheats.c ----
+bool cheats_falsify_update(const struct node *n, const struct work_train *work);
+bool cheats_falsify_audit(const struct node *n, const struct work_train *work);
+void cheats_note_conviction(struct world *w, uint32_t node);
+void cheats_note_votes(struct world *w, const struct manifest *m);
+void cheats_close_round(struct world *w, const struct cut *cut);  // `cut` is the one that was summed
+void cheats_end(struct world *w);
 
 // ---- train_programs.c ----
 void train_programs_describe(const struct world *w, struct run_spec *s);

@@ -128,21 +128,12 @@ static const int8_t *fetch_residual(const struct node *n, const struct work_trai
     return trainer->sim->up && !is_cut_off && !refuses ? find_on_disk(trainer, work) : NULL;
 }
 
-// A newcomer's first audit accuses nobody.
-static bool was_member(const struct node *n, const struct work_train *work)
-{
-    struct manifest m;
-    uint64_t cut_height;
-    return peer_run_manifest(n->peer, &work->run, work->round, &m, &cut_height) &&
-           run_members_find(m.members, m.member_count, &n->key.id) != UINT32_MAX;
-}
-
 uint64_t train_audit_begins(struct node *n, const struct work_train *work)
 {
     struct world *w = n->world;
     struct train_kept *kept = train_kept_of(w);
     const bool is_suspect = w->options.wrong && id_equal(&work->trainer, &w->nodes[SIM_WRONG_NODE].key.id);
-    if (is_suspect && kept->cheated[work->round % HURRIED_ROUNDS] && was_member(n, work))
+    if (is_suspect && kept->cheated[work->round % HURRIED_ROUNDS])
         kept->leaves_by = work->round + 2;
     return hash_is_zero(&work->residual) || fetch_residual(n, work) ? 0 : 1000 * work->patience_ms;
 }

@@ -177,6 +177,13 @@ static void spoil(const struct world *w, const struct work_train *work, int8_t *
     result->train.tokens = result->train.weight * (work->most ? work->most : work->steps.count);
 }
 
+// All cheats make up the same result.
+static void falsify(const struct work_train *work, int8_t *update, struct work_result *result)
+{
+    update[0] = (int8_t)(update[0] ? 0 : 1);
+    result->train.update_root = hash_bytes(update, work->elements);
+}
+
 static bool does_wrong(const struct node *n)
 {
     return n->world->options.wrong && n->index == SIM_WRONG_NODE;
@@ -220,11 +227,12 @@ static void audit(struct node *n, const struct work_train *work)
     int8_t *update = malloc(work->elements);
     check(update);
     take_steps(w, work, 0, update, &state, &result);
+    if (cheats_falsify_audit(n, work)) falsify(work, update, &result);
     result.train.audit = true;
     result.train.digest = train_audit_digest(n, work, update);
     if (does_wrong(n) && w->options.wrong == WRONG_LAZY) result.train.trace.bytes[0] ^= 1;  // the commit tells all else
     if (does_wrong(n) && w->options.wrong == WRONG_ACCUSER) result.train.update_root.bytes[0] ^= 1;
-    if (!p) result.err = CORE_ERR_NOT_FOUND;
+    if (!p || n->cheat == CHEAT_SKIPPER) result.err = CORE_ERR_NOT_FOUND;
     w->report->audits += p != NULL;
     free(update);
     train_work_done(n, &result);
@@ -254,6 +262,7 @@ static void train(struct node *n, const struct work_train *work)
     const struct work_train asked = does_wrong(n) ? other_work(w, work) : *work;
     take_steps(w, &asked, state, update, &next_state, &result);
     if (does_wrong(n)) spoil(w, work, update, &result);
+    if (cheats_falsify_update(n, work)) falsify(work, update, &result);
     if (w->options.broken == BREAK_TRAINING && n->sim->life > 1) {
         update[0] ^= 1;
         result.train.update_root = hash_bytes(update, work->elements);

@@ -46,6 +46,9 @@ struct node {
     uint64_t ahead_ms;        // how far its clock is ahead of the world's
     bool hostile;             // its messages aren't checked: a hostile outsider or member
     struct traitor *traitor;  // NULL: an honest member
+    enum sim_cheat cheat;
+    bool ephemeral;
+    bool comes_later;  // it is no first member, and boots when its kind says so
     bool untold;              // it has lost data, and is still asking the others for it
     bool stale, empty;        // it restarts with an older or empty disk, if the others can return the lost data
     bool persist_broken;      // a persist effect of this outbox failed
@@ -147,6 +150,9 @@ void stops_begin(struct world *w);
 void stops_event(struct node *n);
 void stops_watch(struct world *w);           // after each event
 void stops_kill_ephemeral(struct world *w);  // the same
+
+// ---- train_cheats.c ----
+void cheats_begin(struct world *w);  // chooses the cheats' behaviour, before the nodes boot
 
 // ---- faults.c ----
 void faults_begin(struct world *w);

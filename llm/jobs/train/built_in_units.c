@@ -32,7 +32,7 @@ static void ask_train(struct run *r, struct round *round, struct outbox *out)
 static bool can_train(const struct run *r, const struct round *round)
 {
     if (round->train != STEP_NONE || round->sums.own_lost || r->job->options->observe || r->job->unfit) return false;
-    if (run_rests(r)) return false;
+    if (run_rests(r) || taint_has_convicted(&r->taint, &r->job->options->key->id)) return false;
     if (!r->params_here || !r->dataset_here || chain_recalling(r->job->chain))
         return false;  // other members may return its commit from before the restart
     return !round->sums.decided || round->sums.set & SLOT(round->sums.self);
@@ -72,6 +72,7 @@ static uint64_t hurries_at(const struct run *r, const struct round *round)
         const struct run_member *m = &round->manifest.members[i];
         if (m->slot == round->sums.self || run_gone(r, &m->id) || run_requests_idle(&r->job->requests, &m->id))
             continue;
+        if (audits_bar(&r->audits, &m->id)) continue;
         // An audit takes the steps of an earlier round, which may have been far shorter.
         if (r->spec.steps_most && committed >> m->slot & 1 && commit_is_audit(&round->commits[m->slot].commit))
             continue;

@@ -95,7 +95,8 @@ static void add(const struct scorer *s, const struct question *q, struct score *
 {
     const uint32_t width = s->config.width;
     for (uint32_t i = 0; i < q->prompt && q->outputs.losses; i++) out->loss += (double)q->outputs.losses[i];
-    for (uint32_t i = 0; i < q->prompt && q->outputs.states; i++)
+    const uint32_t pooled = out->pools_first ? 1 : q->prompt;
+    for (uint32_t i = 0; i < pooled && q->outputs.states; i++)
         for (uint32_t k = 0; k < width; k++) out->states[k] += (double)q->outputs.states[(size_t)i * width + k];
 }
 

@@ -20,6 +20,7 @@ uint64_t scorer_memory(const struct answer_options *options);
 struct score {
     double loss;     // total loss in nats of all tokens after the first of each piece; if `states` is NULL
     double *states;  // [width]: the sum of final hidden states is added to it
+    bool pools_first;  // only the first token's state is added
 };
 
 // Processes the first `count` of `tokens`, in the format of data.h; losses need one more token. Calls `go_on` after

@@ -143,6 +143,10 @@ enum core_err evaluator_read(struct compute *c, const struct evaluator_task *tas
     const struct tokenizer *tokenizer = err ? NULL : j->loaded.tokenizer;
     if (!err && tokenizer) err = prompt_text(tokenizer, text, &own, &count);
     if (!err && j->loaded.encodes.judges) err = CORE_ERR_MALFORMED;  // a reranker needs a question with each text
+    // An encoder reads a text as a whole, with its end token.
+    if (!err && config->form.reads && (count >= config->context || count >= j->loaded.encodes.longest))
+        err = CORE_ERR_LIMIT;
+    if (!err) score->pools_first = config->form.reads && j->loaded.encodes.first;
     if (!err && config->form.reads) err = prompt_close(tokenizer, config->context, &own, &count);
     for (size_t i = 0; i < count && own; i++) own[i] &= ~DATA_ONLY_READ;
     *tokens = count_read(config, count, score->states);

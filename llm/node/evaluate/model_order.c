@@ -14,6 +14,7 @@
 #include "node/store/shared_files.h"
 #include "node/task/task_draft.h"
 #include "node/task/tasks.h"
+#include "llm/node/models/wrong_work.h"
 
 // The content of task_order.model.
 struct model_order {
@@ -53,6 +54,11 @@ bool model_order_choose(struct tasks *all, struct session *s, const char *name, 
                      o->builtin == TASK_BUILTIN_SCORE ? "scored" : "evaluated");
         return false;
     }
+    // Losses and scores only measure a model, while embeddings are its results.
+    if (o->builtin == TASK_BUILTIN_EMBED &&
+        !wrong_work_check(all->evaluations->parts->runs, s, order_of(o)->model.run, order_of(o)->model.round,
+                          "'mycel model export --allow-wrong-work'"))
+        return false;
     if (order_of(o)->model.run) order_of(o)->run = order_of(o)->model.run->id;
     settle_model(o);
     return true;

@@ -76,7 +76,7 @@ static void evaluate_run(struct device_job *job, struct compute *compute)
     for (uint32_t i = 0; e->score.states && i < spec_model(&t->model->spec)->width; i++) e->score.states[i] = 0;
     if (!err) err = evaluator_read(compute, &task, text, &e->score, &tokens);
     free((void *)(uintptr_t)text.data);
-    e->outcome.fault = fault_of(err, TASK_FAULT_SHORT);
+    e->outcome.fault = err == CORE_ERR_LIMIT ? TASK_FAULT_LONG : fault_of(err, TASK_FAULT_SHORT);
     // All peers report the mean times the number of tokens, whose last bits can differ from the sum.
     const double mean = e->score.loss / (double)tokens;
     e->outcome.sum = (struct task_sum){0};

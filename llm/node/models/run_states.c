@@ -41,7 +41,7 @@ static void find_file(void *context, const char *name, const char *kind, uint64_
 {
     struct find_file *f = context;
     struct snapshot_head head;
-    if (f->found || (strcmp(kind, "params-") && strcmp(kind, "kept-"))) return;
+    if (f->found || !run_file_has_params(kind)) return;
     if (f->round != RUNS_ANY_ROUND && f->round != round) return;
     if (snapshot_peek(&f->runs->rt->home, name, &head) || !hash_equal(&head.params_hash, f->params_hash)) return;
     snprintf(f->name, RUN_FILE_NAME, "%s", name);
@@ -139,7 +139,7 @@ static void drop_file(void *context, const char *name, const char *kind, uint64_
     struct drop_files *d = context;
     const struct home *home = &d->runs->rt->home;
     const bool params = strcmp(kind, "params-") == 0, old = strcmp(kind, "kept-") == 0;
-    if (round >= d->before || (round == d->best && params)) return;
+    if (round >= d->before || (round == d->best && params) || strcmp(kind, "clean-") == 0) return;
     if (params && d->leased && work_drop_keeps_state(d->leased, round)) return;
     if (params && d->run) run_checkpoints_keep(d->runs, d->run, name, round);
     const bool is_followed = round >= d->followed;

@@ -15,6 +15,7 @@
 #include "llm/node/models/run_certificates.h"
 #include "node/runtime.h"
 #include "llm/node/models/tensor_files.h"
+#include "llm/node/models/wrong_work.h"
 
 struct local_run *runs_find(struct runs *runs, const struct core_hash *run)
 {
@@ -302,6 +303,7 @@ void runs_watch(struct runs *runs)
         // it waits for other runs to end
         if (!status.active && status.stage == ROUND_QUEUED) runs_snapshots_release(r);
         if (r->has_spec && r->spec.has_base) best_round_watch(&runs->rt->home, &r->best, &status);
+        wrong_work_watch(runs, r, &status);
         watch_resting(runs, r);
         if (r->note_count == 0) note(runs, r, status.head);
         if (status.head->round == r->seen_round && status.head->state == r->seen_state) continue;

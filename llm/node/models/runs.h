@@ -76,6 +76,7 @@ struct local_run {
     uint32_t rester_count;
     uint64_t rested;  // subset of them since the latest round closed
     enum run_state seen_state;
+    uint64_t seen_wrong_round;  // wrong_work.h
 
     void *learned_from;      // initial loss of the held-out answers (llm/node/train/learning_summary.h); NULL: unknown
     json_t *learned;         // comparison with the present loss; NULL: unknown yet

@@ -299,10 +299,15 @@ enum core_err snapshot_load(const struct home *h, const struct core_hash *run, c
     return err;
 }
 
+bool run_file_has_params(const char *kind)
+{
+    return strcmp(kind, "params-") == 0 || strcmp(kind, "kept-") == 0 || strcmp(kind, "clean-") == 0;
+}
+
 void run_files_each(const struct home *h, const struct core_hash *run,
                     void (*each)(void *context, const char *name, const char *kind, uint64_t round), void *context)
 {
-    static const char *const kinds[] = {"params-", "inner-", "update-", "kept-", "residual-"};
+    static const char *const kinds[] = {"params-", "inner-", "update-", "kept-", "residual-", "clean-"};
     char folder[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256], name[RUN_FILE_NAME + 260];
     run_folder_name(folder, run);
     home_file(h, folder, path);

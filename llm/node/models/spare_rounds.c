@@ -27,6 +27,7 @@ static void note_round_file(void *context, const char *name, const char *kind, u
     struct rounds *r = context;
     const bool params = strcmp(kind, "params-") == 0;
     (void)name;
+    if (strcmp(kind, "clean-") == 0) return;
     if (strcmp(kind, "kept-") == 0) {
         if (!r->kept++ || round < r->kept_from) r->kept_from = round;
         if (round > r->kept_to) r->kept_to = round;

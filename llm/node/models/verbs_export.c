@@ -16,6 +16,7 @@
 #include "llm/node/models/verbs.h"
 #include "llm/node/models/models.h"
 #include "llm/node/models/runs.h"
+#include "llm/node/models/wrong_work.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
 
@@ -176,6 +177,7 @@ void verb_model_export(struct runs *runs, struct base_models *bases, struct sess
         return;
     }
     if (!choose_export(runs, s, (enum export_form)form, type, &choice)) return;
+    if (!wrong_work_check(runs, s, choice.run, choice.round, "'mycel model export --allow-wrong-work'")) return;
     const int pipe = session_take_file(s);
     struct export_job *j = pipe < 0 ? NULL : calloc(1, sizeof *j);
     if (!j) {

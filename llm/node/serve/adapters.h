@@ -9,11 +9,13 @@ struct api;
 struct core_hash;
 struct control_server;
 struct runs;
+struct serving;
 struct snapshot;
 
 enum { ADAPTERS_KEPT = 4 };
 
 struct adapters {
+    struct serving *serving;
     struct runs *runs;
     struct control_server *control;
     struct api **api;                      // points to NULL: the API is closed

@@ -81,7 +81,7 @@ static void open(void *own, struct work_parts *p)
                                   .bases = p->bases,
                                   .models = p->models,
                                   .runs = p->runs,
-                                  .adapters = {.runs = p->runs, .control = p->control, .api = &a->serving.api},
+                                  .adapters = {.serving = &a->serving, .runs = p->runs, .control = p->control, .api = &a->serving.api},
                                   .search = {.find = served_search_find, .context = &a->serving}};
     a->rooms.serving = &a->serving;
     remote_open(&a->serving.remote, p, &a->serving);

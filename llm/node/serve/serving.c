@@ -153,6 +153,7 @@ static enum core_err open_runner(struct serving *all, const char *name, const st
     s->layers = model->config.layers;
     s->context = wish->context;
     s->keep_read = wish->keep_read;
+    s->allows_wrong_work = wish->allows_wrong_work;
     if (wish->spread) s->wish = *wish->spread;
     (void)read_cache(wish->cache, &s->kept);
     const struct model_entry *scout = wish->ahead ? models_find(all->models, wish->ahead) : NULL;
@@ -316,6 +317,7 @@ enum core_err serving_start(struct serving *all, const char *name, const struct 
     all->ollama |= wish->ollama;
     open_second(all);
     if (serving_find(all, name)) {
+        serving_find(all, name)->allows_wrong_work |= wish->allows_wrong_work;
         set_with(all, serving_find(all, name), wish->with);
         set_borrowers(all, &serving_find(all, name)->lend_to, wish);
         serving_save(all);
@@ -434,7 +436,8 @@ void serving_make_room(struct serving *all)
                                        .context = s->context,
                                        .cache = hip_kept_name(s->kept),
                                        .ahead = ahead[0] ? ahead : NULL,
-                                       .keep_read = s->keep_read};
+                                       .keep_read = s->keep_read,
+ .allows_wrong_work = s->allows_wrong_work};
     event_emit(&all->rt->events, "serve.moves", EV_TEXT("model", name), EV_TEXT("why", "its memory is needed"));
     all->items[i] = all->items[all->count - 1];
     all->items[all->count - 1] = s;

@@ -59,6 +59,7 @@ static void add_wishes(json_t *file, const struct served *s)
         {"ahead", s->ahead[0] ? json_string(s->ahead) : NULL},
         {"cache", s->kept ? json_string(hip_kept_name(s->kept)) : NULL},
         {"keep_read", s->keep_read ? json_integer((json_int_t)s->keep_read) : NULL},
+        {"allow_wrong_work", s->allows_wrong_work ? json_true() : NULL},
         {"with", json_incref(s->with)},
         {"lend_to", json_incref(s->lend_to)},
     };
@@ -79,6 +80,7 @@ void serving_save(struct serving *all)
         json_pack("{s:i, s:s, s:o, s:o, s:o, s:{}, s:{}, s:{}, s:{}, s:{}, s:b, s:{}, s:{}}", "schema", 1, "listen", at,
                   "models", models, "origins", origins, "keys", hashes_json(&all->access), "spread", "context", "ahead",
                   "cache", "keep_read", "ollama", all->ollama, "with", "lend_to");
+    json_object_set_new(file, "allow_wrong_work", json_object());
     for (uint32_t i = 0; i < all->count; i++) add_wishes(file, all->items[i]);
     json_object_set_new(file, "from", upstreams_file(&all->upstreams));
     json_object_set_new(file, "fetch_models", json_boolean(all->search_models.wanted));
@@ -149,6 +151,7 @@ void serving_restore(struct serving *all)
             .spread = &spread,
             .context = read_context(file, name),
             .keep_read = (uint64_t)json_integer_value(json_object_get(json_object_get(file, "keep_read"), name)),
+            .allows_wrong_work = json_is_true(json_object_get(json_object_get(file, "allow_wrong_work"), name)),
             .cache = json_string_value(json_object_get(json_object_get(file, "cache"), name)),
             .ahead = json_string_value(json_object_get(json_object_get(file, "ahead"), name)),
             .lend_to = json_object_get(json_object_get(file, "lend_to"), name),

@@ -29,6 +29,7 @@
 #include "llm/node/inference/conversation.h"
 #include "llm/node/inference/generate.h"
 #include "llm/node/models/tensor_files.h"
+#include "llm/node/models/wrong_work.h"
 
 enum { PROMPT_MAX = 32768, MESSAGES_MAX = 1 << 20, TOKENS_MAX = 1 << 20 };
 
@@ -194,7 +195,7 @@ static bool find_checkpoint(struct runs *runs, struct session *s, const char *ch
     return run_has_model(s, out->run);
 }
 
-static bool find_author(struct runs *runs, struct session *s, struct model_choice *out)
+static bool find_model(struct runs *runs, struct session *s, struct model_choice *out)
 {
     const char *checkpoint = session_text(s, "checkpoint"), *model = session_text(s, "model");
     struct local_run *run;
@@ -207,6 +208,11 @@ static bool find_author(struct runs *runs, struct session *s, struct model_choic
     session_fail(s, CORE_ERR_NOT_FOUND, "wait until this peer has caught up (`mycel runs`)",
                  "this peer holds no parameters of the run yet");
     return false;
+}
+
+static bool find_author(struct runs *runs, struct session *s, struct model_choice *out)
+{
+    return find_model(runs, s, out) && wrong_work_check(runs, s, out->run, out->round, "--allow-wrong-work");
 }
 
 // ---- sampling options ----

@@ -10,6 +10,8 @@
 #include "node/node.h"
 #include "node/protocol.h"
 #include "llm/node/models/runs.h"
+#include "llm/node/models/model_choice.h"
+#include "llm/node/models/wrong_work.h"
 #include "llm/node/serve/serving.h"
 #include "llm/node/serve/run_aliases.h"
 #include "llm/node/serve/search/served_documents.h"
@@ -130,6 +132,18 @@ static bool read_lend_to(struct session *s, struct serve_request *wish)
     return good;
 }
 
+// May the run's best round be served? False: the session has failed. Each request checks that again (adapters.c).
+static bool is_clean(const struct serving *all, struct session *s, const char *run)
+{
+    struct core_hash id;
+    struct local_run *data;
+    struct run_status status;
+    struct model_choice best;
+    if (!run_named(all->runs, s, run, &id) || !run_read(all->runs, s, &id, &data, &status)) return false;
+    const bool is_here = model_choice_round(all->runs, data, &status, true, &best);
+    return wrong_work_check(all->runs, s, data, is_here ? best.round : UINT64_MAX, "--allow-wrong-work");
+}
+
 void verb_serve(struct serving *all, struct session *s)
 {
     const char *name = session_text(s, "name");
@@ -140,6 +154,8 @@ void verb_serve(struct serving *all, struct session *s)
     struct node_failure why;
     struct run_alias taught = {0};
     if (name && !models_find(all->models, name) && run_aliases_find(all, name, &taught)) name = taught.model;
+    if (taught.run[0] && !is_clean(all, s, taught.run)) return;
+    wish.allows_wrong_work = wrong_work_allowed(s);
     if (!read_wish(s, all, &wish, &at, &access) || !read_spread(s, all, &wish, &spread)) return;
     const double context = session_number(s, "context", 0);
     if (!(context >= 0 && context <= UINT32_MAX)) {

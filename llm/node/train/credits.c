@@ -1,7 +1,7 @@
 // Credits for training: units of work, according to decided cuts and manifests.
 //
 // A run's note (node/runs/credits.h): bool: the run has audits, and then slice the manifest of that height,
-// audits_write's bytes, 6 x 64 u64 operations by round and slot; u64 round. Little-endian.
+// audits_write's bytes, 6 x 64 u64 operations by round and slot, and taint_write's bytes if voters judge; u64 round. Little-endian.
 #include "llm/node/train/credits.h"
 
 #include <stdlib.h>
@@ -9,13 +9,14 @@
 #include "core/check.h"
 #include "core/wide.h"
 #include "llm/jobs/train/model_spec.h"
-#include "runs/train/audit.h"
+#include "runs/train/taint.h"
 #include "llm/model/tensors.h"
 
 // Results of the run's audits, as in the run itself.
 struct audit_counts {
     struct manifest head;
     struct audits audits;
+    struct taint taint;
     uint64_t units[AUDIT_LATE + 2][RUN_MEMBERS_MAX];  // operations, by round and slot
 };
 
@@ -53,10 +54,10 @@ static unsigned __int128 unit_operations(const struct run_spec *spec)
     return (unsigned __int128)a_token * spec->hyper.inner_steps;
 }
 
-// `away`: subtracts a unit that turned out to be wrong.
-static void count_unit(struct counting *r, const struct core_id *id, enum credit_kind kind, uint64_t unit, bool away)
+// Adds a member's units and their operations. Both wrap around, so their negatives subtract.
+static void count_units(struct counting *r, const struct core_id *id, enum credit_kind kind, uint64_t units,
+                        uint64_t operations)
 {
-    const uint64_t units = away ? UINT64_MAX : 1, operations = away ? 0 - unit : unit;
     struct credit *worker = credits_of(r->credits, id);
     const bool own = id_equal(id, &r->maker);
     if (kind != CREDIT_SCRIPTS) worker->units += units;
@@ -64,17 +65,32 @@ static void count_unit(struct counting *r, const struct core_id *id, enum credit
     if (!own) credits_of(r->credits, &r->maker)->took[kind] += operations;
 }
 
-// Removes a unit that a quorum found wrong, according to this cut.
+// Removes the credit of convicted members' unconfirmed units.
+static void revoke_unconfirmed(struct counting *r)
+{
+    struct taint *t = &r->looks->taint;
+    taint_cut(t, &r->looks->audits);
+    for (struct taint_account *account = t->accounts; account < t->accounts + t->count; account++) {
+        if (!account->convicted || !account->units) continue;
+        count_units(r, &account->trainer, r->kind, 0 - account->units, 0 - account->worth);
+        account->units = account->worth = 0;
+    }
+}
+
+// Applies the verdicts of this cut. Where voters don't judge, only the unit that was found wrong loses its credit.
 static void look_back(struct counting *r, const struct cut *cut)
 {
     struct audits *a = &r->looks->audits;
     const uint32_t found = a->found_count;
     if (cut->round != r->looks->head.round) return;
     (void)audits_cut(a, &r->looks->head, cut);
-    if (a->found_count == found || !audits_unit_is_wrong(a)) return;
-    const struct audited_round *e = audits_round_of(a, &a->judged_unit);
-    const uint32_t slot = a->judged_unit.slot;
-    count_unit(r, &e->ids[slot], r->kind, r->looks->units[e->round % (AUDIT_LATE + 2)][slot], true);
+    if (a->by_voters && a->found_count) revoke_unconfirmed(r);
+    for (uint32_t i = found; i < a->found_count && !a->by_voters; i++) {
+        if (!audits_found_trainer(a, i)) continue;
+        const struct audit_unit *unit = &a->found_units[i];
+        const uint64_t operations = r->looks->units[audits_round_of(a, unit)->round % (AUDIT_LATE + 2)][unit->slot];
+        count_units(r, &a->found[i], r->kind, UINT64_MAX, 0 - operations);
+    }
 }
 
 static void read_cut(struct counting *r, struct slice value)
@@ -107,12 +123,14 @@ static void read_cut(struct counting *r, struct slice value)
 
 static enum core_err close_round(struct counting *r, struct slice manifest)
 {
-    for (uint32_t i = 0; i < r->count; i++) count_unit(r, &r->workers[i], r->kinds[i], r->units[i], false);
+    for (uint32_t i = 0; i < r->count; i++) count_units(r, &r->workers[i], r->kinds[i], 1, r->units[i]);
     r->count = 0;
     if (!r->looks) return CORE_ERR_OK;
     const enum core_err err = manifest_decode(manifest, &r->looks->head);
-    if (!err) audits_enter(&r->looks->audits, &r->looks->head);
-    return err;
+    if (err) return err;
+    audits_enter(&r->looks->audits, &r->looks->head);
+    if (r->looks->audits.by_voters) taint_enter(&r->looks->taint, &r->looks->audits);
+    return CORE_ERR_OK;
 }
 
 static void *open(struct slice description, struct credits *to, enum core_err *err)
@@ -135,8 +153,9 @@ static void *open(struct slice description, struct credits *to, enum core_err *e
     }
     if (!*err && spec->audit_rate) {
         r->audits = true;
-        r->looks = malloc(sizeof *r->looks);
+        r->looks = calloc(1, sizeof *r->looks);
         check(r->looks);
+        r->looks->taint.worth = r->looks->units;
         audits_open(&r->looks->audits, spec);
         manifest_genesis(&r->looks->head, spec, &run);
         audits_enter(&r->looks->audits, &r->looks->head);
@@ -148,6 +167,7 @@ static void *open(struct slice description, struct credits *to, enum core_err *e
 static void shut(void *own)
 {
     struct counting *r = own;
+    if (r->looks) taint_close(&r->looks->taint);
     free(r->looks);
     free(r);
 }
@@ -156,7 +176,11 @@ static bool decided(void *own, struct slice value, enum core_err *err)
 {
     struct counting *r = own;
     if (value_kind_of(value) == VALUE_CUT) read_cut(r, value);
-    if (value_kind_of(value) != VALUE_MANIFEST || value_round_of(value) <= r->round) return false;
+    if (value_kind_of(value) != VALUE_MANIFEST) return false;
+    if (value_round_of(value) <= r->round) {  // it may change the votes
+        if (r->looks) *err = manifest_decode(value, &r->looks->head);
+        return false;
+    }
     r->round = value_round_of(value);
     *err = close_round(r, value);
     return true;
@@ -174,8 +198,15 @@ static void note(const void *own, struct slice manifest, struct writer *w)
         audits_write(w, &r->looks->audits);
         for (uint32_t i = 0; i < AUDIT_LATE + 2; i++)
             for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) write_u64(w, r->looks->units[i][slot]);
+        if (r->looks->audits.by_voters) taint_write(w, &r->looks->taint);
     }
     write_u64(w, r->round);
+}
+
+static size_t note_size(const void *own)
+{
+    const struct counting *r = own;
+    return r->looks ? AUDITS_LIMIT + sizeof r->looks->units + taint_size(&r->looks->taint) : 0;
 }
 
 static bool resume(void *own, struct reader *in)
@@ -189,6 +220,7 @@ static bool resume(void *own, struct reader *in)
             return false;
         for (uint32_t i = 0; i < AUDIT_LATE + 2; i++)
             for (uint32_t slot = 0; slot < RUN_MEMBERS_MAX; slot++) r->looks->units[i][slot] = read_u64(in);
+        if (r->looks->audits.by_voters) taint_read(in, &r->looks->taint);
     }
     r->round = read_u64(in);
     return !in->failed;
@@ -200,5 +232,5 @@ const struct credit_rules train_credits = {
     .decided = decided,
     .note = note,
     .resume = resume,
-    .note_size = AUDITS_LIMIT + sizeof(((struct audit_counts *)0)->units),
+    .note_size = note_size,
 };

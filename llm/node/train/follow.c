@@ -14,6 +14,7 @@
 #include "llm/node/train/verbs.h"
 #include "node/protocol.h"
 #include "llm/node/models/runs.h"
+#include "llm/node/models/wrong_work.h"
 #include "node/runtime.h"
 
 enum {
@@ -38,8 +39,12 @@ static void follow_end(struct session *s, struct run_status *status)
     json_object_set(end, "test", json_object_get(all, "test"));
     json_object_set(end, "failure", json_object_get(all, "failure"));
     if (run_is_program(&f->run->spec)) json_object_set(end, "program", json_object_get(all, "program"));
+    json_object_set(end, "wrong_work", json_object_get(all, "wrong_work"));
     json_decref(all);
-    session_end(s, strcmp(state, "done") ? 1 : 0, end);
+    if (json_is_object(json_object_get(end, "wrong_work")) && !wrong_work_allowed(s))
+        session_end(s, core_error_exit(CORE_ERR_VERIFY_FAILED), end);
+    else
+        session_end(s, strcmp(state, "done") ? 1 : 0, end);
 }
 
 // The round's held-out loss is still being measured: its line waits for it, until the next round closes.
@@ -132,6 +137,14 @@ static void tell_findings(struct session *s, struct follower *f)
     }
 }
 
+// The rest of the training may be in vain, so the user hears of it at once.
+static void tell_wrong_work(struct session *s, struct follower *f, const struct run_status *status)
+{
+    if (status->wrong_work.round == f->told_wrong_round || status->stage == ROUND_ENDED) return;
+    f->told_wrong_round = status->wrong_work.round;
+    session_send(s, json_pack("{s:o}", "wrong_work", wrong_work_json(f->runs, status)));
+}
+
 void follow(struct session *s, uint64_t now_ms)
 {
     struct follower *f = s->state;
@@ -149,6 +162,7 @@ void follow(struct session *s, uint64_t now_ms)
         if (line) session_send(s, line);
     }
     tell_findings(s, f);
+    tell_wrong_work(s, f, &status);
     if (s->phase != SESSION_ANSWERING) return;
     const bool over = status.head->state == RUN_DONE || (status.head->state == RUN_CANCELLED && f->run->learned_enough);
     if (over && (f->run->asks || f->run->tests)) return;  // the last answers are being written

@@ -19,6 +19,7 @@
 #include "node/compute/devices.h"
 #include "node/protocol.h"
 #include "llm/node/models/runs.h"
+#include "llm/node/models/wrong_work.h"
 #include "node/runtime.h"
 #include "node/home/self.h"
 
@@ -292,6 +293,8 @@ json_t *run_json(struct runs *runs, const struct local_run *run, const struct ru
     put(o, "test", run_test_json(&run->test));
     put(o, "resting", resting_now(runs, &run->id));
     put(o, "liars", liars_json(runs, &run->id));
+    json_t *wrong_work = wrong_work_json(runs, status);
+    put(o, "wrong_work", wrong_work ? wrong_work : json_null());
     put(o, "disputes", json_integer((json_int_t)status->disputes));
     put(o, "sparse", json_boolean(head && head->sparse));
     put(o, "speedup", speedup_json(runs, run, round));

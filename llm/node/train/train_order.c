@@ -20,6 +20,7 @@
 #include "node/home/self.h"
 #include "node/parts.h"
 #include "llm/node/models/model_kernels.h"
+#include "llm/node/models/wrong_work.h"
 
 enum { DAY_S = 86400 };
 enum { RANK_TOLD = 8, CONTEXT_TOLD = 32 };  // suggested values if memory is short
@@ -247,6 +248,7 @@ static bool read_from(struct work_parts *p, struct session *s, const struct trai
                          "no round of that run is known here");
         return false;
     }
+    if (!wrong_work_check(p->runs, s, run, m.round, "--allow-wrong-work")) return false;
     spec->continues = true;
     spec->from = id;
     spec->from_round = m.round;
@@ -352,6 +354,16 @@ static enum core_err check_wire_limit(const struct work_parts *p, struct run_spe
     return CORE_ERR_TOO_LARGE;
 }
 
+// Ephemeral members begin without a vote if a lasting one is there, since they could otherwise refuse to hand it over.
+static void silence_ephemeral(const struct peer *peer, struct run_spec *spec)
+{
+    bool one_lasts = false;
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        one_lasts |= !gossip_is_ephemeral(peer_gossip(peer), &spec->members[i].id);
+    for (uint32_t i = 1; i < spec->member_count; i++)  // the first is the run's maker
+        spec->members[i].silent = one_lasts && gossip_is_ephemeral(peer_gossip(peer), &spec->members[i].id);
+}
+
 enum core_err train_order_members(const struct work_parts *p, struct run_spec *spec, char *why)
 {
     const struct peer *peer = p->protocol->peer;
@@ -359,6 +371,7 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
     peer_electorate_ways(peer, spec->members, spec->member_count);
     // Programs enter one by one, as long as the limits leave a place.
     if (run_is_program(spec) && spec->member_count > 2) spec->member_count = 2;
+    if (spec->yields && spec->judged_by_voters) silence_ephemeral(peer, spec);
     spec->elements = tensors_elements(spec_model(spec));
     if (spec->fault_model != LEDGER_BYZANTINE) return check_wire_limit(p, spec, why);
     // The updates of two rounds fit into half of the memory.

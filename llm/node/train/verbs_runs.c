@@ -232,6 +232,11 @@ void verb_runs_remove(struct runs *runs, struct session *s)
 static bool command(struct runs *runs, struct session *s, const struct local_run *run, const struct run_status *status,
                     enum run_command_kind kind)
 {
+    if (!job_obeys(peer_job_find(runs->protocol->peer, &run->id, &train_kind), &runs->self->key.id, kind)) {
+        session_fail(s, CORE_ERR_REFUSED, "give the command on a lasting member",
+                     "this peer is ephemeral, so it can't pause, resume or cancel another member's run");
+        return false;
+    }
     enum core_err err = peer_run_command(runs->protocol->peer, &run->id, kind, runs->rt->now_ms, &runs->protocol->out);
     if (err) {
         session_fail(s, err, "`mycel runs` shows its state", "the run is %s", run_state_told(run, status));

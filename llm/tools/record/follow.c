@@ -178,6 +178,8 @@ static int commit(struct follower *f, struct record_folder *next)
     if (status) return status;
     const enum core_err err = followed_rounds_read(&f->rounds, next);
     if (err) return refuse(f, err, "the peer's log can't be read");
+    // A new round may have the parameters of an old one, and an object mustn't be listed twice.
+    followed_rounds_note_kept(&f->rounds, &f->held);
     witnesses_add_origin(next, f->report);
     if (!f->has_announced) witnesses_note_origin(f->call, f->report);
     f->has_announced = true;

@@ -7,6 +7,7 @@
 #include "llm/tools/record/record_model.h"
 #include "llm/tools/record/record_proof.h"
 #include "tools/cli/client.h"
+#include "tools/look/follow.h"
 #include "tools/record/verdict.h"
 
 enum { LINE_SIZE = 1024 };
@@ -104,7 +105,6 @@ static void tell_wrong(const json_t *story)
     char text[LINE_SIZE];
     size_t i;
     json_t *wrong;
-    double first = 0;
     json_array_foreach(json_object_get(story, "wrong"), i, wrong)
     {
         const bool unit = strcmp(field_text(wrong, "what", ""), "unit") == 0;
@@ -114,7 +114,6 @@ static void tell_wrong(const json_t *story)
                       : "Wrong: what %s said of round %.0f, slot %.0f. A quorum computed otherwise.",
                  record_member_name(wrong), round, slot);
         output_wrapped(stdout, 0, "", text);
-        if (unit && (!first || round < first)) first = round;
     }
     json_array_foreach(json_object_get(story, "withheld"), i, wrong)
     {
@@ -123,11 +122,6 @@ static void tell_wrong(const json_t *story)
                  record_member_name(wrong), field_number(wrong, "round", 0));
         output_wrapped(stdout, 0, "", text);
     }
-    if (!first) return;
-    snprintf(text, sizeof text,
-             "All parameters from round %.0f on descend from wrong work; %s%.8s@%.0f goes on from before.", first,
-             "mycel train --from ", field_text(story, "run", ""), first - 1);
-    output_wrapped(stdout, 0, "", text);
 }
 
 // Where the mesh's members decided to begin or end it.
@@ -191,6 +185,7 @@ static void tell(const json_t *story, const struct output *out)
     printf("\n");
     tell_replays(story);
     tell_wrong(story);
+    (void)follow_print_wrong_work(stdout, "", story);
     printf("The record ends at height %.0f.\n", field_number(story, "height", 0));
 }
 
@@ -247,11 +242,15 @@ static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
         .replay = replay, .unit = unit, .proof = proof, .computing = computing, .context = call};
     status = read_folder(call, f, &order, &story);
     if (!story) return status;
+    // With a named unit, the status is about that unit: it tells which side of a dispute is right.
+    const bool has_wrong_work = json_is_object(json_object_get(story, "wrong_work"));
+    const bool fails = has_wrong_work && field_true(story, "judged_by_voters") && !unit;
+    const int verdict = !status && fails ? core_error_exit(CORE_ERR_VERIFY_FAILED) : status;
     if (call->out.json) {
         json_object_del(story, "history");
         json_object_set(story, "witnesses", witnesses);
         output_json(story);
-        return status;
+        return verdict;
     }
     if (!status) {
         char text[LINE_SIZE];
@@ -272,8 +271,10 @@ static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
         if (strcmp(field_text(again, "shards", ""), "unchecked") == 0)
             printf("The bytes that it sent are unchecked: the record lacks its residual.\n");
     }
+    fflush(stdout);
+    (void)follow_print_wrong_work(stderr, "mycel: ", story);
     json_decref(story);
-    return status;
+    return verdict;
 }
 
 static int show(struct call *call, struct record_folder *f, const char *run)

@@ -21,6 +21,12 @@ static bool lists_object(const struct record_folder *f, const struct core_hash *
     return record_folder_lists(f, name);
 }
 
+void followed_rounds_note_kept(struct followed_rounds *r, const struct record_folder *f)
+{
+    for (struct followed_round *round = r->of; round < r->of + r->count; round++)
+        round->is_kept = round->is_kept || lists_object(f, &round->params);
+}
+
 enum core_err followed_rounds_read(struct followed_rounds *r, const struct record_folder *f)
 {
     static struct manifest m;
@@ -37,8 +43,7 @@ enum core_err followed_rounds_read(struct followed_rounds *r, const struct recor
         if (m.round == r->count) r->of[r->count++] = (struct followed_round){.params = m.params};
         r->has_ended = m.state == RUN_DONE || m.state == RUN_CANCELLED;
     }
-    for (struct followed_round *round = r->of; round < r->of + r->count; round++)
-        round->is_kept = round->is_kept || lists_object(f, &round->params);
+    followed_rounds_note_kept(r, f);
     r->has_data = r->has_data || lists_object(f, &r->spec.dataset);
     r->has_base = r->has_base || !r->spec.has_base || lists_object(f, &r->spec.base);
     return CORE_ERR_OK;

@@ -22,6 +22,8 @@ struct followed_rounds {
 
 // Reads the entries that are new, and notes which objects the folder lists. MALFORMED, NO_MEMORY.
 CORE_MUST_USE enum core_err followed_rounds_read(struct followed_rounds *r, const struct record_folder *f);
+// Notes the rounds whose parameters the folder has.
+void followed_rounds_note_kept(struct followed_rounds *r, const struct record_folder *f);
 // The first round whose parameters are still wanted; `count` if the record has all that it can get.
 uint32_t followed_rounds_first_wanted(const struct followed_rounds *r);
 // Asks the other members for the wanted parameters, which this peer lacks since it was offline, and adds them to the

@@ -11,6 +11,7 @@
 #include "llm/tools/serve/model_lookup.h"
 #include "tools/cli/name_resolution.h"
 #include "llm/tools/serve/with_documents.h"
+#include "llm/tools/wrong_work_flag.h"
 
 enum { PROMPT_MAX = 32 << 10 };
 
@@ -121,6 +122,7 @@ json_t *answer_fields(struct call *call, const char *model)
     if (args_has(args, "top-p")) put(fields, "top_p", json_real(args_real(args, "top-p", 1)));
     if (args_has(args, "min-p")) put(fields, "min_p", json_real(args_real(args, "min-p", 0)));
     if (args_has(args, "no-search")) put(fields, "search", json_false());
+    wrong_work_flag_add(call, fields);
     const char *stop;
     for (size_t i = 0; (stop = args_nth(args, "stop", i)); i++) json_array_append_new(stops, json_string(stop));
     if (json_array_size(stops))

@@ -10,6 +10,7 @@
 #include "llm/tools/verbs.h"
 #include "llm/tools/serve/answer.h"
 #include "llm/tools/serve/with_documents.h"
+#include "llm/tools/wrong_work_flag.h"
 
 struct chat_session {
     struct call *call;
@@ -98,7 +99,7 @@ static char *next_question(struct chat_session *t, char **line, size_t *capacity
 static int find_model(const struct chat_session *t)
 {
     json_t *fields = json_pack("{s:s, s:[], s:b}", "model", t->model, "messages", "search", false);
-    json_t *answer = client_ask_once(t->call->home, "chat", fields, CLIENT_PATIENCE_MS);
+    json_t *answer = client_ask_once(t->call->home, "chat", wrong_work_flag_add(t->call, fields), CLIENT_PATIENCE_MS);
     const char *error = field_text(answer, "error", "");
     int status = answer ? 0 : client_no_daemon(t->call);
     if (error[0] && strcmp(error, "USAGE") != 0) {

@@ -11,6 +11,7 @@
 #include "llm/tools/serve/serve_parts.h"
 #include "llm/tools/serve/with_documents.h"
 #include "llm/tools/serve/model_lookup.h"
+#include "llm/tools/wrong_work_flag.h"
 
 // Its lines, without newlines and surrounding white space. NULL with the reason printed. `fields` gets the file's name
 // and the keys' line numbers, for the daemon's message about an invalid key.
@@ -270,7 +271,7 @@ int command_serve(struct call *call)
         return status;
     }
     client_catch_interrupts();
-    status = client_send(&c, "serve", fields);
+    status = client_send(&c, "serve", wrong_work_flag_add(call, fields));
     for (bool last = false; status == 0 && !last;) {
         json_t *answer;
         status = client_next(&c, -1, &answer, &last, &final);

@@ -21,6 +21,7 @@
 #include "tools/store/offers.h"
 #include "llm/tools/data/data.h"
 #include "llm/tools/data/file_list.h"
+#include "llm/tools/wrong_work_flag.h"
 
 enum { FETCH_AGAIN_S = 60 };
 
@@ -223,7 +224,7 @@ int with_documents_prepare(struct call *call, const char *model)
     if ((status = with_documents_add(call, fields, &file)))
         json_decref(fields);
     else
-        status = client_send_file(&c, "chat", fields, file);
+        status = client_send_file(&c, "chat", wrong_work_flag_add(call, fields), file);
     if (!status) status = client_next(&c, -1, &answer, &last, &final);
     need_models(call, json_object_get(answer, "search"));
     json_decref(answer);
@@ -234,7 +235,7 @@ int with_documents_prepare(struct call *call, const char *model)
 void with_documents_prepare_served(struct call *call, const char *model)
 {
     json_t *fields = json_pack("{s:s, s:[]}", "model", model, "messages");
-    json_t *answer = client_ask_quietly(call->home, "chat", fields, CLIENT_PATIENCE_MS);
+    json_t *answer = client_ask_quietly(call->home, "chat", wrong_work_flag_add(call, fields), CLIENT_PATIENCE_MS);
     need_models(call, json_object_get(answer, "search"));
     json_decref(answer);
 }

@@ -16,6 +16,7 @@
 #include "tools/store/piped.h"
 #include "tools/cli/output_path.h"
 #include "llm/tools/verbs.h"
+#include "llm/tools/wrong_work_flag.h"
 
 enum { FILES_MAX = 256, PATH_SIZE = 4096 };
 
@@ -123,7 +124,7 @@ int command_model_export(struct call *call)
         json_t *fields = json_pack("{s:s, s:s}", "model", hub_name_here(call, args->words[0]), "as", as);
         if (args_has(args, "weights"))
             json_object_set_new(fields, "weights", json_string(args_text(args, "weights", "")));
-        status = client_send_file(&c, "model_export", fields, ends[1]);
+        status = client_send_file(&c, "model_export", wrong_work_flag_add(call, fields), ends[1]);
         close(ends[1]);
         if (!status)
             status = piped_take(&call->out, ends[0], &(struct piped){.begin = begin_file, .context = &e}, &e.whole);

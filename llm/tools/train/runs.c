@@ -4,6 +4,7 @@
 #include "llm/tools/verbs.h"
 #include "node/overview/absence.h"
 #include "tools/look/follow.h"
+#include "llm/tools/wrong_work_flag.h"
 
 static enum tint state_tint(const char *state)
 {
@@ -63,9 +64,11 @@ int command_runs(struct call *call)
         char text[512];
         const json_t *wait = json_object_get(run, "waiting"), *failure = json_object_get(run, "failure");
         const bool failed = json_is_object(failure);
+        char lead[32];
+        snprintf(lead, sizeof lead, "%.8s ", field_text(run, "id", ""));
+        if (!call->out.quiet) follow_print_wrong_work(stderr, lead, run);
         if (!failed && !json_is_object(wait)) continue;
         client_describe_wait(&call->out, text, sizeof text, failed ? failure : wait);
-        char lead[32];
         snprintf(lead, sizeof lead, "%.8s %s", field_text(run, "id", ""), failed ? "failed: " : client_wait_lead(wait));
         if (!call->out.quiet) output_wrapped(stderr, (unsigned)strlen(lead), lead, text);
     }
@@ -172,6 +175,7 @@ static void print_one_run(const json_t *run, const struct output *out)
     const json_t *failure = json_object_get(run, "failure");
     client_describe_wait(out, text, sizeof text, failure);
     if (json_is_object(failure)) output_wrapped(stdout, 10, "failed    ", text);
+    follow_print_wrong_work(stdout, "wrong     ", run);
     if (client_list_resting(text, sizeof text, run)) output_wrapped(stdout, 10, "rests     ", text);
     printf("%-9s %s, %s parameters\n", "model", field_text(run, "model", "?"),
            text_count(a, field_number(run, "parameters", 0)));
@@ -325,8 +329,8 @@ int command_runs_watch(struct call *call)
     int status = client_open(&c, call);
     if (status) return status;
     char run[65];
-    status = client_send(&c, "attach",
-                         json_pack("{s:s, s:b}", "run", call->args.words[0], "progress", follow_shows_bar(&call->out)));
+    json_t *fields = json_pack("{s:s, s:b}", "run", call->args.words[0], "progress", follow_shows_bar(&call->out));
+    status = client_send(&c, "attach", wrong_work_flag_add(call, fields));
     if (status == 0) status = follow_run(&c, false, run);
     client_close(&c);
     return status;

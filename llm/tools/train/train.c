@@ -21,6 +21,7 @@
 #include "llm/tools/train/train_data.h"
 #include "llm/tools/verbs.h"
 #include "tools/text/converter.h"
+#include "llm/tools/wrong_work_flag.h"
 
 enum { MODEL_FILE_MAX = 16 << 10 };
 
@@ -415,7 +416,7 @@ static int start(struct call *call, struct order *order)
     struct client c;
     int status = client_open(&c, call);
     if (status) return status;
-    status = client_send_file(&c, "train", json_incref(order->request), order->file);
+    status = client_send_file(&c, "train", wrong_work_flag_add(call, json_incref(order->request)), order->file);
     if (order->file >= 0) close(order->file);  // its room on the disk is the daemon's to free
     order->file = -1;
     char run[65];

@@ -97,7 +97,7 @@ enum chain_persist {
     CHAIN_PERSIST_EVIDENCE = 5,  // run, bytes for evidence_decode: one record for each member that lied
     CHAIN_PERSIST_BASE = 7,      // run, state after all decisions so far: a restart needn't read those (past.c)
 };
-enum { CHAIN_BASE = 128, CHAIN_STATE_LIMIT = 1 << 16 };
+enum { CHAIN_BASE = 128, CHAIN_STATE_LIMIT = 1 << 18 };
 
 CORE_MUST_USE enum core_err chain_open(struct chain **out, const struct chain_options *options, uint64_t now_ms);
 void chain_close(struct chain *c);  // accepts NULL

@@ -75,6 +75,16 @@ def batch_job_trains(world: World) -> None:
     nothing_is_left(world)
 
 
+@case
+def batch_job_saves_a_model_with_wrong_work(world: World) -> None:
+    """The job's peers end with it, so the model is saved, and the status says that it is wrong."""
+    words = ["--", "sh", "-c", '"$@" || true', "sh", *train(world), "--audits", "100"]
+    faults = [{}, {}, {"MYCEL_FAULT": "update"}]
+    said = ends([start(world, slurm(world, rank, 3) | faults[rank], *words) for rank in range(3)], 6)
+    expect("holds wrong work" in said[0][1], said[0][1])
+    equal(os.listdir(world.path("submit")), ["night.gguf"], "the submit folder")
+
+
 def library(world: World) -> dict[str, str]:
     return {k: v for k, v in environment(world, world.peer("none")).items() if k in ("PYTHONPATH", "MYCEL_LIBRARY")}
 

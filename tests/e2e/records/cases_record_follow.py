@@ -6,7 +6,7 @@ import signal
 from pathlib import Path
 
 from harness import GUARD, Peer, World, case, equal, expect, until, wait_for_round
-from support.records import change_state, ended, endless_run, files, follow, recorded_round, verify
+from support.records import SMALLEST, change_state, ended, endless_run, files, follow, recorded_round, verify
 
 COVERS = ("llm/tools/record", "llm/node/record", "llm/node/models", "tools/record")
 MAIN_CASES = ()
@@ -66,6 +66,22 @@ def every_round_replays(world: World, rounds: int) -> None:
 def every_round_replays_without_the_mesh(world: World) -> None:
     """The follower is killed, and its peer is down while the others train. In the end all peers and homes are gone."""
     every_round_replays(world, 20)
+
+
+@case
+def rounds_with_equal_parameters_are_followed(world: World) -> None:
+    """At so low a rate no round changes the parameters. The record lists their object once."""
+    anna = world.founder("anna")
+    run = endless_run(world, anna, SMALLEST, "--rate", "1e-30")
+    follower = follow(world, anna, run)
+    seen = until(lambda: max(recorded_round(world), 0), "the record has a round", every=0.3)
+    until(lambda: recorded_round(world) > seen, "the record has grown", every=0.3)
+    change_state([anna], run, "cancel", "cancelled")
+    equal(ended(follower, 0)[-1]["missed"], [], "the missed rounds")
+    folder = world.path("record")
+    equal(len({entry["params"] for entry in anna.json("record", "show", run)["history"]}), 1, "different parameters")
+    equal(listed_files(folder), files(folder), "the listed files")
+    verify(world, folder, "--replay").good()
 
 
 @case

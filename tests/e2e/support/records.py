@@ -58,9 +58,9 @@ def credits_agree(peers: list[Peer], folders: list[str]) -> dict:
     return table
 
 
-def endless_run(world: World, peer: Peer, model: str = SMALLEST) -> str:
+def endless_run(world: World, peer: Peer, model: str = SMALLEST, *flags: str) -> str:
     return peer.json("train", "--data", world.file("text.txt", sentences(4000)), "--model", world.file("own.model", model), "--rounds", "100000",
-                     "--inner-steps", "1", "--seed", "1", "--detach")["run"]
+                     "--inner-steps", "1", "--seed", "1", "--detach", *flags)["run"]
 
 
 def change_state(peers: list[Peer], run: str, verb: str, state: str) -> int:

@@ -236,14 +236,14 @@ def the_mesh_finds_wrong_work(world):
         file.seek(-9, os.SEEK_END)
         file.write(b"forged")
     equal(world.run("record", "verify", proof).status, 6, "exit where a member's word is forged")
-    equal([r["from_wrong"] for r in story["history"]], [r["round"] >= first for r in story["history"]], "rounds that descend from it")
+    summed = min(r["round"] for r in story["history"] for u in r["units"] if u["id"] == wrong)
+    equal([r["from_wrong"] for r in story["history"]], [r["round"] >= summed for r in story["history"]],
+          "rounds that descend from its first update")
     peers[0].run("runs", "cancel", run)
     until(lambda: all(p.closed(run).get("state") == "cancelled" for p in peers[:2]), "the run ends")
     peers[0].run("record", "export", run, "-o", world.path("all"), "--no-objects")
     table = {m["id"]: m["gave"]["training"] + m["own"]["training"] for m in credits_agree(peers[:2], [world.path("all")])["members"]}
-    units = [u["id"] for r in peers[0].json("record", "show", run)["history"] for u in r["units"]]
-    honest = peers[1].json("status")["id"]
-    equal(table[wrong] * units.count(honest), table[honest] * (units.count(wrong) - 1), "credit without the wrong unit")
+    equal((table.get(wrong, 0), table[peers[1].json("status")["id"]] > 0), (0, True), "credit of the wrong and an honest trainer")
 
 
 @case

@@ -431,6 +431,22 @@ static void late_audits_count(void **state)
     }
 }
 
+// train_cheats.c has the checks; ./run-tests --deep tries more seeds.
+static void cheats_without_a_quorum_convict_nobody(void **state)
+{
+    uint64_t found = 0, tainted = 0;
+    enum { SEEDS = 12 };
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct sim_options options = {0};
+        struct sim_report report;
+        sim_vary_cheats(&options, seed);
+        if (!sim_run(&options, &report)) fail_msg("seed %u: %s", (unsigned)seed, report.what);
+        found += report.found > 0;
+        tainted += report.tainted;
+    }
+    assert_true(found > 0 && tainted > 0 && tainted < SEEDS);
+}
+
 static void varied_seeds_hold(void **state)
 {
     for (uint64_t seed = 5000; seed < 5004; seed++) {  // ./run-tests tries hundreds
@@ -497,7 +513,7 @@ int main(void)
         cmocka_unit_test(a_split_run_is_seen_by_all),
         cmocka_unit_test(wrong_work_is_found),
         cmocka_unit_test(late_audits_count),
-        cmocka_unit_test(varied_seeds_hold),
+        cmocka_unit_test(varied_seeds_hold), cmocka_unit_test(cheats_without_a_quorum_convict_nobody),
         cmocka_unit_test(a_stalled_run_is_caught),
         cmocka_unit_test(a_changed_record_is_caught),
         cmocka_unit_test(shards_on_one_peer_are_caught),

@@ -1,5 +1,6 @@
 // Audits by decided cuts alone: every kind of wrong unit and of wrong auditor is found and named, as often as the
-// formula says, and nobody honest leaves, whoever is silent or lies below a quorum.
+// formula says, and nobody honest leaves, whoever is silent or lies below a quorum. These runs have the rules of 1.8, as
+// stored ones do; judgement.c tests those of new runs.
 #include "runs/train/audit.h"
 
 #include "unit_test.h"
@@ -19,6 +20,7 @@ struct world {
     struct core_hash run;
     struct manifest m;
     struct audits audits;
+    struct run_spec spec;
     uint8_t *bytes;
     const struct commit *again;  // its author says that, whatever is drawn
 };
@@ -98,17 +100,16 @@ static uint64_t decide(struct world *w, uint32_t attempt, uint64_t silent, enum 
 static void read_again(struct world *w)
 {
     static uint8_t bytes[AUDITS_LIMIT];
-    const struct run_spec spec = {.audit_rate = w->audits.rate, .fault_model = w->audits.model};
     struct writer writer = writer_over(bytes, sizeof bytes);
     audits_write(&writer, &w->audits);
     assert_false(writer.overflowed);
     for (size_t size = 0; size < writer.size; size += 97) {
         struct reader cut = reader_over(bytes, size);
-        audits_open(&w->audits, &spec);
+        audits_open(&w->audits, &w->spec);
         assert_int_equal(audits_read(&cut, &w->audits), CORE_ERR_MALFORMED);
     }
     struct reader reader = reader_over(bytes, writer.size);
-    audits_open(&w->audits, &spec);
+    audits_open(&w->audits, &w->spec);
     assert_int_equal(audits_read(&reader, &w->audits), CORE_ERR_OK);
     assert_true(reader_finished(&reader));
 }
@@ -124,11 +125,11 @@ static void next_round(struct world *w, uint64_t absent)
 
 static void begin(struct world *w, uint32_t rate)
 {
-    const struct run_spec spec = {.audit_rate = rate, .fault_model = LEDGER_TRUSTED};
+    w->spec.audit_rate = rate;
     w->m = (struct manifest){.run = w->run, .member_count = MEMBERS};
     for (uint32_t i = 0; i < MEMBERS; i++)
         w->m.members[i] = (struct run_member){.id = w->keys[i].id, .slot = i, .fresh = true};
-    audits_open(&w->audits, &spec);
+    audits_open(&w->audits, &w->spec);
     audits_enter(&w->audits, &w->m);
 }
 
@@ -329,7 +330,7 @@ static void a_quorum_alone_names_somebody(void **state)
                 // The accused has spoken by its commit, and says now what is right: that doesn't count.
                 const bool quorum = __builtin_popcountll(~(silent | 1 << BAD) & ((1 << MEMBERS) - 1)) >= QUORUM;
                 if (quorum) assert_int_equal(w->audits.judged.verdict, AUDIT_WRONG);
-                disputed += w->audits.judged.verdict == AUDIT_DISPUTED;
+                disputed += w->audits.judged.verdict == AUDIT_OPEN;
             }
             if (summed) break;
             assert_true(attempt < 2);
@@ -355,14 +356,13 @@ static void nobody_honest_leaves(void **state)
         while (__builtin_popcountll(liars) < MEMBERS - QUORUM) liars |= UINT64_C(1) << rng_u32(&rng) % MEMBERS;
         liars &= ~(UINT64_C(1) << trainer);
         struct audit_case c;
-        audit_begin(&c, trainer, &honest, (1 << MEMBERS) - 1, QUORUM);
+        audit_begin(&c, trainer, &honest, (struct audit_jury){(1 << MEMBERS) - 1, (1 << MEMBERS) - 1, QUORUM});
         for (uint32_t n = 0, at = rng_u32(&rng) % MEMBERS; n < MEMBERS; n++, at = (at + 1) % MEMBERS)
             if (!(silent >> at & 1)) audit_say(&c, at, liars >> at & 1 ? &lie : &honest);
-        audit_end(&c);
         assert_int_not_equal(c.verdict, AUDIT_WRONG);
         assert_int_equal(audit_leavers(&c) & ~liars, 0);
         right += c.verdict == AUDIT_RIGHT;
-        disputed += c.verdict == AUDIT_DISPUTED;
+        disputed += c.verdict == AUDIT_OPEN;
     }
     assert_true(right > 100 && disputed > 100);
 }

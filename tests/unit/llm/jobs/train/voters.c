@@ -39,7 +39,7 @@ static enum core_err read_back(struct run_spec *s, struct run_spec *back)
     return run_spec_decode((struct slice){bytes, w.size}, back, &run);
 }
 
-// Where members may lie nobody decides alone; and at first all vote, so that everybody knows who begins.
+// Where members may lie nobody decides alone; and a description names at least one voter.
 static void descriptions_say_whether_votes_move(void **state)
 {
     struct run_spec s = make_spec(), back;
@@ -49,6 +49,11 @@ static void descriptions_say_whether_votes_move(void **state)
     assert_int_equal(read_back(&s, &back), CORE_ERR_MALFORMED);
     s.fault_model = LEDGER_TRUSTED;
     s.members[1].silent = true;
+    assert_int_equal(read_back(&s, &back), CORE_ERR_OK);
+    s.yields = false;
+    assert_int_equal(read_back(&s, &back), CORE_ERR_MALFORMED);
+    s.yields = true;
+    for (uint32_t i = 0; i < s.member_count; i++) s.members[i].silent = true;
     assert_int_equal(read_back(&s, &back), CORE_ERR_MALFORMED);
 }
 
