@@ -1991,7 +1991,8 @@ static void choose_jury(const struct manifest *manifest, const struct unit *unit
 {
     const struct round *then = find_round(unit->round);
     int all = run.by_voters ? 0 : count_slots(then->members);
-    court.jury = (uint64_t)1 << unit->slot, court.voters = 0;
+    court.jury = (uint64_t)1 << unit->slot;
+    court.voters = 0;
     for (const struct member *member = manifest->member; member < manifest->member + manifest->count; member++) {
         int is_trainer = !memcmp(member->id, then->id[unit->slot], 32), votes = !(member->flags & SILENT);
         uint64_t seat = (uint64_t)1 << (is_trainer ? unit->slot : member->slot);
@@ -2003,6 +2004,14 @@ static void choose_jury(const struct manifest *manifest, const struct unit *unit
     }
     if (!run.by_voters) court.voters = court.jury;
     court.quorum = 1 + (run.byzantine ? 2 * all / 3 : all / 2);
+}
+
+/* A unit is wrong or disputed. */
+static void doubt(struct round *round, uint64_t unit)
+{
+    round->doubted |= unit;
+    round->confirmed &= ~unit;
+    note_wrong_work(round->number + 1);
 }
 
 /* Adds what these audits say of the judged unit; a member's first word counts. The judgement ends if both claims
@@ -2024,13 +2033,13 @@ static void judge(const struct round *now, uint64_t heard, const struct unit *un
     }
     uint64_t steps = find_right(now, court.said, 0, OF_STEPS), shards = find_right(now, served, OF_STEPS, OF_SHARDS);
     int is_wrong = (steps && !(steps & bit)) || (shards && !(shards & bit));
-    if (is_wrong) then->doubted |= bit, then->confirmed &= ~bit;
-    if (is_wrong) note_wrong_work(then->number + 1);
+    if (is_wrong) doubt(then, bit);
     court.open = !court.open && !(steps && shards);
     if (court.open) return;
 
     uint64_t confirming = agreeing(served, court.unit.slot, OF_STEPS, OF_SHARDS), dissenting = 0;
-    if (!shards && !is_wrong && served != court.said && prevails(court.said & ~confirming) && is_zero(court.withholder)) {
+    int is_withheld = !shards && !is_wrong && served != court.said && prevails(court.said & ~confirming);
+    if (is_withheld && is_zero(court.withholder)) {
         printf("A quorum didn't get the residual that %s added in round %llu.\n", find_person(trainer)->name,
                (unsigned long long)court.unit.round + 1);
         court.convicted_withholder = is_found(trainer);
@@ -2041,9 +2050,8 @@ static void judge(const struct round *now, uint64_t heard, const struct unit *un
     if (!steps) dissenting |= court.said & ~agreeing(court.said, court.unit.slot, 0, OF_STEPS);
     if (!shards) dissenting |= served & ~confirming;
     if (!is_wrong && dissenting & ~convicted_slots(now)) {
-        if (run.by_voters) printf("In round %llu slot %d is disputed.\n", (unsigned long long)then->number + 1, court.unit.slot);
-        then->doubted |= bit, then->confirmed &= ~bit;
-        note_wrong_work(then->number + 1);
+        printf("In round %llu slot %d is disputed.\n", (unsigned long long)then->number + 1, court.unit.slot);
+        doubt(then, bit);
     } else if (steps & shards & bit) {
         then->confirmed |= bit;
     }
@@ -2093,7 +2101,8 @@ static int find_due(const struct round *now, const struct commit *commit)
 {
     uint64_t bit = (uint64_t)1 << commit->slot;
     int is_newcomer = (now->first & bit) > 0;
-    if (!now->number || (commit->attempt && !(is_newcomer && run.by_voters && !court.waived))) return -1;
+    int audits_again = is_newcomer && run.by_voters && !court.waived;
+    if (!now->number || (commit->attempt && !audits_again)) return -1;
     if (!is_newcomer) return draw(commit->secret, now, now->from, commit->slot, now->able & bit ? run.audit_rate : 0);
     return draw(commit->secret, now, run.by_voters && now->entrance & ~bit ? now->entrance : now->from, commit->slot,
                 10000);
@@ -2130,7 +2139,8 @@ static int hear_cut(const struct manifest *manifest, const struct commit *commit
         claims[slot] = commit_claim(commit);
         units[slot].slot = commit->unit, units[slot].round = manifest->round - 1 - (uint64_t)commit->late;
         if (commit->tokens) {
-            if (run.by_voters && (is_convicted(commit->trainer) || (now->first & bit && (was_open || due >= 0))))
+            int had_to_audit = now->first & bit && (was_open || due >= 0);
+            if (run.by_voters && (is_convicted(commit->trainer) || had_to_audit))
                 wrong("it has an update of a convicted member, or of a newcomer that had to audit");
             now->trained |= bit;
             now->claim[slot] = claims[slot];

@@ -107,7 +107,8 @@ static const struct command training[] = {
     {"runs", "ls", "", 0, 0, false, NULL, 0, "same as 'mycel runs'", NULL, command_runs},
     {"runs", "show", "ID", 1, 1, false, FLAGS(round_flags), "show a run, or one of its rounds", NULL,
      command_runs_show},
-    {"runs", "watch", "ID", 1, 1, false, FLAGS(watch_flags), "follow a run, with a line per round", NULL, command_runs_watch},
+    {"runs", "watch", "ID", 1, 1, false, FLAGS(watch_flags), "follow a run, with a line per round", NULL,
+     command_runs_watch},
     {"runs", "verify", "ID", 1, 1, false, FLAGS(verify_flags), "check a trainer's work by recomputing it here",
      "Repeats the trainer's steps with the same parameters and data, and compares the bits. If they differ, it "
      "names the first wrong tensor (exit status 6).",

@@ -4,7 +4,10 @@
 
 #include "tools/cli/args.h"
 
-#define WRONG_WORK_FLAG {"allow-wrong-work", 0, FLAG_SWITCH, NULL, "accept a model that audits found wrong", false}
+#define WRONG_WORK_FLAG                                                                           \
+    {                                                                                             \
+        "allow-wrong-work", 0, FLAG_SWITCH, NULL, "accept a model that audits found wrong", false \
+    }
 
 // clang-format off
 static const char train_help[] =

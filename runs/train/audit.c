@@ -206,9 +206,10 @@ bool audits_due(const struct audits *a, const struct manifest *m, uint32_t attem
     const struct audited_round *now = audits_round(a, m->round);
     const bool is_newcomer = now->first & SLOT(slot), audits_again = is_newcomer && a->by_voters && !a->waived;
     if (attempt && !audits_again) return false;
-    const uint32_t rate = is_newcomer ? RUN_AUDIT_UNIT : now->able & SLOT(slot) ? a->rate : 0;
-    const bool draws_voter = is_newcomer && a->by_voters && now->entrance & ~SLOT(slot);
-    return audit_drawn(secret, &now->cut, draws_voter ? now->entrance : now->drawable, slot, rate, &unit->slot);
+    if (!is_newcomer)
+        return now->able & SLOT(slot) && audit_drawn(secret, &now->cut, now->drawable, slot, a->rate, &unit->slot);
+    const uint64_t units = a->by_voters && now->entrance & ~SLOT(slot) ? now->entrance : now->drawable;
+    return audit_drawn(secret, &now->cut, units, slot, RUN_AUDIT_UNIT, &unit->slot);
 }
 
 // Has a cut settled the audit that the member on `slot` had to do for that round?
@@ -230,7 +231,8 @@ static bool came_late(const struct audits *a, const struct commit *c, const stru
     const uint64_t drawn = a->round - unit->late;
     const struct audited_round *e = audits_round_of(a, unit), *draw = audits_round(a, drawn);
     if (c->attempt || !unit->late || !e || !draw || drawn / AUDIT_CHAIN != a->round / AUDIT_CHAIN) return false;
-    if (!(draw->able & SLOT(c->slot)) || !judgement_was_member(a, draw, c->slot) || settled(a, drawn, c->slot)) return false;
+    if (!(draw->able & SLOT(c->slot)) || !judgement_was_member(a, draw, c->slot) || settled(a, drawn, c->slot))
+        return false;
     for (uint32_t i = 0; i < unit->late; i++) secret = before(&secret);
     const struct core_hash digest = digest_of(a, c);
     const bool was_due =
@@ -245,7 +247,8 @@ static bool may_audit(const struct audits *a, const struct manifest *m, const st
     struct audit_unit due;
     const struct core_hash digest = commit_digest(c);
     if (!commit_audited(c, unit) || !(a->covers_shards || hash_is_zero(&digest))) return false;
-    return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? audit_units_equal(unit, &due) : came_late(a, c, unit);
+    return audits_due(a, m, c->attempt, c->slot, &c->state_in, &due) ? audit_units_equal(unit, &due)
+                                                                     : came_late(a, c, unit);
 }
 
 bool audits_allow_update(const struct audits *a, const struct manifest *m, const struct commit *c)

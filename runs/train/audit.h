@@ -13,19 +13,20 @@
 // an auditor that hasn't computed can't know it. These three make a claim; a false loss is as wrong as a false update.
 // An auditor that no longer has the unit's input skips the audit.
 //
-// Admission. A newcomer audits, in every attempt of every round, until its result equals the trainer's or the verdict's.
-// It draws among the voters' units, if there are any, since an accomplice's unit would confirm a false result.
-// So a member that doesn't compute is found before the run sums anything of it, and a skipped audit admits nobody. The
-// trainers of round 0 had nothing to audit. If a cut has no commit of an admitted member, the audit is waived for the
-// rest of that round, since its input may have left with them; voters refuse such a cut while an admitted member works.
+// Admission. A newcomer audits, in every attempt of every round, until its result equals the trainer's or the
+// verdict's. It draws among the voters' units, if there are any, since an accomplice's unit would confirm a false
+// result. So a member that doesn't compute is found before the run sums anything of it, and a skipped audit admits
+// nobody. The trainers of round 0 had nothing to audit. If a cut has no commit of an admitted member, the audit is
+// waived for the rest of that round, since its input may have left with them; voters refuse such a cut while an
+// admitted member works.
 //
 // An audit that contradicts its trainer's commit and misses its cut is announced again in the next rounds, in place of
 // an update, until a cut contains it. The present secret leads back to the one that selected the unit, so an auditor
 // can't accuse a member that it didn't have to audit, nor accuse it twice.
 //
 // Judgement (judgement.h). If a claim differs from its trainer's, the cut is void, and the round collects again: this
-// time every member's own claim about that unit, and no updates. A claim prevails if a quorum of the voters make it, and
-// at least two members, since a single voter's GPU may be bad. Every member with another claim is convicted: the
+// time every member's own claim about that unit, and no updates. A claim prevails if a quorum of the voters make it,
+// and at least two members, since a single voter's GPU may be bad. Every member with another claim is convicted: the
 // trainer, or an auditor that invented a result. If no claim prevails, the unit is disputed, and nobody is convicted.
 // Each accused unit is judged in turn. Then the round collects the updates of those that weren't convicted, and the
 // next manifest removes the others. taint.h has the consequences for the model.
@@ -112,7 +113,7 @@ struct audited_round {
     struct core_hash cut;
     uint64_t able, drawable;
     uint64_t entrance;  // those of `drawable` that newcomers choose from
-    uint64_t first;  // members that aren't admitted
+    uint64_t first;     // members that aren't admitted
     // Auditors whose audits this round's cuts have settled, and how many rounds earlier these were selected.
     uint64_t settled;
     uint32_t late[RUN_MEMBERS_MAX];

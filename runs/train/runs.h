@@ -58,8 +58,8 @@ struct run_status {
     bool decided_alone;            // one of several members decides alone, ..
     struct core_id alone;          // .. namely this one (voters.h)
     uint64_t stage_since_ms;
-    uint64_t round_since_ms;     // when the head was learned
-    uint32_t liars;              // members convicted of two contradicting statements for one place (peer_run_liar)
+    uint64_t round_since_ms;  // when the head was learned
+    uint32_t liars;           // members convicted of two contradicting statements for one place (peer_run_liar)
     struct wrong_work wrong_work;
     uint32_t disputes;           // rounds in which others' sums gave other parameters than this peer's own
     bool broken;                 // WAIT_BROKEN

@@ -101,7 +101,9 @@ void taint_cut(struct taint *t, const struct audits *a)
     }
 }
 
-// ---- saved state: u64 round, u8 cause, id; each `booked`; u32 count, and for each id, bool, u64 first, units, worth ----
+// ---- saved state ----
+//
+// u64 round, u8 cause, id; each u64 `booked`; u32 count, and for each account id, bool, u64 first, units, worth.
 
 size_t taint_size(const struct taint *t)
 {

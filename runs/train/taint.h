@@ -1,6 +1,6 @@
 // Wrong work in a run's parameters: the first round whose parameters can't be trusted, according to the audits
-// (audit.h). A summed unit is wrong work if it was found wrong, is disputed, or is a convicted member's and no voter has
-// confirmed it. All later parameters descend from it.
+// (audit.h). A summed unit is wrong work if it was found wrong, is disputed, or is a convicted member's and no voter
+// has confirmed it. All later parameters descend from it.
 //
 // Audits know only the last few rounds, while a conviction concerns a member's whole past, also before it left and
 // returned. So each trainer has an account of its unconfirmed units, which lasts as long as the run.

@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "runs/train/cut.h"
 #include "runs/train/residuals.h"
+#include "runs/train/taint.h"
 #include "runs/statement.h"
 #include "runs/ledger/chain/evidence.h"
 
@@ -30,6 +31,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct residuals residuals;
     struct reader saved = reader_over(bytes.data, bytes.size);
     residuals_read(&saved, &residuals);
+    struct taint taint = {0};
+    saved = reader_over(bytes.data, bytes.size);
+    taint_read(&saved, &taint);
+    if (reader_finished(&saved)) check(taint_size(&taint) == bytes.size);
+    if (taint.first.round) (void)wrong_cause_name(taint.first.cause);
+    taint_close(&taint);
     switch (which) {
     case 0: (void)!run_spec_decode(bytes, &spec, &run); break;
     case 1:

@@ -127,8 +127,8 @@ class Run:
         self.words: dict[str, tuple] = {}  # about it
 
     def cut(self, fields: Bytes) -> tuple[list[tuple[str, str, int]], list[tuple[int, int]]]:
-        """Who signed its commits, for which kind of work, and how much; the earlier units that lose their credit. Read up to
-        its kind."""
+        """Who signed its commits, for which kind of work, and how much; the earlier units that lose their credit.
+        Read up to its kind."""
         fields.take(32 + 8)
         now = fields.number(8)
         fields.take(4 + 32)

@@ -145,7 +145,8 @@ static int export_model(const struct task_run *r, const json_t *run)
         char *ending = strrchr(path, '.');
         snprintf(ending, sizeof path - (size_t)(ending - path), "-%.8s.gguf", id);
     }
-    const char *words[] = {r->call->program, "model", "export", id, "-o", path, "-q", "--allow-wrong-work", "--home", r->call->home, NULL};
+    const char *words[] = {r->call->program,     "model",  "export",      id,  "-o", path, "-q",
+                           "--allow-wrong-work", "--home", r->call->home, NULL};
     struct spawn s;
     const enum core_err err = spawn_start(&s, r->call->program, (char *const *)(uintptr_t)words, "");
     snprintf(said, sizeof said, "%s", core_error_text(err));

@@ -239,6 +239,7 @@ static void add(struct totals *t, const struct sim_report *r)
     t->sum.found += r->found;
     t->sum.overruns += r->overruns;
     t->sum.tainted += r->tainted;
+    t->sum.wronged += r->wronged;
     t->sum.nights += r->nights;
     t->sum.held += r->held;
     t->sum.recomputed += r->recomputed;
@@ -259,8 +260,9 @@ static void print_text(const struct totals *t, const struct core_hash *trace)
         printf("the last units took from %llu to %llu ms to train\n", (unsigned long long)s->shortest_ms,
                (unsigned long long)s->longest_ms);
     if (t->a->cheats)
-        printf("%llu runs ended with wrong work; in %llu, cheats got a quorum of the votes\n",
-               (unsigned long long)s->tainted, (unsigned long long)s->overruns);
+        printf("%llu runs ended with wrong work; in %llu, cheats got a quorum of the votes, and in %llu an honest "
+               "member was convicted\n",
+               (unsigned long long)s->tainted, (unsigned long long)s->overruns, (unsigned long long)s->wronged);
     if (t->a->options.nights)
         printf("no round closed for %.1f s at most while a machine was there that may compute\n",
                (double)s->night_ms / 1e3);

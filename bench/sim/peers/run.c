@@ -31,7 +31,8 @@ static void describe(struct world *w, uint32_t index)
 static void describe_all(struct world *w)
 {
     for (uint32_t i = 0; i < w->options.nodes; i++)
-        if (i != w->joiner && i != w->hostile && !w->nodes[i].comes_later) w->members[w->member_count++] = w->nodes[i].key.id;
+        if (i != w->joiner && i != w->hostile && !w->nodes[i].comes_later)
+            w->members[w->member_count++] = w->nodes[i].key.id;
     describe(w, 0);
     if (!w->options.beside) return;
     const uint64_t seed = w->options.seed;
@@ -78,7 +79,8 @@ static struct world *open_world(const struct sim_options *options, struct sim_re
     if (lies && (options->nodes < 6 || !honest_quorum(w, options->nodes - 1))) w->joiner = UINT32_MAX;
     if (lies && !honest_quorum(w, options->nodes - 1)) w->hostile = UINT32_MAX;
     if (options->newcomer) w->joiner = options->returns ? UINT32_MAX : options->nodes - 1;
-    if (options->down || options->ephemeral || options->cheats || nights_alone(w)) w->joiner = w->leaver = w->victim = UINT32_MAX;
+    if (options->down || options->ephemeral || options->cheats || nights_alone(w))
+        w->joiner = w->leaver = w->victim = UINT32_MAX;
     cheats_begin(w);
     hash_begin(&w->trace);
     enum core_err err = outbox_open(&w->out, RUN_OUT_EFFECTS, RUN_OUT_BYTES);

@@ -141,7 +141,7 @@ struct sim_options {
     uint32_t faster;       // speed factor of node 0; 0: all similar
     uint32_t slower;       // slowdown factor of node 0; 0: as `faster`
     enum sim_wrong wrong;  // done by node SIM_WRONG_NODE
-    uint32_t cheats;  // the last so many peers cheat together; sim_vary_cheats sets it
+    uint32_t cheats;       // the last so many peers cheat together; sim_vary_cheats sets it
     enum sim_break broken;
     const struct sim_kind *kind;  // of job (bench/sim/peers/kind.h); NULL: training
     bool verbose;                 // events of every peer on stderr
@@ -178,7 +178,8 @@ struct sim_report {
     uint64_t audits;               // done
     struct sim_draws draws;        // of audits
     uint64_t found;                // honest peers that learned of a faulty member through audits
-    uint64_t overruns, tainted;  // runs in which cheats held a quorum of the votes; runs with wrong work
+    uint64_t overruns, tainted;    // runs in which cheats held a quorum of the votes; runs with wrong work
+    uint64_t wronged;              // runs in which such cheats convicted an honest member
     uint64_t residuals;            // that trainers have added
     uint64_t cheats_removed;       // times that the member with false shards or residuals had to leave
     uint64_t nights, held;         // times that a peer went to sleep; .. without having handed over its vote

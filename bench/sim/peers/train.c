@@ -133,8 +133,9 @@ static void found(struct node *n, const struct core_id *id)
     if (n->hostile) return;
     cheats_note_conviction(w, at);
     w->report->found += wrong;
-    if (wrong || w->nodes[at].hostile || train_kept_of(w)->cheats.had_quorum) return;
-    world_fail(w, "audits: peer %u is honest, and was found wrong", at);
+    if (wrong || w->nodes[at].hostile) return;
+    w->report->wronged = 1;
+    if (!train_kept_of(w)->cheats.had_quorum) world_fail(w, "audits: peer %u is honest, and was found wrong", at);
 }
 
 // Without faults every honest member's residual arrives.

@@ -1,6 +1,6 @@
 // Cheats that outnumber the voters of a run with audits (`mycel sim --cheats`), and the checks against them. Nodes are
-// ordered: the honest ones, the cheats that begin with them, and spare keys. A convicted cheat returns under a spare key.
-// All cheats make up the same false result for a unit, so they confirm each other's units, and accuse honest ones.
+// ordered: the honest ones, the cheats that begin with them, and spare keys. A convicted cheat returns under a spare
+// key. All cheats make up the same false result for a unit, so they confirm each other's units, and accuse honest ones.
 //
 // The checks use the decided values and what the cheats really did, and not the audits' own state:
 //   1. No honest member is convicted (train.c), unless cheats have held a quorum of the votes.
@@ -149,6 +149,7 @@ void cheats_end(struct world *w)
             world_fail(w, "audits: round %llu counts as clean, and holds a false update of the convicted peer %u",
                        (unsigned long long)watch->first_false[i], i);
     }
-    if (first && !watch->summed && !watch->had_few_voters && !watch->have_voted && !w->options.faults)
+    const bool were_outsiders = !watch->summed && !watch->have_voted;
+    if (first && were_outsiders && !watch->had_few_voters && !w->options.faults)
         world_fail(w, "audits: peers without a vote or an update have spoiled the result");
 }

@@ -133,8 +133,7 @@ uint64_t train_audit_begins(struct node *n, const struct work_train *work)
     struct world *w = n->world;
     struct train_kept *kept = train_kept_of(w);
     const bool is_suspect = w->options.wrong && id_equal(&work->trainer, &w->nodes[SIM_WRONG_NODE].key.id);
-    if (is_suspect && kept->cheated[work->round % HURRIED_ROUNDS])
-        kept->leaves_by = work->round + 2;
+    if (is_suspect && kept->cheated[work->round % HURRIED_ROUNDS]) kept->leaves_by = work->round + 2;
     return hash_is_zero(&work->residual) || fetch_residual(n, work) ? 0 : 1000 * work->patience_ms;
 }
 

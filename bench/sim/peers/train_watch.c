@@ -169,7 +169,8 @@ void train_decided(struct world *w, uint64_t height, struct slice value)
         if (!hash_equal(&m.previous, &watch->head_hash)) world_fail(w, "agreement: manifests are not a chain");
         h.round = m.round;
         if (m.round == watch->head.round + 1) recompute(w, &watch->head, &m);
-        const struct height *summed = m.round > watch->head.round ? find_cut(watch, watch->head.round, m.attempt) : NULL;
+        const struct height *summed =
+            m.round > watch->head.round ? find_cut(watch, watch->head.round, m.attempt) : NULL;
         if (summed && train_spec_of(w)->audit_rate && !cut_decode(summed->value, &cut)) cheats_close_round(w, &cut);
         cheats_note_votes(w, &m);
         train_check_cheat_left(w, &m);
@@ -410,7 +411,8 @@ void train_end(struct world *w)
     for (uint32_t i = 0; i < w->options.nodes; i++) {
         const struct node *n = &w->nodes[i];
         const bool back = w->removed_us && n->woken_ms > w->removed_us / 1000 + n->ahead_ms;  // it is still being told
-        if (!n->sim->up || n->hostile || n->cheat || i == w->removed || back) continue;
+        const bool is_honest = !n->hostile && !n->cheat;
+        if (!n->sim->up || !is_honest || i == w->removed || back) continue;
         for (uint64_t h = 0; h < watch->count; h++) {
             if (watch->heights[h].kind != VALUE_MANIFEST) continue;
             struct manifest want, have;

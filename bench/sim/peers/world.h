@@ -48,12 +48,12 @@ struct node {
     struct traitor *traitor;  // NULL: an honest member
     enum sim_cheat cheat;
     bool ephemeral;
-    bool comes_later;  // it is no first member, and boots when its kind says so
-    bool untold;              // it has lost data, and is still asking the others for it
-    bool stale, empty;        // it restarts with an older or empty disk, if the others can return the lost data
-    bool persist_broken;      // a persist effect of this outbox failed
-    bool rests;               // it only votes
-    uint64_t works_us;        // since when it has been working again (nights.c)
+    bool comes_later;     // it is no first member, and boots when its kind says so
+    bool untold;          // it has lost data, and is still asking the others for it
+    bool stale, empty;    // it restarts with an older or empty disk, if the others can return the lost data
+    bool persist_broken;  // a persist effect of this outbox failed
+    bool rests;           // it only votes
+    uint64_t works_us;    // since when it has been working again (nights.c)
     uint64_t sends_until_us, receives_until_us;  // its line is busy until then (lines.h)
     struct disk disk;
 };

@@ -18,8 +18,8 @@ void scorer_close(struct scorer *s);  // NULL is fine
 uint64_t scorer_memory(const struct answer_options *options);
 
 struct score {
-    double loss;     // total loss in nats of all tokens after the first of each piece; if `states` is NULL
-    double *states;  // [width]: the sum of final hidden states is added to it
+    double loss;       // total loss in nats of all tokens after the first of each piece; if `states` is NULL
+    double *states;    // [width]: the sum of final hidden states is added to it
     bool pools_first;  // only the first token's state is added
 };
 

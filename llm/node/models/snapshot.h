@@ -82,7 +82,8 @@ CORE_MUST_USE enum core_err snapshot_load(const struct home *h, const struct cor
 
 // Does a file of this kind hold a state (old_rounds.h, wrong_work.h)?
 bool run_file_has_params(const char *kind);
-// Calls `each` for every params-, inner-, update-, residual-, kept- and clean- file of the run's folder, with its round.
+// Calls `each` for every params-, inner-, update-, residual-, kept- and clean- file of the run's folder, with its
+// round.
 void run_files_each(const struct home *h, const struct core_hash *run,
                     void (*each)(void *context, const char *name, const char *kind, uint64_t round), void *context);
 

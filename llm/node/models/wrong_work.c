@@ -12,7 +12,6 @@
 #include "node/home/self.h"
 #include "node/runtime.h"
 
-
 // ---- the latest clean round ----
 
 struct clean_search {

@@ -15,7 +15,6 @@
 #include "llm/node/models/snapshot.h"
 #include "llm/node/models/tensor_files.h"
 #include "llm/node/models/wrong_work.h"
-#include "llm/node/serve/serving.h"
 
 enum { RUN_TEXT = 128 };
 
@@ -89,9 +88,8 @@ static bool choose(struct wanted *w)
                         .answered = take_why,
                         .context = w};
     const struct model_entry *model = models_find(w->all->runs->models, w->model);
-    const struct served *served = serving_find(w->all->serving, w->model);
     bool found = model_choice_read(w->all->runs, &s, w->run, &w->choice);
-    if (found && !(served && served->allows_wrong_work))
+    if (found && !w->all->allows_wrong_work(w->all->context, w->model))
         found = wrong_work_check(w->all->runs, &s, w->choice.run, w->choice.round, "'mycel serve --allow-wrong-work'");
     session_local_close(&s);
     if (!found) return false;

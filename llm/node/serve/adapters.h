@@ -3,19 +3,21 @@
 #ifndef LLM_NODE_SERVE_ADAPTERS_H
 #define LLM_NODE_SERVE_ADAPTERS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct api;
 struct core_hash;
 struct control_server;
 struct runs;
-struct serving;
 struct snapshot;
 
 enum { ADAPTERS_KEPT = 4 };
 
 struct adapters {
-    struct serving *serving;
+    // May the runs of that served model answer with wrong work?
+    bool (*allows_wrong_work)(void *context, const char *model);
+    void *context;
     struct runs *runs;
     struct control_server *control;
     struct api **api;                      // points to NULL: the API is closed

@@ -67,6 +67,12 @@ static const struct driver_verb verbs[] = {
 
 // ---- start and end ----
 
+static bool allows_wrong_work(void *serving, const char *model)
+{
+    const struct served *served = serving_find(serving, model);
+    return served && served->allows_wrong_work;
+}
+
 static void open(void *own, struct work_parts *p)
 {
     struct serve_driver_state *a = own;
@@ -81,7 +87,11 @@ static void open(void *own, struct work_parts *p)
                                   .bases = p->bases,
                                   .models = p->models,
                                   .runs = p->runs,
-                                  .adapters = {.serving = &a->serving, .runs = p->runs, .control = p->control, .api = &a->serving.api},
+                                  .adapters = {.allows_wrong_work = allows_wrong_work,
+                                               .context = &a->serving,
+                                               .runs = p->runs,
+                                               .control = p->control,
+                                               .api = &a->serving.api},
                                   .search = {.find = served_search_find, .context = &a->serving}};
     a->rooms.serving = &a->serving;
     remote_open(&a->serving.remote, p, &a->serving);

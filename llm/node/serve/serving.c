@@ -437,7 +437,7 @@ void serving_make_room(struct serving *all)
                                        .cache = hip_kept_name(s->kept),
                                        .ahead = ahead[0] ? ahead : NULL,
                                        .keep_read = s->keep_read,
- .allows_wrong_work = s->allows_wrong_work};
+                                       .allows_wrong_work = s->allows_wrong_work};
     event_emit(&all->rt->events, "serve.moves", EV_TEXT("model", name), EV_TEXT("why", "its memory is needed"));
     all->items[i] = all->items[all->count - 1];
     all->items[all->count - 1] = s;

@@ -45,7 +45,7 @@ struct served {
     char ahead[CONFIG_NAME_SIZE];  // name of the draft model; "": none
     json_t *lend_to;               // words of --lend-to: members that may ask it; NULL: only its owner
     json_t *with;                  // names of texts that it answers from (served_documents.h); NULL: none
-    bool allows_wrong_work;  // in the runs that trained it
+    bool allows_wrong_work;        // in the runs that trained it
     struct pipeline_request wish;
     struct pipeline *spread;           // layers on other peers; NULL: all are here
     struct remote_encoders *encoders;  // members that also encode texts; NULL: none
@@ -99,7 +99,7 @@ struct serve_request {
     const json_t *lend_to;                  // members that may ask (node/borrowers.h); NULL: unchanged, at first none
     const json_t *with;                     // names of texts to answer from; NULL: unchanged, at first none
     uint64_t keep_read;                     // size of the prompt cache on disk; 0: unchanged, at first none
-    bool allows_wrong_work;  // false: unchanged, at first not
+    bool allows_wrong_work;                 // false: unchanged, at first not
 };
 
 // Serves the models in the home; `trouble` has those that can't be served.

@@ -1,7 +1,8 @@
 // Credits for training: units of work, according to decided cuts and manifests.
 //
 // A run's note (node/runs/credits.h): bool: the run has audits, and then slice the manifest of that height,
-// audits_write's bytes, 6 x 64 u64 operations by round and slot, and taint_write's bytes if voters judge; u64 round. Little-endian.
+// audits_write's bytes, 6 x 64 u64 operations by round and slot, and taint_write's bytes if voters judge; u64 round.
+// Little-endian.
 #include "llm/node/train/credits.h"
 
 #include <stdlib.h>

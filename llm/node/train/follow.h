@@ -13,7 +13,7 @@ struct follower {
     struct local_run *run;  // counts as one of its users; NULL: not yet
     uint64_t told_round;
     uint64_t told_wrong_round;  // the first round with wrong work, as last reported; 0: none
-    bool told_first;  // for a pretrained model: its loss before the first round was reported
+    bool told_first;            // for a pretrained model: its loss before the first round was reported
     bool told_baselines;
     bool told_pace;
     bool told_before;        // the test rows that the model answered before the training

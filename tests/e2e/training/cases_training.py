@@ -243,7 +243,8 @@ def the_mesh_finds_wrong_work(world):
     until(lambda: all(p.closed(run).get("state") == "cancelled" for p in peers[:2]), "the run ends")
     peers[0].run("record", "export", run, "-o", world.path("all"), "--no-objects")
     table = {m["id"]: m["gave"]["training"] + m["own"]["training"] for m in credits_agree(peers[:2], [world.path("all")])["members"]}
-    equal((table.get(wrong, 0), table[peers[1].json("status")["id"]] > 0), (0, True), "credit of the wrong and an honest trainer")
+    equal((table.get(wrong, 0), table[peers[1].json("status")["id"]] > 0), (0, True),
+          "credit of the wrong and an honest trainer")
 
 
 @case

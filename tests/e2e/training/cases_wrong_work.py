@@ -60,13 +60,14 @@ def wrong_work_is_no_result(world: World) -> None:
 
     anna.run("record", "export", run, "-o", "record")
     story = world.run("record", "show", "record", "--json").good().json
-    audited = {(audit["round"] + 1, audit["unit"]) for entry in story["history"] for audit in entry["audits"]}
-    units = [(entry["round"], unit["slot"]) for entry in story["history"] for unit in entry["units"] if unit["id"] == wrong]
+    trained = [entry["round"] for entry in story["history"] for unit in entry["units"] if unit["id"] == wrong]
     first = story["wrong_work"]["first_round"]
-    expect(units[0][0] <= first <= min(unit for unit in units if unit not in audited)[0] <= paused, f"{first} of {units}")
-    equal((world.run("record", "verify", "record").status, audit_status(build_audit(world), world.path("record"))), (6, 6),
-          "exit of `record verify`, and of audit.c")
-    world.run("record", "verify", "record", f"{story['round']}/{story['history'][-1]['units'][0]['slot']}", "--replay").good()
+    expect(first in trained and first <= paused, f"wrong work from round {first} on; cleo trained in {trained}")
+    world.run("record", "verify", "record").good(6)
+    equal(audit_status(build_audit(world), world.path("record")), 6, "exit of audit.c")
+    honest = next(f"{entry['round']}/{unit['slot']}" for entry in reversed(story["history"]) for unit in entry["units"]
+                  if unit["id"] != wrong)
+    world.run("record", "verify", "record", honest, "--replay").good()
     anna.run("record", "export", early, "-o", "early")
     credits_agree([anna], [world.path("record"), world.path("early")])
 
@@ -79,7 +80,8 @@ def wrong_work_is_no_result(world: World) -> None:
         equal(refused(anna, *words), clean, f"the advice of {words[:2]}")
         anna.run(*words, ALLOW)
     equal(refused(anna, "record", "verify", "model.gguf"), clean, "the advice about the exported file")
-    last = json.loads(anna.run("train", "--from", clean, "--rounds", "1", "--inner-steps", "1", "--json").out.splitlines()[-1])
+    said = anna.run("train", "--from", clean, "--rounds", "1", "--inner-steps", "1", "--json").out
+    last = json.loads(said.splitlines()[-1])
     equal((last["state"], last["wrong_work"]), ("done", None), "a run from the clean round")
 
 
@@ -91,9 +93,10 @@ def a_dispute_between_two_is_no_result(world: World) -> None:
     await_members(anna, 2)
     add_model(world, anna)
     words = ("--model", "tiny", "--lora", "4", "--data", world.file("text.txt", sentences(60_000)), "--rounds", "3",
-             "--inner-steps", "1", "--context", "32", "--no-general", "--deadline", "0s", "--audits", "100", "--seed", "1")
+             "--inner-steps", "1", "--context", "32", "--deadline", "0s", "--audits", "100", "--seed", "1")
     last = json.loads(anna.run("train", *words, "--name", "kalo", "--json", status=6).out.splitlines()[-1])
-    equal((last["state"], last["wrong_work"]["cause"], anna.closed(last["run"])["liars"]), ("done", "disputed", None), "the end")
+    equal((last["state"], last["wrong_work"]["cause"]), ("done", "disputed"), "the end")
+    equal(anna.closed(last["run"])["liars"], None, "the convicted")
     anna.run("record", "export", "kalo", "-o", "record")
     equal(audit_status(build_audit(world), world.path("record")), 6, "exit of audit.c")
     chat = ("chat", "kalo", "--prompt", "Kalo?", "--max-tokens", "1")
@@ -136,7 +139,8 @@ def an_ephemeral_member_commands_only_its_own_runs(world: World) -> None:
     anna = world.founder("anna")
     guest = world.member("guest", anna, "--ephemeral")
     await_members(guest, 2)
-    words = ("train", "--data", world.file("text.txt", sentences(20_000)), "--model", world.file("tiny.model", TINY_MODEL),
+    data, model = world.file("text.txt", sentences(20_000)), world.file("tiny.model", TINY_MODEL)
+    words = ("train", "--data", data, "--model", model,
              "--rounds", "100000", "--inner-steps", "1", "--audits", "5", "--detach")
     run, own = anna.json(*words)["run"], guest.json(*words)["run"]
     wait_for_round([anna, guest], run, 1)

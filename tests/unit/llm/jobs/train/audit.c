@@ -1,6 +1,6 @@
 // Audits by decided cuts alone: every kind of wrong unit and of wrong auditor is found and named, as often as the
-// formula says, and nobody honest leaves, whoever is silent or lies below a quorum. These runs have the rules of 1.8, as
-// stored ones do; judgement.c tests those of new runs.
+// formula says, and nobody honest leaves, whoever is silent or lies below a quorum. These runs have the rules of 1.8,
+// as stored ones do; judgement.c tests those of new runs.
 #include "runs/train/audit.h"
 
 #include "unit_test.h"

@@ -67,7 +67,8 @@ static uint64_t decide(uint32_t attempt, uint64_t present)
         const struct commit c = commit_of(member, attempt);
         struct writer writer = writer_over(commits[c.slot], COMMIT_LIMIT);
         commit_encode(&writer, &c, &w->keys[c.slot]);
-        if (audits_allow(&w->audits, &w->m, &c)) cut.commits[cut.count++] = (struct slice){commits[c.slot], writer.size};
+        if (audits_allow(&w->audits, &w->m, &c))
+            cut.commits[cut.count++] = (struct slice){commits[c.slot], writer.size};
     }
     struct writer writer = writer_over(bytes, sizeof bytes);
     cut_encode(&writer, &cut);
