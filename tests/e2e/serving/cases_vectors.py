@@ -4,6 +4,7 @@ import glob
 import json
 import math
 import os
+import shutil
 import struct
 import urllib.error
 import urllib.request
@@ -73,6 +74,29 @@ def vectors_are_those_of_sentence_transformers(world):
         equal(peer.json("serve", "show", model)["questions"], len(theirs["texts"]) + 1, "texts that are counted")
         peer.run("serve", "stop", model)
         peer.run("model", "rm", model)
+
+
+@case
+def embed_pools_as_the_model_says(world):
+    """A model that pools its first token, as BGE does, gives the API's vector. A text that is too long fails."""
+    peer, name = world.founder(), "sentence-transformers/all-MiniLM-L6-v2"
+    at, model = serve(peer, name)
+    text = "The mill stands by the river."
+    mean = request(at, "POST", "/v1/embeddings", {"model": model, "input": text})[2]["data"][0]["embedding"]
+    snapshot = glob.glob(os.path.join(CACHE, f"models--{name.replace('/', '--')}/snapshots/*"))[0]
+    folder = shutil.copytree(snapshot, world.path("first"))
+    pooling = {"pooling_mode_cls_token": True, "pooling_mode_mean_tokens": False}
+    world.file("first/1_Pooling/config.json", json.dumps(pooling))
+    peer.run("model", "add", folder, "--name", "first")
+    peer.run("serve", "first")
+    wanted = request(at, "POST", "/v1/embeddings", {"model": "first", "input": text})[2]["data"][0]["embedding"]
+    expect(cosine(wanted, mean) < 0.9, "both ways to pool give one vector")
+    world.file("short.txt", text)
+    told = json.loads(peer.run("task", "run", "--each", "short.txt", "--", "mycel", "embed", "first", "{}").out)
+    expect(cosine(told["vector"], wanted) > 0.99999, "`mycel embed` gives another vector than the API")
+    world.file("long.txt", text * 100)
+    failed = peer.run("task", "run", "--each", "long.txt", "--", "mycel", "embed", "first", "{}", status=7)
+    expect("split it" in failed.err and "vector" not in failed.out, f"a text that is too long: {failed.err}")
 
 
 @case

@@ -90,7 +90,7 @@ function command(act, id) {
 }
 
 // What there is to see of one; it is drawn anew when that changed.
-function lessonSeen(r) { return [r.id, r.name, r.state, r.round, r.rounds, r.waiting && [r.waiting.peer, r.waiting.cause], r.failure && r.failure.cause, r.asked && r.asked.round, r.tested && r.tested.round, timeLeft(r)]; }
+function lessonSeen(r) { return [r.id, r.name, r.state, r.round, r.rounds, r.waiting && [r.waiting.peer, r.waiting.cause], r.failure && r.failure.cause, r.wrong_work && r.wrong_work.remedy, r.asked && r.asked.round, r.tested && r.tested.round, timeLeft(r)]; }
 
 function lesson(r) {
   const node = el("div", null, "lesson"), bar = el("div", null, "bar"), progress = el("progress");
@@ -105,6 +105,7 @@ function lesson(r) {
   const end = async () => { if (await sure(ended ? `Delete ${title}, with all that it has learned?` : `Stop training ${title}? It can't be continued.`, ended ? "Delete" : "Stop")) await command(ended ? "remove" : "cancel", r.id)(); };
   bar.append(button(ended ? "Delete" : "Stop", end));
   const failed = r.failure ? [el("p", `Failed: ${r.failure.cause}. ${r.failure.remedy}`, "wrong")] : [];
+  if (r.wrong_work) failed.push(el("p", `The ${r.wrong_work.message}. What to do: ${r.wrong_work.remedy}.`, "wrong"));
   node.append(bar, progress, ...failed, ...(others ? [el("p", [r.waiting.peer, r.waiting.cause].filter(Boolean).join(" "), "dim")] : []), ...(r.tested ? tested(r.id, r.tested) : []), ...(r.asked ? watched(r.id, r.asked, ended) : []));
   return node;
 }
