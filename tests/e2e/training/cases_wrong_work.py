@@ -37,7 +37,8 @@ def wrong_work_is_no_result(world: World) -> None:
     anna = world.founder("anna")
     ben = world.member("ben", anna)
     await_members(anna, 2)
-    run = tiny_run(world, anna, 100_000, "--audits", "5", "--deadline", "0s", steps=1)
+    # The deadline ends the paused round, in which the bad machine can't repeat what it has committed.
+    run = tiny_run(world, anna, 100_000, "--audits", "5", "--deadline", "5s", steps=1)
     wait_for_round([anna, ben], run, 4)
     cleo = world.member("cleo", anna)
     wrong = cleo.json("status")["id"]
