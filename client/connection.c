@@ -193,7 +193,7 @@ static void deliver(struct mycel *m, struct answer *a)
     if (c) {
         c->ended = c->ended || a->frame.error != FRAME_MORE;
         answers_add(&c->answers, a);
-    } else if (!a->frame.call && a->frame.type == FRAME_MESSAGE && !a->frame.error) {
+    } else if (!a->frame.call && a->frame.type == FRAME_MESSAGE) {
         answers_add(&m->pushed, a);
         m->pushed_count++;
         if (m->credits) m->credits--;

@@ -114,9 +114,12 @@ int mycel_receive(struct mycel *m, int timeout_ms, struct mycel_message **out)
     if (!err) err = connection_pushed(m, timeout_ms, &a);
     if (err) return err;
     const struct frame_message *f = &a->frame.message;
-    *out = make_message(&f->from, f->request, f->topic, a->frame.data);
+    if (a->frame.error)
+        err = explain(MYCEL_LIMIT, "%.*s", (int)a->frame.data.size, (const char *)a->frame.data.data);
+    else if (!(*out = make_message(&f->from, f->request, f->topic, a->frame.data)))
+        err = explain(MYCEL_NO_MEMORY, "out of memory");
     answer_free(a);
-    return *out ? MYCEL_OK : explain(MYCEL_NO_MEMORY, "out of memory");
+    return err;
 }
 
 // ---- requests ----

@@ -8,7 +8,7 @@
 //              an app that cancels, or ends, lets its peer send the member an APP_TELL with CANCELLED
 //
 // An app gets messages only while it has credits left (frame RECEIVE). Others wait here, 4 MiB for each app: of
-// published ones the oldest then go, and requests are refused.
+// published ones the oldest then go, and requests are refused. The app learns of the loss before its next message.
 //
 // Invariants
 //   1. A request has one answer: `asked` goes with it, with the app's cancel or end, and with the link that carried it.
@@ -72,6 +72,7 @@ struct subscriber {
     uint32_t topic_count;
     struct waiting_message *first, *last;
     uint64_t waiting_bytes;
+    uint64_t lost;  // published messages that were dropped since it was last told so
     uint32_t credits;
     uint32_t open;  // requests that it hasn't answered
 };

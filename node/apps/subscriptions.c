@@ -1,4 +1,5 @@
 // Topics to which apps subscribed, and the messages that wait for them.
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -82,6 +83,21 @@ static void send_message(struct apps *all, struct subscriber *s, uint64_t reques
     app_send(app, &f);
 }
 
+static void send_loss(struct apps *all, struct subscriber *s)
+{
+    char text[256];
+    struct app *app = app_find(all->parts->control, s->app);
+    const int size = snprintf(text, sizeof text,
+                              "%llu published message%s lost, since more than %d MiB waited for this program; receive "
+                              "them sooner, or publish fewer",
+                              (unsigned long long)s->lost, s->lost == 1 ? " was" : "s were", APPS_QUEUE_BYTES >> 20);
+    struct client_frame f = {
+        .type = FRAME_MESSAGE, .error = MYCEL_LIMIT, .data = {(const uint8_t *)text, (size_t)size}};
+    s->lost = 0;
+    s->credits--;
+    if (app) app_send(app, &f);
+}
+
 static void drop_first(struct subscriber *s)
 {
     struct waiting_message *m = s->first;
@@ -94,7 +110,10 @@ static void drop_first(struct subscriber *s)
 // Published messages are dropped for new ones, the oldest first; requests stay.
 static bool make_room(struct subscriber *s, uint64_t bytes)
 {
-    while (s->waiting_bytes + bytes > APPS_QUEUE_BYTES && s->first && !s->first->request) drop_first(s);
+    while (s->waiting_bytes + bytes > APPS_QUEUE_BYTES && s->first && !s->first->request) {
+        drop_first(s);
+        s->lost++;
+    }
     return s->waiting_bytes + bytes <= APPS_QUEUE_BYTES;
 }
 
@@ -109,9 +128,12 @@ bool apps_deliver(struct apps *all, struct subscriber *s, uint64_t request, cons
     }
     const uint64_t bytes = sizeof(struct waiting_message) + topic.size + data.size;
     // One request always finds room, however large it is.
-    if (!make_room(s, bytes) && !(request && !s->first)) return false;
-    struct waiting_message *m = malloc(bytes);
-    if (!m) return false;
+    const bool has_room = make_room(s, bytes) || (request && !s->first);
+    struct waiting_message *m = has_room ? malloc(bytes) : NULL;
+    if (!m) {
+        s->lost += !request;
+        return false;
+    }
     *m = (struct waiting_message){
         .request = request, .from = *from, .topic_size = (uint32_t)topic.size, .size = data.size};
     memcpy(m->bytes, topic.data, topic.size);
@@ -147,6 +169,10 @@ void apps_receive(struct apps *all, struct app *app, const struct client_frame *
     if (!s) return;
     const uint64_t credits = (uint64_t)s->credits + f->receive.credits;
     s->credits = credits > CREDITS_MAX ? CREDITS_MAX : (uint32_t)credits;
+    if (s->credits && s->lost) {
+        send_loss(all, s);
+        if (!app_find(all->parts->control, app->serial)) return;
+    }
     while (s->credits && s->first) {
         const struct waiting_message *m = s->first;
         send_message(all, s, m->request, &m->from, (struct slice){m->bytes, m->topic_size},

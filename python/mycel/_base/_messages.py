@@ -81,7 +81,10 @@ class Subscription:
             raise
 
     def receive(self, timeout: float | None = None) -> Message:
-        """The next message. After `timeout` seconds without one it raises `mycel.TimedOut`."""
+        """The next message. After `timeout` seconds without one it raises `mycel.TimedOut`.
+
+        It raises `mycel.LimitReached` once where messages were lost, since more than 4 MiB of them waited.
+        """
         found = ctypes.POINTER(CMessage)()
         with self._lock:
             if self._closed.is_set() or self._handle is None:

@@ -76,6 +76,29 @@ def a_garden_waters_itself(world: World) -> None:
     until(lambda: "3" in answer(world, first, "print(mesh.request('p2', 'water', {'litres': 3}, timeout=5))"), "the pump's program goes on")
 
 
+SLOW_SUBSCRIBER = """
+import mycel
+with mesh.subscribe("news", requests=True) as news:
+    for _ in range(2):
+        mesh.publish("news", bytes(16000))
+    try:
+        mesh.request("anna", "news", bytes((4 << 20) - 1000), timeout=0.5)  # it takes their room
+    except mycel.TimedOut:
+        mesh.publish("news", "the third")
+    try:
+        news.receive()
+    except mycel.LimitReached as error:
+        print(error)
+    print(news.receive().value)
+"""
+
+
+@case
+def a_slow_subscriber_learns_of_its_loss(world: World) -> None:
+    said = answer(world, world.founder("anna"), SLOW_SUBSCRIBER)
+    expect("2 published messages were lost" in said and said.endswith("the third"), said)
+
+
 @case
 def objects_from_programs(world: World) -> None:
     """Put and get, also on another member and of nothing; wrong arguments are explained."""
