@@ -31,6 +31,7 @@
 #include "node/net/reachability.h"
 #include "node/rest_control.h"
 #include "node/doctor/checks_daemon.h"
+#include "node/doctor/doctor_home.h"
 #include "node/doctor/checks_release.h"
 
 // Summary of the members; `dead_ms`: time since the latest unreachable one was lost.
@@ -78,6 +79,7 @@ static json_t *problems_json(const struct work_parts *p, bool *healthy)
     *healthy = true;
     if (!c) return list;
     checks_of_node(p, c);
+    doctor_disk(c, p->rt->home.path);
     *healthy = checks_worst(c) != CHECKS_FAIL;
     for (uint32_t i = 0; i < c->count; i++)
         if (c->lines[i].trouble) json_array_append_new(list, checks_line_json(&c->lines[i]));

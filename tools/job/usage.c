@@ -70,6 +70,19 @@ static void print_table(const struct call *call, const json_t *sums)
     if (!json_array_size(usage)) output_note(&call->out, "The hosts know of no job in that time.");
 }
 
+// A member that lends nothing runs no jobs, and is often a laptop that is off.
+static bool lacks_host(const struct job_history *history)
+{
+    for (size_t i = 0; i < json_array_size(history->silent); i++) {
+        const json_t *id = json_object_get(json_array_get(history->silent, i), "id");
+        for (size_t k = 0; k < json_array_size(history->members); k++) {
+            const json_t *member = json_array_get(history->members, k);
+            if (json_equal(json_object_get(member, "id"), id) && !field_true(member, "helper")) return true;
+        }
+    }
+    return false;
+}
+
 int command_job_usage(struct call *call)
 {
     const bool is_csv = strcmp(args_text(&call->args, "as", "text"), "csv") == 0;
@@ -97,7 +110,9 @@ int command_job_usage(struct call *call)
     fflush(stdout);
     job_history_warn(&history);
     if (asked_s > period_s) fprintf(stderr, "mycel: hosts keep only the last %d days\n", HISTORY_DAYS);
+    const bool is_incomplete = lacks_host(&history);
+    if (is_incomplete) fprintf(stderr, "mycel: the sums are incomplete; ask again when all hosts answer\n");
     json_decref(sums);
     job_history_close(&history);
-    return 0;
+    return is_incomplete ? core_error_exit(CORE_ERR_FAILED) : 0;
 }

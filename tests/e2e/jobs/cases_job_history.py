@@ -70,7 +70,7 @@ def all_members_read_who_used_what(world: World) -> None:
     equal(([gpu["device"] for gpu in usage["gpus"]], usage["unanswered"]), (["nvidia:0", "nvidia:1"], []), "the GPUs")
     n1.run("down")
     until(lambda: desk.states()["n1"] != "alive", "n1 is missed")
-    expect("n1 didn't answer" in desk.run("job", "usage", "-q").err, "the silent host")
+    expect("n1 didn't answer" in desk.run("job", "usage", "-q", status=1).err, "the silent host")
 
 
 @case

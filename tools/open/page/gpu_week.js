@@ -76,7 +76,7 @@ function showWeek(gpus) {
   renewWeek(gpus);
   if (!now.status.cluster || Date.now() < week.at) return;
   week.at = Date.now() + WEEK_AGAIN_MS;
-  run("job-usage").then((usage) => {
+  run("job-usage", {}, undefined, [0, 1]).then((usage) => {
     week.usage = usage;
     renewWeek(gpus);
   }, (why) => {
