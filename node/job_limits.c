@@ -13,7 +13,7 @@ static const struct {
     [PEER_LIMIT_ALL] = {"unfinished runs, tasks and groups in the mesh",
                         "close some groups, or cancel some tasks (`mycel task ls`) or runs (`mycel runs`)"},
     [PEER_LIMIT_KEEPING] = {"finished tasks whose results nobody has fetched",
-                            "fetch some by `mycel task get`, or drop them by `mycel task cancel`"},
+                            "fetch some by `mycel task get`, or drop them by `mycel task cancel --delete`"},
 };
 
 void job_limits_refused(struct protocol *p, enum peer_limit limit, uint32_t most)

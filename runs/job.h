@@ -45,9 +45,10 @@ enum run_persist {
     RUN_PERSIST_EVIDENCE = CHAIN_PERSIST_EVIDENCE,
     RUN_PERSIST_COMMAND = 6,  // run, u64 height, u32 kind, author: a command to cancel, or the command that withdrew it
     RUN_PERSIST_BASE = CHAIN_PERSIST_BASE,
-    RUN_PERSIST_FAILURE = 8,  // run, reason for which the job ended
-    RUN_PERSIST_LEARNED = 9,  // run: its maker ended it, since the model has learned enough
-    RUN_PERSIST_ORDER = 10,   // run, a statement of this peer that waits for a decision; all of them stay
+    RUN_PERSIST_FAILURE = 8,   // run, reason for which the job ended
+    RUN_PERSIST_LEARNED = 9,   // run: its maker ended it, since the model has learned enough
+    RUN_PERSIST_ORDER = 10,    // run, a statement of this peer that waits for a decision; all of them stay
+    RUN_PERSIST_CUSTODY = 11,  // run, a change of the results that a task's maker keeps (runs/task/custody.c)
 };
 
 // RESTS: this peer computes for its owner's runs only; PAUSED: not even for those.
@@ -119,6 +120,7 @@ struct job_status {
     uint64_t created_ms;  // older runs go first
     bool ready;           // has everything that it needs to take part
     bool only_keeps;      // its work is done, and it stays only until its maker has fetched the results
+    bool in_custody;      // this peer alone keeps its results: it is never forgotten, and counts against no limit
     // For kinds whose runs queue; otherwise zero.
     enum turn_need need;     // its need for a turn
     struct core_id creator;  // its maker
@@ -162,7 +164,7 @@ struct job_kind {
     void (*close)(void *own);
     // Enters height 0, which the description implies: chain_enter, then chain_begin.
     void (*genesis)(void *own, uint64_t now_ms, struct outbox *out);
-    // Restores a record of this kind's own from the run's journal (RUN_PERSIST_COMMIT, ORDER); may be NULL.
+    // Restores a record of this kind's own from the run's journal (RUN_PERSIST_COMMIT, ORDER, CUSTODY); may be NULL.
     enum core_err (*restore)(void *own, uint32_t kind, struct slice record);
     void (*started)(void *own, uint64_t now_ms);                      // all records have been restored; may be NULL
     void (*hold_changed)(void *own, uint64_t now_ms);                 // job->held changed; may be NULL

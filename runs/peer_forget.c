@@ -17,7 +17,8 @@
 //   1. A forgotten job is never added again, also after a restart.
 //   2. An unfinished job is spare only if it can't be decided any more, or lacks a quorum or its maker and takes
 //      others' room. It doesn't lack a member that runs another release.
-//   3. Once the spare jobs are forgotten, the table and the tombstones are bounded, whatever members send.
+//   3. Once the spare jobs are forgotten, the table and the tombstones are bounded, whatever members send. Only
+//      this peer's own jobs in custody (runs/task/custody.c) stay beyond that, until their results are fetched.
 #include <stdlib.h>
 #include <string.h>
 
@@ -95,7 +96,7 @@ static void add_ended(struct spares *s, const struct job_kind *kind, struct job 
     uint32_t count = 0;
     for (uint32_t i = 0; i < p->job_count; i++) {
         struct job *j = p->jobs[i];
-        if (j->kind != kind || !job_ended(j)) continue;
+        if (j->kind != kind || !job_ended(j) || peer_has_custody(j)) continue;
         if (!j->ended_ms) j->ended_ms = now_ms;
         ended[count++] = j;
     }
@@ -134,7 +135,7 @@ static void add_unfinished(struct spares *s, uint64_t now_ms)
     uint32_t stuck = 0;
     for (uint32_t i = 0; i < p->job_count; i++) {
         const struct job *j = p->jobs[i];
-        if (!j->kind->ended_most || job_ended(j)) continue;
+        if (!j->kind->ended_most || job_ended(j) || peer_has_custody(j)) continue;
         if (job_abandoned(j)) {
             add_spare(s, &j->run);
         } else if (stuck <= p->jobs_max / 32 && is_in_the_way(p, j, now_ms)) {  // a few: then there may be room again

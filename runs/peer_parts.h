@@ -89,6 +89,7 @@ enum core_err peer_job_add(struct peer *p, struct slice bytes, enum chain_origin
 enum core_err peer_job_insert(struct peer *p, struct job *j);  // takes it over. NO_MEMORY
 void peer_job_remove(struct peer *p, const struct job *j);     // and closes it; between two steps
 bool peer_is_stranger(const struct peer *p, const struct core_id *id);
+bool peer_has_custody(const struct job *j);  // as in job_status
 
 // A maker's part of the table.
 struct peer_share {

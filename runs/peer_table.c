@@ -7,7 +7,7 @@
 //                4 * jobs_max nobody does
 //   results      a job that only keeps its results isn't unfinished. A maker has at most PEER_KEEPING_TIMES * jobs_max
 //                of those; from twice as many of all makers on, only makers with fewer than PEER_JOBS_ASSURED get more
-//   reserved     a kind with `has_place` (the council) counts for none of these
+//   reserved     a kind with `has_place` (the council) counts for none of these, nor does a job in this peer's custody
 //
 // Jobs on this peer's disk are restored whatever the limits say. peer_forget.c takes jobs out of the table.
 #include <stdlib.h>
@@ -103,6 +103,11 @@ bool peer_is_stranger(const struct peer *p, const struct core_id *id)
     return !gossip_member_find(p->gossip, id, &m) || (!m.self && m.state == GOSSIP_LEFT);
 }
 
+bool peer_has_custody(const struct job *j)
+{
+    return j->kind->for_maker && job_status(j).in_custody;
+}
+
 struct peer_share peer_share_of(const struct peer *p, const struct core_id *maker)
 {
     const bool stranger = peer_is_stranger(p, maker);
@@ -110,7 +115,7 @@ struct peer_share peer_share_of(const struct peer *p, const struct core_id *make
     if (s.most < p->runs_max) s.most = p->runs_max;
     for (uint32_t i = 0; i < p->job_count; i++) {
         const struct job *j = p->jobs[i];
-        if (j->kind->has_place) continue;
+        if (j->kind->has_place || peer_has_custody(j)) continue;
         const bool goes_on = !job_ended(j) && !job_abandoned(j);
         const bool keeps = goes_on && j->kind->concurrent && job_status(j).only_keeps, open = goes_on && !keeps;
         s.all += open;

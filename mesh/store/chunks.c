@@ -126,7 +126,8 @@ enum core_err store_sync(struct store *s)
     return err;
 }
 
-enum core_err store_serve(struct store *s, const struct core_hash *hash, void *out, size_t capacity, size_t *size)
+enum core_err store_serve(struct store *s, const struct core_id *to, const struct core_hash *hash, void *out,
+                          size_t capacity, size_t *size)
 {
     enum core_err err = store_get(s, hash, out, capacity, size);
     if (err != CORE_ERR_NOT_FOUND) return err;
@@ -136,8 +137,9 @@ enum core_err store_serve(struct store *s, const struct core_hash *hash, void *o
     if (!err) err = object_index_decode((struct slice){out, *size}, UINT64_MAX, &index);
     if (err == CORE_ERR_NO_MEMORY) return err;
     bool right = err == CORE_ERR_OK && hash_equal(&index.root, hash);
+    const bool is_allowed = right && object_index_allows(&index, to);
     if (!err) object_index_free(&index);
-    if (right) return CORE_ERR_OK;
+    if (right) return is_allowed ? CORE_ERR_OK : CORE_ERR_REFUSED;
     err = disk_remove(s, DISK_OBJECT, hash);
     return err ? err : CORE_ERR_VERIFY_FAILED;
 }

@@ -15,6 +15,7 @@
 #include "core/bytes.h"
 #include "core/error.h"
 #include "core/hash.h"
+#include "core/sign.h"
 
 enum { STORE_CHUNK_SIZE = 1 << 20 };
 
@@ -67,8 +68,8 @@ CORE_MUST_USE enum core_err store_sync_run(const struct store *s, const struct s
 void store_sync_end(struct store *s, const struct store_syncing *p);  // call it after success
 
 // Reads the answer to a CHUNK_GET: a chunk, or an object's index under its root. Errors as store_get; an index is
-// verified by its root.
-CORE_MUST_USE enum core_err store_serve(struct store *s, const struct core_hash *hash, void *out, size_t capacity,
-                                        size_t *size);
+// verified by its root. REFUSED: the member `to` isn't among the object's readers.
+CORE_MUST_USE enum core_err store_serve(struct store *s, const struct core_id *to, const struct core_hash *hash,
+                                        void *out, size_t capacity, size_t *size);
 
 #endif

@@ -10,7 +10,8 @@
 //      were verified here, or if the caller has them;
 //   2. a peer has at most per_peer requests, all peers together at most in_flight;
 //   3. a peer that sent wrong bytes is never asked again;
-//   4. a request whose answer the caller is verifying stays open until fetch_judged, or a timeout.
+//   4. a request whose answer the caller is verifying stays open until fetch_judged, or a timeout;
+//   5. once the index is here, only the object's readers are peers: a request would tell others a chunk's hash.
 //
 // fetch_choose.c selects peers and chunks; fetch_share.c exchanges messages with peers that fetch the same object.
 #include <stdlib.h>
@@ -94,6 +95,7 @@ static enum core_err reason(const struct fetch *f)
     uint32_t silent = 0, refusals = 0, wrong = 0;
     for (uint32_t i = 0; i < f->peer_count; i++) {
         const struct fetch_peer *p = &f->peers[i];
+        if (!object_index_allows(&f->index, &p->id)) continue;
         silent += p->timeouts > 0 || (p->gone && !p->wrong);
         refusals += p->refusals;
         wrong += p->wrong;
@@ -151,6 +153,7 @@ uint32_t fetch_peer_index(const struct fetch *f, const struct core_id *id)
 void fetch_add_peer(struct fetch *f, const struct core_id *id)
 {
     uint32_t i = fetch_peer_index(f, id);
+    if (!object_index_allows(&f->index, id)) return;
     if (i != UINT32_MAX)
         f->peers[i].gone = f->peers[i].wrong > 0;
     else if (f->peer_count < FETCH_PEERS_MAX)
@@ -249,6 +252,16 @@ static bool make_items(struct fetch *f)
     return true;
 }
 
+// Invariant 5.
+static void keep_to_readers(struct fetch *f)
+{
+    for (uint32_t i = 0; i < f->peer_count; i++) {
+        if (object_index_allows(&f->index, &f->peers[i].id)) continue;
+        f->peers[i].gone = true;
+        f->fellows &= ~(1ull << i);
+    }
+}
+
 static enum fetch_verdict take_index(struct fetch *f, struct request *r, uint32_t from, struct slice bytes)
 {
     struct object_index index;
@@ -270,6 +283,7 @@ static enum fetch_verdict take_index(struct fetch *f, struct request *r, uint32_
     f->index_item.state = ITEM_HELD;
     f->index = index;
     f->index_from = from;
+    keep_to_readers(f);
     f->peers[from].bytes += bytes.size;
     const bool made = make_items(f);
     if (!made || index.size > f->options.size_limit) {

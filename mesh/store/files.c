@@ -133,7 +133,7 @@ enum core_err files_restore(struct store *s)
     enum core_err err = disk_list(s, DISK_FILE, &roots, &count);
     for (uint32_t i = 0; !err && i < count; i++) {
         struct object_index index;
-        err = object_open(s, &roots[i], &index);
+        err = object_open_any(s, &roots[i], &index);
         const bool whole = !err && disk_size(s, DISK_FILE, &roots[i]) == index.size;
         if (whole)
             err = places_add(&s->places, &index, false);

@@ -12,6 +12,7 @@ struct object_writer {
     uint32_t part_room, chunk_room;
     uint8_t *chunk;  // the part's last bytes, not yet a chunk
     uint32_t held;
+    struct slice readers;
     enum core_err err;  // the first one; sticks
 };
 
@@ -126,6 +127,7 @@ enum core_err object_writer_end(struct object_writer *w, struct core_hash *root)
     if (!w->err) w->err = close_part(w);
     if (!w->err && w->index.part_count == 0) w->err = CORE_ERR_TOO_SHORT;
     if (!w->err) w->err = object_index_finish(&w->index);
+    if (!w->err) w->err = object_index_restrict(&w->index, w->readers);
     if (!w->err) w->err = object_write_index(w->store, &w->index);
     if (!w->err) *root = w->index.root;
     enum core_err err = w->err;
@@ -135,9 +137,16 @@ enum core_err object_writer_end(struct object_writer *w, struct core_hash *root)
 
 enum core_err object_put(struct store *s, const struct slice *parts, uint32_t count, struct core_hash *root)
 {
+    return object_put_for(s, parts, count, OBJECT_FOR_ALL, root);
+}
+
+enum core_err object_put_for(struct store *s, const struct slice *parts, uint32_t count, struct slice readers,
+                             struct core_hash *root)
+{
     struct object_writer *w;
     enum core_err err = object_writer_begin(&w, s);
     if (err) return err;
+    w->readers = readers;
     for (uint32_t i = 0; !err && i < count; i++) {
         err = object_writer_part(w);
         if (!err) err = object_writer_add(w, parts[i].data, parts[i].size);
@@ -155,7 +164,7 @@ enum core_err object_put_index(struct store *s, const struct core_hash *root, st
     return err;
 }
 
-enum core_err object_open(struct store *s, const struct core_hash *root, struct object_index *index)
+enum core_err object_open_any(struct store *s, const struct core_hash *root, struct object_index *index)
 {
     *index = (struct object_index){0};
     size_t size;
@@ -167,6 +176,20 @@ enum core_err object_open(struct store *s, const struct core_hash *root, struct 
     object_index_free(index);
     err = disk_remove(s, DISK_OBJECT, root);
     return err ? err : CORE_ERR_VERIFY_FAILED;
+}
+
+enum core_err object_open_for(struct store *s, const struct core_hash *root, const struct core_id *member,
+                              struct object_index *index)
+{
+    const enum core_err err = object_open_any(s, root, index);
+    if (err || object_index_allows(index, member)) return err;
+    object_index_free(index);
+    return CORE_ERR_NOT_FOUND;
+}
+
+enum core_err object_open(struct store *s, const struct core_hash *root, struct object_index *index)
+{
+    return object_open_for(s, root, NULL, index);
 }
 
 uint32_t object_missing(struct store *s, const struct object_index *index)

@@ -1,6 +1,13 @@
 // Objects: ordered parts of bytes, cut into chunks. Part root = hash_merkle_root(chunk hashes), object root =
 // hash_merkle_root(part roots); the index (part sizes and chunk hashes) is what is sent and stored; a received one is
 // accepted only if its root is the requested one. docs/specs/record-format.md has the byte table.
+//
+// A restricted object has readers: the keys of the only members that may get it. They stand in its index, and its root
+// covers them, so every holder knows them, also after a restart, and nobody can change them. The root doesn't reveal
+// the chunks' hashes, by which chunks are requested. Only the index has these, so they go to readers alone:
+//   1. a holder gives the index only to a reader (store_serve);
+//   2. a fetch names chunks only to readers (fetch.c);
+//   3. work that a peer does for a member opens the object only if that member is a reader (object_open_for).
 #ifndef MESH_STORE_OBJECT_H
 #define MESH_STORE_OBJECT_H
 
@@ -8,10 +15,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/sign.h"
 #include "mesh/store/chunks.h"
 
 enum {
     OBJECT_PARTS_MAX = 4096,
+    OBJECT_READERS_MAX = 255,
     OBJECT_INDEX_LIMIT = STORE_CHUNK_SIZE,  // so an object holds at most some 32 GiB
 };
 
@@ -28,7 +37,12 @@ struct object_index {
     struct core_hash *chunks;
     uint32_t chunk_count;
     uint64_t size;  // bytes in all
+    struct core_id *readers;
+    uint32_t reader_count;  // 0: all members may read it
 };
+
+// In these functions, `readers` are ids, one after the other. An object without any is open to all members.
+#define OBJECT_FOR_ALL ((struct slice){0})
 
 // Decodes and computes the root. `index` owns memory until object_index_free. MALFORMED, UNKNOWN_VERSION, TOO_LARGE
 // (more than size_limit bytes in all), NO_MEMORY.
@@ -36,7 +50,10 @@ CORE_MUST_USE enum core_err object_index_decode(struct slice bytes, uint64_t siz
 void object_index_free(struct object_index *index);
 // Computes `root` and `size` from the parts and chunks. NO_MEMORY.
 CORE_MUST_USE enum core_err object_index_finish(struct object_index *index);
-size_t object_index_size(const struct object_index *index);  // bytes when encoded
+// Gives a finished index its readers, which changes its root. NO_MEMORY.
+CORE_MUST_USE enum core_err object_index_restrict(struct object_index *index, struct slice readers);
+bool object_index_allows(const struct object_index *index, const struct core_id *member);  // NULL: any member
+size_t object_index_size(const struct object_index *index);                                // bytes when encoded
 void object_index_encode(struct writer *w, const struct object_index *index);
 // Bytes of chunk `i`: STORE_CHUNK_SIZE, except for the last of its part.
 uint32_t object_chunk_size(const struct object_index *index, uint32_t i);
@@ -44,6 +61,8 @@ uint32_t object_chunk_size(const struct object_index *index, uint32_t i);
 // Stores parts that lie in memory; not durable until store_sync.
 CORE_MUST_USE enum core_err object_put(struct store *s, const struct slice *parts, uint32_t count,
                                        struct core_hash *root);
+CORE_MUST_USE enum core_err object_put_for(struct store *s, const struct slice *parts, uint32_t count,
+                                           struct slice readers, struct core_hash *root);
 
 // The same as a stream, for objects larger than memory: begin, then for each part object_writer_part and any number of
 // object_writer_add, then object_writer_end. After an error only object_writer_end (which returns it) or _cancel.
@@ -57,8 +76,13 @@ void object_writer_cancel(struct object_writer *w);                             
 // Stores a fetched index, which must have this root. VERIFY_FAILED, MALFORMED, NO_SPACE, IO.
 CORE_MUST_USE enum core_err object_put_index(struct store *s, const struct core_hash *root, struct slice bytes);
 
-// Reads the index; free it. NOT_FOUND, VERIFY_FAILED (it is then removed), IO, NO_MEMORY.
+// Reads the index; free it. NOT_FOUND, also for a restricted object; VERIFY_FAILED (it is then removed), IO, NO_MEMORY.
 CORE_MUST_USE enum core_err object_open(struct store *s, const struct core_hash *root, struct object_index *index);
+// The same, but it also finds a restricted object that `member` may read.
+CORE_MUST_USE enum core_err object_open_for(struct store *s, const struct core_hash *root, const struct core_id *member,
+                                            struct object_index *index);
+// The same for any object. It is for the store's upkeep, which hands out no bytes.
+CORE_MUST_USE enum core_err object_open_any(struct store *s, const struct core_hash *root, struct object_index *index);
 // Number of missing chunks; doesn't read the others.
 uint32_t object_missing(struct store *s, const struct object_index *index);
 // Reads bytes [offset, offset + size) of a part into `out`, verified chunk by chunk. TOO_SHORT beyond the part's end;

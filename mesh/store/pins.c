@@ -49,7 +49,7 @@ static enum core_err reachable(struct store *s, const struct core_hash *except, 
     for (uint32_t i = 0; !err && i < pins->count; i++) {
         struct object_index index;
         if (except && hash_equal(&pins->hashes[i], except)) continue;
-        enum core_err opened = object_open(s, &pins->hashes[i], &index);
+        enum core_err opened = object_open_any(s, &pins->hashes[i], &index);
         // Pinned and not fetched yet, or spoilt: it names nothing. Any other error must not cost a chunk.
         if (opened == CORE_ERR_NOT_FOUND || opened == CORE_ERR_VERIFY_FAILED) continue;
         err = opened ? opened : set_add(chunks, index.chunks, index.chunk_count);
@@ -110,7 +110,7 @@ enum core_err object_remove(struct store *s, const struct core_hash *root)
     if (disk_has(s, DISK_KEPT, root)) return object_unpin(s, root);
     struct hash_set kept = {0}, pins = {0};
     struct object_index index;
-    enum core_err err = object_open(s, root, &index);
+    enum core_err err = object_open_any(s, root, &index);
     const bool here = !err;
     if (err == CORE_ERR_NOT_FOUND || err == CORE_ERR_VERIFY_FAILED) err = CORE_ERR_OK;
     if (here && !uses_drop(&s->uses, &index)) err = reachable(s, root, &kept, &pins);

@@ -107,7 +107,7 @@ bool store_learn(struct store *s, uint32_t count)
     }
     for (; u->state == USES_READING && u->unread_count && count; count--) {
         struct object_index index;
-        const enum core_err err = object_open(s, &u->unread[--u->unread_count], &index);
+        const enum core_err err = object_open_any(s, &u->unread[--u->unread_count], &index);
         if (!err) uses_add(u, &index);
         if (err && err != CORE_ERR_NOT_FOUND && err != CORE_ERR_VERIFY_FAILED) lose(u);
         object_index_free(&index);

@@ -88,10 +88,10 @@ static enum core_err store_one(struct each_job *j, struct each_file *f, int fd)
     if (fstat(fd, &st)) return core_error_from_errno(errno);
     f->size = (uint64_t)st.st_size + long_object_more(f->name);
     if (f->size > j->limit) return CORE_ERR_NO_SPACE;
-    if (!long_name_is(f->name)) return shared_store_put_soon(j->keeper->store, fd, NULL, &f->root);
+    if (!long_name_is(f->name)) return shared_store_put_soon(j->keeper->store, fd, OBJECT_FOR_ALL, NULL, &f->root);
     enum core_err err = long_object_wrap(j->keeper->store, f->name, fd, NULL, &wrapped);
     if (err) return err;
-    err = shared_store_put_soon(j->keeper->store, wrapped, NULL, &f->root);
+    err = shared_store_put_soon(j->keeper->store, wrapped, OBJECT_FOR_ALL, NULL, &f->root);
     close(wrapped);
     return err;
 }

@@ -64,7 +64,7 @@ static void put_run(struct worker_job *job, struct worker *w)
     struct shared_store *s = j->keeper->store;
     int wrapped;
     if (j->pipe) {
-        job->err = shared_store_put_pipe(s, j->file, j->size, &j->progress, &j->root);
+        job->err = shared_store_put_pipe(s, j->file, j->size, OBJECT_FOR_ALL, &j->progress, &j->root);
     } else if (!long_name_is(j->whole)) {
         job->err = shared_store_put_file(s, j->file, &j->progress, &j->root);
     } else if (!(job->err = long_object_wrap(s, j->whole, j->file, &j->progress, &wrapped))) {
@@ -81,7 +81,7 @@ static void put_small_run(struct worker_job *job, struct worker *w)
     struct shared_store *s = ((struct put_job *)job)->keeper->store;
     for (uint32_t i = 0; i < count; i++) {
         struct put_job *j = (struct put_job *)jobs[i];
-        jobs[i]->err = shared_store_put_soon(s, j->file, &j->progress, &j->root);
+        jobs[i]->err = shared_store_put_soon(s, j->file, OBJECT_FOR_ALL, &j->progress, &j->root);
     }
     const enum core_err err = shared_store_sync(s);
     for (uint32_t i = 0; i < count; i++)
@@ -358,6 +358,7 @@ static void get_failed(struct session *s, enum core_err err)
         if (member_has_other_release(k->protocol->peer, &c.member)) break;
     }
     char name[64];
+    struct keep_object o;
     const bool is_missing = err == CORE_ERR_NOT_FOUND || err == CORE_ERR_UNREACHABLE;
     if (is_missing && any && member_has_other_release(k->protocol->peer, &last.member))
         session_fail(s, CORE_ERR_UNREACHABLE, OTHER_RELEASE_REMEDY, "%s has it, but " OTHER_RELEASE_CAUSE,
@@ -366,6 +367,9 @@ static void get_failed(struct session *s, enum core_err err)
         session_fail(s, CORE_ERR_UNREACHABLE, "wait until it is back",
                      "no peer that is online has all of it; %s had it last",
                      member_name(k->protocol->peer, &last.member, name));
+    else if (err == CORE_ERR_NOT_FOUND && !keep_find(k->keep, &g->root, &o) && o.confined && o.copies)
+        session_fail(s, CORE_ERR_REFUSED, "ask on the peer that has submitted the task",
+                     "permission denied: the object belongs to a task whose --host doesn't name this peer");
     else if (is_missing)
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel store ls' lists what there is", "no peer has the object");
     else if (err == CORE_ERR_NO_SPACE)
@@ -417,7 +421,7 @@ static void get_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct get_job *j = (struct get_job *)job;
-    job->err = shared_store_write(j->keeper->store, &j->root, j->file->fd, &j->progress);
+    job->err = shared_store_write(j->keeper->store, &j->root, &j->file->member, j->file->fd, &j->progress);
     if (job->err == CORE_ERR_NOT_FOUND && !j->anew) read_blocks(j->file, &j->progress);
 }
 
@@ -450,7 +454,7 @@ static bool get_look(struct session *s)
     struct get_state *g = s->state;
     struct get_job *j = calloc(1, sizeof *j);
     const int file = dup(g->file);
-    struct transfer_file *f = file >= 0 ? transfer_file_new(file) : NULL;
+    struct transfer_file *f = file >= 0 ? transfer_file_new(file, &g->keeper->self->key.id) : NULL;
     if (!j || !f) {
         free(j);
         if (f) transfer_file_drop(f);

@@ -44,13 +44,15 @@ bool disk_space_short(const struct home *home, uint64_t bytes)
 static bool give_up(const struct drivers *drivers, struct keeper *keeper, enum disk_spare what)
 {
     if (what == DISK_COPIES) return keeper_give_up(keeper);
+    if (what == DISK_ORPHANS && keeper_give_up_orphans(keeper)) return true;
     DRIVERS_EACH(drivers, give_up, if (row->give_up(own, what)) return true);
     return false;
 }
 
 void disk_space_second(struct runtime *rt, const struct drivers *drivers, struct keeper *keeper)
 {
-    static const char *const names[DISK_SPARES] = {"old rounds", "prompt caches", "others' models", "spare copies"};
+    static const char *const names[DISK_SPARES] = {"old rounds", "prompt caches", "others' models", "spare copies",
+                                                   "orphans"};
     const bool refused = rt->disk.full && rt->disk.err == CORE_ERR_NO_SPACE;  // also because of a quota
     if (!refused && !disk_space_short(&rt->home, 0)) return;
     for (enum disk_spare what = 0; what < DISK_SPARES; what++) {

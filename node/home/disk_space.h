@@ -1,6 +1,6 @@
 // Disk space for the home. Without free space a peer can't vote, so a part of the disk stays free. When space runs
 // short, the peer deletes data that it keeps only for convenience, one kind after the other, until there is enough.
-// That data can be computed or fetched again, or enough other peers have it.
+// That data can be computed or fetched again, or enough other peers have it, or its owner is lost.
 #ifndef NODE_HOME_DISK_SPACE_H
 #define NODE_HOME_DISK_SPACE_H
 
@@ -19,6 +19,7 @@ enum disk_spare {
     DISK_PROMPTS,      // prompt caches
     DISK_PEER_MODELS,  // model files cached for members that answer with them
     DISK_COPIES,       // objects of the mesh that no member wants, or that enough others have
+    DISK_ORPHANS,      // objects and tasks' results of members that have been absent for a month
     DISK_SPARES
 };
 

@@ -338,7 +338,7 @@ static void serve_run(struct worker_job *job, struct worker *w)
         if (!reads[i].err)
             store_gave(s->store, &j->hash);
         else if (reads[i].err == CORE_ERR_NOT_FOUND)  // the hash may be that of an object's index
-            jobs[i]->err = store_serve(s->store, &j->hash, reads[i].out, STORE_CHUNK_SIZE, &j->size);
+            jobs[i]->err = store_serve(s->store, &j->to, &j->hash, reads[i].out, STORE_CHUNK_SIZE, &j->size);
     }
     pthread_mutex_unlock(&s->mutex);
 }

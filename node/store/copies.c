@@ -152,7 +152,7 @@ static enum core_err mark_copy(struct shared_store *s, struct keep_task *task)
 {
     struct object_index index;
     pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_open(s->store, &task->root, &index);
+    enum core_err err = object_open_any(s->store, &task->root, &index);
     if (!err && object_missing(s->store, &index)) err = CORE_ERR_NOT_FOUND;  // it was removed together with another one
     // the requester may not have known the size
     task->size = index.size;

@@ -236,7 +236,8 @@ enum core_err inventories_renew(struct inventories *s, uint64_t above, uint64_t 
                                                     .copies = c.copies,
                                                     .what = c.what,
                                                     .since_s = c.since_s,
-                                                    .name = c.name};
+                                                    .name = c.name,
+                                                    .keepers = c.keepers};
             if (r->batch.capacity - r->batch.size < INVENTORY_RECORD_MAX) good = close_batch(r);
             inventory_record_write(&r->batch, &record);
         }

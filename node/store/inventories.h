@@ -9,8 +9,8 @@
 //   1. keys that aren't in the members table get only half of the places and bytes, and never displace an inventory;
 //   2. a member's batch displaces such keys' inventories, the longest absent first;
 //   3. a member's first INVENTORY_FILE_SURE bytes are accepted however large the others' inventories are;
-//   4. after KEEP_ABSENT_MS, restarts included, a member's wishes expire. Its inventory is deleted if it has no claims;
-//      otherwise it stays, so that other peers can't bring these wishes back;
+//   4. after KEEP_ABSENT_MS, restarts included, a member expires: its objects are orphans (mesh/store/keep/keep.h).
+//      Its inventory is deleted if it has no claims; otherwise it stays, so that the absence doesn't begin again;
 //   5. an ephemeral member's inventory is passed on only while the member is there. The keeper deletes it once the
 //      member is forgotten and has been absent for INVENTORIES_EPHEMERAL_MS: its objects' holders have taken over its
 //      names.

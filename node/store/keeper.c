@@ -22,6 +22,8 @@ enum {
     ROOM_STEPS = 64,
     STEP_MOST = 16 << 20,
     TENTH = 10,
+    ORPHAN_BYTES = 16 << 20,
+    ORPHANS_YIELD = 16,  // orphans go once less than this fraction of the room for others is free
     SAY_AT_ONCE = 64,
     GIVEN_UP_AT_ONCE = 64
 };
@@ -232,7 +234,8 @@ bool keeper_make_room(struct keeper *k, uint64_t bytes)
     struct keep_task task;
     keep_used(k->keep, &own, &others);
     if (!limit) return true;
-    while (own + others + bytes > limit && keep_make_room(k->keep, k->rt->now_ms, &task)) {
+    while (own + others + bytes > limit &&
+           (keep_make_room(k->keep, k->rt->now_ms, &task) || keep_drop_orphan(k->keep, &task))) {
         // The object may be this peer's own or others'; one being removed counts as gone.
         const uint64_t freed = keep_disk_bytes(k->keep, task.size);
         others = others > freed ? others - freed : 0;
@@ -256,6 +259,28 @@ bool keeper_give_up(struct keeper *k)
         count++;
     }
     return count > 0;
+}
+
+// Only a few at a time, since each may be the last copy.
+bool keeper_give_up_orphans(struct keeper *k)
+{
+    struct keep_task task;
+    uint32_t count = 0;
+    for (uint64_t bytes = 0; count < GIVEN_UP_AT_ONCE && bytes < ORPHAN_BYTES && keep_drop_orphan(k->keep, &task);
+         count++) {
+        keeper_begin(k, &task);
+        bytes += task.size;
+    }
+    return count > 0;
+}
+
+// Orphans mustn't take the room that the objects of present members need.
+static void make_room_for_others(struct keeper *k)
+{
+    uint64_t own, others;
+    keep_used(k->keep, &own, &others);
+    const uint64_t used = k->self->options->disk_bytes ? own + others : others;
+    if (k->room && used > k->room - k->room / ORPHANS_YIELD) (void)keeper_give_up_orphans(k);
 }
 
 void keeper_tick(struct keeper *k)
@@ -314,6 +339,14 @@ static enum inventory_owner owner_of(void *keeper, const struct core_id *id)
     struct gossip_member m;
     if (!gossip_member_find(peer_gossip(k->protocol->peer), id, &m)) return OWNER_UNKNOWN;
     return m.state == GOSSIP_ALIVE || m.other_release ? OWNER_ALIVE : OWNER_ABSENT;
+}
+
+bool keeper_member_is_lost(const struct keeper *k, const struct core_id *member)
+{
+    const struct inventory *inventory = inventories_find(&k->inventories, member);
+    struct gossip_member m;
+    if (inventory) return inventory->absent_ms >= KEEP_ABSENT_MS;
+    return !gossip_member_find(peer_gossip(k->protocol->peer), member, &m);
 }
 
 // This peer releases a model that `mycel models` doesn't list, and the result of a run that it doesn't know.
@@ -513,6 +546,7 @@ void keeper_second(struct keeper *k)
     if (!k->self->fault_drowsy) update_members(k);
     measure_room(k);
     if (k->self->options->disk_bytes) (void)keeper_make_room(k, 0);  // the owner may have lowered the limit
+    make_room_for_others(k);
     if (keeper_recall_second(k)) tell_all(k);
     compare(k);
     keeper_scrub(k);

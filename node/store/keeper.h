@@ -125,6 +125,9 @@ bool keeper_make_room(struct keeper *k, uint64_t bytes);
 void keeper_refused(struct keeper *k);
 // Deletes a few copies to free disk space. False: none may be deleted.
 bool keeper_give_up(struct keeper *k);
+bool keeper_give_up_orphans(struct keeper *k);  // the same for orphans (mesh/store/keep/keep.h)
+// Has the member been absent for so long that its objects are orphans, or is it forgotten?
+bool keeper_member_is_lost(const struct keeper *k, const struct core_id *member);
 
 // Does this peer use the name for another object?
 bool keeper_name_taken(const struct keeper *k, const char *name, const struct core_hash *root);

@@ -149,6 +149,7 @@ static void want_again(struct keeper *k, const struct keep_object *o, const stru
                                              .copies = c->copies,
                                              .what = folder ? INVENTORY_FOLDER : INVENTORY_FILE,
                                              .since_s = c->since_s,
+                                             .keepers = c->keepers,
                                              .name = {(const uint8_t *)name, strlen(name)}});
 }
 

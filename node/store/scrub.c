@@ -27,7 +27,7 @@ static bool read_on(struct scrub_job *j, uint8_t *buffer)
     struct shared_store *s = j->keeper->store;
     struct object_index index;
     pthread_mutex_lock(&s->mutex);
-    const enum core_err err = object_open(s->store, &j->at.roots[j->done], &index);
+    const enum core_err err = object_open_any(s->store, &j->at.roots[j->done], &index);
     pthread_mutex_unlock(&s->mutex);
     if (err) {
         j->at.spoilt |= err == CORE_ERR_NOT_FOUND || err == CORE_ERR_VERIFY_FAILED;

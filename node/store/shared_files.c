@@ -61,7 +61,7 @@ static enum core_err draft_keep(struct shared_store *s, struct store_draft *draf
     if (!err) err = make_stay(s, &index->root, stay, root);
     pthread_mutex_unlock(&s->mutex);
     if (!err) err = shared_store_sync(s);
-    if (!err) host_files_tell(&index->root, s->path);
+    if (!err && !index->reader_count) host_files_tell(&index->root, s->path);
     return err;
 }
 
@@ -89,23 +89,25 @@ struct putting {
     const uint64_t *sizes;  // sizes of the object's parts
     uint32_t parts;
     enum stay stay;
+    struct slice readers;
     struct stat st;
 };
 
 static enum core_err put_slices(struct shared_store *s, const struct slice *parts, uint32_t count, enum stay stay,
-                                struct core_hash *root)
+                                struct slice readers, struct core_hash *root)
 {
     struct core_hash made;
     pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_put(s->store, parts, count, &made);
+    enum core_err err = object_put_for(s->store, parts, count, readers, &made);
     if (!err) err = make_stay(s, &made, stay, root);
     pthread_mutex_unlock(&s->mutex);
     return err;
 }
 
-enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct core_hash *root)
+enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct slice readers,
+                                     struct core_hash *root)
 {
-    return put_slices(s, &bytes, 1, STAYS_KEPT, root);
+    return put_slices(s, &bytes, 1, STAYS_KEPT, readers, root);
 }
 
 // The chunks aren't durable yet.
@@ -119,7 +121,7 @@ static enum core_err put_chunks(struct shared_store *s, const struct putting *p,
     enum core_err err = file_read_at(p->fd, bytes, size, 0);
     if (err == CORE_ERR_TRUNCATED) err = CORE_ERR_VERIFY_FAILED;  // the file has changed
     if (!err) err = unchanged(p->fd, &p->st);
-    if (!err) err = put_slices(s, parts, p->parts, p->stay, root);
+    if (!err) err = put_slices(s, parts, p->parts, p->stay, p->readers, root);
     free(bytes);
     return err;
 }
@@ -134,6 +136,7 @@ static enum core_err put_whole(struct shared_store *s, const struct putting *p, 
     enum core_err err = ours ? CORE_ERR_OK : draft_new(s, &draft);
     if (err) return err;
     err = object_index_parts(p->fd, p->sizes, p->parts, ours ? -1 : draft.fd, progress, &index);
+    if (!err) err = object_index_restrict(&index, p->readers);
     if (!err) err = unchanged(p->fd, &p->st);
     if (err == CORE_ERR_TRUNCATED) err = CORE_ERR_VERIFY_FAILED;
     if (err)
@@ -153,14 +156,14 @@ static enum core_err put(struct shared_store *s, struct putting *p, struct file_
 enum core_err shared_store_put_file(struct shared_store *s, int fd, struct file_progress *progress,
                                     struct core_hash *root)
 {
-    enum core_err err = shared_store_put_soon(s, fd, progress, root);
+    enum core_err err = shared_store_put_soon(s, fd, OBJECT_FOR_ALL, progress, root);
     return err ? err : shared_store_sync(s);
 }
 
-enum core_err shared_store_put_soon(struct shared_store *s, int fd, struct file_progress *progress,
-                                    struct core_hash *root)
+enum core_err shared_store_put_soon(struct shared_store *s, int fd, struct slice readers,
+                                    struct file_progress *progress, struct core_hash *root)
 {
-    struct putting p = {.fd = fd, .parts = 1, .stay = STAYS_KEPT};
+    struct putting p = {.fd = fd, .parts = 1, .stay = STAYS_KEPT, .readers = readers};
     if (fstat(fd, &p.st)) return core_error_from_errno(errno);
     if (!S_ISREG(p.st.st_mode)) return CORE_ERR_UNSUPPORTED;
     const uint64_t size = (uint64_t)p.st.st_size;
@@ -202,8 +205,8 @@ static enum core_err pour(int from, int to, uint64_t size, struct file_progress 
     return err;
 }
 
-enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t size, struct file_progress *progress,
-                                    struct core_hash *root)
+enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t size, struct slice readers,
+                                    struct file_progress *progress, struct core_hash *root)
 {
     struct store_draft draft;
     struct object_index index = {0};
@@ -211,11 +214,11 @@ enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t siz
     if (err) return err;
     err = pour(fd, draft.fd, size, progress);
     if (!err) err = object_index_file(draft.fd, size, -1, NULL, &index);
-    if (err) {
+    if (!err) err = object_index_restrict(&index, readers);
+    if (err)
         draft_drop(s, &draft);
-        return err;
-    }
-    err = draft_keep(s, &draft, &index, STAYS_KEPT, root);
+    else
+        err = draft_keep(s, &draft, &index, STAYS_KEPT, root);
     object_index_free(&index);
     return err;
 }
@@ -357,12 +360,12 @@ void shared_store_unmap(struct slice bytes)
     if (bytes.size) munmap((void *)(uintptr_t)bytes.data, bytes.size);
 }
 
-enum core_err shared_store_write(struct shared_store *s, const struct core_hash *root, int fd,
-                                 struct file_progress *progress)
+enum core_err shared_store_write(struct shared_store *s, const struct core_hash *root, const struct core_id *member,
+                                 int fd, struct file_progress *progress)
 {
     struct object_index index;
     pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_open(s->store, root, &index);
+    enum core_err err = object_open_for(s->store, root, member, &index);
     if (!err && object_missing(s->store, &index)) err = CORE_ERR_NOT_FOUND;
     pthread_mutex_unlock(&s->mutex);
     if (!err) err = copy_chunks(s, &index, fd, progress);

@@ -21,13 +21,15 @@
 CORE_MUST_USE enum core_err shared_store_put_file(struct shared_store *s, int fd, struct file_progress *progress,
                                                   struct core_hash *root);
 // The same, but a small object is durable only after shared_store_sync, so that several of them need one sync.
-CORE_MUST_USE enum core_err shared_store_put_soon(struct shared_store *s, int fd, struct file_progress *progress,
-                                                  struct core_hash *root);
+// `readers` restrict it (mesh/store/object.h).
+CORE_MUST_USE enum core_err shared_store_put_soon(struct shared_store *s, int fd, struct slice readers,
+                                                  struct file_progress *progress, struct core_hash *root);
 // As shared_store_put_soon, for bytes in memory.
-CORE_MUST_USE enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct core_hash *root);
+CORE_MUST_USE enum core_err shared_store_put_bytes(struct shared_store *s, struct slice bytes, struct slice readers,
+                                                   struct core_hash *root);
 // As shared_store_put_file, for a pipe that delivers `size` bytes; TRUNCATED: it ended early, TIMED_OUT: no data for a
 // minute.
-CORE_MUST_USE enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t size,
+CORE_MUST_USE enum core_err shared_store_put_pipe(struct shared_store *s, int fd, uint64_t size, struct slice readers,
                                                   struct file_progress *progress, struct core_hash *root);
 // Creates an unnamed file on the store's disk for data produced here: once you have written it, shared_store_put_file
 // takes it without copying. Don't write to it afterwards.
@@ -43,8 +45,9 @@ CORE_MUST_USE enum core_err shared_store_put_parts(struct shared_store *s, int f
 CORE_MUST_USE enum core_err shared_store_map(struct shared_store *s, const struct core_hash *root, struct slice *bytes);
 void shared_store_unmap(struct slice bytes);
 
-// Writes the object's parts, one after the other, to a file. NOT_FOUND: a part is missing or damaged.
-CORE_MUST_USE enum core_err shared_store_write(struct shared_store *s, const struct core_hash *root, int fd,
-                                               struct file_progress *progress);
+// Writes the object's parts, one after the other, to a file for `member`. NOT_FOUND: a part is missing or damaged, or
+// that member isn't among the object's readers.
+CORE_MUST_USE enum core_err shared_store_write(struct shared_store *s, const struct core_hash *root,
+                                               const struct core_id *member, int fd, struct file_progress *progress);
 
 #endif

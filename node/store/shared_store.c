@@ -79,9 +79,14 @@ enum core_err shared_store_take(struct shared_store *s, const struct core_hash *
 
 bool shared_store_has(struct shared_store *s, const struct core_hash *root)
 {
+    return shared_store_has_for(s, root, NULL);
+}
+
+bool shared_store_has_for(struct shared_store *s, const struct core_hash *root, const struct core_id *member)
+{
     struct object_index index;
     pthread_mutex_lock(&s->mutex);
-    bool there = object_open(s->store, root, &index) == CORE_ERR_OK;
+    bool there = object_open_for(s->store, root, member, &index) == CORE_ERR_OK;
     if (there) {
         there = object_missing(s->store, &index) == 0;
         object_index_free(&index);
@@ -107,10 +112,16 @@ enum core_err shared_store_part(struct shared_store *s, const struct object_inde
 enum core_err shared_store_bytes(struct shared_store *s, const struct core_hash *root, size_t limit, uint8_t **bytes,
                                  size_t *size)
 {
+    return shared_store_bytes_for(s, root, NULL, limit, bytes, size);
+}
+
+enum core_err shared_store_bytes_for(struct shared_store *s, const struct core_hash *root, const struct core_id *member,
+                                     size_t limit, uint8_t **bytes, size_t *size)
+{
     struct object_index index;
     *bytes = NULL;
     pthread_mutex_lock(&s->mutex);
-    enum core_err err = object_open(s->store, root, &index);
+    enum core_err err = object_open_for(s->store, root, member, &index);
     pthread_mutex_unlock(&s->mutex);
     if (err) return err;
     *size = index.size;

@@ -50,4 +50,10 @@ CORE_MUST_USE enum core_err shared_store_part(struct shared_store *s, const stru
 CORE_MUST_USE enum core_err shared_store_bytes(struct shared_store *s, const struct core_hash *root, size_t limit,
                                                uint8_t **bytes, size_t *size);
 
+// The functions above treat a restricted object (mesh/store/object.h) as missing. These find it for a reader.
+bool shared_store_has_for(struct shared_store *s, const struct core_hash *root, const struct core_id *member);
+CORE_MUST_USE enum core_err shared_store_bytes_for(struct shared_store *s, const struct core_hash *root,
+                                                   const struct core_id *member, size_t limit, uint8_t **bytes,
+                                                   size_t *size);
+
 #endif

@@ -45,7 +45,7 @@ static bool speaks(void *context, const struct core_id *peer)
     return links_is_up(all->network->links, peer);
 }
 
-struct transfer_file *transfer_file_new(int fd)
+struct transfer_file *transfer_file_new(int fd, const struct core_id *member)
 {
     struct transfer_file *f = calloc(1, sizeof *f);
     if (!f) {
@@ -53,6 +53,7 @@ struct transfer_file *transfer_file_new(int fd)
         return NULL;
     }
     f->fd = fd;
+    f->member = *member;
     f->users = 1;
     return f;
 }
@@ -447,6 +448,8 @@ static void keep_index(struct transfers *all, struct transfer *t, const struct m
     if (t->file) {
         object_index_free(&t->file->index);
         err = object_index_decode(m->bulk, UINT64_MAX, &t->file->index);
+        if (!err && !object_index_allows(&t->file->index, &t->file->member)) err = CORE_ERR_REFUSED;
+        if (t->file->is_restricted) *t->file->is_restricted = t->file->index.reader_count > 0;
         // The file's old data is compared by MiB, which isn't possible for several parts.
         if (!err && t->file->index.part_count != 1 && t->file->block_count) err = CORE_ERR_UNSUPPORTED;
         if (!err && ftruncate(t->file->fd, (off_t)t->file->index.size)) err = core_error_from_errno(errno);

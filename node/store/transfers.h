@@ -40,12 +40,14 @@ struct transfer_file {
     int fd;                    // closed at the end of the transfer
     struct core_hash *blocks;  // hashes of the data that the file has already, by MiB
     uint32_t block_count;
+    struct core_id member;  // for whom it is fetched; it must be a reader of the object, or the error is REFUSED
+    bool *is_restricted;    // is set when the index arrives, if the object has readers; may be NULL
     struct object_index index;
     uint32_t users;  // number of users: the transfer, and jobs that write
 };
 
 // Takes over `fd`, even without memory (NULL).
-struct transfer_file *transfer_file_new(int fd);
+struct transfer_file *transfer_file_new(int fd, const struct core_id *member);
 void transfer_file_drop(struct transfer_file *f);
 
 struct transfer {

@@ -33,7 +33,7 @@ static void put_run(struct worker_job *job, struct worker *w)
     (void)w;
     struct carried_batch *b = (struct carried_batch *)job;
     for (struct carried_result *r = b->results; !job->err && r < b->results + b->count; r++)
-        job->err = shared_store_put_bytes(b->all->store, (struct slice){r->bytes, r->size}, &r->root);
+        job->err = shared_store_put_bytes(b->all->store, (struct slice){r->bytes, r->size}, OBJECT_FOR_ALL, &r->root);
     if (!job->err) job->err = shared_store_sync(b->all->store);
 }
 
@@ -43,7 +43,7 @@ static void put_done(struct worker_job *job)
     struct keeper *k = b->all->keeper;
     const struct carried_result *end = b->results + b->count;
     for (const struct carried_result *r = b->results; !job->err && r < end; r++)
-        tasks_keep(b->all, &b->id, &r->root, r->size, "out", r->part);
+        tasks_keep(b->all, &b->id, &r->root, r->size, OBJECT_FOR_ALL, "out", r->part);
     for (const struct carried_result *r = b->results; r < end; r++) {
         keeper_release(k, &r->root);
         if (job->err && !hash_is_zero(&r->root)) keeper_forget(k, &r->root);

@@ -64,6 +64,7 @@ static void ready(void *own) { warm_ready(own); }
 static void gone(void *own, const struct core_id *peer) { warm_gone(own, peer); }
 static void second(void *own)
 {
+    kept_results_review(own);
     tasks_second(own);
     tasks_sweep(own);
     lost_inputs_second(own);
@@ -72,6 +73,7 @@ static void second(void *own)
     task_rows_second(own);
     tasks_cancel_failed(own);
 }
+static bool give_up(void *own, enum disk_spare what) { return what == DISK_ORPHANS && tasks_give_up_orphan(own); }
 static bool news(void *own) { return tasks_have_news(own); }
 static void lending(void *own) { tasks_lent_anew(own); }
 static uint32_t targets(const void *own) { return kernel_slots_targets(own); }
@@ -250,7 +252,7 @@ static void metrics(void *own, struct metrics *m)
         for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
             struct task_ref ref;
             struct task_queue_status queue;
-            if (job_ended(job)) continue;
+            if (task_has_ended(job)) continue;
             const bool has_entries = task_queue_status(job, &queue) && queue.unfetched <= ENTRY_SERIES_MOST;
             task_ref_of_job(job, &ref);
             if (!has_entries) add_series(own, m, families[k].name, k, &ref);
@@ -284,6 +286,7 @@ const struct driver map_driver = {
     .second = second,
     .going = going,
     .news = news,
+    .give_up = give_up,
     .lending = lending,
     .needs_share = needs_share,
     .status = status,

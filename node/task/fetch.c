@@ -22,11 +22,13 @@ struct fetching {
     struct worker_job job;
     struct tasks *all;
     struct core_hash object;
+    struct core_id owner;  // of the task
     char path[TASKS_PATH + INPUT_NAME_MAX];
     enum task_fetch_as as;
     bool waits;
-    bool shared;  // a stored folder, which other tasks may use, too
-    bool ready;   // .. that was already unpacked
+    bool shared;         // a stored folder, which other tasks may use, too
+    bool ready;          // .. that was already unpacked
+    bool is_restricted;  // as its transfer has found
     int fd;
     void (*done)(void *context, enum core_err err);
     void *context;
@@ -84,12 +86,17 @@ static void fetch_run(struct worker_job *job, struct worker *w)
     if (f->fd < 0)
         f->fd = open(f->path, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
                      f->as == TASK_FETCH_PROGRAM ? 0755 : 0644);
-    job->err = f->fd < 0 ? core_error_from_errno(errno) : shared_store_write(f->all->store, &f->object, f->fd, NULL);
+    job->err = f->fd < 0 ? core_error_from_errno(errno)
+                         : shared_store_write(f->all->store, &f->object, &f->owner, f->fd, NULL);
+    // A later task would get the unpacked folder without a check of its owner.
+    if (!job->err && f->shared) f->shared = shared_store_has(f->all->store, &f->object);
 }
 
 static void fetched(void *context, enum core_err err)
 {
-    end(context, err);
+    struct fetching *f = context;
+    f->shared &= !f->is_restricted;
+    end(f, err);
 }
 
 static void fetch_done(struct worker_job *job)
@@ -101,11 +108,12 @@ static void fetch_done(struct worker_job *job)
         return;
     }
     const int file = dup(f->fd);
-    struct transfer_file *to = file >= 0 ? transfer_file_new(file) : NULL;
+    struct transfer_file *to = file >= 0 ? transfer_file_new(file, &f->owner) : NULL;
     if (!to) {
         end(f, CORE_ERR_NO_MEMORY);
         return;
     }
+    to->is_restricted = &f->is_restricted;
     const uint32_t count = keeper_holders(f->all->keeper, &f->object, holders, FETCH_PEERS_MAX);
     const enum core_err err = transfers_start_file(f->all->transfers, &f->object, holders, count, to, fetched, f);
     f->waits = err == CORE_ERR_LIMIT;  // other objects are being fetched
@@ -125,9 +133,10 @@ static bool is_stored(const struct tasks *all, const struct core_hash *object)
     return false;
 }
 
-void tasks_fetch(struct tasks *all, const struct core_hash *object, const char *path, enum task_fetch_as as,
+void tasks_fetch(const struct task *t, const struct core_hash *object, const char *path, enum task_fetch_as as,
                  void (*done)(void *context, enum core_err err), void *context)
 {
+    struct tasks *all = t->all;
     struct fetching *f = calloc(1, sizeof *f);
     if (!f) {
         done(context, CORE_ERR_NO_MEMORY);
@@ -136,6 +145,7 @@ void tasks_fetch(struct tasks *all, const struct core_hash *object, const char *
     *f = (struct fetching){.job = {.name = "fetch", .priority = JOB_NORMAL, .run = fetch_run, .done = fetch_done},
                            .all = all,
                            .object = *object,
+                           .owner = t->owner,
                            .as = as,
                            .shared = as == TASK_FETCH_FOLDER && is_stored(all, object),
                            .fd = -1,

@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "core/text.h"
 #include "gossip/gossip.h"
+#include "node/home/self.h"
 #include "node/runtime.h"
 #include "node/store/keeper.h"
 #include "node/store/shared_store.h"
@@ -134,14 +135,15 @@ static void listing_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct input_search *s = (struct input_search *)job;
+    const struct core_id *self = &s->all->self->key.id;
     struct task_input *input;
     uint8_t *bytes;
     size_t size;
-    job->err = shared_store_bytes(s->all->store, &s->list, INPUTS_LIMIT, &bytes, &size);
+    job->err = shared_store_bytes_for(s->all->store, &s->list, self, INPUTS_LIMIT, &bytes, &size);
     if (!job->err) job->err = task_inputs_read((struct slice){bytes, size}, &s->inputs);
     free(bytes);
     for (uint32_t i = 0; !job->err && (input = input_at(s, i)); i++)
-        input->stored = input->in_place || shared_store_has(s->all->store, &input->object);
+        input->stored = input->in_place || shared_store_has_for(s->all->store, &input->object, self);
 }
 
 static void listing_done(struct worker_job *job)

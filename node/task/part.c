@@ -266,7 +266,7 @@ void part_stored(struct task_part *p)
         report_object(p);
         return;
     }
-    tasks_keep(all, &p->id, &p->object, p->size, "out", p->is_entry ? 0 : p->number);
+    tasks_keep(all, &p->id, &p->object, p->size, p->readers, "out", p->is_entry ? 0 : p->number);
     p->stage = PART_KEEPING;
     p->kept_ms = all->rt->now_ms;
     const struct core_hash run = p->task->run;
@@ -429,14 +429,16 @@ void part_go_on(struct task_part *p)
     p->stage = PART_FETCHING;
     snprintf(name, sizeof name, "files/%s", p->input.name);
     part_path(p, name, path);
-    tasks_fetch(p->task->all, &p->input.object, path, p->input.program ? TASK_FETCH_PROGRAM : TASK_FETCH_FILE,
-                input_here, p);
+    tasks_fetch(p->task, &p->input.object, path, p->input.program ? TASK_FETCH_PROGRAM : TASK_FETCH_FILE, input_here,
+                p);
 }
 
 struct task_part *part_add(struct task *t, const struct task_work *work, const struct task_spec *spec)
 {
     struct task_part *p = calloc(1, sizeof *p);
-    uint8_t *program = malloc(spec->program.size);
+    uint8_t buffer[TASK_READERS_SIZE];
+    const struct slice readers = task_tail_readers(&spec->tail, &spec->creator, buffer);
+    uint8_t *program = malloc(spec->program.size + readers.size);
     struct kernel_batch *batch = t->kernel ? kernel_batch_open(t, work) : NULL;
     if (!p || !program || (t->kernel && !batch) || (!t->is_mixed && !part_reach_open(t, spec))) {
         kernel_batch_close(batch);
@@ -445,6 +447,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         return NULL;
     }
     memcpy(program, spec->program.data, spec->program.size);
+    memcpy(program + spec->program.size, buffer, readers.size);
     const bool is_compared = task_spec_workers_needed(spec) > 1;
     *p = (struct task_part){
         .next = t->parts,
@@ -455,6 +458,7 @@ struct task_part *part_add(struct task *t, const struct task_work *work, const s
         .input_number = work->part % task_spec_distinct(spec),
         .program = {program, spec->program.size},
         .program_copy = program,
+        .readers = {program + spec->program.size, readers.size},
         .kind = t->warm ? &warm_part_kind : part_kind_of(spec->program),
         .reuses = spec->replicas < 2,  // otherwise the process ids would differ between the replicas
         .is_only_part = spec->parts == 1,

@@ -217,7 +217,8 @@ static enum core_err store_pack(struct task_part *p, const struct pack *pack, ch
     int fd = -1;
     enum core_err err = shared_store_new_file(p->task->all->store, &fd);
     if (!err) err = pack_write(pack, p->folder, fd, trouble);
-    if (!err) err = shared_store_put_file(p->task->all->store, fd, NULL, &p->object);
+    if (!err) err = shared_store_put_soon(p->task->all->store, fd, p->readers, NULL, &p->object);
+    if (!err) err = shared_store_sync(p->task->all->store);
     p->size = pack->size;
     if (fd >= 0) close(fd);
     return err;

@@ -99,8 +99,8 @@ bool queues_want(const struct task_draft *d)
     uint8_t body[STATEMENT_BODY];
     struct writer w = writer_over(body, sizeof body);
     if (!d->may_queue || !task_queue_admits(&d->spec) || part_kind_of(d->spec.program)->begin) return false;
-    task_entry_write(&w, &d->spec, &(struct task_entry_extras){.sealed_values = d->values});
-    return !w.overflowed;
+    task_entry_write(&w, &d->spec, &(struct task_entry_extras){0});
+    return !w.overflowed && w.size + variables_sealed_size(&d->spec.tail, d->values) <= sizeof body;
 }
 
 enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_hash *id)
@@ -126,8 +126,9 @@ enum core_err queues_add(struct tasks *all, struct task_draft *d, struct core_ha
     d->spec.created_ms = all->queued_ms = MAX(node_wall_ms(), all->queued_ms + 1);
     struct task_entry_extras extras = {.repeat_key = d->repeat_key};
     if (d->values.size) {
-        extras.sealed_values = (struct slice){memcpy(sealed, d->values.data, d->values.size), d->values.size};
-        variables_seal(all, &run, &d->spec.tail.reach, sealed, d->values.size);
+        extras.sealed_values = (struct slice){sealed, variables_sealed_size(&d->spec.tail, d->values)};
+        err = variables_seal(all, &run, &d->spec.tail, d->values, sealed);
+        if (err) return err;
     }
     struct writer w = writer_over(body, sizeof body);
     task_entry_write(&w, &d->spec, &extras);
@@ -150,6 +151,13 @@ static void give_order(struct tasks *all, const struct task_ref *ref, enum task_
     queues_order(all, &ref->job->run, order, (struct slice){ref->it.id.bytes, CORE_HASH_SIZE});
 }
 
+void task_ref_discard(struct tasks *all, const struct task_ref *ref)
+{
+    const struct core_hash run = ref->job->run;
+    tasks_tell(all, &run,
+               &(struct task_reply){.what = TASK_DISCARDS, .part = ref->is_entry ? ref->it.part : TASK_WHOLE});
+}
+
 void task_ref_command(struct tasks *all, const struct task_ref *ref, enum run_command_kind kind)
 {
     struct protocol *p = all->protocol;
@@ -162,7 +170,9 @@ void task_ref_command(struct tasks *all, const struct task_ref *ref, enum run_co
 
 void task_ref_take(struct tasks *all, const struct task_ref *ref)
 {
-    if (!ref->is_entry)
+    if (task_is_in_custody(ref->job))
+        task_ref_discard(all, ref);
+    else if (!ref->is_entry)
         tasks_tell(all, &ref->it.id, &(struct task_reply){.what = TASK_TAKEN});
     else if (id_equal(&ref->it.spec.creator, &all->self->key.id))
         give_order(all, ref, TASK_ORDER_TAKE);

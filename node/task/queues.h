@@ -21,7 +21,8 @@ void queues_note_fit(struct tasks *all, const struct task_spec *job);
 void queues_order(struct tasks *all, const struct core_hash *queue, enum task_queue_order order, struct slice body);
 // Gives a command to a task, or the equal order to an entry. References are invalid afterwards.
 void task_ref_command(struct tasks *all, const struct task_ref *ref, enum run_command_kind kind);
-void task_ref_take(struct tasks *all, const struct task_ref *ref);  // the same for: its maker has all results
+void task_ref_take(struct tasks *all, const struct task_ref *ref);     // the same for: its maker has all results
+void task_ref_discard(struct tasks *all, const struct task_ref *ref);  // .. and for TASK_DISCARDS
 // Ends the queues whose entries have all ended a while ago. Call it each second.
 void queues_close_spent(struct tasks *all);
 

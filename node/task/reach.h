@@ -40,9 +40,10 @@ struct part_reach {
 CORE_MUST_USE enum core_err variables_keep(struct tasks *all, struct slice values);
 // Does this peer have the task's values, if it has any? If not it asks, and calls task_prepared later.
 bool variables_are_here(struct task *t);
-// On the maker: encrypts an entry's values in place.
-void variables_seal(const struct tasks *all, const struct core_hash *queue, const struct task_reach *reach,
-                    uint8_t *values, size_t size);
+// On the maker: encrypts an entry's values into `sealed`, of variables_sealed_size. MALFORMED: a host's id is no key.
+CORE_MUST_USE enum core_err variables_seal(const struct tasks *all, const struct core_hash *queue,
+                                           const struct task_tail *tail, struct slice values, uint8_t *sealed);
+size_t variables_sealed_size(const struct task_tail *tail, struct slice values);
 // Does this peer have the key of the mixed queue? If not it asks, and raises tasks.lent_version once it has it.
 bool variables_have_key(struct task *queue);
 // A worker's reason for refusing an entry until then.

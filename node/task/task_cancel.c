@@ -1,5 +1,6 @@
 // The verbs that cancel tasks. All named entries of a mixed queue are cancelled by one order, and so by one decision;
-// other tasks get their commands at once, side by side. Loop's thread.
+// other tasks get their commands at once, side by side. Results are deleted only with `delete`: a finished task stays
+// as it is, and the finished parts of another go into its maker's custody (kept_results.c). Loop's thread.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,7 @@ enum {
     REMEDY_SIZE = 400,
 };
 
-enum verdict { CANCELS, HAS_RESULTS, IS_REFUSED };
+enum verdict { CANCELS, HAS_RESULTS, IS_FINISHED, IS_REFUSED };
 
 struct target {
     struct core_hash id;
@@ -32,6 +33,7 @@ struct target {
 struct ending {
     struct tasks *all;
     bool is_single;
+    bool deletes;
     uint64_t again_ms, progress_ms;
     uint32_t count, room;
     uint32_t open;             // the targets from this index on have ended
@@ -44,7 +46,8 @@ struct ending {
 
 static bool goes_on(const struct ending *e, const struct target *t, struct task_ref *ref)
 {
-    return t->verdict == CANCELS && task_ref_find(e->all->protocol->peer, &t->id, ref) && !ref->it.has_ended;
+    if (t->verdict != CANCELS || !task_ref_find(e->all->protocol->peer, &t->id, ref)) return false;
+    return !ref->it.has_ended || task_custody_of(ref->job) == TASK_CUSTODY_DUE;
 }
 
 static bool is_mixed(const struct job *job)
@@ -81,9 +84,9 @@ static bool give_commands(const struct ending *e)
     struct task_ref ref;
     bool has_all = true;
     for (uint32_t i = 0; (job = peer_job_at(e->all->protocol->peer, i, &task_kind)); i++)
-        if (!job_ended(job) && is_mixed(job)) has_all &= cancel_entries(e, job);
+        if (!job_ended(job) && !task_is_in_custody(job) && is_mixed(job)) has_all &= cancel_entries(e, job);
     for (uint32_t i = e->open; i-- > 0;) {
-        if (!goes_on(e, &e->targets[i], &ref)) continue;
+        if (!goes_on(e, &e->targets[i], &ref) || ref.it.has_ended) continue;
         if (ref.is_entry && (ref.it.is_given_up || is_mixed(ref.job))) continue;
         if (ref.is_entry && task_queue_status(ref.job, &queue) && queue.backlog >= 2 * TASK_QUEUE_BACKLOG)
             has_all = false;
@@ -130,8 +133,11 @@ static json_t *target_json(const struct ending *e, const struct target *t)
     struct task_ref ref;
     if (t->verdict == IS_REFUSED) return json_pack("{s:s}", "state", "refused");
     const char *state = goes_on(e, t, &ref) ? "cancelling" : "cancelled";
-    json_t *answer =
-        json_pack("{s:o, s:s}", "id", json_hash(&t->id), "state", t->verdict == HAS_RESULTS ? "has_results" : state);
+    if (t->verdict == HAS_RESULTS) state = "has_results";
+    if (t->verdict == IS_FINISHED) state = "ready";
+    json_t *answer = json_pack("{s:o, s:s}", "id", json_hash(&t->id), "state", state);
+    const uint32_t kept = task_ref_find(e->all->protocol->peer, &t->id, &ref) ? task_ref_kept_parts(&ref) : 0;
+    if (kept) json_object_set_new(answer, "kept", json_integer(kept));
     if (!e->is_single) json_object_set_new(answer, "ran", json_boolean(t->may_have_run));
     return answer;
 }
@@ -148,6 +154,7 @@ static void cancel_tick(struct session *s, uint64_t now_ms)
 {
     struct ending *e = s->state;
     struct task_ref ref;
+    kept_results_review(e->all);
     for (; e->open && !goes_on(e, &e->targets[e->open - 1], &ref); e->open--) e->progress_ms = now_ms;
     if (!e->open || now_ms >= e->progress_ms + CANCEL_MS) {
         if (e->is_single || ask_workers(e, s)) session_end(s, 0, answer_json(e));
@@ -169,12 +176,25 @@ static struct ending *open_ending(struct tasks *all, struct session *s, size_t r
 {
     struct ending *e = calloc(1, sizeof *e + room * sizeof *e->targets);
     if (!e) session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the task cannot be cancelled");
-    if (e) *e = (struct ending){.all = all, .progress_ms = all->rt->now_ms, .room = (uint32_t)room};
+    if (e)
+        *e = (struct ending){
+            .all = all, .deletes = session_flag(s, "delete"), .progress_ms = all->rt->now_ms, .room = (uint32_t)room};
     return e;
+}
+
+// Ends this peer's custody of the targets' results, or prevents it.
+static void discard_results(const struct ending *e)
+{
+    struct task_ref ref;
+    for (const struct target *t = e->targets; t < e->targets + e->count; t++) {
+        if (t->verdict != CANCELS || !task_ref_find(e->all->protocol->peer, &t->id, &ref)) continue;
+        if (!ref.is_entry || task_is_in_custody(ref.job)) task_ref_discard(e->all, &ref);
+    }
 }
 
 static void begin_ending(struct ending *e, struct session *s)
 {
+    if (e->deletes) discard_results(e);
     e->open = e->count;
     e->all->followers++;
     s->state = e;
@@ -185,6 +205,22 @@ static void begin_ending(struct ending *e, struct session *s)
 static bool has_ended(const struct task_ref *ref)
 {
     return ref->it.has_ended || (ref->is_entry && ref->it.status.taken);
+}
+
+static bool has_nothing_to_cancel(const struct task_ref *ref, bool deletes)
+{
+    const bool has_kept_results = !ref->is_entry && task_is_in_custody(ref->job);
+    return has_ended(ref) && !(deletes && has_kept_results);
+}
+
+// Would the cancel only delete results? That of a queue would delete those of its finished entries.
+static bool is_finished(const struct task_ref *ref)
+{
+    for (uint32_t i = 0; !ref->is_entry && task_entry_id(ref->job, i); i++) {
+        const enum task_entry_stage stage = task_entry_stage(ref->job, i);
+        if (stage == TASK_STAGE_COMPLETE || stage == TASK_STAGE_FAILED) return true;
+    }
+    return !ref->it.spec.tail.queue && (ref->it.status.complete || ref->it.status.halted);
 }
 
 // ---- one task ----
@@ -207,7 +243,8 @@ void verb_task_cancel(struct tasks *all, struct session *s)
 {
     struct task_ref ref;
     if (!task_named(all, s, &ref)) return;
-    if (has_ended(&ref)) {
+    const bool deletes = session_flag(s, "delete");
+    if (has_nothing_to_cancel(&ref, deletes)) {
         char id[2 * CORE_HASH_SIZE + 1], remedy[64];
         hex_encode(id, ref.it.id.bytes, CORE_HASH_SIZE);
         snprintf(remedy, sizeof remedy, "'mycel task show %.8s' shows its state", id);  // a command may name many
@@ -218,10 +255,17 @@ void verb_task_cancel(struct tasks *all, struct session *s)
         refuse_stranger(all, s, &ref);
         return;
     }
+    if (!deletes && ref.it.spec.tail.queue && is_finished(&ref)) {
+        session_fail(s, CORE_ERR_REFUSED,
+                     "'mycel task cancel --all' ends the unfinished ones, and --delete deletes the queue",
+                     "that is a queue of jobs, some of which have unfetched results");
+        return;
+    }
     struct ending *e = open_ending(all, s, 1);
     if (!e) return;
     e->is_single = true;
-    e->targets[e->count++].id = ref.it.id;
+    e->targets[e->count++] =
+        (struct target){.id = ref.it.id, .verdict = !deletes && is_finished(&ref) ? IS_FINISHED : CANCELS};
     begin_ending(e, s);
 }
 
@@ -237,27 +281,31 @@ static void add_target(struct selection *sel, const struct task_ref *ref)
     struct ending *e = sel->ending;
     struct target *t = &e->targets[e->count++];
     check(e->count <= e->room);
-    if (!ref || has_ended(ref) || !job_obeys(ref->job, &e->all->self->key.id, RUN_CANCEL)) {
+    const bool spares_all = ref && !e->deletes && is_finished(ref);
+    const bool spares_queue = spares_all && ref->it.spec.tail.queue;
+    if (!ref || has_nothing_to_cancel(ref, e->deletes) || !job_obeys(ref->job, &e->all->self->key.id, RUN_CANCEL) ||
+        spares_queue) {
         t->verdict = IS_REFUSED;
         return;
     }
     *t = (struct target){.id = ref->it.id,
                          .verdict = sel->spares_results && ref->it.status.counted ? HAS_RESULTS : CANCELS,
                          .may_have_run = !ref->it.status.complete};
+    if (spares_all) t->verdict = IS_FINISHED;
 }
 
-// Counts this peer's tasks with a part to run, and adds them unless `sel` is NULL.
-static size_t add_own(const struct tasks *all, struct selection *sel)
+// Counts this peer's tasks with a part to run, or with results to delete, and adds them unless `sel` is NULL.
+static size_t add_own(const struct tasks *all, bool deletes, struct selection *sel)
 {
     const struct job *job;
     struct task_ref ref;
     size_t count = 0;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        if (job_ended(job) || !task_made_here(all, job)) continue;
+        if ((job_ended(job) && !task_is_in_custody(job)) || !task_made_here(all, job)) continue;
         task_ref_of_job(job, &ref);
         const bool is_queue = ref.it.spec.tail.queue;
         for (uint32_t k = 0; is_queue ? task_ref_of_entry(job, k, &ref) : k == 0; k++) {
-            if (has_ended(&ref) || ref.it.status.complete || ref.it.status.halted) continue;
+            if (has_nothing_to_cancel(&ref, deletes) || (!deletes && is_finished(&ref))) continue;
             if (sel) add_target(sel, &ref);
             count++;
         }
@@ -268,12 +316,13 @@ static size_t add_own(const struct tasks *all, struct selection *sel)
 void verb_task_cancel_many(struct tasks *all, struct session *s)
 {
     const json_t *names = json_object_get(s->request, "tasks");
-    const bool takes_own = session_flag(s, "all");
+    const bool takes_own = session_flag(s, "all"), deletes = session_flag(s, "delete");
     struct task_ref ref;
-    struct selection sel = {.ending = open_ending(all, s, takes_own ? add_own(all, NULL) : json_array_size(names)),
+    struct selection sel = {.ending =
+                                open_ending(all, s, takes_own ? add_own(all, deletes, NULL) : json_array_size(names)),
                             .spares_results = session_flag(s, "spare_results")};
     if (!sel.ending) return;
-    if (takes_own) (void)add_own(all, &sel);
+    if (takes_own) (void)add_own(all, deletes, &sel);
     for (size_t i = 0; !takes_own && i < json_array_size(names); i++) {
         const char *text = json_string_value(json_array_get(names, i));
         struct digits_list list = {0};

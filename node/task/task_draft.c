@@ -32,7 +32,7 @@ static enum core_err store_list(struct tasks *all, struct task_draft *d)
     if (err) return err;
     err = task_inputs_read((struct slice){bytes, size}, &checked);  // checks the list in the same way as its workers
     task_inputs_free(&checked);
-    if (!err) err = shared_store_put_bytes(all->store, (struct slice){bytes, size}, &d->spec.inputs);
+    if (!err) err = shared_store_put_bytes(all->store, (struct slice){bytes, size}, d->readers, &d->spec.inputs);
     if (!err) err = shared_store_sync(all->store);
     free(bytes);
     d->list_size = size;
@@ -76,7 +76,8 @@ static void keep_inputs(struct tasks *all, const struct task_draft *d, const str
 {
     struct task_input input;
     for (uint32_t at = 0, number = 0; next_object(d, &at, &input); number++) {
-        if (!again || !is_here(all, &input.object)) tasks_keep(all, run, &input.object, input.size, "in", number);
+        if (!again || !is_here(all, &input.object))
+            tasks_keep(all, run, &input.object, input.size, d->readers, "in", number);
         keeper_release(all->keeper, &input.object);
     }
 }

@@ -11,7 +11,8 @@ struct task_draft {
     struct task_order order;
     struct task_inputs inputs;  // the caller frees them
     uint64_t list_size;
-    struct slice values;  // of its variables (reach_order.h); the caller owns them
+    struct slice values;   // of its variables (reach_order.h); the caller owns them
+    struct slice readers;  // of its objects (task_tail_readers); likewise
     bool may_queue;
     uint64_t repeat_key;                     // as in task_entry_extras
     bool is_awaited;                         // a caller waits for it

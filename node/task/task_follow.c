@@ -402,6 +402,7 @@ static void follow_tick(struct session *s, uint64_t now_ms)
         return;
     }
     const bool is_current = all_told && !f->awaits_objects;
+    if (!all_told && s->output_used > OUTPUT_HELD) return;  // also a cancelled task may have many results
     if (f->waits && tell_failure(f, s, &ref)) return;
     if (f->fit_ms && !ref.it.has_ended && !tell_fit(f, s, &ref, now_ms)) return;
     if (f->refusal_ms && (refuse_if_unfit(f, s, &ref, now_ms) || f->refusal_ms)) return;

@@ -5,8 +5,8 @@
 void task_ref_of_job(const struct job *job, struct task_ref *ref)
 {
     struct task_queue_status queue;
-    *ref = (struct task_ref){.job = job,
-                             .it = {.id = job->run, .has_ended = job_ended(job), .is_given_up = job_given_up(job)}};
+    *ref = (struct task_ref){
+        .job = job, .it = {.id = job->run, .has_ended = task_has_ended(job), .is_given_up = task_is_given_up(job)}};
     task_status(job, &ref->it.status);
     ref->it.spec = *ref->it.status.spec;
     ref->it.status.spec = &ref->it.spec;
@@ -30,6 +30,16 @@ bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct t
     for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++)
         if (task_ref_of_entry(job, task_entry_find(job, id), ref)) return true;
     return false;
+}
+
+uint32_t task_ref_kept_parts(const struct task_ref *ref)
+{
+    if (!ref->it.has_ended || ref->is_entry || !task_is_in_custody(ref->job)) return 0;
+    struct task_verdict verdict;
+    uint32_t count = 0;
+    for (uint32_t part = 0; part < task_spec_distinct(&ref->it.spec); part++)
+        count += task_ref_verdict(ref, part, &verdict);
+    return count;
 }
 
 bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result)
@@ -63,7 +73,7 @@ void task_refs_with_program(const struct peer *peer, const struct core_id *maker
     struct task_queue_status queue;
     struct task_ref ref;
     for (uint32_t i = 0; (job = peer_job_at(peer, i, &task_kind)); i++) {
-        if (job_ended(job) || !id_equal(&job->origin.maker, maker)) continue;
+        if (task_has_ended(job) || !id_equal(&job->origin.maker, maker)) continue;
         if (!task_queue_status(job, &queue)) {
             task_ref_of_job(job, &ref);
             if (!each(context, &ref)) return;

@@ -17,6 +17,8 @@ struct task_ref {
 void task_ref_of_job(const struct job *job, struct task_ref *ref);
 bool task_ref_of_entry(const struct job *queue, uint32_t index, struct task_ref *ref);  // false: there are fewer
 bool task_ref_find(const struct peer *peer, const struct core_hash *id, struct task_ref *ref);
+// The number of results that this peer keeps of a cancelled task.
+uint32_t task_ref_kept_parts(const struct task_ref *ref);
 // As task_part_result, by the part's number in the referenced task.
 bool task_ref_result(const struct task_ref *ref, uint32_t part, struct task_part_result *result);
 // As task_part_verdict, likewise. Each copy has that number.

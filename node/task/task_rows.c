@@ -282,7 +282,7 @@ void task_rows_list(const struct tasks *all, struct work_list *l)
     const struct job *job;
     struct task_ref ref;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        if (job_ended(job)) continue;
+        if (task_has_ended(job)) continue;
         task_ref_of_job(job, &ref);
         if (ref.it.spec.tail.queue)
             add_queue(all, &ref, l);

@@ -245,7 +245,7 @@ static void prepare(struct task *t)
     }
     const struct task_input *input = &t->inputs.sent[t->sent];
     snprintf(path, sizeof path, "%s/sent/%s", t->folder, input->name);
-    tasks_fetch(t->all, &input->object, path,
+    tasks_fetch(t, &input->object, path,
                 input->folder    ? TASK_FETCH_FOLDER
                 : input->program ? TASK_FETCH_PROGRAM
                                  : TASK_FETCH_FILE,
@@ -280,7 +280,7 @@ void task_begin(struct task *t, const struct task_spec *spec)
         ready(t);
     } else {
         snprintf(path, sizeof path, "%s/list", t->folder);
-        tasks_fetch(t->all, &spec->inputs, path, TASK_FETCH_FILE, list_here, t);
+        tasks_fetch(t, &spec->inputs, path, TASK_FETCH_FILE, list_here, t);
     }
 }
 

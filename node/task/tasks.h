@@ -67,6 +67,7 @@ struct task_part {
     enum task_placeholders placeholders;
     struct slice program;  // the words of its program, each followed by a zero byte
     uint8_t *program_copy;
+    struct slice readers;  // of its result (task_tail_readers); they follow the words in program_copy
     bool given_back;       // cancelled because this peer rests: the task is told
     bool stopped;          // .. or because the task has asked for that
     _Atomic bool warned;   // its task was cancelled: it gets SIGTERM, and its output stays for a while (PART_CANCELLED)
@@ -235,6 +236,8 @@ struct tasks {
     bool has_deferred;          // admission.c ..
     uint64_t admission_ms;      // .. and the time of its next review
     uint64_t queued_ms;         // the date of this peer's last entry in a queue
+    uint64_t custody_ms;        // kept_results.c: the time of the next review, ..
+    uint64_t claimed_at;        // .. and the keeper's queued_bytes after its last claims
     uint64_t let_go_state;      // of the tasks and the store when their objects were last compared
 };
 
@@ -283,9 +286,10 @@ void tasks_offer(struct tasks *all, bool has_offers);
 // Disk space that parts and their results may still use. A gigabyte always stays free, or a tenth of a small disk.
 uint64_t tasks_disk_left(const struct tasks *all);
 bool tasks_disk_is_full(const struct tasks *all);  // so this peer refuses work that it would otherwise take
-// The mesh's store should keep the object until the task has ended. `what`: "in" or "out".
+// The mesh's store should keep the object until the task has ended, on members among its `readers`. `what`: "in" or
+// "out".
 void tasks_keep(struct tasks *all, const struct core_hash *run, const struct core_hash *object, uint64_t size,
-                const char *what, uint32_t number);
+                struct slice readers, const char *what, uint32_t number);
 bool tasks_keeps(const struct tasks *all, const struct core_hash *run, const struct core_hash *object, const char *what,
                  uint32_t number);  // has that taken effect?
 void tasks_tell(struct tasks *all, const struct core_hash *run, const struct task_reply *reply);
@@ -302,6 +306,23 @@ void entry_checks_begin(struct tasks *all, const struct job *queue, const struct
 // ---- kept_objects.c ----
 // Releases the objects that were kept for ended tasks.
 void tasks_let_go(struct tasks *all);
+// The disk is short: releases the objects of one task whose maker is lost. False: there is none.
+bool tasks_give_up_orphan(struct tasks *all);
+struct kept_object {
+    struct core_hash root;
+    uint64_t size;
+    const char *what;  // with `number`, as for tasks_keep
+    uint32_t number;
+};
+// Iterates over the objects that any member keeps for the task under object->what and number; begin with `*at` 0.
+bool tasks_find_kept(const struct tasks *all, const struct core_hash *run, uint32_t *at, struct kept_object *object);
+// Wants an object that this peer may lack: on this peer `alone`, or else as tasks_keep. False: it does so already.
+bool tasks_claim(struct tasks *all, const struct core_hash *run, const struct kept_object *object, bool alone,
+                 struct slice readers);
+
+// ---- kept_results.c ----
+// Call it each second, and when a task was cancelled.
+void kept_results_review(struct tasks *all);
 
 // ---- withdrawal.c ----
 // Does the owner still allow the task's program on this peer?
@@ -334,8 +355,9 @@ bool trial_is_denied_by_apparmor(const struct tasks *all);
 
 // ---- fetch.c ----
 enum task_fetch_as { TASK_FETCH_FILE, TASK_FETCH_PROGRAM, TASK_FETCH_FOLDER };
-// Gets an object as a new file, or unpacked, from this peer's store or from members that have it.
-void tasks_fetch(struct tasks *all, const struct core_hash *object, const char *path, enum task_fetch_as as,
+// Gets an object as a new file, or unpacked, from this peer's store or from members that have it. The task's owner
+// must be among its readers, or any member could have a host read it out.
+void tasks_fetch(const struct task *t, const struct core_hash *object, const char *path, enum task_fetch_as as,
                  void (*done)(void *context, enum core_err err), void *context);
 void tasks_sweep(struct tasks *all);  // deletes unpacked folders that no task uses
 
@@ -440,5 +462,7 @@ CORE_MUST_USE enum core_err part_pack_result(const struct task_part *p, uint64_t
 
 // ---- total_files.c ----
 void total_files_work(struct tasks *all, const struct job *job, uint32_t kind, const struct task_work *work);
+// Would this peer have the task's total after a restart, if there is one? If not, it begins to save it.
+bool total_files_are_here(struct tasks *all, const struct job *job);
 
 #endif

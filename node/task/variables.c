@@ -2,7 +2,7 @@
 // asks for the values when it gets its first part. Loop's thread.
 //
 //   worker                                       the task's maker, or another worker while the maker is away
-//   VARIABLES_ASK, each second        ->         no answer, unless the asker has offered slots to the task
+//   VARIABLES_ASK, each second        ->         no answer, unless the asker is a host that has offered slots
 //   checks the hash                   <-         VARIABLES_TELL, sealed for the asker's key
 //
 // The maker keeps them in HOME/variables/HASH, and workers in memory, until the task has ended.
@@ -10,6 +10,9 @@
 // The entries of a mixed queue carry their values, encrypted, so that they run while their maker is away. Each worker
 // gets the queue's key by the same messages, as soon as it has made its offer. The key is the maker's signature of the
 // queue's id: the maker needs no file for it, and a worker can check what another one gives it.
+//
+// An entry that names its hosts has a key of its own instead, which stands before its values, sealed for each host in
+// their order.
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +31,7 @@
 #include "node/task/tasks.h"
 
 enum { ASKS_MAX = 20, LATE_ASK_S = 11, TURNS = 4, NAME_SIZE = 16 + 2 * CORE_HASH_SIZE };
+enum { KEY_BOX_SIZE = CORE_SIG_SIZE + SEALED_BOX_MORE };
 
 static const char folder_name[] = "variables";
 static const char key_domain[] = "mycel queue key v1";
@@ -121,23 +125,60 @@ static void mask(const uint8_t key[CORE_SIG_SIZE], const struct task_reach *reac
     sealed_box_mask(&secret, &nonce, values, size);
 }
 
-void variables_seal(const struct tasks *all, const struct core_hash *queue, const struct task_reach *reach,
-                    uint8_t *values, size_t size)
+static size_t boxes_size(const struct task_tail *tail)
 {
-    mask(make_key(all, queue).bytes, reach, values, size);
+    return tail->hosts.size / CORE_ID_SIZE * KEY_BOX_SIZE;
+}
+
+size_t variables_sealed_size(const struct task_tail *tail, struct slice values)
+{
+    return values.size ? boxes_size(tail) + values.size : 0;
+}
+
+enum core_err variables_seal(const struct tasks *all, const struct core_hash *queue, const struct task_tail *tail,
+                             struct slice values, uint8_t *sealed)
+{
+    struct core_sig key = make_key(all, queue);
+    if (tail->hosts.size) random_bytes(key.bytes, sizeof key.bytes);
+    for (struct reader hosts = reader_over(tail->hosts.data, tail->hosts.size); hosts.at < hosts.size;) {
+        const struct core_id host = read_id(&hosts);
+        const enum core_err err = sealed_box_make(&host, key.bytes, sizeof key.bytes, sealed);
+        if (err) return err;
+        sealed += KEY_BOX_SIZE;
+    }
+    mask(key.bytes, &tail->reach, memcpy(sealed, values.data, values.size), values.size);
+    return CORE_ERR_OK;
 }
 
 static struct task *task_of(const struct tasks *all, const struct core_hash *run, bool asks);
 
+// False: this peer has no key for the entry.
+static bool find_entry_key(const struct task *t, const struct task_entry *entry, struct core_sig *key)
+{
+    const struct slice hosts = entry->spec.tail.hosts;
+    const struct core_key *self = &t->all->self->key;
+    for (size_t i = 0; i < hosts.size / CORE_ID_SIZE; i++) {
+        const struct slice box = {entry->extras.sealed_values.data + i * KEY_BOX_SIZE, KEY_BOX_SIZE};
+        if (memcmp(hosts.data + i * CORE_ID_SIZE, self->id.bytes, CORE_ID_SIZE) == 0)
+            return !sealed_box_open(self, box, key->bytes);
+    }
+    const struct task *queue = hosts.size ? NULL : task_of(t->all, &t->run, false);
+    if (queue) memcpy(key->bytes, queue->reach->values.data, sizeof key->bytes);
+    return queue != NULL;
+}
+
 bool variables_unseal(const struct task *t, const struct task_entry *entry, struct part_reach *r)
 {
     const struct slice sealed = entry->extras.sealed_values;
+    const size_t offset = boxes_size(&entry->spec.tail);
+    struct core_sig key;
     if (!sealed.size) return true;
-    const struct task *queue = task_of(t->all, &t->run, false);
-    uint8_t *values = queue ? malloc(sealed.size) : NULL;
+    if (sealed.size <= offset || !find_entry_key(t, entry, &key)) return false;
+    const size_t size = sealed.size - offset;
+    uint8_t *values = malloc(size);
     if (!values) return false;
-    r->values = (struct slice){memcpy(values, sealed.data, sealed.size), sealed.size};
-    mask(queue->reach->values.data, &r->needs.reach, values, sealed.size);
+    r->values = (struct slice){memcpy(values, sealed.data + offset, size), size};
+    mask(key.bytes, &r->needs.reach, values, size);
     return variables_match(r->values, &r->needs.reach);
 }
 
@@ -228,7 +269,7 @@ static void answer(struct tasks *all, const struct core_id *to, const struct cor
     if (!job || job_ended(job)) return;
     task_status(job, &status);
     const struct task_spec *spec = status.spec;
-    if (!works_for(job, spec->tail.mixed, to)) return;
+    if (!works_for(job, spec->tail.mixed, to) || !task_tail_allows_host(&spec->tail, to)) return;
     const struct slice kept =
         spec->tail.mixed ? own_key(all, &spec->creator, run) : read_kept(all, &spec->creator, &spec->tail.reach);
     const struct slice values = kept.size || !t ? kept : t->reach->values;

@@ -204,6 +204,8 @@ json_t *task_json(const struct tasks *all, const struct task_ref *ref)
     json_object_set_new(task, "after", after_json(spec->tail.after));
     json_object_set_new(task, "jobs", spec->tail.jobs ? json_integer((json_int_t)spec->tail.jobs) : json_null());
     json_object_set_new(task, "halt", spec->tail.halt ? json_integer((json_int_t)spec->tail.halt) : json_null());
+    if (task_ref_kept_parts(ref)) json_object_set_new(task, "kept", json_integer(task_ref_kept_parts(ref)));
+    if (!task_spec_has_reader(spec, &all->self->key.id)) json_object_set_new(task, "restricted", json_true());
     json_object_set_new(task, "priority", json_integer(spec->priority));
     if (spec->tail.audits) json_object_set_new(task, "audits", verdict_report_audits(all, job));
     if (spec->targets) json_object_set_new(task, "targets", json_integer(spec->targets));
@@ -345,7 +347,7 @@ void verb_task_ls(struct tasks *all, struct session *s)
     l.repeat_key = task_repeat_key(all, s);
     if (l.program) list_with_program(&l);
     for (uint32_t i = 0; !l.program && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++)
-        jobs += task_queue_status(job, &queue) && !job_ended(job) ? queue.unfetched : 1;
+        jobs += task_queue_status(job, &queue) && !task_has_ended(job) ? queue.unfetched : 1;
     l.workers_room = jobs < LISTED_MOST ? (LISTED_MOST - jobs) * WORKERS_A_JOB : 0;
     for (uint32_t i = 0; !l.program && (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
         task_ref_of_job(job, &ref);
@@ -406,7 +408,7 @@ json_t *tasks_going_on_json(const struct tasks *all)
     const struct job *job;
     struct task_ref ref;
     for (uint32_t i = 0; (job = peer_job_at(all->protocol->peer, i, &task_kind)); i++) {
-        if (job_ended(job)) continue;
+        if (task_has_ended(job)) continue;
         task_ref_of_job(job, &ref);
         if (ref.it.spec.tail.queue)
             add_entry_summaries(all, job, list);
@@ -434,7 +436,11 @@ void verb_task_follow(struct tasks *all, struct session *s)
     struct task_ref ref;
     if (!task_named(all, s, &ref)) return;
     const struct core_hash id = ref.it.id;
-    if (!session_flag(s, "call"))
+    const bool wants_results = session_flag(s, "call") || session_flag(s, "wait");
+    if (wants_results && !task_spec_has_reader(&ref.it.spec, &all->self->key.id))
+        session_fail(s, CORE_ERR_REFUSED, "ask on the peer that has submitted it",
+                     "permission denied: the task's --host doesn't name this peer");
+    else if (!session_flag(s, "call"))
         task_follow(all, s, &id, session_flag(s, "wait"));
     else if (ref.it.spec.tail.queue)
         session_fail(s, CORE_ERR_REFUSED, "give the id of one job, from 'mycel task ls'", "that is a queue of jobs");
@@ -450,13 +456,15 @@ void verb_task_taken(struct tasks *all, struct session *s)
     struct task_ref ref;
     if (!task_named(all, s, &ref)) return;
     const struct core_hash id = ref.it.id;
-    if ((!ref.it.status.complete && !ref.it.status.halted) || ref.it.spec.tail.queue) {
+    const bool has_all = ref.it.status.complete || ref.it.status.halted || task_is_in_custody(ref.job);
+    if (!has_all || ref.it.spec.tail.queue) {
         session_fail(s, CORE_ERR_REFUSED, "wait until all parts have one", "not every part has a result yet");
         return;
     }
     json_t *total = task_total_json(ref.job);
     // Many tasks may end within a second, and push this one out of the table. A queue stays for longer.
     if (!ref.is_entry) task_after_review(all);
-    if (task_ref_find(all->protocol->peer, &id, &ref) && !ref.it.has_ended) task_ref_take(all, &ref);
+    if (task_ref_find(all->protocol->peer, &id, &ref) && (!ref.it.has_ended || task_is_in_custody(ref.job)))
+        task_ref_take(all, &ref);
     session_end(s, 0, json_pack("{s:o, s:o}", "id", json_hash(&id), "total", total));
 }

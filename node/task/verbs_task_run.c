@@ -33,8 +33,9 @@ struct reading {
     uint64_t session;
     int file;
     struct task_draft draft;
-    struct reach_order reach;                        // the draft's points here, ..
-    uint8_t hosts[TASK_HOSTS_MAX * TASK_HOST_SIZE];  // .. and here
+    struct reach_order reach;              // the draft's points here, ..
+    struct core_id hosts[TASK_HOSTS_MAX];  // .. here, ..
+    uint8_t readers[TASK_READERS_SIZE];    // .. and here
     _Atomic uint64_t stored;
 };
 
@@ -78,7 +79,8 @@ static enum core_err store_small(struct reading *r, uint64_t size, struct core_h
     uint8_t *bytes = malloc((size_t)size + 1);
     if (!bytes) return CORE_ERR_NO_MEMORY;
     enum core_err err = read_exactly(r->file, bytes, (size_t)size);
-    if (!err) err = shared_store_put_bytes(r->all->store, (struct slice){bytes, (size_t)size}, object);
+    if (!err)
+        err = shared_store_put_bytes(r->all->store, (struct slice){bytes, (size_t)size}, r->draft.readers, object);
     free(bytes);
     return err;
 }
@@ -120,7 +122,7 @@ static enum core_err read_file(struct reading *r, bool *more)
     else if (!err)
         err = input.size < STORE_FILE_LEAST
                   ? store_small(r, input.size, &input.object)
-                  : shared_store_put_pipe(r->all->store, r->file, input.size, NULL, &input.object);
+                  : shared_store_put_pipe(r->all->store, r->file, input.size, r->draft.readers, NULL, &input.object);
     err = task_draft_add(r->all, &r->draft, what & TASK_STREAM_SENT, &input, err);
     atomic_fetch_add(&r->stored, 1);
     return err;
@@ -144,13 +146,13 @@ static bool gets_large_leases(const struct task_spec *spec)
 }
 
 // An object costs several syncs and messages, which slow a task with many short parts. But every member holds what
-// reports carry in its memory.
+// reports carry in its memory, also one that --host doesn't name.
 static uint64_t carried_bytes(const struct task_draft *d)
 {
     enum { PARTS_LEAST = 200, TASK_BYTES = 32 << 20, BYTES_LEAST = 100 };
     const struct task_spec *spec = &d->spec;
     const bool is_plain = !d->order.builtin && !task_spec_is_kernel(spec) && !spec->reduce && spec->replicas == 1;
-    if (!is_plain || spec->parts < PARTS_LEAST) return 0;
+    if (!is_plain || spec->parts < PARTS_LEAST || spec->tail.hosts.size) return 0;
     const uint64_t bytes = MIN(TASK_BYTES / spec->parts, TASK_CARRIED_MAX);
     return bytes < BYTES_LEAST ? 0 : bytes;
 }
@@ -419,15 +421,14 @@ static bool read_hosts(struct reading *r, struct session *s)
     }
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
-        struct core_id id;
-        if (!member_resolve(r->all->protocol->peer, s, name ? name : "", &id)) return false;
-        memcpy(r->hosts + i * TASK_HOST_SIZE, id.bytes, TASK_HOST_SIZE);
+        if (!member_resolve(r->all->protocol->peer, s, name ? name : "", &r->hosts[i])) return false;
     }
     if (r->draft.spec.tail.audits && json_array_size(names) == 1) {
         session_fail(s, CORE_ERR_USAGE, "name a second one", "--audits needs two members, and --host names one");
         return false;
     }
-    r->draft.spec.tail.hosts = (struct slice){r->hosts, json_array_size(names) * TASK_HOST_SIZE};
+    r->draft.spec.tail.hosts = (struct slice){(const uint8_t *)r->hosts, json_array_size(names) * sizeof *r->hosts};
+    r->draft.readers = task_tail_readers(&r->draft.spec.tail, &r->all->self->key.id, r->readers);
     return true;
 }
 

@@ -1,11 +1,12 @@
 // Entries of a job queue (queue.h): the jobs that share one, their bytes, and their state for the driver.
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "runs/task/queue_parts.h"
 
 enum {
-    GROWS_MS = 24 * 3600 * 1000,  // results stay until a week after the queue's last one, so it mustn't grow for ever
+    GROWS_MS = 24 * 3600 * 1000,  // its results go into custody together, so it mustn't grow for ever
 };
 
 // ---- jobs that share a queue ----
@@ -159,7 +160,8 @@ const struct core_hash *task_entry_id(const struct job *job, uint32_t index)
 bool task_entry_is_unfetched(const struct job *job, uint32_t index)
 {
     const struct task_queue *q = queue_of(job);
-    return !job_ended(job) && (index >= q->count || q->rows[index].state <= ENTRY_OPEN);
+    if (task_has_ended(job)) return false;
+    return index >= q->count || (q->rows[index].state <= ENTRY_OPEN && !q->rows[index].is_discarded);
 }
 
 enum task_entry_stage task_entry_stage(const struct job *job, uint32_t index)
@@ -204,7 +206,7 @@ uint32_t task_entry_find_repeat(const struct job *job, struct slice program, uin
     }
     for (uint32_t at = end < q->count ? end : q->count; at-- > 0;) {
         const struct task_entry_row *row = &q->rows[at];
-        if (key == (by_key ? row->repeat_key : row->program_key) && row->state <= ENTRY_OPEN) return at;
+        if (key == (by_key ? row->repeat_key : row->program_key) && task_entry_is_unfetched(job, at)) return at;
     }
     return UINT32_MAX;
 }
@@ -222,7 +224,7 @@ bool task_queue_status(const struct job *job, struct task_queue_status *status)
     const bool can_decide = chain_alive(job->chain) >= chain_quorum(job->chain);
     *status = (struct task_queue_status){.entries = entries,
                                          .held = q->held,
-                                         .unfetched = entries - q->ended,
+                                         .unfetched = entries - MIN(q->ended + q->discarded, entries),
                                          .backlog = q->backlog,
                                          .fits_heard = q->fits_heard,
                                          .voters = m->member_count,
@@ -249,6 +251,7 @@ static enum run_state state_of(const struct task_job *m, const struct task_entry
 {
     if (row->state == ENTRY_TAKEN) return RUN_DONE;
     if (row->state == ENTRY_CANCELLED) return RUN_CANCELLED;
+    if (m->custody == TASK_CUSTODY_FINISHED) return RUN_RUNNING;
     if (job_ended(m->job)) return has_result ? m->state : RUN_CANCELLED;
     return is_held ? RUN_PAUSED : m->state;
 }
@@ -260,7 +263,8 @@ bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *e)
     struct task_part_result result;
     if (!q || index >= q->count + q->pending_adds) return false;
     const bool is_decided = index < q->count, has_result = is_decided && task_part_result(job, index, &result);
-    const struct task_entry_row row = is_decided ? q->rows[index] : pending_row(q, pending_at(q, index));
+    struct task_entry_row row = is_decided ? q->rows[index] : pending_row(q, pending_at(q, index));
+    if (row.is_discarded) row.state = ENTRY_TAKEN;
     *e = (struct task_entry){.id = row.id, .part = is_decided ? index : TASK_ENTRY_PENDING};
     const bool is_sound = task_entry_read(&m->spec, row.body, &e->spec, &e->extras);
     check(is_sound);
@@ -273,10 +277,13 @@ bool task_entry_at(const struct job *job, uint32_t index, struct task_entry *e)
                                      .complete = has_result,
                                      .lease_ms = row.is_leased ? task_lease_until_ms(m) : UINT64_MAX,
                                      .taken = row.state == ENTRY_TAKEN || task_entry_is_ordered(&row, TASK_ORDER_TAKE)};
-    e->has_ended = row.state > ENTRY_OPEN || job_ended(job);
-    e->is_given_up = !e->has_ended && (task_entry_is_ordered(&row, TASK_ORDER_CANCEL) || job_given_up(job));
+    e->has_ended = row.state > ENTRY_OPEN || task_has_ended(job);
+    e->is_given_up = !e->has_ended && (task_entry_is_ordered(&row, TASK_ORDER_CANCEL) || task_is_given_up(job));
     e->is_released = task_entry_is_ordered(&row, TASK_ORDER_RELEASE);
     e->fatal_crashes = row.crash_count == row.crash_limit ? row.crash_count : 0;
-    e->ended_ago = row.state > ENTRY_OPEN ? q->ended - row.ended_as : job_ended(job) ? q->count - index : 0;
+    if (row.state > ENTRY_OPEN && !row.is_discarded)
+        e->ended_ago = q->ended - row.ended_as;
+    else if (e->has_ended)
+        e->ended_ago = q->count - index;
     return true;
 }

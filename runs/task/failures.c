@@ -24,6 +24,8 @@ enum {
 
 bool task_result_fits(const struct task_job *m, const struct task_part_result *r)
 {
+    // The worker of a result would get others' values to add up.
+    if (!task_spec_has_reader(&m->spec, &r->worker)) return false;
     return r->part < m->copy_count && r->tried <= task_part_retries(m, r->part) &&
            (m->spec.tail.measured || !r->usage.began_ms) && r->carried.size <= m->spec.tail.carried;
 }

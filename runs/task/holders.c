@@ -151,7 +151,7 @@ static bool total_follows(const struct task_job *m, const struct task_step *step
     uint32_t parts;
     if (!r->cut.height || step->height != r->cut.height || !task_set_within(&step->set, &r->cut.set)) return false;
     if (!task_set_bytes(&step->set).size) return true;
-    if (step->size > TASK_SMALL_TOTAL)
+    if (step->size > TASK_SMALL_TOTAL || (m->spec.tail.hosts.size && !task_step_carries_total(step)))
         return step->size <= AGGREGATE_BYTES_MAX && step->keeper_count && !step->bytes.size;
     const struct core_hash hash = hash_bytes(step->bytes.data, step->bytes.size);
     return step->size == step->bytes.size && hash_equal(&hash, &step->hash) && aggregate_valid(step->bytes, &parts) &&
@@ -163,10 +163,11 @@ bool task_step_follows(const struct task_job *m, const struct task_step *step)
     const struct task_reduction *r = m->reduction;
     if (!r) return false;
     switch (step->kind) {
-    case TASK_STEP_CUT: return true;  // the value's reports may add holders, and other bits are ignored
+    // The value's reports may add holders, and other bits are ignored. The root gets the values.
+    case TASK_STEP_CUT: return task_spec_has_reader(&m->spec, &step->root);
     case TASK_STEP_TOTAL: return total_follows(m, step);
     case TASK_STEP_VOID: return are_holders(r, &step->set) && !task_sets_meet(&step->set, &r->cut.set);
-    case TASK_STEP_LOST: return r->total.size > TASK_SMALL_TOTAL && hash_equal(&step->hash, &r->total.hash);
+    case TASK_STEP_LOST: return !task_step_carries_total(&r->total) && hash_equal(&step->hash, &r->total.hash);
     }
     return false;
 }

@@ -28,6 +28,7 @@ struct task_entry_row {
     uint8_t ordered;        // undecided orders, as bits from TASK_ORDER_ADD on
     uint8_t check;          // enum task_entry_check
     uint8_t losses;         // how often this peer has lost it
+    bool is_discarded;      // from the maker's custody
     bool is_accepted;       // as task_entry_is_accepted
     uint16_t slots;         // that it takes on this peer; 0: it doesn't run here, or isn't checked yet
     uint32_t unsaid_crash;  // an attempt for a CRASH order of this peer; 0: none
@@ -47,6 +48,7 @@ struct task_pending_order {
 struct task_queue {
     struct task_entry_row *rows;
     uint32_t count, held, ended;
+    uint32_t discarded;      // rows with is_discarded
     uint32_t barred;         // cancelled entries without a result
     struct key_map places;   // parts by the first bytes of their entries' ids
     struct key_map crashes;  // the decided CRASH orders, by their parts and attempts

@@ -416,6 +416,12 @@ void task_schedule(struct task_job *m, uint64_t now_ms, struct outbox *out)
 
 // ---- the driver's answers ----
 
+static bool is_about_attempt(const struct task_reply *reply)
+{
+    const bool is_about_total = reply->what == TASK_SAVED || reply->what == TASK_LOADED;
+    return !is_about_total && reply->what != TASK_KEPT && reply->what != TASK_DISCARDS;
+}
+
 // NULL: it wasn't requested, or was answered before.
 static struct task_attempt *attempt_of(struct task_job *m, const struct task_reply *reply)
 {
@@ -502,7 +508,7 @@ void task_work_replied(struct task_job *m, const struct task_reply *reply, uint6
     } else if (reply->what == TASK_ENDED && m->batches) {  // its batch has ended with TASK_RAN
         m->parts[reply->part].ran = false;
         take_results(m, reply, 1, m->parts[reply->part].tried, now_ms);
-    } else if (reply->what != TASK_SAVED && reply->what != TASK_LOADED) {
+    } else if (is_about_attempt(reply)) {
         struct task_attempt *a = attempt_of(m, reply);
         if (a) attempt_replied(m, a, reply, now_ms);
     }

@@ -19,6 +19,10 @@ void task_status(const struct job *job, struct task_status *status)
                                    .would_take = m->would_take,
                                    .lease_ms = task_lease_until_ms(m),
                                    .taken = m->taken};
+    if (m->custody != TASK_CUSTODY_FINISHED) return;
+    status->state = RUN_RUNNING;
+    status->halted = !status->complete;
+    status->taken = false;
 }
 
 bool task_part_result(const struct job *job, uint32_t part, struct task_part_result *result)

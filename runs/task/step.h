@@ -53,6 +53,12 @@ struct task_step {
     struct slice bytes;  // a view
 };
 
+// Does the total stand in its decision, which all members get? Otherwise its keepers have it.
+static inline bool task_step_carries_total(const struct task_step *total)
+{
+    return total->bytes.size == total->size;
+}
+
 void task_step_write(struct writer *w, const struct task_step *step);
 void task_step_read(struct reader *r, struct task_step *step);  // the reader fails at a false one
 

@@ -32,7 +32,7 @@ void task_steps_heard(struct task_job *m, const struct statement *statement, uin
         r->look_ms = 0;
     } else if (statement->what == TASK_STATEMENT_LOST && (root || id_equal(&statement->author, &m->spec.creator))) {
         const struct core_hash hash = read_hash(&in);
-        r->lost |= r->total.size > TASK_SMALL_TOTAL && hash_equal(&hash, &r->total.hash);
+        r->lost |= !task_step_carries_total(&r->total) && hash_equal(&hash, &r->total.hash);
     } else if (statement->what == TASK_STATEMENT_TOTAL && root) {
         r->root_ms = now_ms;
         task_step_read(&in, &step);
@@ -125,7 +125,7 @@ static struct core_id choose_root(const struct task_job *m, const struct task_se
         const uint32_t at = (r->failed_cuts + i) % r->holder_count;
         if (task_set_has(set, at)) return r->holders[at].id;
     }
-    return *task_self_id(m);
+    return task_spec_has_reader(&m->spec, task_self_id(m)) ? *task_self_id(m) : m->spec.creator;
 }
 
 void task_steps_plan(struct task_job *m, uint32_t counting, uint64_t now_ms, struct task_step *step)

@@ -9,9 +9,11 @@ struct row {
     uint64_t most;  // the largest number, or size
 };
 
+enum { HOST_SIZE_1_8 = 8 };
+
 #define AT(member) offsetof(struct task_tail, member)
 
-// By ascending tag. All bytes together must fit DESCRIPTION_LIMIT beside the longest program: 0.4 KiB are left.
+// By ascending tag. Beside the longest program, DESCRIPTION_LIMIT has room for all bytes together, with 40 hosts.
 static const struct row rows[] = {
     {32, BYTES, AT(reach.folders), REACH_FOLDERS_BYTES},
     {33, NUMBER, AT(reach.network), 1},
@@ -25,7 +27,7 @@ static const struct row rows[] = {
     {52, NUMBER, AT(measured), 1},
     {53, NUMBER, AT(shell_1_3), 1},
     {54, NUMBER, AT(gpus), TASK_GPUS_MAX},
-    {55, BYTES, AT(hosts), TASK_HOSTS_MAX *(uint64_t)TASK_HOST_SIZE},
+    {55, BYTES, AT(hosts_1_8), TASK_HOSTS_MAX *(uint64_t)HOST_SIZE_1_8},
     {56, NUMBER, AT(large_leases), 1},
     {57, NUMBER, AT(queue), 1},
     {58, NUMBER, AT(carried), TASK_CARRIED_MAX},
@@ -34,6 +36,7 @@ static const struct row rows[] = {
     {61, NUMBER, AT(audits), 100},
     {62, NUMBER, AT(crash_retries), 1},
     {63, NUMBER, AT(gpu_memory), INT64_MAX},
+    {64, BYTES, AT(hosts), TASK_HOSTS_MAX *(uint64_t)CORE_ID_SIZE},
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 
@@ -69,16 +72,31 @@ bool task_tail_is_sound(const struct task_tail *tail)
 {
     for (const struct row *row = rows; row < rows + ROWS; row++)
         if (amount_of(tail, row) > row->most) return false;
-    const bool has_whole_ids = tail->after.size % CORE_HASH_SIZE == 0 && tail->hosts.size % TASK_HOST_SIZE == 0;
+    const bool has_whole_ids = tail->after.size % CORE_HASH_SIZE == 0 && tail->hosts.size % CORE_ID_SIZE == 0 &&
+                               tail->hosts_1_8.size % HOST_SIZE_1_8 == 0;
     const bool is_sound_queue = tail->crash_retries <= tail->mixed && tail->mixed <= tail->queue;
     return has_whole_ids && tail->gpus != 1 && is_sound_queue && task_reach_is_sound(&tail->reach);
 }
 
+static bool list_allows(struct slice list, size_t each_size, const struct core_id *member)
+{
+    for (size_t at = 0; at < list.size; at += each_size)
+        if (memcmp(list.data + at, member->bytes, each_size) == 0) return true;
+    return !list.size;
+}
+
 bool task_tail_allows_host(const struct task_tail *tail, const struct core_id *member)
 {
-    for (size_t at = 0; at < tail->hosts.size; at += TASK_HOST_SIZE)
-        if (memcmp(tail->hosts.data + at, member->bytes, TASK_HOST_SIZE) == 0) return true;
-    return !tail->hosts.size;
+    return list_allows(tail->hosts, CORE_ID_SIZE, member) && list_allows(tail->hosts_1_8, HOST_SIZE_1_8, member);
+}
+
+struct slice task_tail_readers(const struct task_tail *tail, const struct core_id *maker,
+                               uint8_t buffer[TASK_READERS_SIZE])
+{
+    if (!tail->hosts.size) return (struct slice){0};
+    memcpy(buffer, maker->bytes, CORE_ID_SIZE);
+    memcpy(buffer + CORE_ID_SIZE, tail->hosts.data, tail->hosts.size);
+    return (struct slice){buffer, CORE_ID_SIZE + tail->hosts.size};
 }
 
 void task_tail_write(struct writer *w, const struct task_tail *tail)

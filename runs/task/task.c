@@ -36,13 +36,18 @@ bool task_spec_is_kernel(const struct task_spec *spec)
 
 bool task_spec_has_needs(const struct task_spec *spec)
 {
-    return spec->cpus || spec->memory_bytes || spec->gpu || spec->tail.hosts.size ||
-           !task_reach_is_empty(&spec->tail.reach);
+    const bool has_sizes = spec->cpus || spec->memory_bytes || spec->gpu;
+    return has_sizes || spec->tail.hosts.size || spec->tail.hosts_1_8.size || !task_reach_is_empty(&spec->tail.reach);
 }
 
 uint32_t task_spec_gpus(const struct task_spec *spec)
 {
     return spec->tail.gpus ? (uint32_t)spec->tail.gpus : spec->gpu;
+}
+
+bool task_spec_has_reader(const struct task_spec *spec, const struct core_id *member)
+{
+    return !spec->tail.hosts.size || id_equal(member, &spec->creator) || task_tail_allows_host(&spec->tail, member);
 }
 
 bool task_spec_has_side_effects(const struct task_spec *spec)

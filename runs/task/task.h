@@ -67,6 +67,8 @@ bool task_spec_is_kernel(const struct task_spec *spec);
 // Does a part need more than one slot of a peer, and its empty sandbox?
 bool task_spec_has_needs(const struct task_spec *spec);
 uint32_t task_spec_gpus(const struct task_spec *spec);  // that a part needs
+// May the member get the task's files, variables and results?
+bool task_spec_has_reader(const struct task_spec *spec, const struct core_id *member);
 // A part with a writable folder or the network has side effects. It gets no speculative copy and no replica.
 bool task_spec_has_side_effects(const struct task_spec *spec);
 // Number of parts without repetitions.

@@ -15,7 +15,7 @@
 //               they count (RESULTS, heard.c)
 //             the voters put the results that they have heard into a value and decide it (runs/ledger/chain)
 //             the creator announces that it has fetched all results (TAKEN); that ends the task, and all peers delete
-//               its data
+//               its data. It also does so once it keeps unfetched results by itself (custody.c)
 //
 // A reduced task adds its parts' values up inside the mesh, and a counted part may reopen there: reduction.h. A queue
 // gets its parts by further decisions: queue.h. In an arbitrated task, audits and differences call for further copies
@@ -35,7 +35,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "core/check.h"
 #include "runs/task/queue_parts.h"
@@ -51,7 +50,6 @@ enum {
     LATE_MS = 10000,     // from then on the workers repeat their offers rarely
     GONE_MS = 20000,
     QUIET_MS = 10000,  // without an event for so long, no decision is on its way
-    KEPT_MS = 7 * 24 * 3600 * 1000,
     REPORTS_ROOM = LEDGER_VALUE_LIMIT - TASK_VALUE_HEAD - TASK_STEP_LIMIT - 2 - TASK_LEASES_BYTES,
 };
 
@@ -316,9 +314,9 @@ static void decided(void *own, uint64_t height, struct slice value, const struct
     m->member_count = v.member_count;
     memcpy(m->members, v.members, sizeof m->members);
     m->state = v.state;
+    if (m->state == RUN_CANCELLED) task_custody_cancelled(m, out);
     task_leases_decided(m, v.leases, now_ms);
     task_orders_decided(m, v.orders, now_ms);
-    if (v.count || v.orders.size) m->counted_ms = now_ms;
     task_results_settle(m);
     m->gather_ms = m->active_ms = now_ms;
     chain_enter(m->job->chain, m->members, m->member_count, m->state == RUN_DONE || m->state == RUN_CANCELLED);
@@ -350,7 +348,6 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     job->model = LEDGER_TRUSTED;
     m->job = job;
     m->wake_ms = UINT64_MAX;
-    m->counted_ms = now_ms;
     enum core_err err = task_spec_decode(job->description, &m->spec, &run);
     check(!err);
     m->state = m->spec.tail.after.size ? RUN_PAUSED : RUN_RUNNING;
@@ -414,7 +411,7 @@ static void genesis(void *own, uint64_t now_ms, struct outbox *out)
 static void started(void *own, uint64_t now_ms)
 {
     struct task_job *m = own;
-    m->counted_ms = m->active_ms = now_ms;
+    m->active_ms = now_ms;
     const bool has_restarted = m->job->wake_repeats > 0;
     m->is_late = has_restarted || m->job->options->unix_ms + now_ms > m->spec.created_ms + LATE_MS;
     if (m->queue) m->queue->is_new = !m->is_late && id_equal(&m->spec.creator, &m->job->options->key->id);
@@ -423,6 +420,7 @@ static void started(void *own, uint64_t now_ms)
 
 static enum core_err restore(void *own, uint32_t kind, struct slice record)
 {
+    if (kind == RUN_PERSIST_CUSTODY) return task_custody_restore(own, record);
     return kind == RUN_PERSIST_ORDER ? task_order_restore(own, record) : CORE_ERR_OK;
 }
 
@@ -453,9 +451,7 @@ static bool holds(const void *own)
 static void work(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     note_gone(m, now_ms);
-    // The creator hasn't fetched the results in time. It can't while it runs another release.
-    const uint64_t kept_since_ms = MAX(m->counted_ms, job_other_release_ms(m->job, &m->job->origin.maker));
-    if (now_ms >= kept_since_ms + KEPT_MS && task_may_be_taken(m)) m->taken = true;
+    task_custody_advance(m, now_ms);
     task_queue_advance(m, now_ms, out);
     task_schedule(m, now_ms, out);
     task_results_say(m, now_ms, out);
@@ -492,8 +488,10 @@ static uint64_t next_ms(const void *own)
 static void get_status(const void *own, struct job_status *status)
 {
     const struct task_job *m = own;
-    *status = (struct job_status){
-        .state = m->state, .created_ms = m->spec.created_ms, .only_keeps = !m->queue && task_is_complete(m)};
+    *status = (struct job_status){.state = m->state,
+                                  .created_ms = m->spec.created_ms,
+                                  .only_keeps = !m->queue && task_is_complete(m),
+                                  .in_custody = task_is_in_custody(m->job)};
 }
 
 static const struct core_id *maker(const void *own)
@@ -545,6 +543,7 @@ static void work_done(void *own, const void *result, uint64_t now_ms, struct out
 {
     struct task_job *m = own;
     if (m->reduction) task_total_replied(m, result, now_ms, out);
+    task_custody_replied(m, result, out);
     if (chain_ended(m->job->chain)) return;
     task_work_replied(m, result, now_ms);
     if (!((const struct task_reply *)result)->more) advance(own, now_ms, out);

@@ -30,6 +30,21 @@ struct task_status {
 
 // `job` is of task_kind; the pointers are valid as long as the job.
 void task_status(const struct job *job, struct task_status *status);
+
+// The state of the results that a task's maker keeps by itself (custody.c). These numbers are stored.
+enum task_custody {
+    TASK_CUSTODY_NONE,
+    TASK_CUSTODY_DUE,        // the task was cancelled, and the driver has to claim its results
+    TASK_CUSTODY_CANCELLED,  // .. which it has done
+    TASK_CUSTODY_FINISHED,   // the results of the finished task are on this peer's disk
+    TASK_CUSTODY_RELEASED,   // they were fetched or deleted
+};
+enum task_custody task_custody_of(const struct job *job);
+bool task_is_in_custody(const struct job *job);
+// As job_ended and job_given_up, for users: a finished task in custody still waits to be fetched.
+bool task_has_ended(const struct job *job);
+bool task_is_given_up(const struct job *job);
+
 // Does a part wait for a slot of this peer, or would it if the peer didn't defer the task?
 bool task_wants_slot(const struct job *job);
 bool task_wants_gpu(const struct job *job);  // the same, for a part that needs a GPU

@@ -139,7 +139,6 @@ struct task_job {
     uint32_t first_open;
     uint64_t *open_bits;        // bit set of the parts without a result, counted or heard; the lowest bit first
     uint32_t open;              // number of these parts
-    uint64_t counted_ms;        // time when the last result was counted
     uint64_t *part_counted_ms;  // the same for each part without a usage, for spans.h; until then, when it woke
     uint64_t wake_ms;
     struct task_reduction *reduction;  // reduction.h; NULL: the task isn't reduced
@@ -162,6 +161,7 @@ struct task_job {
     uint32_t own_undecided;  // number of this peer's results that don't count yet
     uint64_t gather_ms;      // since when results have been waiting for the next decision
     bool taken;
+    enum task_custody custody;
     uint64_t taken_ms;  // when TAKEN is broadcast again; 0: not by this peer
 
     // ---- workers.c ----
@@ -375,6 +375,12 @@ void task_own_outcome(struct task_job *m, const struct task_part_result *r, uint
 void task_others_outcome(struct task_job *m, const struct task_part_result *r);
 bool task_is_left_out(const struct task_job *m);  // as in task_status
 bool task_is_halted(const struct task_job *m);    // the same
+
+// ---- custody.c ----
+CORE_MUST_USE enum core_err task_custody_restore(struct task_job *m, struct slice record);  // MALFORMED
+void task_custody_cancelled(struct task_job *m, struct outbox *out);  // a decision has just cancelled the task
+void task_custody_replied(struct task_job *m, const struct task_reply *reply, struct outbox *out);
+void task_custody_advance(struct task_job *m, uint64_t now_ms);
 
 // ---- leases.c: all but the first also for a task without leases ----
 CORE_MUST_USE enum core_err task_leases_open(struct task_job *m);  // NO_MEMORY

@@ -4,6 +4,8 @@
 //   keeper    FETCHES it --> SAVES it --> KEPT
 //   a reader  (the task's maker, the next root, a keeper after its restart) LOADS it from its disk, or FETCHES it from
 //             the keepers in turn. If they hand out nothing for LOST_MS, it says that the total is lost
+//
+// The total of a task that names its hosts stays with those and its maker, so it takes this way at any size.
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,7 +42,7 @@ static struct slice bytes_of(const struct task_job *m, const struct core_hash *h
 bool task_total_bytes(const struct task_job *m, struct slice *bytes)
 {
     const struct task_reduction *r = m->reduction;
-    *bytes = r->total.size <= TASK_SMALL_TOTAL ? r->total.bytes : bytes_of(m, &r->total.hash);
+    *bytes = task_step_carries_total(&r->total) ? r->total.bytes : bytes_of(m, &r->total.hash);
     return bytes->size == r->total.size;
 }
 
@@ -51,7 +53,8 @@ void task_total_changed(struct task_job *m)
     task_blob_free(&r->here);
     r->seeking = TOTAL_UNSOUGHT;
     r->lost = false;
-    if (r->total.size <= TASK_SMALL_TOTAL || !task_blob_is_here(own) || !hash_equal(&own->hash, &r->total.hash)) return;
+    if (task_step_carries_total(&r->total)) return;
+    if (!task_blob_is_here(own) || !hash_equal(&own->hash, &r->total.hash)) return;
     r->here = *own;
     *own = (struct task_blob){0};
 }
@@ -93,10 +96,18 @@ static void seek(struct task_job *m, uint64_t now_ms, struct outbox *out)
 
 // ---- at the root ----
 
+// The voters must see that a total is beyond the limits, and such a total has no fields.
+static bool goes_into_decision(const struct task_job *m, const struct task_blob *total)
+{
+    if (total->size > TASK_SMALL_TOTAL) return false;
+    if (!m->spec.tail.hosts.size || !total->size) return true;
+    return aggregate_read((struct slice){total->bytes, total->size}).too_large;
+}
+
 void task_total_made(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     struct task_gather *g = &m->reduction->gather;
-    g->stage = g->out.size > TASK_SMALL_TOTAL ? GATHER_SAVES : GATHER_ANNOUNCES;
+    g->stage = goes_into_decision(m, &g->out) ? GATHER_ANNOUNCES : GATHER_SAVES;
     g->say_ms = now_ms;
     if (g->stage == GATHER_SAVES) ask_driver(m, TASK_WORK_SAVE, &g->out.hash, out);
 }
@@ -109,6 +120,7 @@ static bool choose_keeper(struct task_job *m, uint64_t now_ms)
     for (uint32_t i = 0; i < m->member_count + m->worker_count && g->keeper_tries < KEEPER_TRIES; i++) {
         const struct core_id *id = i < m->member_count ? &m->members[i] : &m->workers[i - m->member_count].id;
         const bool again = i >= m->member_count && chain_member(m->job->chain, id);
+        if (!task_spec_has_reader(&m->spec, id)) continue;
         if (again || id_equal(id, task_self_id(m)) || chain_gone(m->job->chain, id) || passed++ < g->keeper_tries)
             continue;
         g->keeper = *id;
@@ -123,7 +135,7 @@ static bool choose_keeper(struct task_job *m, uint64_t now_ms)
 static void announce(struct task_job *m, uint64_t now_ms, struct outbox *out)
 {
     const struct task_gather *g = &m->reduction->gather;
-    const bool small = g->out.size <= TASK_SMALL_TOTAL;
+    const bool small = goes_into_decision(m, &g->out);
     const struct task_step step = {.kind = TASK_STEP_TOTAL,
                                    .height = g->cut,
                                    .set = g->set,
@@ -223,7 +235,7 @@ static void pulled(struct task_job *m, const struct core_id *from, const struct 
 {
     const struct slice bytes = bytes_of(m, &pull->hash);
     struct message piece = {.type = MESSAGE_AGGREGATE_PIECE};
-    if (pull->offset >= bytes.size) return;
+    if (pull->offset >= bytes.size || !task_spec_has_reader(&m->spec, from)) return;
     if (id_equal(from, &m->reduction->gather.keeper)) m->reduction->gather.keeper_ms = now_ms;
     piece.aggregate_piece =
         (struct message_aggregate_piece){.run = pull->run, .hash = pull->hash, .offset = pull->offset};

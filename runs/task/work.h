@@ -52,9 +52,12 @@ enum task_reply_kind {
     TASK_LOADED,  // `value` has its bytes, or is empty
     TASK_BEGAN,   // the program has got a slot
     TASK_STOPPED,
-    TASK_WAITS,    // the part, or the batch on `slot`, has long had no slot; TASK_BEGAN follows once it has one
-    TASK_CHECKED,  // `count` `fits`
+    TASK_WAITS,     // the part, or the batch on `slot`, has long had no slot; TASK_BEGAN follows once it has one
+    TASK_CHECKED,   // `count` `fits`
+    TASK_KEPT,      // this peer gave the task, and keeps its results by itself (custody.c)
+    TASK_DISCARDS,  // it gave the task, and won't keep the results of the entry `part`, or of TASK_WHOLE
 };
+#define TASK_WHOLE UINT32_MAX
 
 // The answer to whether this peer can run an entry of a queue.
 struct task_fit {

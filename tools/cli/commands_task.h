@@ -71,6 +71,7 @@ static const struct flag task_logs_flags[] = {
 
 static const struct flag task_cancel_flags[] = {
     {"all", 0, FLAG_SWITCH, NULL, "all your tasks that run or wait", false},
+    {"delete", 0, FLAG_SWITCH, NULL, "delete unfetched results, too; with --all those of all your tasks", false},
 };
 static const struct flag task_hold_flags[] = {
     {"socket", 0, FLAG_FILE, "SOCKET", "socket for the peer's requests", false},
@@ -97,7 +98,7 @@ static const struct flag task_hold_flags[] = {
      "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).", \
      command_task_run}, \
     {"task", "get", "ID", 1, 1, false, FLAGS(task_get_flags), "wait for a task, and fetch its results", \
-     "For a task that was started with --detach, or whose command has ended. The mesh keeps results for a week.", \
+     "For a task that was started with --detach, or whose command has ended. Results wait until you fetch them.", \
      command_task_get}, \
     {"task", "ls", "", 0, 0, false, NULL, 0, "list tasks, the newest last", NULL, command_task_ls}, \
     {"task", "show", "ID", 1, 1, false, FLAGS(task_show_flags), "show each part's state, host, time and memory", NULL, \
@@ -105,9 +106,9 @@ static const struct flag task_hold_flags[] = {
     {"task", "logs", "ID [PART]", 1, 2, false, FLAGS(task_logs_flags), "show the programs' stdout and stderr", \
      "PART is a part's name, or its number as '#7'. Fetched output is kept for 30 days.", command_task_logs}, \
     {"task", "cancel", "ID..", 0, ARGS_WORDS_MAX, false, FLAGS(task_cancel_flags), \
-     "cancel tasks, and keep their output", \
-     "Running parts get SIGTERM, and SIGKILL after 30 s. 'mycel task logs ID' prints their output; results are " \
-     "deleted.\n" \
+     "cancel tasks, and keep their results", \
+     "Running parts get SIGTERM, and SIGKILL after 30 s. 'mycel task logs ID' prints their output, and " \
+     "'mycel task get ID' fetches the results of finished parts.\n" \
      "For the member that started it, and for founders. A majority can do it by 'mycel council propose end ID'.", \
      command_task_cancel}, \
     {"task", "hold", "", 0, 0, false, FLAGS(task_hold_flags), "run programs for a peer", args_internal, \

@@ -370,7 +370,7 @@ static void end_task(const struct mesh_run *m, bool taken)
 {
     client_forget_interrupt();
     json_decref(client_ask_quietly(m->call->home, taken ? "task_taken" : "task_cancel",
-                                   json_pack("{s:s}", "task", m->id), 2 * CLIENT_PATIENCE_MS));
+                                   json_pack("{s:s, s:b}", "task", m->id, "delete", true), 2 * CLIENT_PATIENCE_MS));
 }
 
 int kernel_run_refuse_size(const struct call *call, const struct kernel_run *run)

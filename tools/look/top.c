@@ -69,8 +69,10 @@ static void send_request(struct top *t)
     pthread_mutex_unlock(&t->mutex);
     json_t *answer = client_ask_once(t->home, verb, request, LOAD_PATIENCE_MS);
     pthread_mutex_lock(&t->mutex);
+    const char *state = field_text(answer, "state", "cancelled");
     if (answer && !json_object_get(answer, "error"))
-        snprintf(t->outcome, sizeof t->outcome, "%s", field_text(answer, "state", "cancelled"));
+        snprintf(t->outcome, sizeof t->outcome, "%s",
+                 strcmp(state, "ready") == 0 ? "not cancelled: it has finished, and its results stay" : state);
     else
         snprintf(t->outcome, sizeof t->outcome, "not cancelled: %s",
                  field_text(answer, "message", "the peer doesn't answer"));

@@ -1,5 +1,5 @@
-// task cancel. The mesh deletes a cancelled task's output, so the command first copies it into the task's record: that
-// of running parts, and of finished ones with a small result. Then it waits briefly for what the programs write after
+// task cancel. The workers delete the output of running parts, so the command first copies it into the task's record,
+// together with that of finished ones with a small result. Then it waits briefly for what the programs write after
 // SIGTERM.
 //
 // Of several tasks, those without results are cancelled first and together, so that none of them starts meanwhile.
@@ -142,16 +142,55 @@ static void keep_last_words(struct cancelling *c)
     close_record(c);
 }
 
+// The peer needn't keep results that an earlier command has fetched.
+static void release_fetched(struct cancelling *c)
+{
+    const size_t kept = (size_t)field_number(c->answer, "kept", 0);
+    const char *id = field_text(c->answer, "id", "");
+    size_t fetched = 0;
+    if (!kept) return;
+    open_record(c, id);
+    for (uint64_t part = 0; c->record.order && part < (uint64_t)field_number(c->task, "parts", 0); part++) {
+        const json_t *result = task_record_result(&c->record, part);
+        fetched += result && !field_true(result, "unprinted");
+    }
+    close_record(c);
+    if (fetched < kept) return;
+    json_decref(client_ask_quietly(c->call->home, "task_taken", json_pack("{s:s}", "task", id), CLIENT_PATIENCE_MS));
+    json_object_del(c->answer, "kept");
+}
+
 static void report(const struct cancelling *c, bool names_it)
 {
     const struct output *out = &c->call->out;
     json_object_del(c->answer, "ran");
+    const char *id = field_text(c->answer, "id", "");
+    char name[16] = "", parts[TEXT_SIZE];
+    if (names_it) snprintf(name, sizeof name, "%.8s: ", id);
+    text_things(parts, field_number(c->answer, "kept", 0), "finished part");
     if (out->json)
         output_json(json_incref(c->answer));
+    else if (has_state(c, "ready"))
+        output_note(out,
+                    "%sIt has finished, and its results stay: 'mycel task get %.8s' fetches them, and 'mycel task "
+                    "cancel --delete %.8s' deletes them.",
+                    name, id, id);
+    else if (!has_state(c, "cancelled"))
+        output_note(out, "%sMost members that decide are offline: it ends when they are back.", name);
+    else if (json_object_get(c->answer, "kept"))
+        output_note(out,
+                    "%sCancelled. The results of %s stay: 'mycel task get %.8s' fetches them, and 'mycel task cancel "
+                    "--delete %.8s' deletes them.",
+                    name, parts, id, id);
     else
-        output_note(out, "%.8s%s%s", names_it ? field_text(c->answer, "id", "") : "", names_it ? ": " : "",
-                    has_state(c, "cancelled") ? "Cancelled."
-                                              : "Most members that decide are offline: it ends when they are back.");
+        output_note(out, "%sCancelled.", name);
+}
+
+// Takes over `fields`.
+static json_t *make_request(const struct call *call, json_t *fields)
+{
+    json_object_set_new(fields, "delete", json_boolean(args_has(&call->args, "delete")));
+    return fields;
 }
 
 // Also prints the reason for which the peer has refused a task of a list. Returns the exit status.
@@ -159,13 +198,14 @@ static int cancel_one(struct cancelling *c, const char *id)
 {
     json_decref(c->answer);
     keep_output(c, id);
-    return client_ask(c->call, "task_cancel", json_pack("{s:s}", "task", id), 2 * CLIENT_PATIENCE_MS, &c->answer);
+    return client_ask(c->call, "task_cancel", make_request(c->call, json_pack("{s:s}", "task", id)),
+                      2 * CLIENT_PATIENCE_MS, &c->answer);
 }
 
 // Returns the peer's answer for each task; NULL: it doesn't answer.
 static json_t *ask_for_many(const struct call *call, json_t *fields)
 {
-    json_t *answer = client_ask_quietly(call->home, "task_cancel_many", fields, MANY_MS);
+    json_t *answer = client_ask_quietly(call->home, "task_cancel_many", make_request(call, fields), MANY_MS);
     json_t *tasks = json_incref(json_object_get(answer, "tasks"));
     json_decref(answer);
     return tasks;
@@ -199,13 +239,14 @@ static int cancel_list(struct call *call, const json_t *ids, json_t *answers)
     cancel_those_with_results(list, count);
     for (size_t i = 0; i < count; i++) {
         struct cancelling *c = &list[i];
-        if (!has_state(c, "cancelled") && !has_state(c, "cancelling")) {
+        if (!has_state(c, "cancelled") && !has_state(c, "cancelling") && !has_state(c, "ready")) {
             char id[2 * CORE_HASH_SIZE + 1];
             snprintf(id, sizeof id, "%s", field_text(c->answer, "id", ""));
             const int its = cancel_one(c, id[0] ? id : json_string_value(json_array_get(ids, i)));
             if (!status) status = its;
         }
         keep_last_words(c);
+        release_fetched(c);
         if (c->answer) report(c, json_array_size(ids) != 1);
         json_decref(c->answer);
         json_decref(c->task);
@@ -219,7 +260,7 @@ static int cancel_list(struct call *call, const json_t *ids, json_t *answers)
 static int cancel_all(struct call *call)
 {
     json_t *answer, *fields = json_pack("{s:b, s:b}", "all", true, "spare_results", true);
-    const int status = client_ask(call, "task_cancel_many", fields, MANY_MS, &answer);
+    const int status = client_ask(call, "task_cancel_many", make_request(call, fields), MANY_MS, &answer);
     json_t *tasks = json_object_get(answer, "tasks");
     if (answer && !json_array_size(tasks)) output_note(&call->out, "You have no task that runs or waits.");
     const int its = cancel_list(call, NULL, tasks);

@@ -56,10 +56,10 @@ int task_names_fetch(struct call *call, const json_t *task, json_t **names)
 {
     const char *object = field_text(task, "inputs", NULL);
     const uint64_t first = (uint64_t)field_number(task, "first", 0);
-    const bool is_deleted = object && task_is_over(task);
+    const bool is_missing = object && (!task_has_results(task) || field_true(task, "restricted"));
     struct task_inputs inputs = {0};
-    const int status = object && !is_deleted ? fetch_inputs(call, object, &inputs) : 0;
-    if (status || (is_deleted && !first)) {
+    const int status = object && !is_missing ? fetch_inputs(call, object, &inputs) : 0;
+    if (status || (is_missing && !first)) {
         *names = json_object();
     } else if (inputs.table.rows) {
         *names = table_json(&inputs.table);

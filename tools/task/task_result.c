@@ -68,6 +68,11 @@ bool task_is_over(const json_t *task)
     return strcmp(state, "done") == 0 || strcmp(state, "cancelled") == 0;
 }
 
+bool task_has_results(const json_t *task)
+{
+    return !task_is_over(task) || json_object_get(task, "kept");
+}
+
 const char *task_state_text(const json_t *task)
 {
     const char *state = field_text(task, "state", "");

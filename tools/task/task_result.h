@@ -23,7 +23,8 @@ void task_object_close(struct task_object *o);
 // All three at once. `*fd` is the caller's with 0.
 int task_object_fetch(struct call *call, const char *object, int *fd);
 
-bool task_is_over(const json_t *task);            // so its files and their names aren't available
+bool task_is_over(const json_t *task);            // it is done or cancelled
+bool task_has_results(const json_t *task);        // otherwise its files and their names are deleted
 const char *task_state_text(const json_t *task);  // for people: also failed and waiting
 const char *task_scratch_folder(void);            // for results whose files nobody wants
 

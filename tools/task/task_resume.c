@@ -173,7 +173,7 @@ static int note_task(const struct task_take *take, const char *id, json_t *done)
     if (!ended && !task_record_is_outdated(&record) && peer_may_have(take->call, id)) {
         struct task_view view;
         status = task_view_open(take->call, id, &view);
-        if (!status && !task_is_over(view.task))
+        if (!status && task_has_results(view.task))
             status = fetch_rest(take, &view, done);
         else if (!status && task_reach_is_writable(&take->call->args))
             status = task_view_follow(take->call, &view, json_object(), record_unfetched,

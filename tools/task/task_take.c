@@ -29,6 +29,7 @@ struct taking {
     json_t **held;       // for --keep-order: results by part, ..
     uint64_t next_held;  // .. of which this is the first that wasn't taken
     uint64_t placed, failed, refused;
+    uint64_t kept;       // results that the peer keeps of the task, if it was cancelled
     uint64_t differing;  // two peers did a part, and came to different results
     bool lost;           // one could not be fetched, or printed
     bool own;            // this peer gave the task
@@ -333,6 +334,7 @@ static void take_answer(struct taking *t, json_t *answer)
     else if (output)
         task_printer_live(&t->printer, output, name_of(t, (uint64_t)field_number(output, "part", 0), number));
     t->halted |= field_true(answer, "halted");
+    t->kept = (uint64_t)field_number(answer, "kept", 0);
     json_t *audits = json_object_get(answer, "audits");
     if (audits) json_object_set(t->task, "audits", audits);
     take_results(t, json_object_get(answer, "results"));
@@ -380,7 +382,8 @@ static void cancel(struct taking *t)
 {
     json_t *answer;
     client_forget_interrupt();
-    (void)client_ask(t->call, "task_cancel", json_pack("{s:s}", "task", t->id), 2 * CLIENT_PATIENCE_MS, &answer);
+    (void)client_ask(t->call, "task_cancel", json_pack("{s:s, s:b}", "task", t->id, "delete", true),
+                     2 * CLIENT_PATIENCE_MS, &answer);
     json_decref(answer);
 }
 
@@ -444,6 +447,19 @@ static int finish_total(struct taking *t, bool ended)
     return status ? status : taken;
 }
 
+// The results of its finished parts have arrived, so the peer needn't keep them.
+static int finish_cancelled(struct taking *t)
+{
+    const bool is_printed = !fflush(stdout) && !ferror(stdout);
+    const bool has_all = t->kept && t->placed >= t->kept && !t->refused && is_printed;
+    if (has_all)
+        json_decref(
+            client_ask_quietly(t->call->home, "task_taken", json_pack("{s:s}", "task", t->id), CLIENT_PATIENCE_MS));
+    if (has_all && t->take->resumes) return 0;
+    output_error(t->out, "REFUSED", "the task was cancelled");
+    return core_error_exit(CORE_ERR_REFUSED);
+}
+
 static int follow(struct taking *t, struct client *c)
 {
     const struct task_take *take = t->take;
@@ -467,9 +483,7 @@ static int follow(struct taking *t, struct client *c)
     const bool waited = json_array_size(json_object_get(t->task, "after")) > 0;  // then its peer cancels it
     if (is_hopeless && t->id[0] && t->own && !take->by_id && !waited) cancel(t);
     if (status || final || take->detach) return status ? status : final;
-    if (t->lost) return finish(t);
-    output_error(t->out, "REFUSED", "the task was cancelled");
-    return core_error_exit(CORE_ERR_REFUSED);
+    return t->lost ? finish(t) : finish_cancelled(t);
 }
 
 int task_take_all(const struct task_take *take, struct client *c)
@@ -524,7 +538,7 @@ static int refuse_to_get(const struct call *call, const struct task_view *view)
     if (ended)
         output_error(&call->out, "NOT_FOUND",
                      "the task's results were fetched before; 'mycel task logs %.8s' has its output", id);
-    else if (task_is_over(view->task))
+    else if (!task_has_results(view->task))
         output_error(&call->out, "NOT_FOUND", "the task is %s, and its results are deleted%s%s",
                      field_text(view->task, "state", ""), field_text(view->task, "failure", NULL) ? ": " : "",
                      field_text(view->task, "failure", ""));

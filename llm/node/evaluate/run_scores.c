@@ -193,7 +193,7 @@ static enum core_err store_parts(struct run_scoring *s)
     while (!(err = next_part(s)) && s->part.size) {
         struct task_input input = {.name = name, .size = s->part.size};
         snprintf(name, sizeof name, "rows-%u", s->draft.inputs.part_count + 1);
-        err = shared_store_put_bytes(s->all->store, s->part, &input.object);
+        err = shared_store_put_bytes(s->all->store, s->part, OBJECT_FOR_ALL, &input.object);
         err = task_draft_add(s->all, &s->draft, false, &input, err);
         if (err) return err;
     }

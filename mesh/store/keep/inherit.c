@@ -39,6 +39,7 @@ static void inherit(const struct keep *k, const struct object *o, const struct c
                                       .copies = c->copies,
                                       .what = c->what,
                                       .since_s = c->since_s,
+                                      .keepers = c->name->keepers,
                                       .name = {(const uint8_t *)c->name->text, c->name->size}};
     if (names_here(k, o, record.name)) return;
     if (is_taken(k, record.name)) {

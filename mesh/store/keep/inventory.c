@@ -6,7 +6,7 @@
 #include "core/signed.h"
 #include "core/text.h"
 
-enum { INVENTORY_VERSION = 1 };
+enum { INVENTORY_VERSION = 1, WANTS_WITH_KEEPERS = 5 /* a record's first byte */ };
 static const char domain[] = "mycel shelf v1";
 
 bool inventory_name_valid(const char *name, size_t size)
@@ -50,9 +50,37 @@ bool inventory_origin_covers(const struct inventory_origin *origin, uint64_t epo
     return epoch >= origin->from || epoch < origin->epoch || (epoch == origin->epoch && size <= origin->size);
 }
 
+static uint64_t keeper_key(const struct core_id *member)
+{
+    struct reader r = reader_over(member->bytes, sizeof member->bytes);
+    return read_u64(&r);
+}
+
+bool inventory_keepers_allow(const struct inventory_keepers *keepers, const struct core_id *member)
+{
+    for (uint32_t i = 0; i < keepers->count; i++)
+        if (keepers->keys[i] == keeper_key(member)) return true;
+    return !keepers->count;
+}
+
+void inventory_keepers_add(struct inventory_keepers *keepers, const struct core_id *member)
+{
+    const bool is_known = keepers->count && inventory_keepers_allow(keepers, member);
+    if (!is_known && keepers->count < INVENTORY_KEEPERS_MAX) keepers->keys[keepers->count++] = keeper_key(member);
+}
+
+static void read_keepers(struct reader *r, struct inventory_record *record)
+{
+    const uint8_t count = read_u8(r);
+    r->failed |= !count || count > INVENTORY_KEEPERS_MAX || !record->name.size;
+    while (!r->failed && record->keepers.count < count) record->keepers.keys[record->keepers.count++] = read_u64(r);
+}
+
 void inventory_record_write(struct writer *w, const struct inventory_record *record)
 {
-    write_u8(w, (uint8_t)record->kind);
+    const struct inventory_keepers *keepers = &record->keepers;
+    check(!keepers->count || (record->kind == INVENTORY_WANTS && record->name.size));
+    write_u8(w, keepers->count ? WANTS_WITH_KEEPERS : (uint8_t)record->kind);
     write_hash(w, &record->root);
     if (record->kind == INVENTORY_HOLDS || record->kind == INVENTORY_WANTS) write_u64(w, record->size);
     if (record->kind == INVENTORY_WANTS) {
@@ -61,12 +89,15 @@ void inventory_record_write(struct writer *w, const struct inventory_record *rec
         write_u64(w, record->since_s);
     }
     if (record->kind == INVENTORY_WANTS || record->kind == INVENTORY_LETS_GO) write_slice(w, record->name);
+    if (keepers->count) write_u8(w, keepers->count);
+    for (uint32_t i = 0; i < keepers->count; i++) write_u64(w, keepers->keys[i]);
 }
 
 bool inventory_record_read(struct reader *r, struct inventory_record *record)
 {
     if (r->failed || r->at == r->size) return false;
-    *record = (struct inventory_record){.kind = read_u8(r)};
+    const uint8_t kind = read_u8(r);
+    *record = (struct inventory_record){.kind = kind == WANTS_WITH_KEEPERS ? INVENTORY_WANTS : kind};
     if (record->kind < INVENTORY_HOLDS || record->kind > INVENTORY_LETS_GO) r->failed = true;
     record->root = read_hash(r);
     if (record->kind == INVENTORY_HOLDS || record->kind == INVENTORY_WANTS) record->size = read_u64(r);
@@ -82,6 +113,7 @@ bool inventory_record_read(struct reader *r, struct inventory_record *record)
         if (record->name.size && !inventory_name_valid((const char *)record->name.data, record->name.size))
             r->failed = true;
     }
+    if (kind == WANTS_WITH_KEEPERS) read_keepers(r, record);
     return !r->failed;
 }
 

@@ -14,7 +14,8 @@
 enum {
     INVENTORY_NAME_MAX = 64,  // bytes
     INVENTORY_COPIES_MAX = 8,
-    INVENTORY_RECORD_MAX = 1 + CORE_HASH_SIZE + 8 + 1 + 1 + 8 + 4 + INVENTORY_NAME_MAX,
+    INVENTORY_KEEPERS_MAX = 4,
+    INVENTORY_RECORD_MAX = 1 + CORE_HASH_SIZE + 8 + 1 + 1 + 8 + 4 + INVENTORY_NAME_MAX + 1 + 8 * INVENTORY_KEEPERS_MAX,
     INVENTORY_HEAD_SIZE = 1 + CORE_ID_SIZE + 4 * 8 + 4,
     INVENTORY_BATCH_MAX = 16000,  // bytes: fits a pushed broadcast
     INVENTORY_RECORDS_MAX = INVENTORY_BATCH_MAX - INVENTORY_HEAD_SIZE - CORE_SIG_SIZE,
@@ -38,14 +39,24 @@ enum inventory_what {
     INVENTORY_WHATS
 };
 
+// The only members that should store a named object. The member that wants it is one of them, and always has a copy.
+// This guides the placement, and is no permission: that stands in the object's index (mesh/store/object.h).
+struct inventory_keepers {
+    uint8_t count;                         // 0: any member
+    uint64_t keys[INVENTORY_KEEPERS_MAX];  // the first bytes of their ids
+};
+void inventory_keepers_add(struct inventory_keepers *keepers, const struct core_id *member);  // if there is room
+bool inventory_keepers_allow(const struct inventory_keepers *keepers, const struct core_id *member);
+
 struct inventory_record {
     enum inventory_kind kind;
     struct core_hash root;
-    uint64_t size;      // HOLDS, WANTS: bytes
-    uint8_t copies;     // WANTS: number of peers that should store it
-    uint8_t what;       // WANTS: enum inventory_what, or a value of a later program
-    uint64_t since_s;   // WANTS: since 1970
-    struct slice name;  // WANTS, LETS_GO; empty: a pin, for which the member keeps a copy itself. A view
+    uint64_t size;                     // HOLDS, WANTS: bytes
+    uint8_t copies;                    // WANTS: number of peers that should store it
+    uint8_t what;                      // WANTS: enum inventory_what, or a value of a later program
+    uint64_t since_s;                  // WANTS: since 1970
+    struct slice name;                 // WANTS, LETS_GO; empty: a pin, for which the member keeps a copy itself. A view
+    struct inventory_keepers keepers;  // WANTS with a name
 };
 
 struct inventory_batch {

@@ -7,8 +7,8 @@
 //
 // Invariants:
 //   1. an object has an entry while a member stores or wants it (a copy or removal in progress ends with keep_done);
-//   2. this peer removes only unwanted objects, and those with enough copies on other peers and enough hosts, even
-//      after all peers that may remove theirs first have done so (keep_is_spare);
+//   2. this peer removes only unwanted objects, orphans, and those with enough copies on other peers and enough hosts,
+//      even after all peers that may remove theirs first have done so (keep_is_spare);
 //   3. an absent holder's copy counts until copying costs less than waiting, since the holder may return;
 //   4. frequent operations never iterate over all objects: those with a due check are in a heap (queue.c), named claims
 //      in lists (names.c), and totals are updated with each change (recount).
@@ -55,7 +55,6 @@ enum core_err keep_open(struct keep **out, const struct keep_options *options)
     struct keep_options *o = &k->options;
     if (!o->first_ms) o->first_ms = 15000;
     if (!o->per_gb_ms) o->per_gb_ms = 20000;
-    if (!o->absent_ms) o->absent_ms = KEEP_ABSENT_MS;
     if (!o->copying) o->copying = 2;
     if (!o->linger_ms) o->linger_ms = 10000;
     k->claim_count = 1;
@@ -160,18 +159,23 @@ static void recount(struct keep *k, struct object *o, uint64_t size)
     o->size = size;
     o->wanted = 0;
     o->here = o->own = false;
+    o->confined = o->orphan = true;
     for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next)) {
         const bool self = c->member == KEEP_SELF;
         if (!c->holds && c->copies > o->wanted) o->wanted = c->copies;
         o->here |= self && c->holds;
         o->own |= self && !c->holds;
-        pinned |= self && !c->holds && !c->name;
+        pinned |= self && claim_pins(c);
+        o->confined &= c->holds || (c->name && c->name->keepers.count);
+        o->orphan &= c->holds || (k->members[c->member].gone_ms && k->members[c->member].expired);
         elsewhere += !self && c->holds && !k->members[c->member].gone_ms && member_keeps(k, &k->members[c->member]);
         orphaned |= claim_is_orphan(k, c);
     }
+    o->confined &= o->wanted > 0;
+    o->orphan &= o->wanted > 0;
     k->inherits |= orphaned && o->here;
     count_bytes(k, o, true);
-    set_spare(k, o, o->here && !pinned && elsewhere >= o->wanted);
+    set_spare(k, o, o->here && !pinned && (elsewhere >= o->wanted || o->orphan));
 }
 
 // Its last claim was removed.
@@ -224,6 +228,7 @@ static bool add_claim(struct keep *k, struct object *o, uint32_t member, const s
         if (is_called(c, r->name)) beside = i;
         if (!is_claim(c, member, r)) continue;
         c->copies = r->copies;
+        if (c->name) c->name->keepers = r->keepers;
         names_change(k, i, r->what);
         c->told = k->members[member].telling;
         return true;
@@ -249,6 +254,7 @@ static bool add_claim(struct keep *k, struct object *o, uint32_t member, const s
                                        .what = r->what,
                                        .holds = r->kind == INVENTORY_HOLDS,
                                        .told = k->members[member].telling};
+    if (name) name->keepers = r->keepers;
     if (name) names_enter(k, number, beside);
     o->claims = number;
     k->members[member].claims++;
@@ -488,6 +494,18 @@ bool keep_make_room(struct keep *k, uint64_t now_ms, struct keep_task *task)
             begin(k, o, task);
             return true;
         }
+    }
+    return false;
+}
+
+bool keep_drop_orphan(struct keep *k, struct keep_task *task)
+{
+    for (uint32_t i = 0; i < k->spare_count; i++) {
+        struct object *o = &k->objects[k->spares[i]];
+        if (o->state != OBJECT_IDLE || !o->orphan) continue;
+        *task = (struct keep_task){KEEP_REMOVE, o->root, o->size};
+        begin(k, o, task);
+        return true;
     }
     return false;
 }

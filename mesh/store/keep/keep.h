@@ -5,7 +5,10 @@
 //
 // A wanted object is stored on the requested number of peers, on different hosts and sites if there are enough.
 // Existing copies stay. Weighted rendezvous hashing (Thaler and Ravishankar 1998) selects the peers for new copies
-// among those with free space.
+// among those with free space. If each wish for an object names its keepers, the object is confined: only those copy
+// it, and other holders remove theirs once a keeper has one.
+//
+// An orphan is an object that only expired members want. It gets no new copies, and stays until space is needed.
 //
 // The copies of ephemeral members don't count, and they get none to keep, while a lasting member that offers space is
 // alive. When one has gone, the holders of its objects take over its names (keep_inherit). One owner, one thread.
@@ -23,7 +26,6 @@ struct keep_options {
     struct core_id self;
     uint32_t first_ms;   // 15 000   wait before a missing holder is replaced
     uint32_t per_gb_ms;  // 20 000   additional wait for each GB: the more a copy costs, the longer the wait
-    uint64_t absent_ms;  // 30 days  time for which the inventory of an absent member counts
     uint32_t copying;    // 2        simultaneous copies; KEEP_SMALL copies of up to a MiB count as one
     uint32_t linger_ms;  // 10 000   time for which an unwanted object stays
     uint32_t block;      // none     bytes of a block of the disk (keep_disk_bytes)
@@ -57,8 +59,7 @@ void keep_close(struct keep *k);
 // ---- what it is told ----
 // Adds a member, or updates it. NO_MEMORY.
 CORE_MUST_USE enum core_err keep_member(struct keep *k, const struct keep_member *m, uint64_t now_ms);
-// Reports whether the member has been absent for `absent_ms`, together with the time before this peer's start. While it
-// is absent, its wishes don't count then.
+// Reports whether the member has been absent for KEEP_ABSENT_MS, together with the time before this peer's start.
 void keep_member_expired(struct keep *k, const struct core_id *member, bool expired, uint64_t now_ms);
 // Removes another member with all its claims. The last member takes its index.
 void keep_member_forget(struct keep *k, const struct core_id *member, uint64_t now_ms);
@@ -85,6 +86,8 @@ uint64_t keep_next_ms(const struct keep *k);  // when keep_next may have a task;
 // Space is needed: the object that this peer should remove first, as a task. Unwanted objects come before those with
 // more copies than needed; pinned or needed ones are never removed.
 bool keep_make_room(struct keep *k, uint64_t now_ms, struct keep_task *task);
+// Space is still needed: an orphan that this peer should remove.
+bool keep_drop_orphan(struct keep *k, struct keep_task *task);
 
 // Passes to `say` a WANTS record for each name that an ephemeral member that has gone gave to an object on this peer,
 // once. If another object has the name here, the first digits of the hash are appended. Cheap if there is none.
@@ -98,9 +101,10 @@ struct keep_object {
     uint32_t copies;             // copies that count, on members that are alive; 1 if there are only others
     uint32_t hosts, sites;       // hosts and sites of these copies
     bool here, pinned, copying;  // state on this peer
-    bool kept;   // it has as many copies as wanted, on different hosts, or one on every available peer and host
-    bool lasts;  // a lasting member that is alive has it
-    bool place;  // a member without the object has space for it
+    bool kept;      // it has as many copies as wanted, on different hosts, or one on every available peer and host
+    bool lasts;     // a lasting member that is alive has it
+    bool place;     // a member without the object has space for it
+    bool confined;  // each wish for it names its keepers
 };
 uint32_t keep_count(const struct keep *k);
 // Disk space that an object of `size` bytes takes: its data and its index in whole blocks, and their names in folders.
@@ -130,6 +134,7 @@ struct keep_claim {
     uint8_t copies, what;
     uint64_t since_s;
     struct slice name;  // name of the wanted object; empty: a pin
+    struct inventory_keepers keepers;
 };
 // The claim `index` of an object; false beyond the last.
 bool keep_claim_at(const struct keep *k, const struct core_hash *root, uint32_t index, struct keep_claim *out);

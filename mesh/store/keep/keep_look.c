@@ -8,13 +8,13 @@
 enum { INDEX_HEAD = 16, NAMES_BYTES = 3 * 96 };
 
 // On how many members, and hosts, copies could lie if all had room: up to INVENTORY_COPIES_MAX.
-static void places(const struct keep *k, uint32_t *members, uint32_t *hosts)
+static void places(const struct keep *k, const struct object *o, uint32_t *members, uint32_t *hosts)
 {
     struct core_hash known[INVENTORY_COPIES_MAX];
     *members = *hosts = 0;
     for (uint32_t i = 0; i < k->member_count && *hosts < INVENTORY_COPIES_MAX; i++) {
         const struct member *m = &k->members[i];
-        if (m->gone_ms || !member_keeps(k, m)) continue;
+        if (m->gone_ms || !member_keeps(k, m) || !keep_may_store(k, o, m)) continue;
         ++*members;
         bool seen = false;
         for (uint32_t j = 0; j < *hosts; j++) seen |= hash_equal(&known[j], &m->host);
@@ -32,8 +32,11 @@ static void describe(const struct keep *k, const struct object *o, struct keep_o
     struct core_hash hosts[INVENTORY_COPIES_MAX];
     uint64_t sites[INVENTORY_COPIES_MAX];
     bool passing = false;
-    *out = (struct keep_object){
-        .root = o->root, .size = o->size, .wanted = o->wanted, .copying = o->state == OBJECT_COPYING};
+    *out = (struct keep_object){.root = o->root,
+                                .size = o->size,
+                                .wanted = o->wanted,
+                                .copying = o->state == OBJECT_COPYING,
+                                .confined = o->confined};
     for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next)) {
         const struct member *m = &k->members[c->member];
         const bool own = c->member == KEEP_SELF;
@@ -53,12 +56,12 @@ static void describe(const struct keep *k, const struct object *o, struct keep_o
     for (uint32_t i = 0; i < k->member_count && !out->place; i++) {
         const struct member *m = &k->members[i];
         if (m->gone_ms || m->room == 0 || !member_keeps(k, m) || m->free < keep_disk_bytes(k, o->size)) continue;
-        out->place = true;
+        out->place = keep_may_store(k, o, m);
         for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next))
             out->place &= !c->holds || c->member != i;
     }
     uint32_t possible, possible_hosts;
-    places(k, &possible, &possible_hosts);
+    places(k, o, &possible, &possible_hosts);
     out->kept = o->wanted && out->copies >= least(o->wanted, possible) &&
                 out->hosts >= least(o->wanted, possible_hosts) && out->copies > 0;
     if (passing && !out->copies) out->copies = out->hosts = out->sites = 1;  // it isn't lost
@@ -153,6 +156,7 @@ struct keep_claim claim_view(const struct keep *k, const struct claim *c)
                                .copies = c->copies,
                                .what = c->what,
                                .since_s = c->since_s,
+                               .keepers = c->name ? c->name->keepers : (struct inventory_keepers){0},
                                .name = c->name ? (struct slice){(const uint8_t *)c->name->text, c->name->size}
                                                : (struct slice){0}};
 }

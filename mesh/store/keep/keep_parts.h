@@ -36,6 +36,7 @@ struct name {
     uint32_t object;         // its number
     struct neighbours same;  // neighbours in the hash bucket of the name
     struct neighbours own;   // neighbours among this peer's claims of the same kind
+    struct inventory_keepers keepers;
     uint8_t size;
     char text[];
 };
@@ -54,6 +55,7 @@ struct object {
     uint8_t tries;                // failed copies in a row
     uint8_t share;                // its part of the copy limit, while it is copied
     bool here, own;               // this peer has it; this peer wants it itself
+    bool confined, orphan;        // as in keep.h
 };
 
 struct keep {
@@ -103,6 +105,8 @@ struct keep_claim claim_view(const struct keep *k, const struct claim *c);
 // ---- keep_place.c ----
 // Whether this peer has a task for the object now; sets the time of its next check.
 bool keep_judge(struct keep *k, struct object *o, uint64_t now_ms, struct keep_task *task);
+// Does a wish for the object let this member store it?
+bool keep_may_store(const struct keep *k, const struct object *o, const struct member *m);
 // Whether this peer can remove its copy: the remaining ones are as good as all of them.
 bool keep_is_spare(const struct keep *k, const struct object *o);
 
@@ -110,6 +114,12 @@ bool keep_is_spare(const struct keep *k, const struct object *o);
 static inline bool claim_gives(const struct claim *c)
 {
     return c->holds || c->what == INVENTORY_DATA || c->what == INVENTORY_RESULT;
+}
+
+// Does the claim's member keep a copy itself, however many others there are?
+static inline bool claim_pins(const struct claim *c)
+{
+    return !c->holds && (!c->name || c->name->keepers.count);
 }
 
 // Whether the member's copies count.

@@ -99,6 +99,13 @@ static int gain(const struct keep *k, const struct spread *s, uint32_t member)
     return same_host ? 0 : same_site ? 1 : 2;
 }
 
+bool keep_may_store(const struct keep *k, const struct object *o, const struct member *m)
+{
+    for (const struct claim *c = claim_at(k, o->claims); c && o->confined; c = claim_at(k, c->next))
+        if (!c->holds && inventory_keepers_allow(&c->name->keepers, &m->id)) return true;
+    return !o->confined;
+}
+
 // The best place for one more copy; UINT32_MAX for none.
 static uint32_t next_place(const struct keep *k, const struct object *o, const struct spread *s, int *best_gain)
 {
@@ -109,6 +116,7 @@ static uint32_t next_place(const struct keep *k, const struct object *o, const s
     for (uint32_t i = 0; i < k->member_count; i++) {
         const struct member *m = &k->members[i];
         if (m->gone_ms || m->room == 0 || !member_keeps(k, m) || m->free < bytes) continue;
+        if (!keep_may_store(k, o, m)) continue;
         const int g = gain(k, s, i);
         if (g < 0 || g < *best_gain) continue;
         const uint64_t score = keep_score(o, m);
@@ -164,21 +172,24 @@ static bool copy_now(const struct keep *k, struct object *o, struct spread *s, u
     return false;
 }
 
+// Is this peer's copy of no use, since the object is meant for others, of whom one has it?
+static bool is_misplaced(const struct keep *k, const struct object *o)
+{
+    if (keep_may_store(k, o, &k->members[KEEP_SELF])) return false;
+    for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next))
+        if (c->holds && !k->members[c->member].left && keep_may_store(k, o, &k->members[c->member])) return true;
+    return false;
+}
+
 bool keep_judge(struct keep *k, struct object *o, uint64_t now_ms, struct keep_task *task)
 {
     struct spread s = holders(k, o, now_ms);
     o->due_ms = s.due_ms;
     bool pinned = false;
-    uint64_t wanted_until = 0;
-    for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next)) {
-        const struct member *m = &k->members[c->member];
-        if (c->holds) continue;
-        pinned |= c->member == KEEP_SELF && !c->name;
-        const uint64_t until = !m->gone_ms ? UINT64_MAX : m->expired ? 0 : m->gone_ms + k->options.absent_ms;
-        if (until > wanted_until) wanted_until = until;
-    }
+    for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next))
+        pinned |= c->member == KEEP_SELF && claim_pins(c);
     *task = (struct keep_task){KEEP_COPY, o->root, o->size};
-    if (wanted_until <= now_ms) {
+    if (!o->wanted || (!pinned && is_misplaced(k, o))) {
         if (!s.here) return false;
         if (!o->since_ms) o->since_ms = now_ms;
         task->kind = KEEP_REMOVE;
@@ -186,8 +197,7 @@ bool keep_judge(struct keep *k, struct object *o, uint64_t now_ms, struct keep_t
         if (o->since_ms + k->options.linger_ms < o->due_ms) o->due_ms = o->since_ms + k->options.linger_ms;
         return false;
     }
-    if (wanted_until < o->due_ms) o->due_ms = wanted_until;
-    if (s.here || !s.given) {
+    if (s.here || !s.given || o->orphan) {
         o->since_ms = 0;
         return false;
     }
@@ -203,7 +213,7 @@ static enum attachment attachment_of(const struct keep *k, const struct object *
     enum attachment most = ATTACHED_NOT;
     for (const struct claim *c = claim_at(k, o->claims); c; c = claim_at(k, c->next)) {
         if (c->member != member || c->holds) continue;
-        if (!c->name) return ATTACHED_BY_PIN;
+        if (claim_pins(c)) return ATTACHED_BY_PIN;
         most = ATTACHED_BY_NAME;
     }
     return most;

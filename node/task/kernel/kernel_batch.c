@@ -174,7 +174,7 @@ static enum core_err store_out(const struct task_part *p, uint32_t part, const s
         if (!err) err = file_write(fd, (struct slice){&(uint8_t){0}, 1});
         r->out_size += record->changes.size + 1;
     }
-    if (!err) err = shared_store_put_soon(store, fd, NULL, &r->out);
+    if (!err) err = shared_store_put_soon(store, fd, p->readers, NULL, &r->out);
     if (fd >= 0) close(fd);
     return err;
 }
@@ -229,10 +229,10 @@ void kernel_batch_ran(struct task_part *p, bool cancelled)
     const bool failed = !cancelled && p->end.code;
     for (; !cancelled && reply.count < b->ran; reply.count++) {
         const struct kernel_part *r = &b->parts[reply.count];
-        if (r->out_size) tasks_keep(t->all, &t->run, &r->out, r->out_size, "out", p->number + reply.count);
+        if (r->out_size) tasks_keep(t->all, &t->run, &r->out, r->out_size, p->readers, "out", p->number + reply.count);
         reply.took_us += failed ? 0 : r->took_us;
     }
-    if (failed) tasks_keep(t->all, &t->run, &p->object, p->size, "err", p->number + reply.count++);
+    if (failed) tasks_keep(t->all, &t->run, &p->object, p->size, p->readers, "err", p->number + reply.count++);
     p->stage = PART_KEEPING;
     p->kept_ms = t->all->rt->now_ms;
     if (!cancelled && b->refusal[0]) kernel_slots_bar(t, b->device, b->refusal);

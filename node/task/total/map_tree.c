@@ -90,13 +90,16 @@ enum core_err map_tree_total(void *tasks, const struct map_runs *found, struct m
     return task_contributors(job, map_total_add, t) ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 
-// Every member may read a task's total while it grows, so it may read the subtotals, too.
+// Every member may read a task's total while it grows, so it may read the subtotals, too, unless the task names hosts.
 void map_tree_account(void *tasks, const struct account_question *q, struct member_account *c)
 {
     struct core_hash run;
     struct subtotal subtotal;
+    struct task_status status;
     if (q->of.size != CORE_HASH_SIZE || q->number > UINT32_MAX) return;
     memcpy(run.bytes, q->of.data, CORE_HASH_SIZE);
     const struct job *job = peer_job_find(((const struct tasks *)tasks)->protocol->peer, &run, &task_kind);
-    if (job && task_own_subtotal(job, (uint32_t)q->number, &subtotal)) c->subtotal = subtotal;
+    if (!job) return;
+    task_status(job, &status);
+    if (!status.spec->tail.hosts.size && task_own_subtotal(job, (uint32_t)q->number, &subtotal)) c->subtotal = subtotal;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/runs/run_folders.h"
 #include "node/runtime.h"
@@ -96,4 +97,18 @@ void total_files_work(struct tasks *all, const struct job *job, uint32_t kind, c
                             .size = bytes.size};
     folder->users++;
     worker_submit(&all->rt->io, &j->job);
+}
+
+bool total_files_are_here(struct tasks *all, const struct job *job)
+{
+    char file[RUN_FILE_NAME], path[HOME_PATH_SIZE + 256], name[NAME_SIZE];
+    struct task_total total;
+    if (!task_total_of(job, &total)) return true;
+    if (!task_total_named(job, &total.hash).size) return total.here;  // it stands in its decision, or is missing
+    run_file_name(file, &job->run, name_of(&total.hash, name));
+    home_file(&all->rt->home, file, path);
+    if (access(path, R_OK) == 0) return true;
+    total_files_work(all, job, TASK_WORK_SAVE,
+                     &(struct task_work){.run = job->run, .total = total.hash, .decided = total.hash});
+    return false;
 }

@@ -82,7 +82,7 @@ static void write_run(struct worker_job *job, struct worker *worker)
     }
     // Without the list of its files, a ranking has the parts' indices.
     if (aggregate_is_ranking(w->spec.reduce) && !hash_is_zero(&w->spec.inputs) &&
-        !shared_store_bytes(w->store, &w->spec.inputs, INPUTS_LIMIT, &list, &size) &&
+        !shared_store_bytes_for(w->store, &w->spec.inputs, &w->spec.creator, INPUTS_LIMIT, &list, &size) &&
         task_inputs_read((struct slice){list, size}, &w->inputs))
         task_inputs_free(&w->inputs);
     free(list);

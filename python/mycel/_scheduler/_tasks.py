@@ -243,7 +243,7 @@ class Task(abc.ABC):
         if task:
             try:
                 with self.mesh._second() as own:  # the pool closes its connection after its last task
-                    own.command("task_cancel", task=task)
+                    own.command("task_cancel", task=task, delete=True)
             except Error as error:
                 log.debug("the task %s couldn't be cancelled: %s", task, error)
 

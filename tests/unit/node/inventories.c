@@ -457,7 +457,7 @@ static size_t bytes_for_a_newcomer(struct peer *p)
 }
 
 // Member 0 wants an object that this peer keeps, member 1 has no claims. This peer restarts every day.
-static void wishes_expire_after_30_days_with_restarts(void **state)
+static void objects_are_orphans_after_30_days_with_restarts(void **state)
 {
     struct peer *p = &((struct fixture *)*state)->peers[0];
     const struct core_id without_claims = key_of(1).id;
@@ -470,7 +470,8 @@ static void wishes_expire_after_30_days_with_restarts(void **state)
         p->state = day == 20 ? OWNER_ALIVE : OWNER_ABSENT;
         restart(p);
         inventories_age(&p->inventories, 24 * 3600 * 1000, 1);
-        assert_int_equal(removes(p), day == 50);
+        assert_false(removes(p));
+        assert_int_equal(keep_drop_orphan(p->inventories.keep, &(struct keep_task){0}), day == 50);
         assert_int_equal(inventories_find(&p->inventories, &without_claims) == NULL, day == 50);
         assert_int_equal(bytes_for_a_newcomer(p) == own_bytes, day == 50);
     }
@@ -487,7 +488,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_comes_late_learns_all, set_up, tear_down),
         cmocka_unit_test_setup_teardown(invented_keys_and_former_members_leave_room, set_up, tear_down),
         cmocka_unit_test_setup_teardown(large_inventories_leave_room, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(wishes_expire_after_30_days_with_restarts, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(objects_are_orphans_after_30_days_with_restarts, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

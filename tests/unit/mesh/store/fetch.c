@@ -374,12 +374,37 @@ static void who_has_nothing_is_left_alone(void **state)
     }
 }
 
+// Neither a candidate from the start nor one that offers itself later learns a chunk's hash.
+static void chunks_are_named_only_to_readers(void **state)
+{
+    struct world *w = make(1, PEERS, &(struct fetch_options){.in_flight = 8, .per_peer = 2});
+    struct writer bytes = writer_over(w->index_bytes, sizeof w->index_bytes);
+    assert_int_equal(object_index_restrict(&w->index, (struct slice){w->ids[0].bytes, CORE_ID_SIZE}), CORE_ERR_OK);
+    object_index_encode(&bytes, &w->index);
+    fetch_start(w->fetch, &w->index.root, w->ids, PEERS - 1, 0, &w->out);
+    outbox_reset(&w->out);
+    const struct message index = {
+        .type = MESSAGE_CHUNK, .bulk = {w->index_bytes, bytes.size}, .chunk = {.hash = w->index.root, .found = true}};
+    const struct message pieces = {.type = MESSAGE_PIECES,
+                                   .pieces = {.object = w->index.root, .here = {(const uint8_t[]){255, 0, 0}, 3}}};
+    assert_int_equal(fetch_chunk(w->fetch, &w->ids[0], &index, 1, &w->out), FETCH_KEEP_INDEX);
+    for (uint32_t peer = 1; peer < PEERS; peer++) {
+        fetch_candidate(w->fetch, &w->ids[peer], 2, &w->out);
+        assert_true(fetch_told(w->fetch, &w->ids[peer], &pieces, 2, &w->out));
+    }
+    fetch_tick(w->fetch, 60000, &w->out);
+    assert_true(w->out.count > 0);
+    for (size_t i = 0; i < w->out.count; i++) assert_true(id_equal(&w->out.effects[i].to, &w->ids[0]));
+    drop(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_seeds),
         cmocka_unit_test(failures_have_reasons),
         cmocka_unit_test(size_limit),
+        cmocka_unit_test(chunks_are_named_only_to_readers),
         cmocka_unit_test(liars_are_left_and_named),
         cmocka_unit_test(a_full_disk_ends_it),
         cmocka_unit_test(a_lost_answer_is_asked_for_soon),

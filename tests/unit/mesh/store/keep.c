@@ -445,6 +445,57 @@ static void small_ones_are_copied_together(void **state)
     end(&m);
 }
 
+// `who` wants the object on the members of this set.
+static void confine(struct mesh *m, uint32_t who, uint64_t object, uint8_t copies, uint32_t keepers)
+{
+    struct inventory_record r = {
+        .kind = INVENTORY_WANTS, .root = hash_of(object), .size = MB, .copies = copies, .name = text("x")};
+    for (uint32_t i = 0; i < PEERS; i++) {
+        const struct core_id id = id_of(i);
+        if (keepers >> i & 1) inventory_keepers_add(&r.keepers, &id);
+    }
+    say(m, who, &r);
+}
+
+static uint32_t holders_of(const struct mesh *m, uint64_t object)
+{
+    const struct core_hash root = hash_of(object);
+    struct keep_object o;
+    uint32_t set = 0;
+    for (uint32_t i = 0; i < PEERS; i++) set |= (uint32_t)(!keep_find(m->keeps[i], &root, &o) && o.here) << i;
+    return set;
+}
+
+static void only_its_keepers_store_a_confined_object(void **state)
+{
+    struct mesh m = make(2);
+    say(&m, 0, &(struct inventory_record){.kind = INVENTORY_HOLDS, .root = hash_of(1), .size = MB});
+    confine(&m, 0, 1, KEEP_COPIES, 1 << 0 | 1 << 1);  // of one host
+    (void)settle(&m, 60000, NULL);
+    assert_int_equal(holders_of(&m, 1), 1 << 0 | 1 << 1);
+    assert_true(look(&m, 1).kept);
+    show(&m, 1, 0, 1, false);
+    assert_int_equal(settle(&m, 300000, NULL), 0);
+    end(&m);
+}
+
+static void holders_drop_their_copies_once_the_keeper_has_one(void **state)
+{
+    struct mesh m = make(2);
+    want(&m, 3, 1, MB, "x");
+    (void)settle(&m, 2000, NULL);
+    const uint32_t before = holders_of(&m, 1), keeper = before & 1 ? 1 : 0;
+    keep_full(m.keeps[keeper], true);
+    confine(&m, keeper, 1, 1, 1 << keeper);
+    say(&m, 3, &(struct inventory_record){.kind = INVENTORY_LETS_GO, .root = hash_of(1), .name = text("x")});
+    (void)settle(&m, 60000, NULL);
+    assert_int_equal(holders_of(&m, 1), before);
+    keep_full(m.keeps[keeper], false);
+    (void)settle(&m, 60000, NULL);
+    assert_int_equal(holders_of(&m, 1), 1 << keeper);
+    end(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -457,6 +508,8 @@ int main(void)
         cmocka_unit_test(copies_under_way_take_room),
         cmocka_unit_test(a_pin_frees_those_who_keep_it_for_others),
         cmocka_unit_test(what_nobody_wants_goes),
+        cmocka_unit_test(only_its_keepers_store_a_confined_object),
+        cmocka_unit_test(holders_drop_their_copies_once_the_keeper_has_one),
         cmocka_unit_test(who_has_it_for_a_run_gives_it),
         cmocka_unit_test(a_full_disk_only_removes),
         cmocka_unit_test(nothing_is_passed_over),

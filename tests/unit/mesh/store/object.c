@@ -240,10 +240,36 @@ static void index_bytes(void **state)
     assert_int_equal(object_put_index(f->store, &root, (struct slice){bytes, sizeof bytes}), CORE_ERR_VERIFY_FAILED);
     // Served by its root like a chunk by its hash.
     size_t size;
-    assert_int_equal(store_serve(f->store, &root, out, sizeof out, &size), CORE_ERR_OK);
+    assert_int_equal(store_serve(f->store, &(struct core_id){0}, &root, out, sizeof out, &size), CORE_ERR_OK);
     assert_int_equal(size, sizeof bytes);
     struct core_hash abc = leaf_abc();
-    assert_int_equal(store_serve(f->store, &abc, out, sizeof out, &size), CORE_ERR_NOT_FOUND);
+    assert_int_equal(store_serve(f->store, &(struct core_id){0}, &abc, out, sizeof out, &size), CORE_ERR_NOT_FOUND);
+}
+
+static void only_readers_get_a_restricted_object(void **state)
+{
+    struct fixture *f = *state;
+    const struct core_id readers[] = {{{1}}, {{2}}}, other = {{2, [CORE_ID_SIZE - 1] = 1}};
+    const struct slice abc = {(const uint8_t *)"abc", 3}, listed = {readers[0].bytes, sizeof readers};
+    const struct core_hash open_root = root_of(&abc, 1);
+    struct core_hash root;
+    struct object_index index;
+    uint8_t out[256];
+    size_t size;
+    assert_int_equal(object_put_for(f->store, &abc, 1, listed, &root), CORE_ERR_OK);
+    assert_int_equal(store_serve(f->store, &other, &root, out, sizeof out, &size), CORE_ERR_REFUSED);
+    assert_int_equal(store_serve(f->store, &other, &open_root, out, sizeof out, &size), CORE_ERR_NOT_FOUND);
+    assert_int_equal(object_open(f->store, &root, &index), CORE_ERR_NOT_FOUND);
+    assert_int_equal(object_open_for(f->store, &root, &other, &index), CORE_ERR_NOT_FOUND);
+    assert_int_equal(object_open_for(f->store, &root, &readers[1], &index), CORE_ERR_OK);
+    object_index_free(&index);
+    assert_int_equal(store_serve(f->store, &readers[1], &root, out, sizeof out, &size), CORE_ERR_OK);
+    assert_int_equal(object_put_index(f->store, &root, (struct slice){out, size}), CORE_ERR_OK);
+    memcpy(out + 2, other.bytes, CORE_ID_SIZE);  // in place of the first reader
+    assert_int_equal(object_put_index(f->store, &root, (struct slice){out, size}), CORE_ERR_VERIFY_FAILED);
+    assert_int_equal(object_remove(f->store, &root), CORE_ERR_OK);
+    const struct core_hash chunk = leaf_abc();
+    assert_false(store_has_size(f->store, &chunk, abc.size));
 }
 
 static void pins_keep_and_share(void **state)
@@ -425,6 +451,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(objects, set_up, tear_down),
         cmocka_unit_test_setup_teardown(streams_in_any_portions, set_up, tear_down),
         cmocka_unit_test_setup_teardown(index_bytes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_readers_get_a_restricted_object, set_up, tear_down),
         cmocka_unit_test_setup_teardown(pins_keep_and_share, set_up, tear_down),
         cmocka_unit_test_setup_teardown(removal_reads_no_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(held_objects_stay, set_up, tear_down),

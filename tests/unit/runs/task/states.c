@@ -150,23 +150,15 @@ static void a_cancel_withdraws_a_waiting_part_before_its_decision(void **state)
 
 enum { DAY_MS = 24 * 3600 * 1000 };
 
-static uint64_t answered_on_day_20(void *context, const struct core_id *id)
-{
-    const struct core_id giver = key(GIVER).id;
-    return id_equal(id, &giver) ? 20 * DAY_MS : 0;
-}
-
-static void results_wait_a_week_from_the_last_answer_of_another_release(void **state)
+static void results_wait_for_their_maker_however_long(void **state)
 {
     struct rig r;
     rig_open(&r);
     struct task_job *task = r.job->own;
-    r.options.other_release_ms = answered_on_day_20;
     task->counted = r.spec.parts;
-    job_tick(r.job, (uint64_t)26 * DAY_MS, &r.out);
-    assert_false(task->taken);
-    job_tick(r.job, (uint64_t)28 * DAY_MS, &r.out);
-    assert_true(task->taken);
+    job_tick(r.job, (uint64_t)400 * DAY_MS, &r.out);
+    job_work_done(r.job, &(struct task_reply){.what = TASK_KEPT}, (uint64_t)400 * DAY_MS, &r.out);
+    assert_false(task->taken || task_is_in_custody(r.job));
     rig_close(&r);
 }
 
@@ -174,7 +166,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_who_may_ends_it),
-        cmocka_unit_test(results_wait_a_week_from_the_last_answer_of_another_release),
+        cmocka_unit_test(results_wait_for_their_maker_however_long),
         cmocka_unit_test(a_cancel_withdraws_a_waiting_part_before_its_decision),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
