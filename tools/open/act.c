@@ -67,6 +67,7 @@ static const struct row rows[] = {
     {"remove", {"runs", "rm"}, {{"run", FIELD_WORD}}},
     {"part-log", {"task", "logs", "--ends"}, {{"task", FIELD_WORD}, {"part", FIELD_AFTER}}},
     {"end-task", {"task", "cancel"}, {{"task", FIELD_WORD}}},
+    {"delete-task", {"task", "cancel", "--delete"}, {{"task", FIELD_WORD}}},
     {"fetch", {"model", "add"}, {{"name", FIELD_FLAG}, {"model", FIELD_WORD}}},
     {"bring", {"model", "add"}, {{"name", FIELD_FLAG}, {"file", FIELD_GIVEN}}},
     {"drop", {"model", "rm"}, {{"model", FIELD_WORD}}},

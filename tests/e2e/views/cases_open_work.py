@@ -3,9 +3,9 @@ import json
 import subprocess
 import sys
 
-from harness import GUARD, ROOT, Skipped, case, equal, expect, next_line, until
+from harness import GUARD, ROOT, Skipped, World, case, equal, expect, next_line, until
 from support.apps import environment
-from support.tasks import lenders
+from support.tasks import alone, lenders, state_of, submit
 from support.views.browser import Browser, find
 from support.views.open_page import accessible, opened, quiet, room
 
@@ -128,6 +128,62 @@ def the_page_shows_work_and_machines(world):
         watch_task(shown, anna, ben)
         watch_loop(world, shown, anna)
         watch_queue(shown, anna)
+        quiet(shown, "in the end")
+    finally:
+        shown.close()
+
+
+def asks(shown: Browser, button: str, *wanted: str) -> None:
+    """Clicks the button, whose question must have these texts."""
+    shown.click(button)
+    shown.wait("document.getElementById('sure').open")
+    question = text(shown, "sure-question")
+    expect(all(part in question for part in wanted), f"{wanted} in: {question}")
+
+
+@case
+def the_page_destroys_nothing_unasked(world: World) -> None:
+    """Each question names what would be lost, and an address with an unknown ID offers no other work's button."""
+    if not find():
+        raise Skipped("NO CHROMIUM HERE")
+    anna = alone(world)
+    finished = submit(anna, "--each", "1-2", "--", "echo", "{}")
+    until(lambda: state_of(anna, finished) == "ready", "one task has finished")
+    halfway = submit(anna, "--each", "0,600", "--", "sleep", "{}")
+    shown = Browser(find(), world.path("browser"))
+    try:
+        shown.look(1280, 800)
+        shown.open(opened(world, anna.home))
+        shown.wait("document.getElementById('rooms')?.hidden === false")
+        for unknown in ("0123456789abcdef", "no-id"):
+            shown.value(f"location.hash = 'work/{unknown}'")
+            shows(shown, "work-unknown", f"no work with the ID {unknown}")
+            expect(not shown.value("document.getElementById('work-cancel').checkVisibility()"), "a button for other work")
+        accessible(shown, "work")
+
+        shown.value(f"location.hash = 'work/{halfway}'")
+        shows(shown, "work-facts", "running, 1 of 2 parts")
+        room(shown, "machine")
+        for button in ("#stop", "#pause-lending", "#lend .main"):
+            asks(shown, button, f"task {halfway[:8]} (sleep {{}})")
+            shown.click("#sure-no")
+        lending = anna.json("lend")
+        expect(not lending["paused"] and not lending["changed"], "the peer runs, and lends as before")
+
+        room(shown, "work")
+        asks(shown, "#work-cancel", halfway[:8], "running parts are lost", "one finished part stay")
+        shown.click("#sure-yes")
+        shows(shown, "work-facts", "results kept")
+        equal(anna.json("task", "show", halfway)["task"]["kept"], 1, "results of the cancelled task")
+
+        shown.value(f"location.hash = 'work/{finished}'")
+        shows(shown, "work-facts", "all parts ended")
+        equal(text(shown, "work-cancel"), "Delete results", "the button of a finished task")
+        asks(shown, "#work-cancel", "Delete the results of 2 parts", finished[:8])
+        shown.click("#sure-no")
+        equal(state_of(anna, finished), "ready", "the task after a no")
+        cancel(shown)
+        anna.run("task", "get", finished, status=1)
         quiet(shown, "in the end")
     finally:
         shown.close()

@@ -33,7 +33,23 @@ async function lookAtMachine() {
   drawLending(l);
 }
 
+const WORK_NAMED = 5;
+const runsHere = (w) => w.busy_here !== null && isActive(w) && w.state !== "ready";
+// Tasks and training runs go on in the mesh. Other work needs the peer that has started it.
+const needsThisPeer = (w) => w.own && !["task", "kernel", "queue", "run"].includes(w.kind);
+
+// Asks `question` if there is work that `isHit`, and names it. True: there is none, or the answer is `yes`.
+async function mayInterrupt(isHit, question, yes) {
+  const status = await peer("status").catch(() => now.status), hit = (status.work || []).filter(isHit);
+  if (!hit.length) return true;
+  const names = [...hit.slice(0, WORK_NAMED).map(workName), ...(hit.length > WORK_NAMED ? [`${hit.length - WORK_NAMED} more`] : [])];
+  return sure(`${question} ${inWords(names)}. What it hasn't saved is lost.`, yes, "No, let it run");
+}
+
+const mayChangeLending = () => mayInterrupt(runsHere, "Change what this machine gives? That may end work on it:", "Yes, change it");
+
 async function changeLending() {
+  if (!await mayChangeLending()) return;
   const memory = $("memory").value, programs = /tasks|render/.test($("gives").value), to = $("lend-to").value.split(/[\s,]+/).filter(Boolean);
   const changed = await act("lend", { what: $("gives").value, share: $("share").value, rest: $("rest").value, ...(memory ? { memory: `${Math.round(memory * 1000)}MB` } : {}),
     ...(programs ? { "lend-to": to.length ? to : ["member"], "lend-gpu": $("lend-gpu").checked ? "yes" : "no", when: $("when").checked ? "idle" : "always" } : {}) });
@@ -49,11 +65,15 @@ $("lend").addEventListener("input", () => {
 });
 $("pause-lending").addEventListener("click", async () => {
   if (now.paused === undefined) await look();  // what it does depends on it
+  if (!now.paused && !await mayInterrupt(runsHere, "Pause sharing? That may end work on this machine:", "Yes, pause")) return;
   await act(now.paused ? "lend-resume" : "lend-pause");
 });
 $("lend-reset").addEventListener("click", async () => {
+  if (!await mayChangeLending()) return;
   delete $("lend").dataset.touched;
   await act("lend-reset");
 });
-$("stop").addEventListener("click", () => act("down"));
+$("stop").addEventListener("click", async () => {
+  if (await mayInterrupt((w) => runsHere(w) || needsThisPeer(w), "Stop mycel? That ends this machine's part in this work:", "Yes, stop mycel")) await act("down");
+});
 options($("gives"), GIVES);

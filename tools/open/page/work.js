@@ -3,9 +3,10 @@
 const LISTED = 30, LOAD_PEER_MS = 30, LOAD_LEAST_MS = 2000;
 const KINDS = { task: "Task", queue: "Queue", kernel: "Kernel", loop: "Loop", calls: "Python's calls", group: "Group", run: "Training run",
   ranks: "Job" };
-const work = { all: [], chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
+const work = { all: [], shown: null, chosen: sessionStorage.getItem("work") || "", logs: new Map(), loadAt: 0, treeOf: "", asksForTree: false };
 const isRecord = (w) => w.kind === "ranks" && Number.isInteger(w.status);  // of an ended job
 const isActive = (w) => !["done", "cancelled"].includes(w.state) && !isRecord(w);
+const hasOnlyResults = (w) => ["task", "kernel"].includes(w.kind) && (w.state === "ready" || !!w.kept);
 const kindOf = (w) => (w.sweep ? "Sweep" : KINDS[w.kind] || w.kind);
 const titleOf = (w) => w.title || kindOf(w);
 const shownWork = (status) => ({ work: [], work_omitted: 0, ...(status.folded || status) });  // a long queue is one row, with its jobs in `work`
@@ -44,7 +45,7 @@ function workText(w) {
   const whose = w.own ? "yours" : `for ${w.by}`;
   if (w.kind === "queue") return `${whose}, ${queueText(w)}`;
   const state = w.state === "ready" ? "all parts ended" : w.state, left = w.left_s && `about ${roughly(w.left_s)} left`;
-  return [whose, state, progressText(w), w.restarts && many(w.restarts, "restart", "restarts"), w.failed && `${w.failed} failed`, left].filter(Boolean).join(", ");
+  return [whose, state, progressText(w), w.restarts && many(w.restarts, "restart", "restarts"), w.failed && `${w.failed} failed`, w.kept && "results kept", left].filter(Boolean).join(", ");
 }
 
 function hostsText(w) {
@@ -82,7 +83,7 @@ function chooseWork(id) {
 
 // Follows a link that was typed or pasted. False: the address is none.
 function followWorkLink(hash) {
-  const [, id] = /work\/([0-9a-f]+)$/.exec(hash) || [];
+  const [, id] = /work\/([^/]+)$/.exec(hash.toLowerCase()) || [];
   if (!id) return false;
   now.room = "work";
   sessionStorage.setItem("work", work.chosen = id);
@@ -176,7 +177,9 @@ async function showChosen(w) {
   say($("work-reason"), reasonText(w));
   $("work-reason").hidden = !w.waiting || (w.kind === "queue" && !w.waiting.remedy);  // its counts have the cause
   $("work-reason").className = w.state === "waiting" ? "waits" : "dim";
-  $("work-cancel").hidden = !w.cancel || !(w.own || w.kind === "ranks");
+  work.shown = { ...w, hasTotal: summed !== undefined };
+  say($("work-cancel"), hasOnlyResults(w) ? "Delete results" : "Cancel");
+  $("work-cancel").hidden = !(w.cancel || w.kept) || !(w.own || w.kind === "ranks");
   $("timeline").parentNode.hidden = !told;
   $("legend").hidden = !hosts.length;
   renew($("timeline"), [hosts, span], () => timeline({ hosts, span_ms: span }, w.kind === "loop" ? ["step", "shards"] : ["part", "parts"]));
@@ -211,19 +214,43 @@ async function lookAtWork() {
   const ended = await endedWork(), { work: active, work_omitted: omitted } = shownWork(now.status);
   const rows = [...active.filter((w) => !ended.some(({ id }) => id === w.id)), ...ended];
   work.all = [...rows, ...active.flatMap((w) => w.work || []), ...(now.status.work || [])];  // the last has jobs that a queue omits
-  const chosen = (work.chosen && work.all.find((w) => w.id.startsWith(work.chosen))) || work.all[0];
+  const matches = work.all.filter((w) => w.id.startsWith(work.chosen)), isAmbiguous = work.chosen && matches.some(({ id }) => id !== matches[0].id);
+  const chosen = isAmbiguous ? undefined : matches[0], isUnknown = !chosen && !!work.chosen;
   const listed = rows.filter((w, i) => i < LISTED || isActive(w) || w === chosen), more = rows.length - listed.length + omitted;
-  work.chosen = chosen?.id || "";
-  $("no-work").hidden = !!chosen;
-  $("work-parts").hidden = !chosen;
+  if (chosen) work.chosen = chosen.id;
+  say($("work-unknown"), isAmbiguous ? `Several IDs begin with ${work.chosen}.` : `This peer knows no work with the ID ${work.chosen.slice(0, 16)}.`);
+  $("work-unknown").hidden = !isUnknown;
+  $("work-chosen").hidden = !chosen;
+  $("no-work").hidden = !!chosen || isUnknown;
+  $("work-parts").hidden = !chosen && !isUnknown;
   renew($("work-list"), rowsKey(listed), () => listed.map(workRow));
   say($("work-older"), more ? `And ${more} more: mycel task ls, mycel job ls` : "");
   if (chosen) await showChosen(chosen);
 }
 
+// "job 1a2b3c4d (python train.py)"
+const workName = (w) => `${kindOf(w).toLowerCase()} ${w.id.slice(0, 8)} (${titleOf(w)})${w.own ? "" : ` of ${w.by}`}`;
+
+function cancelLoses(w) {
+  if (w.sweep) return `Its ${w.sweep.running} running and ${w.sweep.waiting} waiting jobs end, and lose what they haven't saved.`;
+  if (w.kind === "ranks") return "Its programs end, and lose what they haven't saved.";
+  if (w.kind === "run") return "It can't be continued. What it has learned so far stays.";
+  if (w.kind === "loop") return "Its program gets an error, and the running step is lost.";
+  if (w.hasTotal) return `Its running parts are lost, and so is the total of its ${many(w.done, "finished part", "finished parts")}.`;
+  return `Its running parts are lost.${w.done ? ` The results of its ${many(w.done, "finished part", "finished parts")} stay.` : ""}`;
+}
+
+async function deleteResults(w) {
+  const results = w.hasTotal ? "the total" : `the results of ${many(w.kept ?? w.done, "part", "parts")}`;
+  const question = `Delete ${results} of ${workName(w)}? They can't be fetched afterwards.`;
+  if (await sure(question, "Yes, delete them", "No, keep them")) await act("delete-task", { task: w.id });
+}
+
+// The button acts on the work beside it, also while the screen is about to show another.
 $("work-cancel").addEventListener("click", async () => {
-  const w = work.all.find(({ id }) => id === work.chosen);
-  if (!await sure(`Cancel ${titleOf(w)}? What it is computing now is lost.`, "Yes, cancel it", "No, keep it")) return;
+  const w = work.shown;
+  if (hasOnlyResults(w)) return deleteResults(w);
+  if (!await sure(`Cancel ${workName(w)}? ${cancelLoses(w)}`, "Yes, cancel it", "No, keep it")) return;
   if (w.kind === "loop") await peer("loop_cancel", { loop: w.id }).then(look, (why) => trouble(why.message));
   else if (w.kind === "ranks") await peer("ranks_cancel", { job: w.id }).then(look, (why) => trouble(why.message));
   else await act(...(w.kind === "run" ? ["cancel", { run: w.id }] : ["end-task", { task: w.id }]));
