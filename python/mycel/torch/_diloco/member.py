@@ -427,6 +427,11 @@ class Member:
         return list(offers.values())
 
     def _listen(self) -> None:
+        while True:
+            with contextlib.suppress(mycel.LimitReached):  # questions and leases that got lost are repeated
+                return self._answer_messages()
+
+    def _answer_messages(self) -> None:
         for message in self._messages:
             # Who asked has found a state elsewhere or is gone, or it wasn't a question.
             with contextlib.suppress(mycel.Error, ValueError, TypeError, KeyError, OverflowError):
