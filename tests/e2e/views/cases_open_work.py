@@ -146,7 +146,7 @@ def the_page_destroys_nothing_unasked(world: World) -> None:
     """Each question names what would be lost, and an address with an unknown ID offers no other work's button."""
     if not find():
         raise Skipped("NO CHROMIUM HERE")
-    anna = alone(world)
+    anna = alone(world, "--cpus", "2", "--lend-share", "100", env={"HWLOC_SYNTHETIC": "core:2 pu:1"})
     finished = submit(anna, "--each", "1-2", "--", "echo", "{}")
     until(lambda: state_of(anna, finished) == "ready", "one task has finished")
     halfway = submit(anna, "--each", "0,600", "--", "sleep", "{}")
