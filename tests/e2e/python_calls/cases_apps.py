@@ -95,6 +95,7 @@ with mesh.subscribe("news", requests=True) as news:
 
 @case
 def a_slow_subscriber_learns_of_its_loss(world: World) -> None:
+    """It gets an error with the number of lost messages, and then the next message."""
     said = answer(world, world.founder("anna"), SLOW_SUBSCRIBER)
     expect("2 published messages were lost" in said and said.endswith("the third"), said)
 

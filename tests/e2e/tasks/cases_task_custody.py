@@ -20,19 +20,21 @@ def listed(peer: Peer) -> dict[str, str]:
 
 @case
 def host_bounds_who_gets_the_data(world: World) -> None:
-    """The third member stores nothing of it, and gets nothing by its hashes, also after a restart or through a task of its own."""
+    """The third member stores nothing of it, and gets nothing by hash, after a restart or by a task of its own."""
     anna, (ben, cleo) = lenders(world, 3)
     world.file("small.txt", "salary of anna\n")
     world.file("large.txt", "salary of ben\n" * 400_000)  # an object with a file of its own
     script = 'head -n 1 "$0" | tr a-z A-Z; echo "$WORD" | rev'
-    many = submit(anna, "--host", "p2", "--env", "WORD=drowssap", "--each", "*.txt", "--", "sh", "-c", script, "{}")
-    queued = submit(anna, "--host", "p2", "--env", "WORD=drowssap", "--each", "small.txt", "--", "sh", "-c", script, "{}")
+    flags = ("--host", "p2", "--env", "WORD=drowssap")
+    many = submit(anna, *flags, "--each", "*.txt", "--", "sh", "-c", script, "{}")
+    queued = submit(anna, *flags, "--each", "small.txt", "--", "sh", "-c", script, "{}")
     total = submit(anna, "--host", "p2", "--each", "1-2", "--reduce", "sum", "--", "expr", "{}", "*", "1234567")
     until(lambda: all(listed(cleo).get(task) == "ready" for task in (many, queued, total)), "all have finished")
     expect(anna.json("task", "show", queued)["task"]["queue"], "a task with --host and --env joins a queue")
     hashes = [found["object"] for found in objects(cleo)]
     expect(len(hashes) >= 6, f"lists, inputs and results: {hashes}")
-    until(lambda: all(stored_with(peer, text) for peer in (anna, ben) for text in (b"salary of ben", b"SALARY OF BEN")), "two copies")
+    texts = (b"salary of ben", b"SALARY OF BEN")
+    until(lambda: all(stored_with(peer, text) for peer in (anna, ben) for text in texts), "two copies")
     for peer in (anna, ben):
         peer.keep_port()
         peer.run("down")
@@ -48,11 +50,12 @@ def host_bounds_who_gets_the_data(world: World) -> None:
     small = next(found["object"] for found in objects(anna) if found["bytes"] == len("salary of anna\n"))
     anna.run("store", "get", small, "-o", "-")
     theirs = submit(cleo, "--host", "p2", "--stored", small, "--", "sh", "-c", "cat *")
-    until(lambda: "can't fetch" in cleo.run("task", "show", theirs).out, "a host doesn't read it out for another member")
+    until(lambda: "can't fetch" in cleo.run("task", "show", theirs).out, "a host refuses another member's task")
     for text in (b"salary", b"SALARY", b"password", b"drowssap"):
         equal(files_with(cleo.home, text), [], "the third member's files")
 
-    equal(sorted(anna.run("task", "get", many).out.splitlines()), ["SALARY OF ANNA", "SALARY OF BEN", "password", "password"], "results")
+    lines = anna.run("task", "get", many).out.splitlines()
+    equal(sorted(lines), ["SALARY OF ANNA", "SALARY OF BEN", "password", "password"], "results")
     equal(anna.run("task", "get", queued).out.splitlines(), ["SALARY OF ANNA", "password"], "the queued one's")
     equal(anna.run("task", "get", total).out.strip(), str(3 * 1234567), "the total")
 
@@ -83,7 +86,7 @@ def cancel_keeps_results(world: World) -> None:
 
 @case
 def the_submitter_keeps_unfetched_results(world: World) -> None:
-    """After a week they move to the submitter's peer, and the others delete them. They outlast its restart, and newer tasks."""
+    """After a week they move to the submitter's peer alone. They outlast its restart, and newer tasks."""
     anna = world.founder(env=HASTY)
     others = [world.member(name, anna, "--lend", "tasks", env=HASTY) for name in ("p2", "p3")]
     await_lending(*others)
@@ -91,7 +94,8 @@ def the_submitter_keeps_unfetched_results(world: World) -> None:
     world.file("b.txt", "input-b")
     many = submit(anna, "--each", "*.txt", "--", "sh", "-c", 'tr a-z A-Z < "$0" > "$0.up"', "{}")
     queued = [submit(anna, "--", "sh", "-c", f"echo input-{n} | tr a-z A-Z") for n in range(3)]
-    total = submit(anna, "--each", "1-3", "--reduce", "sum", "--", "sh", "-c", 'echo "[$(seq -s, $0 $(($0 + 1999)))]"', "{}")
+    numbers = 'echo "[$(seq -s, $0 $(($0 + 1999)))]"'
+    total = submit(anna, "--each", "1-3", "--reduce", "sum", "--", "sh", "-c", numbers, "{}")
     tasks = [many, *queued, total]
     until(lambda: all(listed(others[0]).get(task) == "done" for task in tasks), "they have ended in the mesh")
     until(lambda: not any(stored_with(peer, b"INPUT-") for peer in others), "the others delete their copies")
@@ -104,11 +108,12 @@ def the_submitter_keeps_unfetched_results(world: World) -> None:
     for peer in (*others, anna):
         peer.run("down")
     anna.up()
-    equal([listed(anna).get(task) for task in tasks], ["ready", "done", "ready", "ready", "ready"], "states after a restart")
+    equal([listed(anna).get(task) for task in tasks], ["ready", "done", "ready", "ready", "ready"], "after a restart")
     anna.run("task", "get", many)
     equal(came(world, ["a.txt.up", "b.txt.up"]), {"a.txt.up": "INPUT-A", "b.txt.up": "INPUT-B"}, "the files")
     equal(anna.run("task", "get", queued[1]).out, "INPUT-1\n", "another entry")
     anna.run("task", "cancel", "--delete", queued[2])
-    equal(list(map(int, re.findall(r"\d+", anna.run("task", "get", total).out))), list(range(6, 6006, 3)), "a large total")
+    sums = re.findall(r"\d+", anna.run("task", "get", total).out)
+    equal(list(map(int, sums)), list(range(6, 6006, 3)), "a large total")
     expect("ready" not in listed(anna).values(), "nothing waits any more")
     until(lambda: not stored_with(anna, b"INPUT-"), "fetched results are deleted")

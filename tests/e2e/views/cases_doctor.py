@@ -289,7 +289,7 @@ def doctor_of_a_disk(world):
     filler = fill(folder, 1 << 20)
     plain(peer, named(peer, "disk-full", "free of 67 MB", "free some space"))
     peer.up()
-    expect("its disk is full" in peer.run("status", status=1).out, "the status of a peer that hasn't failed to write yet")
+    expect("its disk is full" in peer.run("status", status=1).out, "the status before a write has failed")
     peer.run("down")
     os.remove(filler)
     small_disk(world, "files", "64m,nr_inodes=40")

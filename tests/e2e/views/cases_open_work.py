@@ -158,7 +158,7 @@ def the_page_destroys_nothing_unasked(world: World) -> None:
         for unknown in ("0123456789abcdef", "no-id"):
             shown.value(f"location.hash = 'work/{unknown}'")
             shows(shown, "work-unknown", f"no work with the ID {unknown}")
-            expect(not shown.value("document.getElementById('work-cancel').checkVisibility()"), "a button for other work")
+            expect(not shown.value("document.getElementById('work-cancel').checkVisibility()"), "other work's button")
         accessible(shown, "work")
 
         shown.value(f"location.hash = 'work/{halfway}'")
