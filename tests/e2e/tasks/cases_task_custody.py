@@ -1,6 +1,7 @@
 """Who gets a task's data, and how long its results stay: --host, results that nobody fetches, and cancelling."""
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Peer, World, await_lending, case, equal, expect, files_with, until
 from support.tasks import came, lenders, objects, state_of, submit
@@ -41,8 +42,9 @@ def host_bounds_who_gets_the_data(world: World) -> None:
         peer.up(*(("--lend", "tasks") if peer is ben else ()))
     await_lending(ben)
     until(lambda: set(cleo.states().values()) == {"alive"}, "they are back")
-    for found in hashes:
-        expect("permission denied" in cleo.run("store", "get", found, "-o", "-", status=4).err, "a fetch by hash")
+    with ThreadPoolExecutor(len(hashes)) as pool:  # each asks all members for some seconds
+        for refused in pool.map(lambda found: cleo.run("store", "get", found, "-o", "-", status=4), hashes):
+            expect("permission denied" in refused.err, "a fetch by hash")
     expect("permission denied" in cleo.run("task", "get", many, status=4).err, "a fetch by the task")
     shown = cleo.json("task", "show", total)["task"]
     equal((shown["summed"], shown["preview"]), (2, None), "the total on the third member")
