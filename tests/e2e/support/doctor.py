@@ -1,4 +1,5 @@
 """The findings of `mycel doctor`, and meshes and disks for it to examine."""
+import contextlib
 import os
 import re
 import subprocess
@@ -80,6 +81,17 @@ def small_disk(world, name, size, kind="tmpfs"):
         raise Skipped(f"no {kind} can be mounted here: {done.stderr.strip()}")
     world.mounts.append(folder)
     return folder
+
+
+def fill(folder, leave):
+    """Leaves so many bytes free, by room that is taken but not written where that can be; 0: fewer than a page."""
+    with open(os.path.join(folder, "filler"), "wb", buffering=0) as file, contextlib.suppress(OSError):
+        room = os.statvfs(folder)
+        if leave:
+            os.posix_fallocate(file.fileno(), 0, room.f_bavail * room.f_frsize - leave)
+        while not leave:
+            file.write(b"\0" * 65536)
+    return os.path.join(folder, "filler")
 
 
 def troubles(peer, env: dict[str, str]) -> list[str]:

@@ -4,6 +4,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Peer, World, await_lending, case, equal, expect, files_with, until
+from support.doctor import fill, small_disk
 from support.tasks import came, lenders, objects, state_of, submit
 
 COVERS = ("node/task", "node/store", "mesh/store", "runs/task", "tools/task")
@@ -119,3 +120,25 @@ def the_submitter_keeps_unfetched_results(world: World) -> None:
     equal(list(map(int, sums)), list(range(6, 6006, 3)), "a large total")
     expect("ready" not in listed(anna).values(), "nothing waits any more")
     until(lambda: not stored_with(anna, b"INPUT-"), "fetched results are deleted")
+
+
+@case
+def orphans_stay_until_the_disk_is_short(world: World) -> None:
+    """A lost member's file, and the results that it hasn't fetched, outlast 30 days. They go when space runs out."""
+    disk = small_disk(world, "small", 2 << 30, "ext4")  # others' objects need a free gigabyte
+    anna = world.peer("small/anna")
+    anna.run("init", "test", "--name", "anna", "--listen", "127.0.0.1:0")
+    anna.up("--cpus", "1", "--lend", "tasks", env=HASTY)
+    await_lending(anna)
+    ben = world.member("ben", anna)
+    ben.run("store", "put", world.file("letter.txt", "dear anna"))
+    task = submit(ben, "--each", "1-2", "--", "sh", "-c", "echo result-$0 | tr a-z A-Z", "{}")
+    until(lambda: listed(anna).get(task) == "ready", "the task has finished")
+    ben.kill()
+    until(lambda: anna.states()["ben"] == "dead", "ben is lost")
+    end_s = anna.json("status")["uptime_s"] + 45  # 30 days, and more than an unwanted object lingers
+    until(lambda: anna.json("status")["uptime_s"] > end_s, "45 days have passed")
+    equal(anna.run("store", "get", "letter.txt", "-o", "-").out, "dear anna", "the file")
+    expect(stored_with(anna, b"RESULT-1") and stored_with(anna, b"RESULT-2"), "the results stay")
+    fill(disk, 50 << 20)
+    until(lambda: not stored_with(anna, b"dear anna") and not stored_with(anna, b"RESULT-"), "the orphans are deleted")

@@ -10,7 +10,7 @@ import socket
 import subprocess
 
 from harness import ROOT, Failed, Skipped, case, equal, expect, free_port, shifted, tiny_run, until, wait_for_round
-from support.doctor import lines, named, plain, small_disk, states, two
+from support.doctor import fill, lines, named, plain, small_disk, states, two
 from support.kernels.fake_gpus import fake, two_peers
 from support.llm.training import small_run
 
@@ -266,17 +266,6 @@ def doctor_of_a_certificate(world):
     with open(os.path.join(third.home, "revocations"), "wb") as file:
         file.write(own)
     named(third, "certificate-revoked", "its own list")
-
-
-def fill(folder, leave):
-    """Leaves so many bytes free, by room that is taken but not written where that can be; 0: fewer than a page."""
-    with open(os.path.join(folder, "filler"), "wb", buffering=0) as file, contextlib.suppress(OSError):
-        room = os.statvfs(folder)
-        if leave:
-            os.posix_fallocate(file.fileno(), 0, room.f_bavail * room.f_frsize - leave)
-        while not leave:
-            file.write(b"\0" * 65536)
-    return os.path.join(folder, "filler")
 
 
 @case
