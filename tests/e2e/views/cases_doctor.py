@@ -10,7 +10,7 @@ import socket
 import subprocess
 
 from harness import ROOT, Failed, Skipped, case, equal, expect, free_port, shifted, tiny_run, until, wait_for_round
-from support.doctor import lines, named, plain, small_disk, states, two
+from support.doctor import fill, lines, named, plain, small_disk, states, two
 from support.kernels.fake_gpus import fake, two_peers
 from support.llm.training import small_run
 
@@ -268,17 +268,6 @@ def doctor_of_a_certificate(world):
     named(third, "certificate-revoked", "its own list")
 
 
-def fill(folder, leave):
-    """Leaves so many bytes free, by room that is taken but not written where that can be; 0: fewer than a page."""
-    with open(os.path.join(folder, "filler"), "wb", buffering=0) as file, contextlib.suppress(OSError):
-        room = os.statvfs(folder)
-        if leave:
-            os.posix_fallocate(file.fileno(), 0, room.f_bavail * room.f_frsize - leave)
-        while not leave:
-            file.write(b"\0" * 65536)
-    return os.path.join(folder, "filler")
-
-
 @case
 def doctor_of_a_disk(world):
     """Full; without room for one more file; nearly full."""
@@ -288,6 +277,9 @@ def doctor_of_a_disk(world):
     equal(states(peer)["disk"], "pass", "a small disk with room")
     filler = fill(folder, 1 << 20)
     plain(peer, named(peer, "disk-full", "free of 67 MB", "free some space"))
+    peer.up()
+    expect("its disk is full" in peer.run("status", status=1).out, "the status before a write has failed")
+    peer.run("down")
     os.remove(filler)
     small_disk(world, "files", "64m,nr_inodes=40")
     peer = world.peer("files/home")
