@@ -6,7 +6,6 @@ import math
 import numbers
 import operator
 import struct
-import warnings
 import weakref
 from typing import TYPE_CHECKING, Any
 
@@ -138,13 +137,13 @@ class Parameter:
                 raise self.refuse("the kernel writes it, and a slice for that must have whole rows of an open array, as a[2:5] has")
             bound.written_slices.append((value, rows))
             return rows
-        if rows is None or origin_of(value).is_changed:
+        if rows is None:
             return value
         rows.wait()  # raises an earlier launch's fault, which is reported only once
         with contextlib.suppress(KernelError):  # the array may have become invalid since
             if bytes(rows) != value.tobytes():
-                warnings.warn(f"{self.name} is a slice, which is a copy, and its array has changed since: take the slice again for the new "
-                              "values, or pass np.array(slice) for the old ones", stacklevel=5)
+                raise self.refuse("it is a slice, which is a copy, and its array has changed since: take the slice again "
+                                  "for the new values, or pass np.array(slice) for the old ones")
         return value
 
     def bind(self, value: Any, bound: Bound) -> tuple[int, Any, int]:
@@ -272,7 +271,7 @@ class Launcher:
             value = asked.get(one.name, one.default)
             if type(value) is one.plain_type:
                 values += NUMBER, value, 0
-            elif type(value) is DeviceArray and value._dtype is one.dtype and value._bytes.handle and not value._bytes.changed_slice:
+            elif type(value) is DeviceArray and value._dtype is one.dtype and value._bytes.handle:
                 values += ARRAY, value._offset, value._bytes.handle
             else:
                 bound = bound or Bound(first._bytes.mesh)

@@ -9,7 +9,6 @@ import math
 import operator
 import os
 import sys
-import warnings
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -108,7 +107,6 @@ class Queue:
 
 
 _own_queues: dict[int, Queue] = {}  # by process
-_shown_warnings: dict[Any, Any] = {}
 _audited_queues: set[Queue] = set()  # that are open
 _finalized_children: set[int] = set()
 _failed_processes: set[int] = set()  # whose last audit has failed; a forked child isn't its parent
@@ -151,7 +149,6 @@ class _Bytes:
 
     def __init__(self, mesh: "Mesh | None", size: int) -> None:
         self.handle, self.mesh, self.size, self._close = 0, mesh, size, library.mycel_array_close
-        self.changed_slice: tuple[str, int] | None = None  # the file and line that took a slice whose changes this array lacks
         self.queue, opened = queue_of(mesh), Pointer()
         if mesh:
             self.queue.call("mycel_array_open", self.queue.handle, size, 0, ctypes.byref(opened))
@@ -247,10 +244,6 @@ class DeviceArray:
     def _handle(self) -> int:
         if not self._bytes.handle:
             raise UsageError("this array is closed")
-        if place := self._bytes.changed_slice:
-            self._bytes.changed_slice = None
-            warnings.warn_explicit("this slice of a mycel array is a copy, so its changes haven't reached the array: write a[i, j] = x to change the "
-                                   "array, or take np.array(a[i]) to work on a copy", UserWarning, *place, registry=_shown_warnings)
         return self._bytes.handle
 
     def _rows(self, first: int, count: int) -> "DeviceArray":
@@ -289,9 +282,6 @@ class DeviceArray:
 
     def __setitem__(self, index: Any, values: Any) -> None:
         view, rest = (self, index) if _names_fields(index) else self._narrowed(index)
-        origin = origin_of(values)
-        if origin and origin.is_at(view, rest):
-            origin.settle()
         if _names_fields(index):
             records = self.__array__()
             records[index] = values
@@ -319,9 +309,8 @@ class DeviceArray:
     def __bool__(self) -> bool:
         if self.size == 1:
             return bool(self.__array__())
-        warnings.warn("the truth of a mycel array with several elements, or none, only says whether it has rows: write np.asarray(a).any(), "
-                      "np.asarray(a).all() or `a is not None`", stacklevel=2)
-        return len(self) > 0
+        raise ValueError("the truth of a mycel array with several elements, or none, is ambiguous: write "
+                         "np.asarray(a).any(), np.asarray(a).all() or `a is not None`")
 
     def __eq__(self, other: object) -> Any:
         return slices().compare(self, "__eq__", other)

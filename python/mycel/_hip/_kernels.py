@@ -12,7 +12,6 @@ import os
 import pathlib
 import subprocess
 import tempfile
-import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -191,8 +190,8 @@ def _array(name: str, value: Any) -> Any:
     if hasattr(value, "filled") and _numpy().ma.is_masked(value):
         raise UsageError(f"invalid argument {name}: a masked array would lose its mask; give its filled(0), or its data and its mask apart")
     if getattr(value, "ndim", 0) > 1 and _numpy().isfortran(_numpy().asarray(value)):
-        warnings.warn(f"{name} is in Fortran order, and the kernel gets it in C order, row by row: pass {name}.T for the order that it has in "
-                      f"memory, or numpy.ascontiguousarray({name}) for rows", stacklevel=2)
+        raise UsageError(f"invalid argument {name}: it is in Fortran order; pass {name}.T for the order that it has in "
+                         f"memory, or numpy.ascontiguousarray({name}) for rows")
     array = _numpy().ascontiguousarray(value)
     if array.dtype.hasobject or array.dtype.kind in "SU":
         raise UsageError(f"invalid argument {name}: expected a number, an array of numbers, bytes, or a result such as mycel.Sum(1)")

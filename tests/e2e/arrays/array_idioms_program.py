@@ -54,15 +54,15 @@ np.fill_diagonal(a, 0)
 np.clip(a, 2, 8, out=a)
 np.cumsum(a, 0, out=a)
 np.ravel(a)[3] = 50
-np.random.default_rng(1).shuffle(a[1])
 b = a; b += np.ones(4, "f4")
 b = a; b *= a
-row = a[0]; row += 1; a[0] = row
-for i, row in enumerate(a): row -= row.mean(); a[i] = row
+row = np.array(a[0]); row += 1; a[0] = row
+for i, row in enumerate(a): a[i] = row - row.mean()
 a.shape = 2, -1; r = a[1]
 a.dtype = "u2"; r = a.shape
 records[1]["id"] = 7; r = records
 records[1]["id"] += 2; r = records
+r = repr(records[1]), records[1] == records[0], type(pickle.loads(pickle.dumps(records[1]))), records[1][1]
 records["id"][0] = 3; r = records
 records["id"] = 4, 5; r = records
 r = a == 5, a != a, 5 < a, a - 1, 2 ** a, -a, abs(a - 5), a @ a[0], np.ones(4) / (a + 1)
@@ -100,30 +100,17 @@ def raises(kind, words, function):
         sys.exit(f"no error with '{words}'")
 
 
-def warns(words, function):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        result = function()
-    assert [words in str(one.message) for one in caught] == [True], (words, [str(one.message) for one in caught])
-    return result
-
-
 def check_idioms():
     for idiom in AS_IN_NUMPY.splitlines():
         assert after(idiom, mycel.array) == after(idiom, np.array), (idiom, after(idiom, mycel.array), after(idiom, np.array))
     for idiom in REFUSED:
         raises((TypeError, AttributeError, mycel.UsageError), "np.asarray(a)", lambda: after(idiom, mycel.array))  # noqa: B023
     raises(TypeError, "no length", lambda: list(mycel.array(1.0)))
-    assert warns("np.asarray(a).any()", lambda: bool(mycel.zeros(3, "i4")))
     a, b = mycel.zeros(3, "i4"), mycel.zeros(3, "i4")
-    assert not warns("np.array_equal", lambda: bool(a == b)) and warns("np.array_equal", lambda: bool(a != b))
-    assert warns("np.array_equal", lambda: a == mycel.zeros(4, "i4")) is False
-    assert warns("has found another array", lambda: [a, mycel.zeros(1, "i4")].index(mycel.zeros(1, "i4"))) == 1
-    for numpys in (lambda: a == 0, lambda: (a == b)[1:], lambda: ~(a == b)):
+    for numpys in (lambda: a, lambda: a == b, lambda: a != b, lambda: a == 0, lambda: (a == b)[1:], lambda: ~(a == b)):
         raises(ValueError, "ambiguous", lambda: bool(numpys()))  # noqa: B023
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        assert b in (a, 0, b) and b not in (a, 0) and [a, b].index(b) == 1 and (a == b).all()
+    assert [a, mycel.zeros(1, "i4")].index(mycel.zeros(1, "i4")) == 1
+    assert b in (a, 0, b) and b not in (a, 0) and [a, b].index(b) == 1 and (a == b).all()
 
 
 def random_index(rng, shape):
@@ -145,20 +132,18 @@ def check_chained_indices():
 
 
 def check_copies():
-    """A slice with a name stays a copy, as release 1.3 has it."""
+    """A write to a slice with a name, or one that NumPy doesn't report, would be lost. So it raises an error."""
     untouched = np.arange(12).reshape(3, 4).tolist()
-    for idiom in ("r = a[1]; r[2] = 99", "r = a[1]; r -= r.mean()", "(lambda x: x.fill(0))(a[0])", "io.BytesIO(bytes(8)).readinto(a[1])", "a[0].flat[1] = 7",
-                  "np.asarray(a[1])[0] = 9", "for row in a: row[0] = -1; break", "for row in reversed(a): row += 1; break",
-                  "[row.fill(0) for row in a if row[0] == 4]", "for k, row in zip(range(1), a): np.negative(row, out=row)"):
-        assert warns("haven't reached the array", lambda: after(idiom, mycel.array))[0] == untouched, idiom  # noqa: B023
-    assert warns("haven't reached the array", lambda: after("r = a[0]; r += 1; a[1] = r", mycel.array))[0][:2] == [[0, 1, 2, 3], [1, 2, 3, 4]]
+    for idiom in ("r = a[1]; r[2] = 99", "r = a[1]; r -= r.mean()", "(lambda x: x.fill(0))(a[0])", "for row in a: row[0] = 1",
+                  "for row in reversed(a): row += 1", "[row.fill(0) for row in a if row[0] == 4]", "r = a[1]; np.copyto(r, 1)",
+                  "for k, row in zip(range(1), a): np.negative(row, out=row)", "for one in records: one['id'] += 1"):
+        raises(mycel.UsageError, "np.array(a[i])", lambda: after(idiom, mycel.array))  # noqa: B023
+    for idiom, words in (("io.BytesIO(bytes(8)).readinto(a[1])", "read-write"), ("a[0].flat[1] = 7", "read-only"),
+                         ("np.asarray(a[1])[0] = 9", "read-only"), ("a[1].flags.writeable = True", "WRITEABLE"),
+                         ("np.random.default_rng(1).random(out=a[1], dtype='f4')", "writable")):
+        raises((TypeError, ValueError), words, lambda: after(idiom, mycel.array))  # noqa: B023
     assert after("a[...] = 11 - a; np.median(a[:], overwrite_input=True); a[...] = 11 - a", mycel.array)[0] == untouched
     assert b"mycel" not in pickle.dumps(np.ma.masked_invalid(mycel.zeros(3, "f4")[:]))
-    large = mycel.zeros((2, 50_000), "f4")
-    np.random.default_rng(1).random(out=large[1][:9], dtype="f4")
-    warns("haven't reached the array", large.wait)
-    changes_record = "def count(one): one['id'] += 1\ncount(records[1]); r = records"
-    assert warns("haven't reached the array", lambda: after(changes_record, mycel.array))[1] == [(0, 0), (0, 0)]
     assert after("r, *_ = a; a[...] = 0", mycel.array)[1] == untouched[0]
 
 
@@ -173,7 +158,8 @@ def check_slices_in_launches():
         now, following = following, now
     assert now.tolist() == a[1].tolist() == [0, 8, 16, 24]
     a[1] = 0
-    warns("its array has changed since", lambda: scale.launch(over=4, block=4, x=now, y=a, by=1))
+    raises(mycel.UsageError, "its array has changed since", lambda: scale.launch(over=4, block=4, x=now, y=a, by=1))
+    scale.launch(over=4, block=4, x=np.array(now), y=a, by=1)
     assert a[0].tolist() == [0, 8, 16, 24]
     raises(mycel.UsageError, "whole rows", lambda: scale.launch(over=3, block=4, x=a, y=a[:, 0], by=1))
 
