@@ -4,14 +4,12 @@
 // Many sequences take turns at the output, and a draw of doubles may take more of a sequence than one of floats. So a
 // sequence's place depends on all calls since the seed was set. A run is consecutive draws that take equally much.
 // Within a run, any block can compute its place, and so needs nothing from the member that has drawn before it.
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "hip/toolkit/include/mycel_library_calls.h"
 #include "hip/toolkit/library.h"
-#include "hip/toolkit/twister.h"
 
 #if __has_include("hip/toolkit/generators_kernels.inc")  // so the build knows that this file depends on it
 LIBRARY_EMBED(toolkit_text_generators, "hip/toolkit/generators_kernels.inc");
@@ -37,7 +35,6 @@ struct mycel_generator {
     uint64_t run_begin, run_end;  // in draws; of Philox, its latest run of doubles, in turns
     uint32_t run_steps;           // of each draw in the run
     bool has_extras;
-    struct twister twister;
 };
 
 static bool has_rows(const struct mycel_generator *g)
@@ -45,15 +42,11 @@ static bool has_rows(const struct mycel_generator *g)
     return g->type == TYPE_XORWOW || g->type == TYPE_MRG;
 }
 
-// The program goes on, since its numbers have the right distribution.
-static void note_other_numbers(int type)
+static const char *name_of_missing_type(int type)
 {
-    static _Atomic bool has_noted[2];
-    if (type != TYPE_MTGP && type != TYPE_TWISTER) return;
-    if (atomic_exchange(&has_noted[type == TYPE_MTGP], true)) return;
-    (void)host_refuse(MYCEL_HOST_OK, "note: %s, so its numbers differ from cuRAND's",
-                      type == TYPE_MTGP ? "Philox stands in for the generator MTGP32"
-                                        : "the generator MT19937 has the order of std::mt19937");
+    if (type == TYPE_MTGP) return "MTGP32";
+    if (type == TYPE_TWISTER) return "MT19937";
+    return type >= TYPE_QUASI ? "Sobol" : "0";
 }
 
 int mycel_generator_open(struct mycel_generator **g, int type, int writes_to_host)
@@ -64,18 +57,16 @@ int mycel_generator_open(struct mycel_generator **g, int type, int writes_to_hos
     case TYPE_DEFAULT:
     case TYPE_XORWOW: sequences = FEW_SEQUENCES; break;
     case TYPE_MRG: sequences = MRG_SEQUENCES; break;
-    case TYPE_TWISTER: sequences = 1; break;
-    case TYPE_MTGP:
     case TYPE_PHILOX: sequences = PHILOX_SEQUENCES; break;
     default:
-        library_refuse("the generator %s isn't offered, only the pseudorandom ones",
-                       type >= TYPE_QUASI ? "Sobol" : "0");
+        library_refuse("the generator %s isn't offered, since mycel can't give its numbers: choose XORWOW, "
+                       "PHILOX4_32_10 or MRG32K3A",
+                       name_of_missing_type(type));
         return MYCEL_GENERATOR_TYPE;
     }
     if (!(*g = malloc(sizeof **g))) return MYCEL_GENERATOR_NO_MEMORY;
     **g = (struct mycel_generator){
         .type = type == TYPE_DEFAULT ? TYPE_XORWOW : type, .writes_to_host = writes_to_host, .sequences = sequences};
-    note_other_numbers(type);
     return MYCEL_GENERATOR_OK;
 }
 
@@ -88,20 +79,18 @@ int mycel_generator_close(struct mycel_generator *g)
     return MYCEL_GENERATOR_OK;
 }
 
-// As in cuRAND, a new seed keeps the position, if the generator has offsets.
+// As in cuRAND, a new seed keeps the position.
 int mycel_generator_seed(struct mycel_generator *g, unsigned long long seed)
 {
     if (!g) return MYCEL_GENERATOR_NONE;
     g->seed = seed;
     g->is_seeded = false;
-    if (g->type == TYPE_MTGP) g->position = 0;
     return MYCEL_GENERATOR_OK;
 }
 
 int mycel_generator_offset(struct mycel_generator *g, unsigned long long offset)
 {
     if (!g) return MYCEL_GENERATOR_NONE;
-    if (g->type == TYPE_MTGP || g->type == TYPE_TWISTER) return MYCEL_GENERATOR_TYPE;  // as in cuRAND
     g->position = offset;
     g->is_seeded = false;
     return MYCEL_GENERATOR_OK;
@@ -277,35 +266,11 @@ static int draw_philox(struct mycel_generator *g, const struct draw *d)
     return run_draw(&l, d);
 }
 
-// ---- MT19937 ----
-
-static int draw_twister(struct mycel_generator *g, const struct draw *d)
-{
-    const size_t draws = makes_pairs(d) ? howmany(d->count, 2) : d->count;
-    const size_t bytes = (makes_pairs(d) ? 2 * draws : draws) * d->size;
-    void *on_device = NULL;
-    int error = mycel_host_allocate(&on_device, bytes);
-    if (error) return error;
-    uint32_t *words = malloc(bytes);
-    if (!g->is_seeded) twister_seed(&g->twister, (uint32_t)g->seed);
-    g->is_seeded = true;
-    for (size_t i = 0; words && i < bytes / sizeof *words; i++) words[i] = twister_draw(&g->twister);
-    error = words ? mycel_host_copy(on_device, bytes, words, bytes, bytes, 1, MYCEL_HOST_TO_DEVICE) : MYCEL_HOST_MEMORY;
-    struct library_launch l = launch_of_draw(g, d, "draw_of_words", draws);
-    add_memory(&l, on_device, bytes);
-    library_add_number(&l, (int64_t)d->count);
-    if (!error) error = run_draw(&l, d);
-    (void)mycel_host_free(on_device);
-    free(words);
-    return error;
-}
-
 // ---- all of them ----
 
 static int draw_on_device(struct mycel_generator *g, const struct draw *d)
 {
-    if (has_rows(g)) return draw_rows(g, d);
-    return g->type == TYPE_TWISTER ? draw_twister(g, d) : draw_philox(g, d);
+    return has_rows(g) ? draw_rows(g, d) : draw_philox(g, d);
 }
 
 static int draw_to_host(struct mycel_generator *g, struct draw d)

@@ -165,22 +165,4 @@ __global__ void draw_philox(NUMBER *to, const uint64_t *extras, bool has_extras,
     for (int k = 0; k < 4; k++)
         if (first + k >= 0 && first + k < count) to[first + k] = numbers[k];
 }
-
-// ---- MT19937: the host makes its words (twister.h) ----
-
-MYCEL_STATE(drawn_words, words, false, word[4], used)
-MYCEL_FOR(words) unsigned mycel_draw(State *s) { return s->word[s->used++]; }
-
-__global__ void draw_of_words(NUMBER *to, const unsigned *words, uint64_t count, NUMBER mean, NUMBER deviation)
-{
-    constexpr int words_of_draw = numbers_of_draw * sizeof(NUMBER) / 4;
-    const uint64_t first = mycel_index() * numbers_of_draw;
-    if (first >= count) return;
-    drawn_words s = {};
-    NUMBER numbers[numbers_of_draw];
-    for (int k = 0; k < words_of_draw; k++) s.word[k] = words[mycel_index() * words_of_draw + k];
-    draw(&s, numbers, mean, deviation);
-    for (int k = 0; k < numbers_of_draw; k++)
-        if (first + k < count) to[first + k] = numbers[k];
-}
 #endif

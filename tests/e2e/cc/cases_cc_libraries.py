@@ -8,7 +8,7 @@ from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
 COVERS = ("hip/arrays/cores/running_sums.c", "hip/toolkit/library.c", "hip/toolkit/blas.c", "hip/toolkit/blas_products.c", "hip/toolkit/blas_vectors.c", "hip/toolkit/blas_kernels.inc",
-          "hip/toolkit/generators.c", "hip/toolkit/twister.c", "hip/toolkit/generators_kernels.inc", "hip/toolkit/include")
+          "hip/toolkit/generators.c", "hip/toolkit/generators_kernels.inc", "hip/toolkit/include")
 MAIN_CASES = ()
 
 GENERATORS = r"""
@@ -84,7 +84,7 @@ int main()
 }
 """
 
-# L'Ecuyer's first number of MRG32k3a is 545508589 / 2^32, and the C++ standard gives the 10,000th of MT19937.
+# L'Ecuyer's first number of MRG32k3a is 545508589 / 2^32.
 PUBLISHED = r"""
 struct curandStateXORWOW;
 #include <curand.h>
@@ -107,27 +107,17 @@ __global__ void first(double *out)
     out[1] = curand(&mrg) == curand(&later), out[2] = curand(&philox), out[3] = stream.kept;
 }
 
-int main()
+int main(int count, char **)
 {
-    static unsigned bits[10000];
-    static float normal[100001];
-    double *out, mean = 0, square = 0;
-    curandGenerator_t twister, mtgp;
+    double *out;
+    curandGenerator_t g;
     cudaMallocManaged(&out, 4 * sizeof *out);
     first<<<1, 1>>>(out);
     cudaDeviceSynchronize();
     printf("%.9f %.0f %x %.0f\n", out[0], out[1], (unsigned)out[2], out[3]);
-    curandCreateGeneratorHost(&twister, CURAND_RNG_PSEUDO_MT19937), curandSetPseudoRandomGeneratorSeed(twister, 5489);
-    curandCreateGeneratorHost(&mtgp, CURAND_RNG_PSEUDO_MTGP32);
-    curandGenerate(twister, bits, 9000), curandGenerate(twister, bits + 9000, 1000);
-    printf("%u\n", bits[9999]);
-    curandGenerator_t both[] = {twister, mtgp};
-    for (curandGenerator_t g : both) {
-        curandGenerateNormal(g, normal, 100001, 3, 2);
-        mean = square = 0;
-        for (float x : normal) mean += x / 100001, square += (x - 3) * (x - 3) / 100001;
-        printf("%.1f %.1f %d\n", mean, sqrt(square), curandSetGeneratorOffset(g, 1) == CURAND_STATUS_TYPE_ERROR);
-    }
+    if (count == 1) return 0;
+    curandCreateGeneratorHost(&g, CURAND_RNG_PSEUDO_MT19937);
+    curandCreateGenerator(&g, CURAND_RNG_PSEUDO_MTGP32);
 }
 """
 
@@ -220,11 +210,12 @@ def generators_mix_floats_and_doubles(world: World) -> None:
 
 @case
 def generators_give_published_numbers(world: World) -> None:
-    """Philox's number is the first of Random123's known answers. The two twisters say that they differ from cuRAND."""
+    """Philox's number is the first of Random123's known answers. The two twisters, whose numbers we lack, are refused."""
     start(world, world.binary, "cc", world.file("published.cu", PUBLISHED), "-o", "published")
     ran = start(world, "./published")
-    equal(ran.stdout, "0.127011122 1 6627e8d5 7\n4123659995\n3.0 2.0 1\n3.0 2.0 1\n", "the numbers")
-    equal(ran.stderr.count("its numbers differ from cuRAND's"), 2, "the notes")
+    equal(ran.stdout, "0.127011122 1 6627e8d5 7\n", "the numbers")
+    said = start(world, "./published", "twisters", status=1).stderr
+    expect("MT19937 isn't offered" in said and "MTGP32 isn't offered" in said, said)
 
 
 @case
