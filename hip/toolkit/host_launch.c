@@ -20,6 +20,7 @@
 #include "client/profiler.h"
 #include "hip/user/printed.h"
 #include "hip/user/queued.h"
+#include "hip/user/race_detector.h"
 #include "hip/user/reach.h"
 #include "hip/toolkit/host_lists.h"
 #include "hip/toolkit/host_memory.h"
@@ -99,16 +100,10 @@ static int take_shape(struct launch *l, const struct mycel_host_shape *s)
     return MYCEL_HOST_OK;
 }
 
-static bool is_untraced(void)
-{
-    const char *races = getenv("MYCEL_RACES");
-    return races && strcmp(races, "none") == 0;
-}
-
-// Races between blocks matter where a launch is cut between members. On one machine they only get a warning.
+// Every race between blocks matters where a launch is cut between members. On one machine it may be harmless.
 static bool seeks_races(const struct launch *l)
 {
-    return l->host->mesh || getenv("MYCEL_RACES");
+    return l->host->mesh || (getenv("MYCEL_RACES") && kernel_races_are_sought());
 }
 
 int host_open_module(const struct host *h, const struct host_unit *u, const struct host_kernel *kernel,
@@ -121,7 +116,7 @@ int host_open_module(const struct host *h, const struct host_unit *u, const stru
     if (!failure && profiler_is_on()) kernel_set_title(*k, host_make_title(h, kernel));
     if (!failure) failure = mycel_kernel_option(*k, "-DMYCEL_RUNTIME_1_4");
     // Holders also need the traced image to fetch single elements.
-    if (!failure && is_untraced() && !h->mesh) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
+    if (!failure && !kernel_races_are_sought() && !h->mesh) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
     return failure;
 }
 

@@ -102,8 +102,10 @@ enum core_err compilation_write_text(struct compilation *c)
     if (module_is(r->source)) fputs("#define MYCEL_CUDA_GRID\n", to);
     if (takes_any_block(r)) fputs("#define MYCEL_ANY_BLOCK\n", to);
     fprintf(to, "#define MYCEL_EXCHANGES %d\n", module_is(r->source) && may_exchange(&r->usage));
-    const bool has_volatile = c->module.data && ir_has_word((const char *)c->module.data, "volatile");
+    const bool has_volatile =
+        c->module.data ? ir_has_word((const char *)c->module.data, "volatile") : c->needs.lockstep;
     if (has_volatile || r->usage.uses_old_values || r->usage.fences) fputs("#define MYCEL_MAY_SIGNAL\n", to);
+    if (c->needs.expects_waves || c->source.is_hip) fputs("#define MYCEL_EXPECTS_WAVES\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     fputs(r->usage.has_running_sums ? "#define MYCEL_RUNNING_SUMS\n" : "#define MYCEL_EXACT_SUMS\n", to);
     if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
@@ -140,7 +142,7 @@ enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor
     char flags[FLAGS_SIZE];
     if (!c->module.data || c->borrows_bitcode || c->placed >> vendor & 1) return CORE_ERR_OK;
     snprintf(flags, sizeof flags, "-x ir --target=%s -nogpulib -w -O0 -c -emit-llvm", module_forms[vendor].target);
-    enum core_err err = module_place(c->module, vendor, c->request->shared, traces_threads(c->request), &text);
+    enum core_err err = module_place(c->module, vendor, c->request->shared, c->request->traced, &text);
     if (!err)
         err =
             toolchain_run(&c->tools, TOOLCHAIN_CLANG, module_forms[vendor].job, flags, text, &bitcode, c->request->log);

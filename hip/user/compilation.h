@@ -64,12 +64,6 @@ static inline bool translates_addresses(const struct kernel_request *r)  // on G
     return module_is(r->source) && (r->usage.follows_pointers || r->usage.stores_pointers);
 }
 
-// A program's traced image also reports its threads and their barriers (thread_races.h).
-static inline bool traces_threads(const struct kernel_request *r)
-{
-    return r->traced && module_is(r->source);
-}
-
 // The images take the size of a block from each call, and the request has its limit (queued.h).
 static inline bool takes_any_block(const struct kernel_request *r)
 {

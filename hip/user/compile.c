@@ -194,7 +194,7 @@ static enum core_err compile_traced(struct compilation *c, int row, const char *
     char flags[FLAGS_SIZE];
     snprintf(flags, sizeof flags, "%s -O1 -fno-vectorize -fno-slp-vectorize", target);
     const bool marks = c->needs.lockstep || c->needs.shuffles;
-    const char *source = traces_threads(c->request) ? "-x c++ -DMYCEL_TRACES_THREADS" : "-x c++ -DMYCEL_TRACES_BLOCKS";
+    const char *source = "-x c++ -DMYCEL_TRACES_THREADS";
     enum core_err err =
         compile_text(c, row, (struct recipe){source, "-w", flags, "-S -emit-llvm", marks, false, false}, code);
     const bool shares = c->request->usage.shared || c->request->shared;

@@ -76,21 +76,28 @@ static bool read_row(struct slice code, uint64_t table, uint64_t index, void *ro
     return true;
 }
 
-struct slice kernel_cpu_section(struct slice code, const char *name)
+// Zeros: there is none.
+static Elf64_Shdr find_section(struct slice code, const char *name)
 {
     const size_t size = strlen(name) + 1;
     Elf64_Ehdr head;
     Elf64_Shdr names, section;
     if (!read_row(code, 0, 0, &head, sizeof head) ||
         !read_row(code, head.e_shoff, head.e_shstrndx, &names, sizeof names))
-        return (struct slice){0};
+        return (Elf64_Shdr){0};
     for (uint32_t s = 0; s < head.e_shnum && read_row(code, head.e_shoff, s, &section, sizeof section); s++) {
         const uint64_t at = names.sh_offset + section.sh_name;
         const bool has_name = at <= code.size && size <= code.size - at && memcmp(code.data + at, name, size) == 0;
         const bool is_inside = section.sh_offset <= code.size && section.sh_size <= code.size - section.sh_offset;
-        if (has_name && is_inside) return (struct slice){code.data + section.sh_offset, section.sh_size};
+        if (has_name && is_inside) return section;
     }
-    return (struct slice){0};
+    return (Elf64_Shdr){0};
+}
+
+struct slice kernel_cpu_section(struct slice code, const char *name)
+{
+    const Elf64_Shdr section = find_section(code, name);
+    return section.sh_size ? (struct slice){code.data + section.sh_offset, section.sh_size} : (struct slice){0};
 }
 
 void kernel_cpu_set_dynamic_size(struct slice code, uint32_t bytes)
@@ -148,6 +155,14 @@ static void note_variables(struct kernel_cpu *k, uint8_t *begin, size_t size)
     if (begin >= k->variables) k->variables_size = (size_t)(begin - k->variables) + size;  // segments ascend
 }
 
+static const volatile uint64_t *find_steps(const struct kernel_cpu *k, struct slice code)
+{
+    static const uint64_t none = 0;
+    const Elf64_Shdr section = find_section(code, KERNEL_STEPS_SECTION);
+    const bool is_counter = section.sh_size && section.sh_addr < k->size && section.sh_addr % sizeof none == 0;
+    return is_counter ? (const uint64_t *)(const void *)(k->memory + section.sh_addr) : &none;
+}
+
 static enum core_err load(struct kernel_cpu *k, struct slice code)
 {
     const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -176,6 +191,7 @@ static enum core_err load(struct kernel_cpu *k, struct slice code)
         if (p.p_memsz && rights & PROT_WRITE) note_variables(k, k->memory + p.p_vaddr, p.p_memsz);
         if (p.p_memsz && mprotect(k->memory + p.p_vaddr - before, before + p.p_memsz, rights)) return CORE_ERR_REFUSED;
     }
+    k->steps = find_steps(k, code);
     const uint8_t *entry = k->memory + head.e_entry;
     memcpy(&k->entry, &entry, sizeof entry);
     return CORE_ERR_OK;

@@ -11,6 +11,10 @@ enum { KERNEL_CPU_STACKS = KERNEL_BLOCK_MAX * (64 << 10) };  // bytes, as in dev
 // A traced image with this section reports every access to an argument, and its threads may run in any order.
 #define KERNEL_TRACES_ALL_SECTION ".mycel.traces_all"
 #define KERNEL_DYNAMIC_SECTION    ".mycel.dynamic"  // has the size of `extern __shared__` (dynamic_memory.h)
+// A traced image counts its *steps* in this section. A step is an instruction of LLVM, and takes about 0.3 ns. Searches
+// for races are limited by steps and not by a clock, so that they find the same in every run.
+#define KERNEL_STEPS_SECTION ".mycel.steps"
+enum { KERNEL_STEPS_PER_MS = 3000000 };
 
 struct kernel_cpu {
     uint8_t *memory, *stacks;
@@ -18,6 +22,7 @@ struct kernel_cpu {
     size_t size;
     uint8_t *variables;  // around all that its code may write
     size_t variables_size;
+    const volatile uint64_t *steps;  // since it was opened; always 0 unless it is traced
     void (*entry)(const struct kernel_call *call, uint32_t count, void *stacks, uint32_t reverse);
 };
 
@@ -40,5 +45,13 @@ uint32_t kernel_cpu_block(const uint8_t *stacks);  // the last one that began on
 // Runs `count` blocks from call->first_block on. `reverse`: blocks and their threads or warps, the last one first.
 void kernel_cpu_run(const struct kernel_cpu *k, const struct kernel_call *call, uint32_t count, bool reverse);
 void kernel_cpu_close(struct kernel_cpu *k);
+
+// Whether the address lies in the image's variables or its threads' stacks. `frame` is that of the image's caller.
+static inline bool kernel_cpu_owns(const struct kernel_cpu *k, const void *frame, uintptr_t at)
+{
+    enum { STACK_USED_MAX = 1 << 20 };
+    return at - (uintptr_t)k->memory < k->size || at - (uintptr_t)k->stacks < KERNEL_CPU_STACKS ||
+           (uintptr_t)frame - at < STACK_USED_MAX;
+}
 
 #endif

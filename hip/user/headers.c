@@ -19,7 +19,7 @@
     __has_include("hip/user/device/atomics.inc") && \
     __has_include("hip/user/device/operations.inc") && \
     __has_include("hip/user/device/link.inc") && \
-    __has_include("hip/user/device/hit_cells.inc") && \
+    __has_include("hip/user/device/hit_cells.inc") && __has_include("hip/user/device/tracing.inc") && \
     __has_include("hip/user/device/sums.inc") && \
     __has_include("hip/user/device/wide_division.inc") && \
     __has_include("hip/user/address_table.h") && \
@@ -59,6 +59,7 @@ EMBED(kernel_text_whole, "hip/user/device/whole.inc");
 EMBED(kernel_text_atomics, "hip/user/device/atomics.inc");
 EMBED(kernel_text_operations, "hip/user/device/operations.inc");
 EMBED(kernel_text_link, "hip/user/device/link.inc");
+EMBED(kernel_text_tracing, "hip/user/device/tracing.inc");
 EMBED(kernel_text_hit_cells, "hip/user/device/hit_cells.inc");
 EMBED(kernel_text_sums, "hip/user/device/sums.inc");
 EMBED(kernel_text_wide_division, "hip/user/device/wide_division.inc");
@@ -82,8 +83,8 @@ EMBED(kernel_text_polynomial, "hip/polynomial.h");
 
 // The prelude has what the usual headers declare. These only say which dialect the source has, and hide a real SDK
 // that -I may name. Other headers of the system are missing, and so empty.
-static const char cuda[] = "#pragma once\n#undef __HIPCC__\n#define __CUDACC__ 1\n";
-static const char hip[] = "#define __HIPCC__ 1\n";
+static const char cuda[] = "#pragma once\n#undef __HIPCC__\n#undef __HIP__\n#define __CUDACC__ 1\n";
+static const char hip[] = "#define __HIPCC__ 1\n#define __HIP__ 1\n";
 static const char assertions[] = "#ifdef NDEBUG\n#define assert(...) ((void)0)\n#endif\n";
 static const char cuda_constants[] =
     "#define CUDART_INF_F INFINITY\n#define CUDART_NAN_F NAN\n#define CUDART_INF HUGE_VAL\n"
@@ -91,10 +92,11 @@ static const char cuda_constants[] =
     "#ifdef MYCEL_EXTRA_NAMES\n#include <mycel_extra/constants.h>\n#endif\n";
 
 // For `mycel cc`, the driver names the dialect. It finds HIP's by MYCEL_INCLUDES_HIP.
-static const char whole_cuda[] = "#pragma once\n#include <mycel_api_cuda.h>\n"
-                                 "#ifndef MYCEL_PROGRAM\n#undef __HIPCC__\n#define __CUDACC__ 1\n#endif\n";
+static const char whole_cuda[] =
+    "#pragma once\n#include <mycel_api_cuda.h>\n"
+    "#ifndef MYCEL_PROGRAM\n#undef __HIPCC__\n#undef __HIP__\n#define __CUDACC__ 1\n#endif\n";
 static const char whole_hip[] = "#include <mycel_api_hip.h>\n#define MYCEL_INCLUDES_HIP\n"
-                                "#ifndef MYCEL_PROGRAM\n#define __HIPCC__ 1\n#endif\n";
+                                "#ifndef MYCEL_PROGRAM\n#define __HIPCC__ 1\n#define __HIP__ 1\n#endif\n";
 static const char small_floats[] = "#ifdef __cplusplus\n#include <mycel_half.h>\n#endif\n";
 static const char complex_numbers[] = "#include <mycel_complex.h>\n";
 static const char algorithms[] = "#include <mycel_collectives.h>\n"
@@ -126,6 +128,7 @@ const struct kernel_header kernel_headers[] = {
     {"", "mycel_constants.h", kernel_text_constants},
     {"", "mycel_math.h", kernel_text_math},
     {"", "mycel_operations.h", kernel_text_operations},
+    {"", "mycel_tracing.h", kernel_text_tracing},
     {"", "mycel_link.h", kernel_text_link},
     {"", "mycel_hit_cells.h", kernel_text_hit_cells},
     {"", "mycel_half_link.h", kernel_text_half_link},

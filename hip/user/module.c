@@ -432,6 +432,7 @@ void module_write(struct ir *m, const struct module_kernel *k, FILE *to)
     x.reached = ir_allocate(m, m->count, sizeof *x.reached);
     for (const struct module_variable *v = k->variables; v; v = v->next) x.lifts |= v->place == MODULE_LIFTED;
     fprintf(to, MODULE_START "%s\n; lockstep %d\n", k->signature->name, k->lockstep);
+    if (k->expects_waves) fputs(MODULE_WAVES "\n", to);
     for (uint32_t i = 0; i < k->signature->count && k->lists_parameters; i++)
         fprintf(to, "; parameter %s %s\n", k->signature->parameters[i].name,
                 k->signature->parameters[i].pointer ? "pointer" : "u64");

@@ -8,6 +8,7 @@
 //
 //   ; mycel module NAME
 //   ; lockstep 0|1
+//   ; waves                            if it is a HIP program's
 //   ; parameter NAME u64|pointer       for each one, but only in a program's module
 //   ; indirect FILE:LINE               if such a module calls through a pointer
 //
@@ -23,6 +24,7 @@
 #define MODULE_INDIRECT  "; indirect "
 #define MODULE_ASSERTION "; assert "
 #define MODULE_ASSERT    "__assert_fail"
+#define MODULE_WAVES     "; waves"
 #define MODULE_TRACED    "@mycel.shared."  // then the line and the bytes of a variable in shared memory (races.h)
 
 // A parameter of the kernel as it is written.
@@ -58,7 +60,7 @@ struct module_variable {
 struct module_kernel {
     uint32_t line;  // of its definition
     const struct kernel_signature *signature;
-    bool lockstep, lists_parameters;
+    bool lockstep, expects_waves, lists_parameters;
     bool numbers_asserts;       // the launch has a value to spare for the number's place (buffers.h)
     const char *indirect_call;  // as in signature.h
     struct module_piece *pieces;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -12,7 +13,9 @@
 
 enum {
     UNGUARDED = 4096,  // bytes in front of an array that no guard may cover
-    TICK_ACCESSES = 32,
+    PAGE = 4096,       // for counting steps, which must be the same on all machines
+    ACCESS_STEPS = 24,
+    PAGE_STEPS = 4000,  // the fault at the first use of a page of histories
 };
 
 // Of a granule. Turns count from 1 here, and 0 is none.
@@ -34,7 +37,13 @@ static _Thread_local struct kernel_race_detector *detector;  // the image's call
 static void report(const struct kernel_race_detector *d, int kind, uint32_t region, uint64_t offset, uint32_t writer,
                    uint32_t other)
 {
-    d->report(d->context, &(struct kernel_race){kind, region, offset, writer - 1, other - 1});
+    d->report(d->context, &(struct kernel_race){kind, region, offset, writer - 1, other - 1, false});
+}
+
+bool kernel_races_are_sought(void)
+{
+    const char *races = getenv("MYCEL_RACES");
+    return !races || strcmp(races, "none") != 0;
 }
 
 // A signal's handler may leave the kernel by a jump, but mustn't leave the allocator so.
@@ -63,7 +72,7 @@ static void note_write(struct kernel_race_detector *d, uint32_t region, uint64_t
 static void note_access(const uint8_t *at, uint64_t size, uint32_t writes)
 {
     struct kernel_race_detector *d = detector;
-    if (d->tick && ++d->accesses % TICK_ACCESSES == 0) d->tick(d->context);
+    d->steps += ACCESS_STEPS;
     for (uint32_t i = 0; size && i < d->count; i++) {
         const struct kernel_race_region *r = &d->regions[i];
         const uint64_t start = (uintptr_t)at - (uintptr_t)r->bytes;
@@ -74,6 +83,9 @@ static void note_access(const uint8_t *at, uint64_t size, uint32_t writes)
         for (uint64_t offset = start >> shift << shift; offset < start + size && offset < r->length;
              offset += r->granule) {
             struct kernel_race_history *h = &r->histories[offset >> shift];
+            bool *is_used = &r->used_pages[(offset >> shift) * sizeof *h / PAGE];
+            if (!*is_used) d->steps += PAGE_STEPS;
+            *is_used = true;
             if (h->writer == d->turn) continue;
             if (writes)
                 note_write(d, i, offset, h);
@@ -85,9 +97,11 @@ static void note_access(const uint8_t *at, uint64_t size, uint32_t writes)
     }
 }
 
+// With the marks of their used pages, which follow them.
 static uint64_t histories_size(const struct kernel_race_region *r)
 {
-    return r->length / r->granule * sizeof *r->histories;
+    const uint64_t size = r->length / r->granule * sizeof *r->histories;
+    return size + roundup(howmany(size, PAGE), sizeof *r->histories);
 }
 
 bool kernel_race_detector_open(struct kernel_race_detector *d)
@@ -103,6 +117,7 @@ bool kernel_race_detector_open(struct kernel_race_detector *d)
         if (!r->granule) continue;
         r->histories = kernel_memory_map(histories_size(r), is_data_limited);
         if (!r->histories) return false;
+        r->used_pages = (bool *)(r->histories + r->length / r->granule);
         const uintptr_t lead = (uintptr_t)r->histories % (uintptr_t)getpagesize();
         (void)madvise((uint8_t *)r->histories - lead, lead + histories_size(r), MADV_NOHUGEPAGE);  // only smaller
     }
@@ -116,8 +131,11 @@ void kernel_race_detector_end_turn(struct kernel_race_detector *d)
         const struct kernel_race_write *w = &d->writes[k];
         const struct kernel_race_region *r = &d->regions[w->region];
         if (memcmp(&w->bits, r->bytes + w->offset, r->granule) == 0) continue;
-        if (w->history.writer) report(d, KERNEL_RACE_WRITES, w->region, w->offset, w->history.writer, d->turn);
-        if (w->history.reader && w->history.reader != d->turn)
+        const bool has_reader = w->history.reader && w->history.reader != d->turn;
+        if (w->history.writer)
+            d->report(d->context, &(struct kernel_race){KERNEL_RACE_WRITES, w->region, w->offset,
+                                                        w->history.writer - 1u, d->turn - 1, has_reader});
+        else if (has_reader)
             report(d, KERNEL_RACE_READS, w->region, w->offset, d->turn, w->history.reader);
         r->histories[w->offset / r->granule].changed = true;
     }

@@ -10,11 +10,14 @@
 
 #include "hip/user/bundle.h"
 
+#define KERNEL_RACES_WAY_ON "; if it is harmless, set MYCEL_RACES=none"  // ends the message of a failure
+
 struct kernel_race_region {
     uint8_t *bytes;
     uint64_t length;   // a multiple of `granule`; 0: there is no such region
     uint32_t granule;  // bytes of its smallest number, up to 8; 0: it is only read
     struct kernel_race_history *histories;
+    bool *used_pages;  // of the histories
 };
 
 struct kernel_race {
@@ -22,22 +25,25 @@ struct kernel_race {
     uint32_t region;
     uint64_t offset;
     uint32_t writer, other;  // turns, from 0 on
+    bool loses_write;        // as in thread_races.h: a block has also read the number before
 };
 
 struct kernel_race_detector {
     // ---- given; the rest is zero ----
     struct kernel_race_region regions[KERNEL_PARAMETERS_MAX];
     uint32_t count;
-    void (*report)(void *context, const struct kernel_race *race);  // doesn't return; `race` NULL: no memory
-    void (*tick)(void *context);                                    // every few accesses; needn't return; may be NULL
+    void (*report)(void *context, const struct kernel_race *race);  // `race` NULL: no memory; it mustn't return then
     void *context;
     bool undoes;    // it keeps what kernel_race_detector_undo needs
     bool forgives;  // it leaves accesses in front of an array to its caller
     // ---- its own ----
     struct kernel_race_write *writes;
     size_t turn_begins, write_count, room;
-    uint32_t turn, accesses;
+    uint32_t turn;
+    uint64_t steps;  // its own cost (cpu_image.h)
 };
+
+bool kernel_races_are_sought(void);  // false with MYCEL_RACES=none
 
 bool kernel_race_detector_open(struct kernel_race_detector *d);  // false: no memory; close it all the same
 void kernel_race_detector_end_turn(struct kernel_race_detector *d);

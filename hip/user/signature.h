@@ -10,6 +10,7 @@ struct kernel_needs {
     bool lockstep;          // it may expect a warp's threads to keep step, since they could exchange volatile values
     bool steps_at_loads;    // .. also at volatile loads (lockstep.h); the driver sets it
     bool fences_volatiles;  // in place of both, if it polls: a volatile access acts as a fence
+    bool expects_waves;     // it is a HIP program's, so it may expect 64 threads to keep step (thread_races.h)
     bool polls;             // its threads may wait in loops; the driver sets it
     bool is_steady;         // .. and only others can end these (steady_loops.h)
     bool pairs;             // it passes structs of floats to functions; the driver sets it

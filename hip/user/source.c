@@ -38,7 +38,8 @@ static bool is_cuda(const char *file)
 
 void kernel_source_write(FILE *to, const struct kernel_request *r)
 {
-    fprintf(to, "#line 1 \"<command line>\"\n#define %s 1\n", is_cuda(r->file) ? "__CUDACC__" : "__HIPCC__");
+    fputs("#line 1 \"<command line>\"\n", to);
+    fputs(is_cuda(r->file) ? "#define __CUDACC__ 1\n" : "#define __HIPCC__ 1\n#define __HIP__ 1\n", to);
     for (uint32_t i = 0; i < r->define_count; i++) {
         const char *define = r->defines[i], *value = strchr(define, '=');
         fprintf(to, "#define %.*s %s\n", (int)strcspn(define, "="), define, value ? value + 1 : "1");

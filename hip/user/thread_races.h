@@ -1,4 +1,4 @@
-// Detector of races between the threads of one block, for a program's traced image (races.h). The threads take turns
+// Detector of races between the threads of one block, for a traced image (races.h). The threads take turns
 // on one core, and report their accesses and meetings (device/operations.inc). Pure; one thread.
 //
 // A race is a thread that reads what another one changes, or changes what another one has written, unless between both
@@ -8,7 +8,11 @@
 //   both threads are of one warp, and that has met in a shuffle, a vote, __syncwarp() or a step (marks.h), or
 //   each has had a fence, or a volatile or atomic access, and there was a signal (device/operations.inc).
 //
-// Volatile and atomic accesses never race themselves.
+// Atomics never race themselves. Nor do volatile accesses, except in HIP between the two warps of a *wave*: AMD's GPUs
+// keep 64 threads in step, and we only 32.
+//
+// A race is harmless if two orders of the threads give the same bits (ordered_run.h). But no order of whole threads
+// shows a *lost write*, as in `*count += 1`: a thread changes a word that others have read and written.
 //
 // A write of the bits that are there changes nothing. The detector may miss a race: it remembers a limited number of
 // words, and compares only accesses whose words begin at the same byte.
@@ -20,24 +24,31 @@
 #include "hip/user/bundle.h"
 
 enum { THREAD_RACES_WORDS = 1 << 15, THREAD_RACES_WRITE_MAX = 64 };
+enum { THREAD_RACES_REPORT_STEPS = 32 };  // the cost of a report (cpu_image.h)
 
 struct thread_race {
     const uint8_t *at;  // NULL: there is none
     uint32_t writer, other;
     bool other_reads;
+    bool loses_write;
+    bool is_within_wave;  // its threads are in the two warps of a wave, in HIP
 };
 
 struct thread_access {
-    uint64_t time : 53, thread : 11;  // the former 0: there is none
+    uint64_t time : 52, thread : 11, is_volatile : 1;  // the former 0: there is none
 };
 
 // It starts zeroed.
 struct thread_races {
-    struct thread_race found;  // the first one
+    struct thread_race found;             // the first one that loses a write, or else the first one
+    uint64_t count;                       // of all races
+    const struct mycel_block_turn *turn;  // the image's
+    uintptr_t shared, shared_end;         // around its shared memory
     uint32_t thread;
-    uint32_t signals;  // of struct mycel_block_turn; the caller sets it
-    uint64_t signal;   // the time of the last one
-    uint64_t now;      // counts the reports
+    bool is_in_atomic;
+    bool is_volatile;                                                          // the present access
+    uint64_t signal;                                                           // the time of the last signal
+    uint64_t now;                                                              // counts the reports
     uint64_t barrier, warps[KERNEL_BLOCK_MAX / 32], fences[KERNEL_BLOCK_MAX];  // the time of each one's last
     const uint8_t *written;  // by the last report, which came before the write; or NULL
     uint32_t written_size;
@@ -51,7 +62,16 @@ struct thread_races {
 
 // Takes a report of the image, but none of a thread's own memory. A barrier ends each block.
 void thread_races_note(struct thread_races *d, const uint8_t *at, uint64_t size, uint32_t kind);
-void thread_races_reset(struct thread_races *d);  // as zeroing it, in constant time
+// Begins a search, in constant time. `stacks` are those of the image.
+void thread_races_reset(struct thread_races *d, const uint8_t *stacks);
+// "a race between a block's threads: thread 3 reads y[7], ..". `place` names the word, and `harm` ends the sentence.
+void thread_race_describe(const struct thread_race *race, const char *place, const char *harm,
+                          char text[KERNEL_WHY_SIZE]);
+
+static inline bool thread_races_is_shared(const struct thread_races *d, uintptr_t at)
+{
+    return at >= d->shared && at < d->shared_end;
+}
 
 // As memcmp. Nearly every traced access has 4 or 8 bytes, which need no call.
 static inline bool trace_bytes_differ(const uint8_t *a, const uint8_t *b, size_t size)

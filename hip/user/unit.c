@@ -27,6 +27,7 @@ struct unit {
     struct ir m;
     const struct unit_origin *origin;
     FILE *to;
+    bool is_hip;
     struct variable *variables;
     uint32_t variable_count, array_count;
     uint64_t constant_bytes;
@@ -370,6 +371,7 @@ static void write_kernel(struct unit *u, uint32_t line)
     u->kernel = (struct module_kernel){.line = line,
                                        .signature = &u->signature,
                                        .lockstep = needs.lockstep,
+                                       .expects_waves = u->is_hip,
                                        .lists_parameters = true,
                                        .indirect_call = p.indirect_call,
                                        .variables = p.variables};
@@ -397,6 +399,8 @@ static bool write_or_fail(struct unit *u, struct slice whole)
     struct ir *m = &u->m;
     if (setjmp(m->failure)) return false;
     module_open(m, whole);
+    for (uint32_t k = 0; k < m->count; k++)
+        u->is_hip |= ir_starts(m->lines[k], "attributes ") && ir_find(m->lines[k], "\"" UNIT_HIP_ATTRIBUTE "\"");
     find_variables(u);
     put(u, UNIT_MAGIC, 4);
     put(u, 0, 4);

@@ -29,6 +29,9 @@ enum unit_source {
                   // The kernel also reads those pointers there for which no parameter is left
 };
 
+// Clang gives this attribute to each function of a HIP file, so it is still there when modules have been joined.
+#define UNIT_HIP_ATTRIBUTE "mycel-hip"
+
 struct unit_origin {
     const char *file;                // for messages
     const char *program, *compiler;  // paths of the mycel and the Clang that compile its kernels

@@ -127,6 +127,8 @@ static void read_comment(const char *comment, struct kernel_signature *s, struct
         read_word(&comment, s->name);
     } else if (ir_starts(comment, "; lockstep 1")) {
         needs->lockstep = true;
+    } else if (ir_starts(comment, MODULE_WAVES)) {
+        needs->expects_waves = true;
     } else if (ir_starts(comment, parameter) && s->count < KERNEL_PARAMETERS_MAX) {
         struct kernel_parameter *p = &s->parameters[s->count++];
         comment += strlen(parameter);

@@ -240,24 +240,31 @@ static bool take_list(struct cc_flags *f, const char *value, bool is_for_linker)
 
 // ---- GPUs ----
 
-static void raise_to(unsigned *highest, unsigned arch)
-{
-    if (arch > *highest) *highest = arch;
-}
-
 // As "gfx90a:xnack+". Its family is its name without the last two characters.
 static void take_amd_gpu(struct cc_flags *f, const char *name)
 {
     const int size = (int)strspn(name, "abcdefgx0123456789"), prefix = (int)strlen("gfx");
-    cc_add(&f->of_hipcc, "__%.*s__=1", size, name);
-    if (size > prefix + 2) cc_add(&f->of_hipcc, "__GFX%.*s__=1", size - prefix - 2, name + prefix);
+    const bool is_narrow = cc_fits(name, "gfx1[0-9]*");
+    struct cc_words *macros = is_narrow ? &f->of_narrow_amd : &f->of_wide_amd;
+    if (is_narrow) cc_free(macros);
+    cc_add(macros, "-D__%.*s__=1", size, name);
+    if (size > prefix + 2) cc_add(macros, "-D__GFX%.*s__=1", size - prefix - 2, name + prefix);
+}
+
+static void take_arch(struct cc_flags *f, unsigned arch, unsigned *highest)
+{
+    if (arch > *highest) *highest = arch;
+    if (highest == &f->arch && (!f->oldest_arch || arch < f->oldest_arch)) f->oldest_arch = arch;
 }
 
 // As "sm_80", "compute_90a", "80", "all" or "gfx90a".
 static void take_gpu(struct cc_flags *f, const char *name, unsigned *highest)
 {
     if (cc_fits(name, "native")) f->wants_native = true;
-    if (cc_fits(name, "all all-major")) raise_to(highest, CC_ARCH_NEWEST);
+    if (cc_fits(name, "all all-major")) {
+        take_arch(f, CC_ARCH_OWN, highest);
+        take_arch(f, CC_ARCH_NEWEST, highest);
+    }
     if (cc_fits(name, "gfx[0-9]*")) take_amd_gpu(f, name);
     if (!cc_fits(name, "sm_[0-9]* compute_[0-9]* lto_[0-9]* [0-9]*")) {
         if (!cc_fits(name, "native all all-major gfx[0-9]* arch code")) cc_add(&f->unknown_gpus, "%s", name);
@@ -265,8 +272,9 @@ static void take_gpu(struct cc_flags *f, const char *name, unsigned *highest)
     }
     char *suffix;
     const unsigned long version = strtoul(name + strcspn(name, "0123456789"), &suffix, 10);
-    if (version < 1000) raise_to(highest, 10 * (unsigned)version);
-    if (*suffix == 'a') cc_add(&f->of_nvcc, "__CUDA_ARCH_FEAT_SM%lu_ALL=1", version);
+    if (version >= 1000) return;
+    take_arch(f, 10 * (unsigned)version, highest);
+    if (*suffix == 'a') f->featured_arch = 10 * (unsigned)version;
 }
 
 // A list such as "sm_70,sm_80", or for -gencode "arch=compute_80,code=[sm_80,compute_80]". It may have quotes.
@@ -289,6 +297,12 @@ unsigned cc_flags_arch(const struct cc_flags *f)
 {
     const unsigned asked = f->arch ? f->arch : f->code_arch;
     return asked > CC_ARCH_OWN ? asked : CC_ARCH_OWN;
+}
+
+unsigned cc_flags_oldest_arch(const struct cc_flags *f)
+{
+    if (!f->oldest_arch) return cc_flags_arch(f);
+    return f->oldest_arch > CC_ARCH_OWN ? f->oldest_arch : CC_ARCH_OWN;
 }
 
 // ---- all flags ----
@@ -352,7 +366,7 @@ static bool take_flag(struct cc_flags *f, const struct row *r, const char *word,
     case IGNORED: break;
     case ARCHITECTURE:
     case CODE: take_gpus(f, value, r->effect); break;
-    case NVCC_MACRO: cc_add(&f->of_nvcc, "%s=1", r->as); break;
+    case NVCC_MACRO: cc_add(&f->of_nvcc, "-D%s=1", r->as); break;
     case REFUSED: return refuse(f, "%s isn't offered: %s", word, r->as);
     case SOURCE: pass_on(&f->source, r, word, size, value); break;
     case HOST: pass_on(&f->host, r, word, size, value); break;
@@ -420,5 +434,6 @@ void cc_flags_free(struct cc_flags *f)
     cc_free(&f->arguments);
     cc_free(&f->unknown_gpus);
     cc_free(&f->of_nvcc);
-    cc_free(&f->of_hipcc);
+    cc_free(&f->of_narrow_amd);
+    cc_free(&f->of_wide_amd);
 }

@@ -19,9 +19,13 @@ struct cc_flags {
     struct cc_words dependencies;  // -MMD and its kin
     struct cc_words arguments;     // for the program that --run starts
     struct cc_words unknown_gpus;
-    // Macros, as NAME=VALUE, that nvcc and hipcc would define for these flags, and that we don't.
-    struct cc_words of_nvcc, of_hipcc;
+    // Macros, as -DNAME=VALUE, that the vendors' compilers define for these flags.
+    struct cc_words of_nvcc;
+    struct cc_words of_narrow_amd;  // for the last GPU whose waves have 32 threads
+    struct cc_words of_wide_amd;    // for all those whose waves have 64
     unsigned arch, code_arch;  // the highest of -arch and its kin, and of -code, as 800 for sm_80; 0: none is given
+    unsigned oldest_arch;      // the lowest of -arch and its kin; 0: none is given
+    unsigned featured_arch;    // 900 for sm_90a; or 0
     char output[4096], output_folder[4096], standard[32], c_standard[32];
     char question[256];  // a flag that asks about the compiler, such as --version; or ""
     enum cc_language language;
@@ -35,6 +39,7 @@ struct cc_flags {
 bool cc_flags_read(struct cc_flags *f, size_t count, const char *const *words);
 bool cc_flags_read_text(struct cc_flags *f, const char *text);  // NULL has no flags
 void cc_flags_free(struct cc_flags *f);
-unsigned cc_flags_arch(const struct cc_flags *f);  // the value of __CUDA_ARCH__ that they ask for
+unsigned cc_flags_arch(const struct cc_flags *f);         // the value of __CUDA_ARCH__ that they ask for
+unsigned cc_flags_oldest_arch(const struct cc_flags *f);  // the lowest value that they allow
 
 #endif

@@ -1,6 +1,5 @@
 // The device's pass over one source file: Clang gives a module, of which hip/user/unit.h makes a unit. It has the
-// __CUDA_ARCH__ of the flags, or our device's if the kernels can't be compiled so. Then the preprocessor tells whether
-// a macro that only nvcc or hipcc defines would give other code.
+// highest __CUDA_ARCH__ that the flags name, or the lowest if the kernels can't be compiled so.
 #include "tools/cc/cc.h"
 
 #include <stdlib.h>
@@ -24,16 +23,34 @@ struct device_pass {
 };
 
 // Programs choose by these macros between code for the host and the device, and for old and new GPUs.
-static void add_device_macros(const struct cc_source *s, unsigned arch, struct cc_words *c)
+static void add_device_macros(const struct cc_build *b, const struct cc_source *s, unsigned arch, struct cc_words *c)
 {
-    if (s->language == CC_HIP)
-        cc_add_split(c, "-D__HIP_DEVICE_COMPILE__ -D__AMDGCN_WAVEFRONT_SIZE=32", " ");
-    else
+    static const char *const hip_features[] = {"GLOBAL_INT32_ATOMICS",
+                                               "GLOBAL_FLOAT_ATOMIC_EXCH",
+                                               "SHARED_INT32_ATOMICS",
+                                               "SHARED_FLOAT_ATOMIC_EXCH",
+                                               "FLOAT_ATOMIC_ADD",
+                                               "GLOBAL_INT64_ATOMICS",
+                                               "SHARED_INT64_ATOMICS",
+                                               "DOUBLES",
+                                               "WARP_VOTE",
+                                               "WARP_BALLOT",
+                                               "WARP_SHUFFLE",
+                                               "THREAD_FENCE_SYSTEM",
+                                               "3DGRID"};
+    if (s->language == CC_HIP) {
+        cc_add(c, "-D__HIP_DEVICE_COMPILE__");
+        for (size_t i = 0; i < sizeof hip_features / sizeof *hip_features; i++)
+            cc_add(c, "-D__HIP_ARCH_HAS_%s__", hip_features[i]);
+        cc_add_all(c, &b->flags.of_narrow_amd);
+    } else {
         cc_add(c, "-D__CUDA_ARCH__=%u", arch);
+        if (arch == b->flags.featured_arch) cc_add(c, "-D__CUDA_ARCH_FEAT_SM%u_ALL", arch / 10);
+    }
     if (s->hides_assembly) cc_add_split(c, "-U" CC_ASSEMBLY " -D" CC_ASSEMBLY "(...)=(\"\")", " ");
 }
 
-// Hashes the source as the device's pass would see it with the first `count` of these further macros. Headers of the
+// Hashes the source as the device's pass would see it with the first `count` of these further flags. Headers of the
 // system are left out, which makes it fast.
 static struct core_hash hash_source(const struct cc_build *b, const struct cc_source *s, unsigned arch,
                                     const struct cc_words *macros, size_t count)
@@ -42,8 +59,8 @@ static struct core_hash hash_source(const struct cc_build *b, const struct cc_so
     struct cc_words c = cc_clang(b, WHOLE_LANGUAGE " " WHOLE_DEVICE " -E -P -o - -nostdinc " CC_SKIP_MISSING_HEADERS
                                                    " -D__TIME__=0 -D__DATE__=0");
     cc_add_dialect(b, s, &c);
-    add_device_macros(s, arch, &c);
-    for (size_t i = 0; i < count; i++) cc_add(&c, "-D%s", macros->all[i]);
+    add_device_macros(b, s, arch, &c);
+    for (size_t i = 0; i < count; i++) cc_add(&c, "%s", macros->all[i]);
     cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
     (void)cc_run(b, &c, &text, &messages);
@@ -53,9 +70,9 @@ static struct core_hash hash_source(const struct cc_build *b, const struct cc_so
     return hash;
 }
 
-static bool depends_on_arch(const struct cc_build *b, const struct cc_source *s, unsigned arch)
+static bool depends_on_arch(const struct cc_build *b, const struct cc_source *s, unsigned old_arch, unsigned arch)
 {
-    const struct core_hash own = hash_source(b, s, CC_ARCH_OWN, NULL, 0), other = hash_source(b, s, arch, NULL, 0);
+    const struct core_hash own = hash_source(b, s, old_arch, NULL, 0), other = hash_source(b, s, arch, NULL, 0);
     return !hash_equal(&own, &other);
 }
 
@@ -76,8 +93,9 @@ static bool run_clang(const struct cc_build *b, const struct cc_source *s, struc
     cc_add_split(&c, "-gline-tables-only -S -emit-llvm -o -", " ");
     cc_add_split(&c, warnings, " ");
     if (b->flags.fuses) cc_add(&c, FUSION_FLAG);
+    if (s->language == CC_HIP) cc_add_split(&c, "-Xclang -default-function-attr -Xclang " UNIT_HIP_ATTRIBUTE, " ");
     cc_add_language(b, s, &c);
-    add_device_macros(s, p->arch, &c);
+    add_device_macros(b, s, p->arch, &c);
     cc_add_folders(b, &c);
     cc_add(&c, "%s", s->path);
     cc_release(&p->whole);
@@ -148,84 +166,78 @@ static void settle_constant_shifts(const struct cc_build *b, struct cc_source *s
                 "warning: if such a shift has two constants, its result is undefined. Put one in a variable.");
 }
 
-static void warn_of_fallback(const struct cc_build *b, const struct cc_source *s, const struct device_pass *failed)
+// A kernel is compiled to its end only at its first launch, when there is no way back. So those that differ from the
+// kernels for an older GPU are tried now.
+static void try_newer_kernels(const struct cc_source *s, struct device_pass *newer, const struct device_pass *older)
 {
-    const char *cause = failed->why[0] || !failed->messages.data ? failed->why : (const char *)failed->messages.data;
-    const char *error = strstr(cause, "error: ");
-    while (error && error > cause && error[-1] != '\n') error--;
-    if (error) cause = error;
-    output_note(&b->call->out,
-                "warning: %s is built with __CUDA_ARCH__=%d, and so without its code for newer GPUs. With %u it "
-                "doesn't compile: %.*s",
-                s->path, CC_ARCH_OWN, failed->arch, (int)strcspn(cause, "\n"), cause);
+    if (!newer->is_usable || !older->is_usable) return;
+    newer->is_usable = cc_try_kernels(&newer->modules, &older->modules, s->path, newer->why, sizeof newer->why);
 }
 
-// Runs `asked`, and `own` if it may be needed. Returns the one to build with, or whose errors to print. A kernel is
-// compiled to its end only at its first launch, when there is no way back, so those that differ between the two are
-// tried now.
-static struct device_pass *choose_device_pass(const struct cc_build *b, struct cc_source *s, struct device_pass *asked,
-                                              struct device_pass *own)
+// Runs `newest`, and `oldest` if it may be needed. Returns the one to build with, or whose errors to print. The program
+// is meant for both, since its flags name them.
+static struct device_pass *choose_device_pass(const struct cc_build *b, struct cc_source *s, struct device_pass *newest,
+                                              struct device_pass *oldest)
 {
-    run_device_pass(b, s, asked);
-    if (!asked->is_usable && !asked->why[0] && cc_respell(b, s)) run_device_pass(b, s, asked);
-    if (cc_respell_assembly(b, s, text_of(asked->messages))) run_device_pass(b, s, asked);
-    if (asked->arch == own->arch || (asked->is_usable && !depends_on_arch(b, s, asked->arch))) return asked;
-    run_device_pass(b, s, own);
-    if (!asked->is_usable && cc_respell_assembly(b, s, text_of(own->messages))) run_device_pass(b, s, own);
-    if (!own->is_usable) return asked;
-    if (asked->is_usable && cc_try_kernels(&asked->modules, &own->modules, s->path, asked->why, sizeof asked->why))
-        return asked;
-    warn_of_fallback(b, s, asked);
-    return own;
+    run_device_pass(b, s, newest);
+    if (!newest->is_usable && !newest->why[0] && cc_respell(b, s)) run_device_pass(b, s, newest);
+    if (cc_respell_assembly(b, s, text_of(newest->messages))) run_device_pass(b, s, newest);
+    if (newest->arch == oldest->arch) return newest;
+    if (newest->is_usable && !depends_on_arch(b, s, oldest->arch, newest->arch)) return newest;
+    run_device_pass(b, s, oldest);
+    if (!newest->is_usable && cc_respell_assembly(b, s, text_of(oldest->messages))) run_device_pass(b, s, oldest);
+    try_newer_kernels(s, newest, oldest);
+    return newest->is_usable || !oldest->is_usable ? newest : oldest;
 }
 
-// Code for one kind of GPU may expect its instructions or a warp of 64, so these macros stay undefined.
-static void list_vendor_macros(const struct cc_build *b, const struct cc_source *s, unsigned arch,
-                               struct cc_words *macros)
+// After a failure. Code for one kind of GPU often has its instructions, beside other code for all the others.
+static void name_portable_code(const struct cc_build *b, const struct cc_source *s, unsigned arch)
 {
-    static const char hip_features[] = "GLOBAL_INT32_ATOMICS GLOBAL_FLOAT_ATOMIC_EXCH SHARED_INT32_ATOMICS "
-                                       "SHARED_FLOAT_ATOMIC_EXCH FLOAT_ATOMIC_ADD GLOBAL_INT64_ATOMICS "
-                                       "SHARED_INT64_ATOMICS DOUBLES WARP_VOTE WARP_BALLOT WARP_SHUFFLE "
-                                       "THREAD_FENCE_SYSTEM 3DGRID";
-    struct cc_words features = {0};
     if (s->language != CC_HIP) {
-        cc_add(macros, "__CUDA_ARCH_LIST__=%u", arch);
-        cc_add_all(macros, &b->flags.of_nvcc);
-        if (b->flags.is_relocatable) cc_add(macros, "__CUDACC_RDC__=1");
+        if (arch > CC_ARCH_OWN && depends_on_arch(b, s, CC_ARCH_OWN, arch))
+            output_note(&b->call->out,
+                        "%s has other code for older GPUs. If that does the same work, add -arch=sm_60 to the flags or "
+                        "to NVCC_APPEND_FLAGS.",
+                        s->path);
         return;
     }
-    cc_add_split(macros, "__HIP__=1 __AMDGCN__=1 __AMDGPU__=1 __AMDGCN_WAVEFRONT_SIZE__=32", " ");
-    cc_add_split(&features, hip_features, " ");
-    for (size_t i = 0; i < features.count; i++) cc_add(macros, "__HIP_ARCH_HAS_%s__=1", features.all[i]);
-    cc_free(&features);
-    cc_add_all(macros, &b->flags.of_hipcc);
+    struct cc_words flags = {0};
+    cc_add_split(&flags, "-U__AMDGCN__ -U__AMDGPU__", " ");
+    const struct core_hash with = hash_source(b, s, arch, &flags, 0);
+    const struct core_hash without = hash_source(b, s, arch, &flags, flags.count);
+    if (!hash_equal(&with, &without))
+        output_note(&b->call->out,
+                    "%s has other code for GPUs that aren't AMD's. If that does the same work, add -U__AMDGCN__ "
+                    "-U__AMDGPU__ to the flags or to HIPCC_COMPILE_FLAGS_APPEND.",
+                    s->path);
+    cc_free(&flags);
 }
 
-// Most files mention none of them. Otherwise they are added one by one, until the text is that with all.
-static void warn_of_vendor_macros(const struct cc_build *b, const struct cc_source *s, unsigned arch)
+// Code for a GPU whose waves have 64 threads may count on that, and the program may not work without it. Most files
+// mention none of these macros. Otherwise they are added one by one, until the text changes.
+static bool suits_our_warps(const struct cc_build *b, const struct cc_source *s)
 {
-    struct cc_words macros = {0};
-    list_vendor_macros(b, s, arch, &macros);
-    const struct core_hash with_all = hash_source(b, s, arch, &macros, macros.count);
-    struct core_hash before = hash_source(b, s, arch, &macros, 0);
-    for (size_t i = 0; i < macros.count && !hash_equal(&before, &with_all); i++) {
-        const struct core_hash after = hash_source(b, s, arch, &macros, i + 1);
-        const int size = (int)strcspn(macros.all[i], "=");
-        if (!hash_equal(&before, &after))
-            output_note(&b->call->out,
-                        "warning: %s is built without its code for %.*s, a macro that only %s defines. -D%s takes that "
-                        "code, and -U%.*s leaves it out without this warning.",
-                        s->path, size, macros.all[i], s->language == CC_HIP ? "hipcc" : "nvcc", macros.all[i], size,
-                        macros.all[i]);
-        before = after;
-    }
-    cc_free(&macros);
+    const struct cc_words *macros = &b->flags.of_wide_amd;
+    if (s->language != CC_HIP || !macros->count || b->flags.of_narrow_amd.count) return true;
+    const struct core_hash without = hash_source(b, s, CC_ARCH_OWN, macros, 0);
+    struct core_hash with = hash_source(b, s, CC_ARCH_OWN, macros, macros->count);
+    if (hash_equal(&with, &without)) return true;
+    size_t count = 0;
+    do with = hash_source(b, s, CC_ARCH_OWN, macros, ++count);
+    while (count < macros->count && hash_equal(&with, &without));
+    const char *name = macros->all[count - 1] + strlen("-D");
+    const int size = (int)strcspn(name, "=");
+    output_error(&b->call->out, "UNSUPPORTED",
+                 "%s has code for %.*s, whose waves have 64 threads, but mycel's warps have 32: -D%.*s takes that code "
+                 "all the same, and -U%.*s leaves it out",
+                 s->path, size, name, size, name, size, name);
+    return false;
 }
 
 static void warn_of_native(const struct cc_build *b, const struct cc_source *s)
 {
     const bool is_native = s->language == CC_CUDA && b->flags.wants_native && cc_flags_arch(&b->flags) == CC_ARCH_OWN;
-    if (is_native && depends_on_arch(b, s, CC_ARCH_NEWEST))
+    if (is_native && depends_on_arch(b, s, CC_ARCH_OWN, CC_ARCH_NEWEST))
         output_note(&b->call->out,
                     "warning: %s is built without its code for newer GPUs, since 'native' means __CUDA_ARCH__=%d. "
                     "Name a GPU, as in -arch=sm_80, to take that code.",
@@ -269,12 +281,12 @@ static bool widen_dialect(const struct cc_build *b, struct cc_source *s, const s
 
 bool cc_compile_device(const struct cc_build *b, struct cc_source *s, const char *unit)
 {
-    struct device_pass asked = {.arch = s->language == CC_HIP ? CC_ARCH_OWN : cc_flags_arch(&b->flags)};
-    struct device_pass own = {.arch = CC_ARCH_OWN};
-    struct device_pass *chosen = choose_device_pass(b, s, &asked, &own);
+    struct device_pass newest = {.arch = s->language == CC_HIP ? CC_ARCH_OWN : cc_flags_arch(&b->flags)};
+    struct device_pass oldest = {.arch = s->language == CC_HIP ? CC_ARCH_OWN : cc_flags_oldest_arch(&b->flags)};
+    struct device_pass *chosen = choose_device_pass(b, s, &newest, &oldest);
     if (widen_dialect(b, s, chosen)) {
-        close_device_pass(&asked);
-        close_device_pass(&own);
+        close_device_pass(&newest);
+        close_device_pass(&oldest);
         return cc_compile_device(b, s, unit);
     }
     settle_constant_shifts(b, s, chosen);
@@ -283,13 +295,13 @@ bool cc_compile_device(const struct cc_build *b, struct cc_source *s, const char
     if (names_other_file(chosen))
         output_note(&b->call->out, "If another file defines it, build both with -rdc=true or -fgpu-rdc.");
     if (!chosen->is_usable) cc_name_missing_feature(b->call, (const char *)chosen->messages.data);
+    if (!chosen->is_usable) name_portable_code(b, s, chosen->arch);
     const char *name = chosen->is_usable ? strstr((const char *)chosen->whole.data, "\n@__hip_cuid_") : NULL;
     if (name) (void)sscanf(name, " @__hip_cuid_%16[0-9a-f]", s->clangs_name);
     s->needs_others = chosen->needs_others;
-    const bool compiled = chosen->is_usable && save_unit(b, s, chosen, unit);
+    const bool compiled = chosen->is_usable && suits_our_warps(b, s) && save_unit(b, s, chosen, unit);
     if (compiled) warn_of_native(b, s);
-    if (compiled) warn_of_vendor_macros(b, s, chosen->arch);
-    close_device_pass(&asked);
-    close_device_pass(&own);
+    close_device_pass(&newest);
+    close_device_pass(&oldest);
     return compiled;
 }

@@ -93,6 +93,33 @@ static void find_dialect(const struct cc_build *b, struct cc_source *s)
     cc_release(&messages);
 }
 
+// Those that the vendor's compiler defines in both passes. Clang's own are for an AMD GPU with waves of 64 threads.
+static void add_vendor_macros(const struct cc_build *b, const struct cc_source *s, struct cc_words *c)
+{
+    cc_add_split(c,
+                 "-U__HIP__ -U__HIPCC__ -U__AMD__ -U__AMDGCN__ -U__AMDGPU__ -U__AMDGCN_WAVEFRONT_SIZE "
+                 "-U__AMDGCN_WAVEFRONT_SIZE__",
+                 " ");
+    if (s->language == CC_HIP) {
+        cc_add_split(c,
+                     "-DMYCEL_HIP -D__HIP__ -D__HIPCC__ -D__HIP_PLATFORM_AMD__ -D__AMD__ -D__AMDGCN__ -D__AMDGPU__ "
+                     "-D__AMDGCN_WAVEFRONT_SIZE=32 -D__AMDGCN_WAVEFRONT_SIZE__=32",
+                     " ");
+        return;
+    }
+    cc_add_split(c,
+                 "-D__CUDACC__ -D__NVCC__ -D__CUDACC_VER_BUILD__=0 -D__CUDACC_VER_MAJOR__=12 -D__CUDACC_VER_MINOR__=0 "
+                 "-D__CUDACC_EXTENDED_LAMBDA__",
+                 " ");
+    const unsigned oldest = cc_flags_oldest_arch(&b->flags), newest = cc_flags_arch(&b->flags);
+    if (oldest == newest)
+        cc_add(c, "-D__CUDA_ARCH_LIST__=%u", newest);
+    else
+        cc_add(c, "-D__CUDA_ARCH_LIST__=%u,%u", oldest, newest);
+    if (b->flags.is_relocatable) cc_add(c, "-D__CUDACC_RDC__");
+    cc_add_all(c, &b->flags.of_nvcc);
+}
+
 // Flags that say what the file means. Our headers need C++14.
 void cc_add_dialect(const struct cc_build *b, const struct cc_source *s, struct cc_words *c)
 {
@@ -103,15 +130,8 @@ void cc_add_dialect(const struct cc_build *b, const struct cc_source *s, struct 
     if (s->language != CC_C) cc_add(c, "-std=%s", !*standard ? "gnu++17" : is_old ? "gnu++14" : standard);
     cc_add_all(c, &s->respelled);
     if (!has_kernels) return;
-    cc_add_split(c, "-DMYCEL_HOSTED -U__HIP__ -U__HIPCC__", " ");
-    cc_add_split(c,
-                 s->language == CC_HIP
-                     ? "-DMYCEL_HIP -D__HIPCC__ -D__HIP_PLATFORM_AMD__"
-                     : "-D__CUDACC__ -D__NVCC__ -D__CUDACC_VER_BUILD__=0 "
-                       "-D__CUDACC_VER_MAJOR__=12 -D__CUDACC_VER_MINOR__=0 -D__CUDACC_EXTENDED_LAMBDA__",
-                 " ");
-    // CMake knows a compiler for HIP by this macro.
-    if (cc_fits(basename(s->path), "CMakeHIPCompiler*.hip testHIPCompiler.hip")) cc_add(c, "-D__HIP__");
+    cc_add(c, "-DMYCEL_HOSTED");
+    add_vendor_macros(b, s, c);
     if (b->flags.is_relocatable) cc_add_split(c, "-Xclang -fgpu-rdc -DMYCEL_RELOCATABLE", " ");
     if (!b->flags.has_double_math) cc_add(c, "-DMYCEL_FLOAT_MATH");
     if (s->has_late_templates)

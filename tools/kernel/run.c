@@ -198,16 +198,16 @@ int kernel_run_name_arguments(const struct call *call, struct kernel_run *run)
     return 0;
 }
 
-static void warn_of_unset_constants(const struct call *call, struct kernel_run *run)
+// The whole program would overwrite their first values.
+static int refuse_unset_constants(const struct call *call, const struct kernel_run *run)
 {
-    for (const char *name = run->request.unset; *name; name += strspn(name, " ")) {
-        const int size = (int)strcspn(name, " ");
-        kernel_run_warn(call, run,
-                        "the __constant__ %.*s keeps its first values, since the host code that copies to it doesn't "
-                        "run: give the argument %.*s for other values",
-                        size, name, size, name);
-        name += size;
-    }
+    const char *name = run->request.unset;
+    char why[KERNEL_WHY_SIZE];
+    if (!*name) return 0;
+    snprintf(why, sizeof why,
+             "missing argument %.*s: the file's host code copies to that __constant__, but doesn't run here",
+             (int)strcspn(name, " "), name);
+    return fail_run(call, CORE_ERR_USAGE, why);
 }
 
 int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
@@ -221,8 +221,8 @@ int kernel_run_open(struct call *call, struct kernel_run *run, uint32_t blocks)
     int status = kernel_run_read_source(call, run, blocks, &grid);
     if (!status) status = kernel_run_name_arguments(call, run);
     if (!status) status = kernel_run_compile(call, run, 0);
+    if (!status) status = refuse_unset_constants(call, run);
     if (status) return status;
-    warn_of_unset_constants(call, run);
     if (run->request.missing[0])
         kernel_run_warn(call, run, "ignored, since not found: %s; -I names a folder of headers", run->request.missing);
     kernel_run_plain_words(call, run, words);

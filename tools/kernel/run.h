@@ -85,7 +85,7 @@ int kernel_run_examine(struct call *call, struct kernel_run *run);
 int kernel_run_try_parts(struct call *call, struct kernel_run *run, uint64_t timeout_s);
 // Refuses a kernel that reads shared memory before it sets it. `check` does so last, after its table of devices.
 int kernel_run_try_shared(struct call *call, struct kernel_run *run);
-// Traces blocks for `limit_ms` of the processor's time, and reports a race in an array (hip/user/races.h).
+// Traces blocks for the steps of about `limit_ms`, and reports a harmful race (hip/user/races.h).
 int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms);
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);

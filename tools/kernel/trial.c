@@ -6,6 +6,7 @@
 //   arrays    Does the first block go outside of one of its own arrays, as a larger --block makes it do?
 //   shared    Does the first block give another result when it runs again? Then it reads what an earlier block left.
 //   races     Does a block read what another writes to an array (hip/user/races.h)? The merge sees only writes.
+//             Do a block's threads race, and does another order of them give other bits?
 //   parts     Does a block reach beyond its part's elements of an `out`? Then that is scattered.
 //
 // A trial of `run` that takes too long proves nothing, and only `check` reports other faults.
@@ -18,6 +19,8 @@
 #include <unistd.h>
 
 #include "hip/user/cpu_image.h"
+#include "hip/user/ordered_run.h"
+#include "hip/user/race_detector.h"
 #include "hip/user/races.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
@@ -26,12 +29,13 @@ enum {
     CHECK_SAMPLES = 24,
     GLANCE_MS = 50,  // of the processor's time
     ROW_MS = 5000,
+    ORDERS_MS = 60000,     // their steps end them earlier, unless a thread loops without any access
     INPUT_HEAD = 1 << 20,  // bytes of an input that are copied to the beginning of a page
     OUT_HEAD = 1 << 18,    // bytes of an `out`, or of changes, that are compared
     STATUS_IDLE = 0,
     STATUS_WORKED = 2,  // it changed a total
     STATUS_UNKNOWN = 3,
-    STATUS_DIFFERS = 4,  // when it was repeated
+    STATUS_DIFFERS = 4,  // when it was repeated, or in another order
     STATUS_USED_ARRAY = 5,
 };
 
@@ -41,7 +45,8 @@ struct trial {
     uint64_t limit_ms;
     bool moves_inputs;
     bool repeats;
-    bool traces;  // all blocks, until the limit
+    struct kernel_race_findings *findings;  // unless NULL, it traces all blocks, for the steps of its limit
+    uint32_t ordered_turns;                 // unless 0, it runs so many of the traced blocks in two orders
     // ---- found ----
     int status;  // one of the above, or an enum kernel_fault
     bool late;
@@ -101,17 +106,6 @@ static struct core_hash hash_changes(const struct kernel_run *run, struct kernel
     return hash_bytes(bytes, w.size);
 }
 
-static void trace_blocks(const struct kernel_run *run, const struct kernel_guards *g, const struct kernel_cpu *cpu,
-                         struct kernel_call call)
-{
-    if (!kernel_races_open(g, &run->bundle.signature)) _exit(STATUS_UNKNOWN);
-    for (uint32_t turn = 0; turn < call.blocks && turn < INT32_MAX - 1; turn++) {
-        call.first_block = kernel_races_block(turn);
-        kernel_cpu_run(cpu, &call, 1, false);
-        kernel_races_end_turn();
-    }
-}
-
 static void run_guarded(const struct kernel_run *run, struct kernel_guards *g, const struct kernel_cpu *cpu,
                         const struct trial *t, char *why)
 {
@@ -122,10 +116,18 @@ static void run_guarded(const struct kernel_run *run, struct kernel_guards *g, c
     kernel_guards_catch(g);
     (void)signal(SIGVTALRM, SIG_DFL);
     if (setitimer(ITIMER_VIRTUAL, &limit, NULL)) _exit(STATUS_UNKNOWN);
-    if (t->traces)
-        trace_blocks(run, g, cpu, call);
-    else
+    if (t->findings) {
+        const uint64_t steps = t->limit_ms * KERNEL_STEPS_PER_MS;
+        if (!kernel_races_search((struct kernel_race_search){g, &run->bundle.signature, cpu, steps, t->findings}, call))
+            _exit(STATUS_UNKNOWN);
+    } else if (t->ordered_turns) {
+        bool are_equal;
+        if (!kernel_races_try_orders(g->launch, run->bundle.images[0].code, call, t->ordered_turns, &are_equal))
+            _exit(STATUS_UNKNOWN);
+        _exit(are_equal ? STATUS_IDLE : STATUS_DIFFERS);
+    } else {
         kernel_cpu_run(cpu, &call, 1, false);
+    }
     (void)signal(SIGVTALRM, SIG_IGN);
     kernel_guards_check(g);
 }
@@ -251,18 +253,44 @@ int kernel_run_try_shared(struct call *call, struct kernel_run *run)
     return core_error_exit(CORE_ERR_VERIFY_FAILED);
 }
 
+// NULL: the races between threads are harmless.
+static const char *find_harm(const struct kernel_run *run, const struct kernel_race_findings *found)
+{
+    if (!found->turns) return NULL;
+    if (found->race.loses_write) return ORDER_LOSES_WRITE;
+    const struct trial t = try_block(run, (struct trial){.count = kernel_launch_blocks(&run->launch),
+                                                         .limit_ms = ORDERS_MS,
+                                                         .ordered_turns = found->turns});
+    if (t.status == STATUS_IDLE) return NULL;
+    return t.status == STATUS_DIFFERS ? ORDER_CHANGES_BITS : ORDER_IS_UNTRIED;
+}
+
+static int report_race(const struct call *call, const struct kernel_run *run, const char *race)
+{
+    char text[KERNEL_WHY_SIZE + sizeof KERNEL_RACES_WAY_ON];
+    snprintf(text, sizeof text, "%s" KERNEL_RACES_WAY_ON, race);
+    return kernel_run_raced(call, run, text);
+}
+
 int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms)
 {
-    if (!kernel_launch_has_arrays(&run->launch)) return 0;
+    const uint32_t blocks = kernel_launch_blocks(&run->launch);
+    if (!kernel_launch_has_arrays(&run->launch) && !run->request.usage.shared) return 0;
     run->request.plain = run->request.traced = true;
     const int status = kernel_run_compile(call, run, kernel_cpu_targets() & -kernel_cpu_targets());
     run->request.plain = run->request.traced = false;
     if (status) return status;
-    const struct trial t = try_block(
-        run, (struct trial){.count = kernel_launch_blocks(&run->launch), .limit_ms = limit_ms, .traces = true});
-    if (t.status == KERNEL_FAULT_BEFORE)
-        return kernel_run_failed(call, run, 0, kernel_launch_blocks(&run->launch), t.why);
-    return t.status == KERNEL_FAULT_RACE ? kernel_run_raced(call, run, t.why) : 0;
+    struct kernel_race_findings *shared = kernel_memory_map(sizeof *shared, true);
+    if (!shared) return 0;  // without memory for the search, the launch may still run
+    struct trial t = try_block(run, (struct trial){.count = blocks, .limit_ms = limit_ms, .findings = shared});
+    struct kernel_race_findings found = *shared;
+    kernel_memory_unmap(shared, sizeof *shared);
+    if (t.status == KERNEL_FAULT_BEFORE) return kernel_run_failed(call, run, 0, blocks, t.why);
+    if (t.status == KERNEL_FAULT_RACE) return report_race(call, run, t.why);
+    const char *harm = find_harm(run, &found);
+    if (!harm) return 0;
+    thread_race_describe(&found.race, found.place, harm, t.why);
+    return report_race(call, run, t.why);
 }
 
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most)
@@ -312,7 +340,7 @@ static bool must_be_cut(const struct call *call, const struct kernel_run *run)
     return !args_has(&call->args, "here") && !kernel_run_cut(run, &plan, 1);
 }
 
-static void find_conflict(const struct call *call, struct kernel_run *run)
+static int find_conflict(const struct call *call, struct kernel_run *run)
 {
     if (kernel_printed_parameter(&run->bundle.signature) >= 0)
         snprintf(run->undivided, sizeof run->undivided, "it calls printf");
@@ -322,17 +350,22 @@ static void find_conflict(const struct call *call, struct kernel_run *run)
         if (change)
             snprintf(run->undivided, sizeof run->undivided, "it changes %s=%s by %s, so parts couldn't be merged",
                      a->name, kernel_kind_names[a->kind], change);
-        // A part would read only its own share. That may be right, as in `if (x < *least) atomicMin(..)`.
         const bool is_total = a->kind == KERNEL_SUM || a->kind == KERNEL_MIN || a->kind == KERNEL_MAX;
-        const bool is_read = !change && is_total && run->request.usage.read >> i & 1;
-        if (is_read && must_be_cut(call, run))
-            kernel_run_warn(call, run, "%s reads %s=%s, which has only the share of the same %s",
-                            run->bundle.signature.name, a->name, kernel_kind_names[a->kind],
-                            run->steps.split || run->steps.kept ? "shard" : "part");
-        else if (is_read)
+        if (change || !is_total || !(run->request.usage.read >> i & 1)) continue;
+        if (!must_be_cut(call, run)) {
             snprintf(run->undivided, sizeof run->undivided, "it reads %s=%s, of which a part has only its own share",
                      a->name, kernel_kind_names[a->kind]);
+            continue;
+        }
+        // A part's own minimum is one that the whole might have at that time, as for `if (x < *least) atomicMin(..)`.
+        if (a->kind != KERNEL_SUM) continue;
+        output_error(&call->out, "USAGE",
+                     "kernel %s reads %s=sum, but each %s would see only its own share: compute the sum in one launch, "
+                     "and give it to a second one",
+                     run->bundle.signature.name, a->name, run->steps.split || run->steps.kept ? "shard" : "part");
+        return core_error_exit(CORE_ERR_USAGE);
     }
+    return 0;
 }
 
 // The axes that the caller has named.
@@ -357,13 +390,14 @@ int kernel_run_examine(struct call *call, struct kernel_run *run)
         kernel_run_warn(call, run,
                         "%s has an index of type int, which wraps from block %llu on: use int64_t and mycel_index()",
                         run->bundle.signature.name, (1ull << 31) / usage.signed_scale);
-    if (kernel_launch_blocks(l) > 1) find_conflict(call, run);
-    int status = usage.block_y && !l->axes[0] ? try_second_row(call, run, &run->request.block_index_y, 'y') : 0;
+    int status = kernel_launch_blocks(l) > 1 ? find_conflict(call, run) : 0;
+    if (!status && usage.block_y && !l->axes[0]) status = try_second_row(call, run, &run->request.block_index_y, 'y');
     if (!status && usage.block_z && axes_given(call) < 3)
         status = try_second_row(call, run, &run->request.block_index_z, 'z');
     if (run->steps.is_blank) return status;  // zeros may be no valid rows
     if (!status && (usage.arrays || usage.shuffles)) status = try_plain_build(call, run);
     if (!status && has_input) status = compile_for_trials(call, run);
     if (!status && has_input) status = try_inputs(call, run);
-    return !status && may_race ? kernel_run_try_races(call, run, GLANCE_MS) : status;
+    if (status || !kernel_races_are_sought()) return status;
+    return may_race || usage.shared ? kernel_run_try_races(call, run, GLANCE_MS) : 0;
 }

@@ -47,12 +47,12 @@ enum mycel_call_flag {
     MYCEL_CALL_STORED_POINTERS = 2,
     // No races are sought, as for a kernel with effects that can't be undone.
     MYCEL_CALL_UNTRACED = 4,
-    // The kernel has real atomics on arrays: it runs on all cores of one host, and no races are sought.
+    // The kernel has real atomics on arrays: it runs on all cores of one host, and only a block's threads may not race.
     MYCEL_CALL_ONE_HOST = 8,
-    // It is a whole program's. Races between a block's threads are sought, also in spite of SERIAL and STORED_POINTERS.
+    // It is a whole program's, whose first launch has more trials (hip/arrays/cores/trial.h).
     // The high 32 bits of a total's `number` count those of its results that lie in front of the kernel's pointer.
     MYCEL_CALL_PROGRAM = 16,
-    // With the former: a race between blocks is sought only in the first launch, and only gets a warning.
+    // With the former: a race between blocks is sought only in the first launch, and fails it only if it is harmful.
     MYCEL_CALL_BLOCKS_MAY_RACE = 32,
     // With STORED_POINTERS: none of these leads to an array that the kernel's atomics change.
     MYCEL_CALL_HIDES_TALLIES = 64,

@@ -125,9 +125,10 @@ struct mycel_code {
     struct array_modules *modules;  // on GPUs (devices_parts.h)
     uint32_t tried_nulls;           // a bit for each parameter that was null in a trial before a GPU's launch
     bool has_warned_of_cores, has_warned_of_order;
-    uint64_t runs, untraced_ns;  // the latter since the last search for races
-    double block_ns;             // 0: unknown
-    uint32_t width;              // the cores of its last launch
+    uint64_t runs, untraced_blocks;  // the latter since the last search for races
+    uint64_t block_steps;            // of a traced block in that search (hip/user/cpu_image.h)
+    double block_ns;                 // 0: unknown
+    uint32_t width;                  // the cores of its last launch
     struct array_pace pace;
     struct array_waits waits;
     struct array_stay stay;

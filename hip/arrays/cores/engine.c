@@ -54,7 +54,7 @@ void array_engine_close(struct array_engine *e)
         for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++)
             kernel_memory_unmap(e->of[k].totals[i].memory, e->of[k].totals[i].room);
     }
-    trial_program_free(&e->trial_memory);
+    trial_reports_free(&e->trial_memory);
     private_copies_close(&e->copies);
     array_cores_close(e->cores);
     free(e->totals.data);
@@ -382,7 +382,7 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
         return MYCEL_FAULT;
     }
     if (job->end == JOB_LEFT && e->trial.race[0]) {
-        snprintf(why, ARRAY_WHY_SIZE, "%s has %s; if it is harmless, set MYCEL_RACES=none", name, e->trial.race);
+        snprintf(why, ARRAY_WHY_SIZE, "%s has %s" KERNEL_RACES_WAY_ON, name, e->trial.race);
         return MYCEL_FAULT;
     }
     if (job->end != JOB_RAN) snprintf(block, sizeof block, " in block %u", kernel_cpu_block(e->of[job->core].stacks));
@@ -399,15 +399,15 @@ static int explain_end(const struct array_engine *e, const struct array_job *job
 // False: the job says why the launch must fail.
 static bool seek_races(struct array_engine *e, struct array_job *job)
 {
-    const uint64_t budget_ns = array_trial_budget(e->op);
+    const uint64_t budget = array_trial_budget(e->op);
     e->reads = (struct stray_reads){.op = e->op, .hooks = &e->hooks};
-    if (!budget_ns) return true;
+    if (!budget) return true;
     if (!prepare_call(e, 0)) {
         job->end = JOB_NO_MEMORY;
         return false;
     }
     e->trial = (struct array_trial){
-        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->slice.searched, .budget_ns = budget_ns};
+        .op = e->op, .call = e->of->call, .stacks = e->of->stacks, .blocks = e->slice.searched, .budget = budget};
     e->trial.is_frugal = e->hooks.trap != NULL;  // a holder's arrays may fill what its member lends
     e->trial.memory = &e->trial_memory;
     e->trial.reads = &e->reads;
@@ -416,13 +416,12 @@ static bool seek_races(struct array_engine *e, struct array_job *job)
     const uint64_t began_ns = array_clock_ns();
     const bool passed = array_trial_run(&e->trial, e->cores, &ended);
     profiler_add_race_check(e->op->code->profile, array_clock_ns() - began_ns);
-    e->op->code->untraced_ns = 0;
+    if (passed) e->op->code->untraced_blocks = 0;
+    if (e->trial.race[0]) e->op->code->runs--;  // so the same trial comes before the kernel's next launch
     e->stray = e->trial.stray;
     if (passed) e->of->run = 0;  // the trial's totals don't count, also if this core gets no block
     if (!passed) *job = ended;
     if (passed) stray_reads_warn(&e->reads);
-    if (e->trial.warning[0]) array_engine_warn(e, ARRAY_WARNING_PLAIN, e->trial.warning);
-    if (e->trial.block_warning[0]) array_engine_warn(e, ARRAY_WARNING_PLAIN, e->trial.block_warning);
     return passed;
 }
 
@@ -497,7 +496,7 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     }
     out->took_ns = array_clock_ns() - began_ns;
     if (e->op->flags & MYCEL_CALL_SERIAL) engine_end_atomics(e, job, out);
-    code->untraced_ns += out->took_ns;
+    code->untraced_blocks += count;
     code->block_ns = MAX(job->block_ns, (double)out->took_ns / count);
     code->width = job->width;
     return finish_launch(e, job, out);

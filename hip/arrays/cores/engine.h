@@ -1,8 +1,8 @@
 // Engine that runs operations on this machine's cores, in place: for a queue without a peer, and for a holder. Each
 // core has its own copy of a kernel's image, and its own totals. One thread of threads.h at a time.
 //
-// Before the 1st, 2nd, 4th, 8th .. launch of a kernel, some of its blocks run traced, and are undone: for 10 ms at
-// first, and then for 1 ms or 4 % of the kernel's time since the last search. MYCEL_RACES=all traces all blocks of
+// Before the 1st, 2nd, 4th, 8th .. launch of a kernel, some of its blocks run traced, and are undone: for about 10 ms
+// at first, and then for 1 ms or a few per cent of its work since the last search. MYCEL_RACES=all traces all blocks of
 // every launch, and MYCEL_RACES=none none.
 #ifndef HIP_ARRAYS_CORES_ENGINE_H
 #define HIP_ARRAYS_CORES_ENGINE_H

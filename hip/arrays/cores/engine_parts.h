@@ -25,7 +25,7 @@ struct array_engine {
     struct array_engine_hooks hooks;
     struct engine_core *of;
     struct writer totals;
-    struct program_trial *trial_memory;
+    struct trial_reports *trial_memory;
     // ---- of the running operation ----
     uint64_t runs;
     const struct array_operation *op;

@@ -46,16 +46,29 @@ bool trial_cache_describe(const struct array_operation *op, struct trial_entry *
     return true;
 }
 
-bool trial_cache_has(const struct trial_entry *entry)
+static const struct core_hash barred;  // in place of a launch
+
+static bool has_launch(const struct core_hash *kernel, const struct core_hash *launch)
 {
     struct slice kept;
-    if (!kernel_cache_get(&entry->kernel, &kept)) return false;
-    const bool is_same = kept.size == sizeof entry->launch && memcmp(kept.data, &entry->launch, kept.size) == 0;
+    if (!kernel_cache_get(kernel, &kept)) return false;
+    const bool is_same = kept.size == sizeof *launch && memcmp(kept.data, launch, kept.size) == 0;
     free((void *)(uintptr_t)kept.data);
     return is_same;
 }
 
+bool trial_cache_has(const struct trial_entry *entry)
+{
+    return has_launch(&entry->kernel, &entry->launch);
+}
+
 void trial_cache_add(const struct trial_entry *entry)
 {
+    if (has_launch(&entry->kernel, &barred)) return;
     kernel_cache_put(&entry->kernel, (struct slice){entry->launch.bytes, sizeof entry->launch});
+}
+
+void trial_cache_bar(const struct trial_entry *entry)
+{
+    kernel_cache_put(&entry->kernel, (struct slice){barred.bytes, sizeof barred});
 }

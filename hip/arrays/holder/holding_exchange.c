@@ -9,6 +9,7 @@
 #include "hip/arrays/holder/holding_parts.h"
 #include "hip/arrays/holder/patches.h"
 #include "core/check.h"
+#include "hip/user/race_detector.h"
 
 enum {
     WINDOWS = 8 << 20,  // bytes that all others may have under way to one holder
@@ -328,7 +329,7 @@ bool holding_report_race(struct array_holding *h, const struct held_array *a, ui
         if (op->operands[i].array == a->array && op->written >> i & 1) array_operation_place(op, i, offset, place);
     snprintf(why, sizeof why,
              "%s has a race: blocks on two holders give %s different values; "
-             "MYCEL_RACES=all names them on one machine",
+             "MYCEL_RACES=all names them on one machine" KERNEL_RACES_WAY_ON,
              name, place);
     holding_fault(h, why, ARRAY_FAULT_RACE_OF_HOLDERS, place);
     return false;

@@ -475,7 +475,8 @@ bool leader_forgive_race(struct leader *l, const struct array_operation *op, con
     char text[ARRAY_WHY_SIZE];
     const bool needs_several = leader_spread(l)->forced > 1 || leader_largest_memory(l) < leader_open_bytes(l);
     const bool is_news = code && !code->races_on_holders;
-    if (needs_several || !is_news) return false;
+    const struct array_operation *launch = op->last_range ? op->last_range : op;
+    if (!(launch->flags & MYCEL_CALL_UNTRACED) || needs_several || !is_news) return false;
     code->races_on_holders = true;
     snprintf(text, sizeof text,
              "kernel %s" ARRAY_STAYS_BECAUSE

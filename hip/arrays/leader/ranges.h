@@ -63,7 +63,8 @@ bool leader_guards_base(const struct leader *l);        // by invariant 4, a che
 bool leader_defers_checkpoint(const struct leader *l);  // .. which isn't worth it yet
 
 // ---- failures ----
-// True: a race between holders has only made the kernel stay on one, as it would have if nothing had spread.
+// True: a race between holders has only made the kernel stay on one, as it would have if nothing had spread. That is
+// only for a launch in which no races are sought.
 bool leader_forgive_race(struct leader *l, const struct array_operation *op, const char *element);
 // Takes back the writes of the pending launch's early ranges. False: the base has some of them.
 bool leader_undo_ranges(struct leader *l);

@@ -19,6 +19,7 @@
 #include "core/blake2b.h"
 #include "core/check.h"
 #include "core/pool.h"
+#include "hip/user/race_detector.h"
 
 enum {
     DEPTH = 4096,            // serials; a caller that gets so far ahead waits for ..
@@ -506,7 +507,7 @@ static void prepare_process(void)
 {
     const char *races = getenv("MYCEL_RACES");
     if (races && strcmp(races, "all") == 0) trace_flags = ARRAY_TRACE_ALL;
-    if (races && strcmp(races, "none") == 0) trace_flags = MYCEL_CALL_UNTRACED;
+    if (!kernel_races_are_sought()) trace_flags = MYCEL_CALL_UNTRACED;
     (void)pthread_atfork(NULL, NULL, count_fork);
 }
 

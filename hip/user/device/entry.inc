@@ -167,7 +167,7 @@ extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kern
 #else
 // ---- CPUs: a block is a number of units, each one thread, or MYCEL_LANES threads in vector registers ----
 
-#if defined(MYCEL_DIVIDES_WIDE) && defined(MYCEL_X86) && !defined(MYCEL_TRACES_THREADS) && !defined(MYCEL_TRACES_BLOCKS)
+#if defined(MYCEL_DIVIDES_WIDE) && defined(MYCEL_X86) && !defined(MYCEL_TRACES_THREADS)
 #include "mycel_wide_division.h"
 #endif
 
@@ -233,7 +233,34 @@ MYCEL_INLINE void mycel_switch(unsigned from, unsigned to)
 #endif
 }
 
-MYCEL_INLINE void mycel_yield() { mycel_switch(mycel_this_unit, mycel_next[mycel_this_unit]); }
+#ifdef MYCEL_TRACES_THREADS
+static bool mycel_keeps_warps_apart;
+static struct mycel_warp_turn {
+    unsigned shuffling;  // its threads within mycel_shuffle
+    bool lets_others_catch_up;  // at its next shuffle, as vector code does with MYCEL_WARPS_ABREAST
+} mycel_warp_turns[(MYCEL_UNITS + 31) / 32];
+
+// In vector code a warp runs on to its next barrier. Were the warps to take turns at each shuffle or step, they would
+// keep step with each other in every order, and that would hide a race between them.
+__attribute__((noinline)) static unsigned mycel_successor(unsigned unit)
+{
+    const unsigned warp = unit / 32;
+    mycel_warp_turn &turn = mycel_warp_turns[warp];
+    if (!mycel_keeps_warps_apart || mycel_next[unit] / 32 == warp || !turn.shuffling) return mycel_next[unit];
+    if (turn.lets_others_catch_up) {
+        turn.lets_others_catch_up = false;
+        return mycel_next[unit];
+    }
+    while (mycel_previous[unit] / 32 == warp) unit = mycel_previous[unit];
+    return unit;
+}
+#define MYCEL_COUNT_SHUFFLING(by) (mycel_warp_turns[mycel_this_unit / 32].shuffling += (by))
+#else
+MYCEL_INLINE unsigned mycel_successor(unsigned unit) { return mycel_next[unit]; }
+#define MYCEL_COUNT_SHUFFLING(by) (void)0
+#endif
+
+MYCEL_INLINE void mycel_yield() { mycel_switch(mycel_this_unit, mycel_successor(mycel_this_unit)); }
 
 #if MYCEL_LANES > 1 && defined(MYCEL_WARPS_ABREAST)
 // A GPU's warps leave a barrier together. Programs rely on it: they read shared memory, reduce, and write the next
@@ -275,6 +302,9 @@ static void mycel_barrier()
         mycel_waiting = 0, mycel_passed++;
         MYCEL_TRACE(BARRIER, 0);
         for (mycel_warp &w : mycel_warps) w.at_barrier = 0;
+#if defined(MYCEL_TRACES_THREADS) && defined(MYCEL_WARPS_ABREAST)
+        for (mycel_warp_turn &turn : mycel_warp_turns) turn.lets_others_catch_up = true;
+#endif
     }
 }
 
@@ -311,8 +341,10 @@ MYCEL_INLINE int mycel_shuffle(int value, unsigned lane)
     const unsigned own = mycel_this_unit % 32;
     w.values[own] = value, w.sources[own] = lane;
     w.waiting |= 1u << own;
+    MYCEL_COUNT_SHUFFLING(1);
     for (w.at_shuffle++; w.waiting >> own & 1; mycel_yield())
         if (w.absent + w.at_barrier + w.at_shuffle == 32) mycel_exchange(w);
+    MYCEL_COUNT_SHUFFLING(-1);
     return w.results[own];
 }
 
@@ -409,7 +441,7 @@ static void mycel_fiber()
 #if MYCEL_LANES == 1
     mycel_warps[unit / 32].absent++;
 #endif
-    mycel_switch(unit, --mycel_alive ? next : MYCEL_UNITS);
+    mycel_switch(unit, --mycel_alive ? mycel_successor(unit) : MYCEL_UNITS);
 }
 
 #if MYCEL_LANES > 1
@@ -423,6 +455,8 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
 #endif
 #ifdef MYCEL_TRACES_THREADS
     ((mycel_block_turn *)stacks)->yield = mycel_yield;
+    mycel_keeps_warps_apart = ((const mycel_block_turn *)stacks)->keeps_warps_apart;
+    for (mycel_warp_turn &turn : mycel_warp_turns) turn.lets_others_catch_up = false;
 #endif
     const unsigned units = MYCEL_USED_UNITS;
     for (unsigned unit = 0; unit < units; unit++) {
@@ -443,12 +477,13 @@ MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
     mycel_alive = units;
     mycel_switch(MYCEL_UNITS, reverse ? units - 1 : 0);
 }
-#elif defined(MYCEL_TRACES_THREADS) || defined(MYCEL_TRACES_BLOCKS)
-MYCEL_INLINE void mycel_run_block(char *stacks, bool)
+#elif defined(MYCEL_TRACES_THREADS)
+MYCEL_INLINE void mycel_run_block(char *stacks, bool reverse)
 {
     const unsigned only = ((const mycel_block_turn *)stacks)->only_thread;
 #pragma clang loop unroll(disable)
-    for (unsigned unit = only ? only - 1 : 0; unit < (only ? only : MYCEL_USED_UNITS); unit++) {
+    for (unsigned turn = only ? only - 1 : 0; turn < (only ? only : MYCEL_USED_UNITS); turn++) {
+        const unsigned unit = reverse ? MYCEL_USED_UNITS - 1 - turn : turn;
         MYCEL_TRACE(THREAD, unit);
         mycel_unit(mycel_this_unit = unit);
     }
@@ -525,6 +560,9 @@ extern "C" void mycel_kernel(const mycel_call *call, unsigned count, char *stack
     ((mycel_block_turn *)stacks)->signals = MYCEL_SIGNALS_READ;
 #elif defined(MYCEL_TRACES_THREADS)
     ((mycel_block_turn *)stacks)->signals = MYCEL_SIGNALS_UNREAD;
+#endif
+#if defined(MYCEL_TRACES_THREADS) && defined(MYCEL_EXPECTS_WAVES)
+    ((mycel_block_turn *)stacks)->expects_waves = true;
 #endif
 #ifdef MYCEL_ANY_BLOCK
     mycel_this_width = call->over / call->blocks;

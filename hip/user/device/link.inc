@@ -192,6 +192,7 @@ template <class T, class Signed> MYCEL_INLINE T mycel_change_by(MYCEL_ATOMIC T *
     }
     return expected;
 #else
+    MYCEL_TRACE(ATOMIC, 0);
     mycel_mark_atomic();
     mycel_mark_poll(at, operation == MYCEL_ATOMIC_ADD && value ? 0 : sizeof *at);
     const T old = *at;
@@ -320,12 +321,16 @@ template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
 #if defined(MYCEL_USAGE)
     return mycel_add_real(at, x, line), mycel_old_value(at);
 #elif defined(MYCEL_TRACES_THREADS) && defined(MYCEL_EXACT_SUMS)
+    volatile T term = x;  // or a trial wouldn't read the memory that only this term needs
     if (mycel_counts_totals) mycel_add_real(at, x, line);
     return 0;
 #elif defined(MYCEL_TRACES_THREADS)
     MYCEL_ONLY_FOR_TRIALS;
+    MYCEL_TRACE(ATOMIC, 0);
     const T before = *(volatile T *)at;
-    return *(volatile T *)at = before + x, before;
+    *(volatile T *)at = mycel_counts_totals ? before : before + x;  // it also reports the write of mycel_sum
+    if (mycel_counts_totals) mycel_sum(at, x, sizeof x, mycel_block_rank());
+    return before;
 #elif defined(MYCEL_EXACT_SUMS)
     return mycel_add_real(at, x, line), 0;
 #elif defined(MYCEL_LANES)
@@ -353,7 +358,14 @@ MYCEL_LINK void mycel_link_print(void *buffer, const char *format, const uint64_
     kernel_prints(buffer, format, values);
 }
 #elif defined(MYCEL_TRACES_THREADS)
-MYCEL_LINK void mycel_link_print(void *, const char *, const uint64_t *, unsigned, unsigned) { MYCEL_ONLY_FOR_TRIALS; }
+// The addresses of the format and of strings differ from run to run.
+MYCEL_LINK void mycel_link_print(void *, const char *, const uint64_t *values, unsigned count, unsigned strings)
+{
+    MYCEL_ONLY_FOR_TRIALS;
+    uint64_t digest = (uint64_t)mycel_block_rank() << 32 | mycel_thread();
+    for (unsigned k = 0; k < count; k++) digest = mycel_hit_mix(digest) + (strings >> k & 1 ? 0 : values[k]);
+    MYCEL_TRACE(PRINT, digest + 1);
+}
 #else
 // Returns its words. `to` null: it only counts them.
 MYCEL_INLINE unsigned mycel_copy_text(uint64_t *to, const char *text)

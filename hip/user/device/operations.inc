@@ -15,7 +15,7 @@ enum {
     MYCEL_ATOMIC_SWAP_IF,
 };
 
-// The last argument of a traced image's call. Only a program's image has others than the first two.
+// The last argument of a traced image's call.
 enum {
     MYCEL_TRACE_READ,
     MYCEL_TRACE_WRITE,
@@ -24,6 +24,8 @@ enum {
     MYCEL_TRACE_BARRIER,      // all threads have met
     MYCEL_TRACE_WARP,         // those of this thread's warp have met
     MYCEL_TRACE_SHARED,       // these bytes are shared memory
+    MYCEL_TRACE_ATOMIC,       // the thread's volatile accesses, up to its next write, are those of an atomic
+    MYCEL_TRACE_PRINT,        // the size is a digest of the values of a printf
 };
 
 // The beginning of a CPU image's stacks. Only an image whose threads may wait in loops uses the turns.
@@ -40,7 +42,10 @@ struct mycel_block_turn {
     void (*yield)(void);      // a traced image whose threads take turns sets it; the tracer may call it
     unsigned counts_totals;  // a traced image runs for its results, and not in a trial
     // ---- 1.5 neither sets nor reads it ----
-    unsigned signals;  // a program's traced image sets it to one of the following
+    unsigned signals;  // a traced image sets it to one of the following
+    // ---- 1.8 neither sets nor reads these ----
+    unsigned expects_waves;      // a traced image sets it if its source is HIP, which may count on waves of 64 threads
+    unsigned keeps_warps_apart;  // in a traced image, a warp's shuffles and steps don't let other warps run
 };
 
 // A signal is a volatile or atomic write, by which a thread may tell another one that its earlier accesses are done.

@@ -4,6 +4,8 @@
 // (whole.inc) takes only what is the same for all targets.
 #pragma once
 
+#include "mycel_tracing.h"
+
 #ifndef MYCEL_WHOLE
 using int8_t = signed char;
 using int16_t = short;
@@ -61,7 +63,7 @@ using uintptr_t = unsigned long;
 #define __device__ __attribute__((always_inline, internal_linkage))
 #endif
 #define __global__   __device__
-#define __shared__   static __attribute__((aligned(64)))  // a process runs one block at a time
+#define __shared__   static __attribute__((aligned(64))) MYCEL_SHARED_SECTION  // a process runs one block at a time
 #define MYCEL_DYNAMIC
 #endif
 // The entry fills those that are arguments (MYCEL_SYMBOLS). The probe knows them by their alignment.
@@ -100,13 +102,6 @@ __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] 
 #endif
 
 // ---- threads ----
-
-#ifdef MYCEL_TRACES_THREADS  // thread_races.h; the driver defines it
-extern "C" void mycel_trace(const void *at, uint64_t size, unsigned kind);
-#define MYCEL_TRACE(kind, size) mycel_trace(nullptr, size, MYCEL_TRACE_##kind)
-#else
-#define MYCEL_TRACE(kind, size) (void)0
-#endif
 
 struct mycel_call {  // struct kernel_call of hip/user/buffers.h
     unsigned first_block, blocks;
@@ -427,7 +422,7 @@ struct mycel_no_value {
 #endif
 #define MYCEL_CHANGE(op, plain) MYCEL_FETCH(op, at, v)
 #else
-#define MYCEL_CHANGE(op, plain) *at = plain
+#define MYCEL_CHANGE(op, plain) MYCEL_PLAIN_CHANGE(at, plain)
 #endif
 #define MYCEL_FLOATS "of the atomics on floats only atomicAdd is offered: for x >= 0, use __float_as_int(x) instead"
 #define MYCEL_ATOMIC(name, op, sign, plain)                                                                     \

@@ -8,7 +8,8 @@ from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
 COVERS = ("hip/user/lockstep.c", "hip/user/marks.c", "hip/user/stride_loop.c", "hip/arrays/queue/widening.c",
-          "hip/arrays/cores/trial.c", "hip/arrays/cores/trial_cache.c", "hip/arrays/queue/bundles.c")
+          "hip/arrays/cores/trial.c", "hip/arrays/cores/trial_cache.c", "hip/arrays/queue/bundles.c",
+          "hip/user/ordered_run.c")
 MAIN_CASES = ()
 LONG_CASES = ("many_generated_warps_keep_step",)
 
@@ -43,16 +44,37 @@ def many_generated_warps_keep_step(world: World) -> None:
 
 @case
 def a_first_launch_names_races_between_blocks(world: World) -> None:
-    """In every run, also after one with harmless data. Fences and atomics hide no race; correct kernels get no word."""
+    """And within them. A race that changes bits fails every run, also after one with harmless data. Fences and atomics
+    hide no race; harmless races and correct kernels get no word."""
     build(world, "races.cu")
-    always = [("overwriting", "blocks"), ("fenced_warps", "a block's threads"),
-              ("between_atomics", "a block's threads")]
-    for distance, more in (("0", []), ("0", []), ("64", [("shifted", "blocks")])):
-        ran = start(world, "./a.out", distance)
-        equal(re.findall(r"kernel (\w+) has a race between (.*?):", ran.stderr), more + always, ran.stderr)
-        equal(ran.stdout, "7 41014000 127 3 128 4160\n", "the results of the correct kernels")
-    said = start(world, "./a.out", "64", status=1, MYCEL_RACES="all").stderr
+    threads, other_bits, lost = "a block's threads", "another order gives other bits", "one can undo the other's write"
+
+    def expect_race(kernel: str, between: str, harm: str) -> None:
+        said = start(world, "./a.out", kernel, status=1).stderr
+        expect(re.search(f"kernel {kernel} has a race between {between}: .*, and {harm}.*MYCEL_RACES=none", said), said)
+
+    for _ in range(2):
+        expect_race("shifted", "blocks", other_bits)
+        ran = start(world, "./a.out", "harmless")
+        equal(ran.stdout, "3 4 64\n7 41014000 127 3 128 4160\n", "the results of the other kernels")
+        expect("race" not in ran.stderr, ran.stderr)
+    expect_race("overwriting", "blocks", other_bits)
+    expect_race("counting_blocks", "blocks", lost)
+    expect_race("counting_threads", threads, lost)
+    for kernel in ("fenced_warps", "between_atomics", "printing", "adding", "late_harm"):
+        expect_race(kernel, threads, other_bits)
+    equal(start(world, "./a.out", "overwriting", MYCEL_RACES="none").stderr, "", "the messages without a search")
+    said = start(world, "./a.out", "shifted", status=1, MYCEL_RACES="all").stderr
     expect("kernel shifted has a race: block" in said, said)
+
+
+@case
+def a_sum_over_a_wave_of_64_fails(world: World) -> None:
+    """Its accesses are volatile, which is enough within a warp. Atomics across the wave are no race."""
+    build(world, "waves.hip")
+    equal(start(world, "./a.out", "32").stdout, f"{sum(range(65)) + 64}\n", "the sum with a barrier")
+    said = start(world, "./a.out", "64", status=1).stderr
+    expect("kernel sum has a race" in said and "A warp has 32 threads, not 64" in said, said)
 
 
 @case

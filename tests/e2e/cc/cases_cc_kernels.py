@@ -6,7 +6,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/thread_races.c", "hip/arrays/cores/trial_program.c", "hip/arrays/cores/stray_reads.c", "hip/arrays/queue/queue_warnings.c", "hip/toolkit/host_warnings.c",
+COVERS = ("hip/user/thread_races.c", "hip/arrays/cores/trial_reports.c", "hip/arrays/cores/stray_reads.c", "hip/arrays/queue/queue_warnings.c", "hip/toolkit/host_warnings.c",
           "hip/user/waiting.c", "hip/arrays/cores/waiting_blocks.c", "hip/arrays/cores/engine_atomics.c", "hip/arrays/cores/private_copies.c")
 
 COMMON = r"""#include <assert.h>
@@ -278,13 +278,13 @@ def blocks_may_wait_for_each_other(world: World) -> None:
 
 @case
 def a_race_between_threads_is_named_once(world: World) -> None:
-    """The program goes on. Barriers, atomics and equal values are no race, and the search leaves no trace in the arrays."""
+    """Only if it changes a result. Barriers, atomics and equal values are no race, and the search leaves no trace in the arrays."""
     start(world, world.binary, "cc", world.file("races.cu", RACES))
-    for way, place in (("0", "reads shared memory"), ("1", "changes to at byte 4"), ("2", "")):
+    for way in ("0", "2"):  # the first one's racing sum isn't used
         ran = start(world, "./a.out", way)
-        warnings = [line for line in ran.stderr.splitlines() if "warning" in line]
-        equal((ran.stdout, len(warnings)), ("", 1 if place else 0), f"the checks, and warnings in {ran.stderr}")
-        expect(all("kernel careless has a race" in line and place in line for line in warnings), ran.stderr)
+        expect(not ran.stdout and "race" not in ran.stderr, f"{ran.stdout} {ran.stderr}")
+    said = start(world, "./a.out", "1", status=1).stderr
+    expect(said.count("kernel careless has a race") == 1 and "changes to at byte 4" in said, said)
 
 
 @case

@@ -9,7 +9,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "hip/arrays/cores/poll_watch.c", "hip/arrays/queue/queue_writers.c", "hip/arrays/cores/trial_program.c",
+COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "hip/arrays/cores/poll_watch.c", "hip/arrays/queue/queue_writers.c", "hip/arrays/cores/trial_reports.c",
           "tools/cc/respelling.c", "hip/toolkit/include/mycel_shifts.h", "hip/toolkit/include/mycel_thrust")
 MAIN_CASES = ()
 GATE_CASES = ("wide_shifts_and_missing_returns_have_one_result",)
@@ -74,10 +74,11 @@ def a_sort_keeps_all_elements(world: World) -> None:
 def a_race_of_long_threads_is_named(world: World) -> None:
     """Also at their ends, and behind a barrier. Without a race there is no warning, and the search leaves no trace."""
     build(world, "long_threads.cu")
-    ran = start(world, "./a.out", "1")
+    ran = start(world, "./a.out", "0")
     equal((ran.stdout, ran.stderr), ("", ""), "the wrong rows, and messages")
-    said = start(world, "./a.out", "2").stderr
-    equal([line.split()[3] for line in said.splitlines() if "has a race" in line], ["throughout", "at_the_end", "behind_barrier", "sweeping"], f"races in {said}")
+    for number, kernel in enumerate(("throughout", "at_the_end", "behind_barrier", "sweeping"), 1):
+        said = start(world, "./a.out", str(number), status=1).stderr
+        expect(f"kernel {kernel} has a race" in said, said)
 
 
 @case

@@ -121,6 +121,15 @@ def faults():
         with raises(mycel.UsageError, words):
             launch(rows, tags, **changes)
     check(launch(rows, tags))
+    reading = mesh.kernel("__global__ void k(const float *x, int *total) { if (mycel_index() < mycel_over && *total < 9)"
+                          "atomicAdd(total, 1); }")
+    with raises(mycel.UsageError, "reads total=sum", "its own share"):
+        reading.launch(over=ROWS, x=rows, total=mycel.Sum(1))
+    highest = mesh.kernel("__global__ void k(const uint8_t *tag, int *most) { const int64_t i = mycel_index();"
+                          "if (i < mycel_over && tag[i] > *most) atomicMax(most, tag[i]); }")
+    assert highest.launch(over=ROWS, tag=tags, most=mycel.Max(1)).most[0] == tag.max()
+    with raises(mycel.UsageError, "Fortran order"):
+        launch(rows, tags, table=np.ones((2, 5), "i4", order="F"))
 
 
 def vendors():

@@ -115,6 +115,9 @@ WITH_SETTER = """__constant__ int step = 3;
 template <class T> __global__ void count(T *total) { atomicAdd(total, step * SCALE); }
 void set(const int *value) { cudaMemcpyToSymbol(step, value, sizeof step); }
 """
+WITH_MISSING_HEADER = """#include "absent.h"
+template <class T> __global__ void count(T *total) { atomicAdd(total, 3 * SCALE); }
+"""
 FROM_PYTHON = """import mycel, sys
 k = mycel.kernel(sys.argv[1], "count<long>", defines={"SCALE": 7}, include=["my headers"])
 print(k.launch(over=32, block=32, total=mycel.Sum(1)).total[0])
@@ -136,7 +139,8 @@ int main(int count, char **words)
 
 @case
 def options_from_python_and_c(world: World) -> None:
-    """Macros and folders of headers reach the compiler; C takes no other flag. Both pass a warning on."""
+    """Macros and folders of headers reach the compiler; C takes no other flag. Both pass a warning on, and
+    refuse to leave out a __constant__ that the host's code would set."""
     numpy = os.path.join(ROOT, ".cache", "numpy")
     if not os.path.isdir(numpy):
         raise Skipped("NO numpy PACKAGE HERE: ./run-tests --only e2e fetches it from PyPI")
@@ -146,7 +150,12 @@ def options_from_python_and_c(world: World) -> None:
     prefix = os.path.dirname(os.path.dirname(os.path.realpath(world.binary)))
     subprocess.run([*c_compiler(), world.file("main.c", FROM_C), f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-o", world.path("main")], check=True)
     for words in ([os.path.join(ROOT, ".venv", "bin", "python"), "-c", FROM_PYTHON], [world.path("main")]):
-        for source, step in ((PROGRAM, 2), (WITH_SETTER, 3)):
-            ran = subprocess.run([*words, source], capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
-            equal(ran.stdout, f"{32 * 7 * step}\n", f"the output of {words[0]} ({ran.stderr[-800:]})")
-        expect("step keeps its first values" in ran.stderr, f"the warning of {words[0]}: {ran.stderr}")
+        def launch(source: str, words: list[str] = words) -> subprocess.CompletedProcess[str]:
+            return subprocess.run([*words, source], capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+
+        ran = launch(WITH_MISSING_HEADER)
+        equal(ran.stdout, f"{32 * 7 * 3}\n", f"the output of {words[0]} ({ran.stderr[-800:]})")
+        expect("ignored, since not found: absent.h" in ran.stderr, f"the warning of {words[0]}: {ran.stderr}")
+        equal(launch(PROGRAM).stdout, f"{32 * 7 * 2}\n", f"the output of {words[0]}")
+        ran = launch(WITH_SETTER)
+        expect(ran.returncode and "missing argument step" in ran.stdout + ran.stderr, f"{ran.stdout} {ran.stderr}")

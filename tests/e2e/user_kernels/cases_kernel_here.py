@@ -79,7 +79,43 @@ def wrong_kernels_are_named(world: World) -> None:
         atomicAdd(sum, common[threadIdx.x / 2]); }""")
     good = world.run("kernel", "check", "race.hip", "sum=sum:1", "waits=1", "--json", guard=10 * GUARD).good().json
     expect(good["vectorised"] and {"avx512", "neon", "sm_75", "gfx942", "gfx1100"} <= set(good["targets"]), str(good))
-    expect("in reverse" in world.run("kernel", "check", "race.hip", "sum=sum:1", "waits=0").good(6).err, "the race isn't found")
+    said = " ".join(world.run("kernel", "check", "race.hip", "sum=sum:1", "waits=0").good(6).err.split())
+    expect("a race between a block's threads" in said, said)
+
+
+# The host's code keeps the file from compiling whole, unless WHOLE is defined.
+WAVE = """__global__ void k(int *total, int way)
+{
+    __shared__ volatile int s[64];
+    __shared__ int threads, spare[64];
+    const int t = threadIdx.x;
+    if (t == 0) threads = 0;
+    __syncthreads();
+    atomicAdd(&threads, 1);
+    s[t] = spare[t] = t + 1;
+    const int nothing = way == 2 ? spare[63 - t] / 100 : 0;
+    if (way != 1) __syncthreads();
+    for (int half = 32; half; half /= 2)
+        if (t < half) s[t] = s[t] + s[t + half];
+    __syncthreads();
+    atomicAdd(total, t ? nothing : s[0] + threads);
+}
+#ifndef WHOLE
+int main() { return undeclared; }
+#endif
+"""
+
+
+@case
+def a_race_within_a_block_fails_a_run_if_it_changes_bits(world: World) -> None:
+    """In a file that compiles whole, and in an extracted kernel. Atomics and an unused number do no harm."""
+    for flags in (("-D", "WHOLE"), ()):
+        words = (world.file("wave.hip", WAVE), *flags, "--over", "64", "--block", "64", "total=sum:1")
+        for way in ("way=0", "way=2"):
+            equal(here(world, *words, way, "--json").good().json["results"]["total"], [sum(range(65)) + 64], way)
+        said = " ".join(here(world, *words, "way=1").good(6).err.split())
+        expect("another order gives other bits" in said and "not 64" in said and "MYCEL_RACES=none" in said, said)
+    here(world, *words, "way=1", env={"MYCEL_RACES": "none"}).good()
 
 
 @case

@@ -1,4 +1,5 @@
-// Sums of long rows by blocks of 256 by N threads that ignore their y. With N = 1 they have no race.
+// Sums of long rows by blocks of 256 by N threads that ignore their y. With N = 1 they have no race. The argument
+// is the number of the kernel that gets N = 2.
 #include <stdio.h>
 #include <stdlib.h>
 #include <vector>
@@ -31,7 +32,7 @@ __global__ void sweeping(int *counts)
 int main(int, char **words)
 {
     std::vector<float> here(ROWS + COLUMNS, 1);
-    const dim3 block(ROWS, atoi(words[1]));
+    const auto block = [&](int kernel) { return dim3(ROWS, kernel == atoi(words[1]) ? 2 : 1); };
     float *x, *y;
     int *counts;
     cudaMalloc(&counts, SWEPT * sizeof *counts);
@@ -40,10 +41,10 @@ int main(int, char **words)
     cudaMalloc(&y, ROWS * sizeof *y);
     cudaMemcpy(x, here.data(), here.size() * sizeof *x, cudaMemcpyHostToDevice);
     cudaMemset(y, 0, ROWS * sizeof *y);
-    throughout<<<1, block>>>(x, y);
-    at_the_end<<<1, block>>>(x, y);
-    behind_barrier<<<1, block>>>(x, y);
-    sweeping<<<1, block>>>(counts);
+    throughout<<<1, block(1)>>>(x, y);
+    at_the_end<<<1, block(2)>>>(x, y);
+    behind_barrier<<<1, block(3)>>>(x, y);
+    sweeping<<<1, block(4)>>>(counts);
     cudaMemcpy(here.data(), y, ROWS * sizeof *y, cudaMemcpyDeviceToHost);
     for (int row = 0; row < ROWS; row++)
         if (here[row] != 3 * COLUMNS) printf("row %d has %.0f\n", row, here[row]);

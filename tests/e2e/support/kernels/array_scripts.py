@@ -122,6 +122,15 @@ raises(mycel.KernelError, "reads to[", lambda: (mix.launch({"from": u}, over=100
 u[...] = 1
 mix.launch({"from": u}, over=1000, to=u, n=1000)
 assert np.array_equal(np.asarray(u), mixed(np.ones(1000, "u4"), 1000, 1, 0))
+# A race within a block fails each launch in which it changes bits.
+mirror = mycel.kernel("__global__ void mirror(int *a, int by) { __shared__ int s[64]; const int t = threadIdx.x;"
+                      "s[t] = t + 1; a[t] = 5 + s[63 - t] / by; }")
+mirrored = mycel.zeros(64, "i4")
+for _ in range(3):
+    raises(mycel.KernelError, "a race between a block's threads", lambda: (mirror.launch(over=64, block=64, a=mirrored, by=1), mirrored.wait()))
+    mirrored[...] = 0
+mirror.launch(over=64, block=64, a=mirrored, by=100)
+assert mirrored[:].tolist() == [5] * 64
 check_faults(mycel, [(3, "in block 1: the kernel accessed memory outside its buffers: before 'from'")])
 check_faults(mycel, [(1, "in block 1: the kernel accessed memory outside its buffers: past the end of 'to'"), (2, "before 'to'"), (4, "divided an integer by zero")])
 raises(mycel.KernelError, "through the null pointer 'to'", lambda: (mix.launch({"from": u}, over=9, to=None, n=9), u.wait()))

@@ -207,20 +207,26 @@ static void a_programs_launch_that_is_given_up_leaves_invalid_arrays(void **stat
     world_close();
 }
 
-// All blocks write one element, as a search does with its find. One holder runs that in order. The second time, the
-// racing launch has no ranges, and follows a long one.
-static void a_race_between_holders_only_ends_the_spreading(void **state)
+// All blocks write one element, as a search does with its find. If no races are sought, one holder runs that in order.
+// In every second turn, the racing launch has no ranges, and follows a long one.
+static void a_race_between_holders_fails_unless_none_are_sought(void **state)
 {
-    for (int is_whole = 0; is_whole < 2; is_whole++) {
+    for (int turn = 0; turn < 4; turn++) {
+        const bool is_whole = turn % 2, seeks_races = turn / 2;
+        const uint32_t flags = (is_whole ? ARRAY_TRACE_ALL : 0) | (seeks_races ? 0 : MYCEL_CALL_UNTRACED);
         const struct shape racing = {{ELEMENTS, 1}, {[REPEATS] = 1, [W0] = 77, [RX] = 1}};
         open_members(6, 2, (uint64_t[]){4 * MS, 4 * MS});
         if (is_whole) launch(PROVEN, 0, 1, row, MYCEL_CALL_PROGRAM, false);
         run_all();
         w.has_race = true;
-        launch(PROVEN, 0, 1, racing, MYCEL_CALL_PROGRAM | (is_whole ? ARRAY_TRACE_ALL : 0), false);
+        launch(PROVEN, 0, 1, racing, MYCEL_CALL_PROGRAM | flags, false);
         run_all();
-        assert_string_equal(w.failure, "");
-        assert_says(w.warning, "kernel k stays on one device while others idle: blocks on two holders give to[77]");
+        if (seeks_races) {
+            assert_says(w.failure, "has a race: blocks on two holders give to[77]");
+        } else {
+            assert_string_equal(w.failure, "");
+            assert_says(w.warning, "kernel k stays on one device while others idle: blocks on two holders give to[77]");
+        }
         world_close();
     }
 }
@@ -283,7 +289,7 @@ int main(void)
         cmocka_unit_test(a_long_launch_spreads_after_short_ones),
         cmocka_unit_test(a_cancelled_launch_leaves_no_trace),
         cmocka_unit_test(a_programs_launch_that_is_given_up_leaves_invalid_arrays),
-        cmocka_unit_test(a_race_between_holders_only_ends_the_spreading),
+        cmocka_unit_test(a_race_between_holders_fails_unless_none_are_sought),
         cmocka_unit_test(audits_cover_all_ranges_of_a_first_launch),
         cmocka_unit_test(random_long_programs_equal_a_serial_run),
     };

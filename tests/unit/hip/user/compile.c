@@ -128,7 +128,7 @@ static void every_target_sees_the_same_macros(void **state)
 {
     const uint32_t some = 1u << kernel_target_find("gfx90a") | 1u << kernel_target_find("gfx11-generic");
     build(&b,
-          "#if __CUDA_ARCH__ || __HIP_DEVICE_COMPILE__ || __HIP__ || __AMDGCN_WAVEFRONT_SIZE || __gfx90a__ \\\n"
+          "#if __CUDA_ARCH__ || __HIP_DEVICE_COMPILE__ || !__HIP__ || __AMDGCN_WAVEFRONT_SIZE || __gfx90a__ \\\n"
           "    || __gfx11_generic__ || __GFX11__ || __AVX2__ || __FMA__ || __AVX512F__ || __aarch64__ || !__x86_64__\n"
           "#error other code\n#define BOTH __host__ __device__\n#else\n#define BOTH\n#endif\n"
           "BOTH int twice(int x) { return 2 * x; }\n"

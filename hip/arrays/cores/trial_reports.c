@@ -1,4 +1,4 @@
-// The part of a trial (trial.h) that only a whole program's kernel has. It sorts the image's reports by their memory.
+// The part of a trial (trial.h) that takes the image's reports, and sorts them by their memory.
 #include <setjmp.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -9,10 +9,9 @@
 #include "hip/arrays/cores/trial.h"
 #include "gossip/reduce/tiles.h"
 #include "hip/user/device/operations.inc"
-#include "hip/user/thread_races.h"
 
-enum { WRITES_MAX = 1 << 17, STACK_USED_MAX = 1 << 20, KNOWN_ARRAYS = 256 };
-// Reports between two looks at the clock. On a holder, each may wait for another member.
+enum { WRITES_MAX = 1 << 17, KNOWN_ARRAYS = 256 };
+// Reports between two looks at the trial's limits. On a holder, each may wait for another member.
 enum { TICK_REPORTS = 256, HOLDER_TICK_REPORTS = 32 };
 // A sample's limits: accesses in a turn of a chosen thread, in one of another thread, and in all; a turn's kept writes.
 enum { LONG_TURN = 1 << 18, SHORT_TURN = 64, SAMPLE_ACCESSES = 12 * LONG_TURN, TURN_WRITES = WRITES_MAX / 16 };
@@ -25,10 +24,11 @@ struct known_array {
 };
 
 // A trial clears all in front of `threads`.
-struct program_trial {
+struct trial_reports {
     void (*tick)(void *trial);
     void (*block_tracer)(const uint8_t *at, uint64_t size, uint32_t writes);  // or NULL
-    uintptr_t frame, shared, shared_end;
+    const void *frame;
+    uint64_t counted_races;  // of `threads`
     uint32_t until_tick, write_count;
     const uint8_t *kept;  // by the last write
     uint64_t kept_size;
@@ -53,16 +53,15 @@ static bool is_within(uintptr_t at, const void *begin, uint64_t size)
     return at - (uintptr_t)begin < size;
 }
 
-static bool is_shared(const struct program_trial *p, uintptr_t at)
+static bool is_shared(const struct trial_reports *p, uintptr_t at)
 {
-    return at >= p->shared && at < p->shared_end;
+    return thread_races_is_shared(&p->threads, at);
 }
 
 // The image's variables, and the threads' stacks.
 static bool is_private(const struct array_trial *t, uintptr_t at)
 {
-    return is_within(at, t->image.memory, t->image.size) || is_within(at, t->stacks, KERNEL_CPU_STACKS) ||
-           t->program->frame - at < STACK_USED_MAX;
+    return kernel_cpu_owns(&t->image, t->reports->frame, at);
 }
 
 // No guard shows an access in a margin.
@@ -83,7 +82,7 @@ static void check_margins(struct array_trial *t, const uint8_t *at, uint64_t siz
     }
 }
 
-static void keep_bytes(struct program_trial *p, const uint8_t *at, uint64_t size)
+static void keep_bytes(struct trial_reports *p, const uint8_t *at, uint64_t size)
 {
     // A loop often adds to one element, whose first bytes are enough.
     if (at == p->kept && size == p->kept_size) return;
@@ -114,7 +113,7 @@ static bool is_chosen(const struct array_trial *t, uint32_t thread)
     return !(thread & (thread - 1)) || thread == s->block_x || thread == s->block_x * s->block_y;
 }
 
-static void limit_turn(struct program_trial *p, uint32_t accesses)
+static void limit_turn(struct trial_reports *p, uint32_t accesses)
 {
     p->sample.last_access = p->sample.accesses + accesses;
     p->sample.last_write = p->write_count + TURN_WRITES;
@@ -122,7 +121,7 @@ static void limit_turn(struct program_trial *p, uint32_t accesses)
 
 static void begin_thread_turn(struct array_trial *t, uint32_t thread)
 {
-    struct program_trial *p = t->program;
+    struct trial_reports *p = t->reports;
     const struct mycel_block_turn *turn = block_turn_of(t);
     if (!turn->yield && thread + 1 != turn->only_thread) array_cores_leave();  // 1.4 has compiled the image
     if (!turn->yield) p->tick(t);
@@ -132,8 +131,8 @@ static void begin_thread_turn(struct array_trial *t, uint32_t thread)
 // Threads that meet take turns. Others are abandoned, since none waits for them. A GPU could have both orders.
 static void count_access(struct array_trial *t, uint32_t kind)
 {
-    struct program_trial *p = t->program;
-    if (p->threads.found.at || ++p->sample.accesses > SAMPLE_ACCESSES) array_cores_leave();
+    struct trial_reports *p = t->reports;
+    if (p->threads.found.loses_write || ++p->sample.accesses > SAMPLE_ACCESSES) array_cores_leave();
     const bool is_over = p->sample.accesses > p->sample.last_access || p->write_count > p->sample.last_write;
     if (!is_over || kind & MYCEL_TRACE_VOLATILE) return;  // an atomic is two reports
     if (!block_turn_of(t)->yield) siglongjmp(p->sample.next_thread, 1);
@@ -143,11 +142,11 @@ static void count_access(struct array_trial *t, uint32_t kind)
 static void run_chosen_thread(struct array_trial *t, uint32_t thread)
 {
     block_turn_of(t)->only_thread = thread + 1;
-    limit_turn(t->program, LONG_TURN);  // the image reads its arguments before it names the thread
-    if (!sigsetjmp(t->program->sample.next_thread, 0)) kernel_cpu_run(&t->image, &t->call, 1, false);
+    limit_turn(t->reports, LONG_TURN);  // the image reads its arguments before it names the thread
+    if (!sigsetjmp(t->reports->sample.next_thread, 0)) kernel_cpu_run(&t->image, &t->call, 1, false);
 }
 
-void trial_program_sample_block(struct array_trial *t)
+void trial_reports_sample_block(struct array_trial *t)
 {
     const struct kernel_signature *s = &t->op->code->bundle.signature;
     // An image that can yield runs all threads in its first call.
@@ -171,7 +170,7 @@ static struct known_array find_known_array(const struct array_operation *op, uin
     return found;
 }
 
-static struct known_array *cached_array(struct program_trial *p, const uint8_t *at)
+static struct known_array *cached_array(struct trial_reports *p, const uint8_t *at)
 {
     const uint64_t gibibyte = (uintptr_t)at >> 30;  // arrays lie further apart (memory.c)
     return &p->arrays[(gibibyte ^ gibibyte / KNOWN_ARRAYS) % KNOWN_ARRAYS];
@@ -185,31 +184,37 @@ static bool has_all_bytes(const struct known_array *a, const uint8_t *at, uint64
 // False: the access can't race.
 static bool note_global_access(struct array_trial *t, const uint8_t *at, uint64_t size, uint32_t kind)
 {
-    struct program_trial *p = t->program;
+    struct trial_reports *p = t->reports;
     struct known_array *a = cached_array(p, at);
-    const bool writes = kind & MYCEL_TRACE_WRITE;
+    const bool writes = kind & MYCEL_TRACE_WRITE, is_program = t->op->flags & MYCEL_CALL_PROGRAM;
     if (!has_all_bytes(a, at, size)) {
         *a = find_known_array(t->op, (uintptr_t)at);
-        check_margins(t, at, size, writes);
+        if (is_program) check_margins(t, at, size, writes);
     }
-    const bool is_excused = t->only_warns && kind & MYCEL_TRACE_VOLATILE;
+    const bool is_excused = t->tolerates_blocks && kind & MYCEL_TRACE_VOLATILE;
     if (p->block_tracer && !is_excused) p->block_tracer(at, size, writes);
-    if (writes && (!p->block_tracer || t->only_warns)) keep_bytes(p, at, size);
-    return kind != MYCEL_TRACE_READ || !a->size || !a->is_input;
+    if (writes && (!p->block_tracer || t->tolerates_blocks)) keep_bytes(p, at, size);
+    if (!a->size) return is_program;  // the others' totals have plain accesses in place of atomics
+    return kind != MYCEL_TRACE_READ || !a->is_input;
+}
+
+static void note_thread_report(struct array_trial *t, const uint8_t *at, uint64_t size, uint32_t kind)
+{
+    struct trial_reports *p = t->reports;
+    t->report_steps += THREAD_RACES_REPORT_STEPS;
+    thread_races_note(&p->threads, at, size, kind);
+    if (p->threads.count == p->counted_races) return;
+    p->counted_races = p->threads.count;
+    t->racing_turns = t->finished_blocks + 1;
 }
 
 __attribute__((noinline)) static void note_any_report(const uint8_t *at, uint64_t size, uint32_t kind,
                                                       struct array_trial *t)
 {
-    struct program_trial *p = t->program;
+    struct trial_reports *p = t->reports;
     if (!p->until_tick) {
         p->until_tick = t->is_frugal ? HOLDER_TICK_REPORTS : TICK_REPORTS;
         p->tick(t);
-    }
-    if (kind == MYCEL_TRACE_SHARED) {
-        p->shared = MIN(p->shared, (uintptr_t)at);
-        p->shared_end = MAX(p->shared_end, (uintptr_t)at + size);
-        return;
     }
     const bool is_access = kind < MYCEL_TRACE_THREAD && size;
     const bool is_global = is_access && !is_shared(p, (uintptr_t)at);
@@ -217,91 +222,84 @@ __attribute__((noinline)) static void note_any_report(const uint8_t *at, uint64_
     if (t->samples && is_access) count_access(t, kind);
     if (t->samples && kind == MYCEL_TRACE_THREAD) begin_thread_turn(t, (uint32_t)size);
     if (is_global && !note_global_access(t, at, size, kind)) return;
-    p->threads.signals = block_turn_of(t)->signals;
-    if (!p->threads.found.at) thread_races_note(&p->threads, at, size, kind);
+    note_thread_report(t, at, size, kind);
 }
 
 // Most reports are of a thread's own memory, or are reads of an input. They take a short way.
 static void note_report(const uint8_t *at, uint64_t size, uint32_t kind)
 {
     struct array_trial *t = trial;
-    struct program_trial *p = t->program;
+    struct trial_reports *p = t->reports;
     if (--p->until_tick && kind <= MYCEL_TRACE_WRITE && !is_shared(p, (uintptr_t)at)) {
         const struct known_array *a = cached_array(p, at);
         const bool reads_input = kind == MYCEL_TRACE_READ && a->is_input && has_all_bytes(a, at, size);
-        if (reads_input && !t->samples && (!p->block_tracer || t->only_warns)) return;
+        if (reads_input && !t->samples && (!p->block_tracer || t->tolerates_blocks)) return;
         if (is_private(t, (uintptr_t)at)) return;
     }
     note_any_report(at, size, kind, t);
 }
 
-void trial_program_free(struct program_trial **memory)
+void trial_reports_free(struct trial_reports **memory)
 {
     if (*memory) munmap(*memory, sizeof **memory);
     *memory = NULL;
 }
 
-bool trial_program_open(struct array_trial *t, void (*tick)(void *trial))
+bool trial_reports_open(struct array_trial *t, void (*tick)(void *trial))
 {
-    struct program_trial *p = *t->memory;
+    struct trial_reports *p = *t->memory;
     if (!p) p = mmap(NULL, sizeof *p, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED) return false;
-    *t->memory = memset(p, 0, offsetof(struct program_trial, threads));
-    thread_races_reset(&p->threads);
+    *t->memory = memset(p, 0, offsetof(struct trial_reports, threads));
+    thread_races_reset(&p->threads, t->stacks);
     p->tick = tick;
     p->until_tick = HOLDER_TICK_REPORTS;
     p->block_tracer = kernel_cpu_tracer;
-    p->shared = UINTPTR_MAX;
-    t->program = p;
+    t->reports = p;
     *block_turn_of(t) = (struct mycel_block_turn){0};
     trial = t;
     kernel_cpu_tracer = note_report;
     return true;
 }
 
-void trial_program_begin_block(struct array_trial *t, const void *frame)
+void trial_reports_begin_block(struct array_trial *t, const void *frame)
 {
-    t->program->frame = (uintptr_t)frame;
+    t->reports->frame = frame;
 }
 
-void trial_program_end_block(struct array_trial *t)
+void trial_reports_end_block(struct array_trial *t)
 {
-    thread_races_note(&t->program->threads, NULL, 0, MYCEL_TRACE_BARRIER);
+    note_thread_report(t, NULL, 0, MYCEL_TRACE_BARRIER);
 }
 
 // The last write may have faulted, and would do so again.
-void trial_program_undo(struct array_trial *t)
+void trial_reports_undo(struct array_trial *t)
 {
-    for (struct program_trial *p = t->program; p->write_count;) {
+    for (struct trial_reports *p = t->reports; p->write_count;) {
         const struct trial_write *w = &p->writes[--p->write_count];
         const uint32_t size = p->write_sizes[p->write_count];
         if (trace_bytes_differ(w->at, w->before, size)) tile_copy_granule(w->at, w->before, size);
     }
 }
 
-static void describe_race(struct array_trial *t, const struct thread_race *race)
+static void name_place(const struct array_trial *t, const struct thread_race *race, char place[2 * KERNEL_NAME_SIZE])
 {
-    char place[2 * KERNEL_NAME_SIZE];
-    snprintf(place, sizeof place, "%s memory", is_shared(t->program, (uintptr_t)race->at) ? "shared" : "global");
+    snprintf(place, 2 * KERNEL_NAME_SIZE, "%s memory",
+             is_shared(t->reports, (uintptr_t)race->at) ? "shared" : "global");
     for (uint32_t i = t->op->count; i-- > 0;) {
         const struct mycel_array *a = t->op->written >> i & 1 ? t->op->operands[i].array : NULL;
         if (a && is_within((uintptr_t)race->at, a->memory.bytes, a->memory.size))
             array_operation_place(t->op, i, (uint64_t)(race->at - a->memory.bytes), place);
     }
-    snprintf(t->warning, sizeof t->warning,
-             "kernel %s has a race between a block's threads: thread %u %s %s, which thread %u writes. They need %s "
-             "in between; MYCEL_RACES=none turns this search off",
-             t->op->code->bundle.signature.name, race->other, race->other_reads ? "reads" : "changes", place,
-             race->writer,
-             race->other / 32 == race->writer / 32 ? "__syncwarp() or __syncthreads()" : "__syncthreads()");
 }
 
-void trial_program_close(struct array_trial *t)
+void trial_reports_close(struct array_trial *t)
 {
-    if (!t->program) return;
-    if (t->program->threads.found.at) describe_race(t, &t->program->threads.found);
+    if (!t->reports) return;
+    t->thread_race = t->reports->threads.found;
+    if (t->thread_race.at) name_place(t, &t->thread_race, t->thread_place);
     block_turn_of(t)->only_thread = 0;
-    if (t->is_frugal) trial_program_free(t->memory);
+    if (t->is_frugal) trial_reports_free(t->memory);
     kernel_cpu_tracer = NULL;
-    t->program = NULL;
+    t->reports = NULL;
 }
