@@ -37,11 +37,11 @@ bool cc_compile_with_openmp(const struct cc_build *b, struct cc_source *source)
         compiled && threaded.calls_openmp && cc_find_undefined(source->object, "__kmpc_*", cause, sizeof cause);
     if (!compiled) find_cause(messages, cause);
     without.ignores_directives = true;
-    serial.limits_teams = !compiled;
+    serial.limits_teams = true;
     if (lacks_call) {
         output_note(&b->call->out,
-                    "warning: the host's code of %s runs on one thread, whatever number it asks for, since it has a "
-                    "construct of OpenMP that isn't offered (%s).",
+                    "warning: the host's code of %s, and of the program's other files, runs on one thread, whatever "
+                    "number it asks for, since it has a construct of OpenMP that isn't offered (%s).",
                     source->path, cause);
         compiled = cc_compile_once(&without, &serial);
     } else if (!compiled && cc_compile_quietly(cc_compile_once, &without, &serial, &serial_messages)) {

@@ -1,4 +1,4 @@
-// Start-up code for a file that is compiled without its OpenMP directives, since Clang refuses them. Its `atomic` and
+// Start-up code for a file that is compiled without its OpenMP directives, since we can't build them. Its `atomic` and
 // `critical` sections exclude nobody, so the teams of the program's other files get one thread, too.
 #pragma once
 #pragma clang system_header
