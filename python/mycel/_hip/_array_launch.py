@@ -142,8 +142,8 @@ class Parameter:
         rows.wait()  # raises an earlier launch's fault, which is reported only once
         with contextlib.suppress(KernelError):  # the array may have become invalid since
             if bytes(rows) != value.tobytes():
-                raise self.refuse("it is a slice, which is a copy, and its array has changed since: take the slice again "
-                                  "for the new values, or pass np.array(slice) for the old ones")
+                raise self.refuse("it is a slice, which is a copy, and its array has changed since: take the slice "
+                                  "again for the new values, or pass np.array(slice) for the old ones")
         return value
 
     def bind(self, value: Any, bound: Bound) -> tuple[int, Any, int]:

@@ -12,7 +12,7 @@ import sys
 import weakref
 from collections.abc import Callable
 from types import FrameType
-from typing import Any
+from typing import Any, SupportsIndex
 
 import numpy as np
 
@@ -24,6 +24,8 @@ WRITING_METHODS = ("__setitem__", "fill", "partition", "put", "setfield", "sort"
 COPYING_METHODS = ("astype", "copy", "flatten")
 IS_A_COPY = ("this slice of a mycel array is a read-only copy: write a[i, j] = x to change the array, or take "
              "np.array(a[i]) to work on a copy")
+Index = str | list[str] | tuple[object, ...]
+Converter = Callable[[Any], Any]
 STATEMENT_ENDS = frozenset(code for name, code in dis.opmap.items() if name.startswith(("STORE_", "POP_TOP", "RETURN_", "YIELD_")))
 
 
@@ -38,7 +40,7 @@ def _calling_frame() -> FrameType:
 class Origin:
     """The place in a mycel array that a copy was taken from. All views of the slice keep it, since it owns their memory. It doesn't keep the mycel array open."""
 
-    def __init__(self, rows: DeviceArray, index: Any, copy: Any) -> None:
+    def __init__(self, rows: DeviceArray, index: Index, copy: np.ndarray) -> None:
         frame = _calling_frame()
         self._memory, self._layout, self._index = weakref.ref(rows._bytes), (rows.dtype, rows.shape, rows._offset), index
         self._frame, self._code, self._instruction = id(frame), frame.f_code, frame.f_lasti
@@ -68,7 +70,7 @@ class Origin:
             return False
         return STATEMENT_ENDS.isdisjoint(self._code.co_code[self._instruction:frame.f_lasti:2])
 
-    def writable(self, view: Any) -> Any:
+    def writable(self, view: np.ndarray) -> np.ndarray:
         """The same elements of the copy as a view's, in an ordinary array that may be written."""
         if not view.size:
             return np.empty(view.shape, view.dtype)
@@ -93,8 +95,8 @@ def _plain(value: Any) -> Any:
     return value.view(np.ndarray) if isinstance(value, Slice) else value
 
 
-def _write(targets: tuple[Any, ...], function: Callable[[Callable[[Any], Any]], Any],
-           is_assigned_later: bool = False) -> Any:
+def _write(targets: tuple[object, ...], function: Callable[[Converter], object],
+           is_assigned_later: bool = False) -> object:
     """Calls a function that writes to the targets.
 
     Args:
@@ -107,7 +109,7 @@ def _write(targets: tuple[Any, ...], function: Callable[[Callable[[Any], Any]], 
         origin.check_write()
     stand_ins = {id(target): origin.writable(target) for target, origin in written}
 
-    def usable(value: Any) -> Any:
+    def usable(value: object) -> object:
         if isinstance(value, tuple) and any(id(one) in stand_ins for one in value):
             return tuple(map(usable, value))
         return stand_ins.get(id(value), value)
@@ -138,7 +140,7 @@ class Slice(np.ndarray):  # type: ignore[misc]
     def __array_ufunc__(self, ufunc: Any, method: str, *inputs: Any, **options: Any) -> Any:
         given = options.get("out", ())
 
-        def call(usable: Callable[[Any], Any]) -> Any:
+        def call(usable: Converter) -> object:
             named = {name: _plain(one) for name, one in options.items()}
             if given:
                 named["out"] = tuple(map(_plain, usable(given)))
@@ -153,7 +155,7 @@ class Slice(np.ndarray):  # type: ignore[misc]
             options = options | {"overwrite_input": False}
         targets = (*(arguments[:1] if function in WRITING_FUNCTIONS else ()), *_as_tuple(options.get("out")))
 
-        def call_with(usable: Callable[[Any], Any]) -> Any:
+        def call_with(usable: Converter) -> object:
             return call(function, types, usable(arguments), {name: usable(one) for name, one in options.items()})
 
         result = _write(targets, call_with)
@@ -196,29 +198,30 @@ for _name in BINARY_OPERATORS:
 class Record(np.void):  # type: ignore[misc]
     """An element of an array of structs. Its `base` is a Slice without axes, through which its members are written."""
 
-    def __getitem__(self, key: Any) -> Any:
+    def __getitem__(self, key: str | int) -> object:
         value = super().__getitem__(key)
         return self.base[self._name(key)] if isinstance(value, np.ndarray) else value
 
-    def __setitem__(self, key: Any, value: Any) -> None:
+    def __setitem__(self, key: str | int, value: object) -> None:
         self.base[self._name(key)] = value
 
-    def _name(self, key: Any) -> Any:
-        return self.dtype.names[key] if isinstance(key, int) else key
+    def _name(self, key: str | int) -> str:
+        return str(self.dtype.names[key]) if isinstance(key, int) else key
 
-    def _as_void(self) -> Any:
+    def _as_void(self) -> np.void:
         return np.frombuffer(bytearray(self.tobytes()), np.dtype((np.void, self.dtype)))[0]
 
-    def __reduce_ex__(self, protocol: Any) -> Any:
-        return self._as_void().__reduce_ex__(protocol)
+    def __reduce_ex__(self, protocol: SupportsIndex) -> str | tuple[Any, ...]:
+        reduced: str | tuple[Any, ...] = self._as_void().__reduce_ex__(protocol)
+        return reduced
 
     def __repr__(self) -> str:
         return repr(self._as_void())
 
 
 class Comparison(Slice):
-    """The elements of an `a == b` that a container has computed, as for `b in (a, b)`. Its truth says whether both are one
-    array."""
+    """The elements of an `a == b` that a container has computed, as for `b in (a, b)`. Its truth says whether both
+    are one array."""
 
     identity: bool | None = None  # None: it is an ordinary array, which a method of a comparison has made
 

@@ -134,8 +134,9 @@ def check_chained_indices():
 def check_copies():
     """A write to a slice with a name, or one that NumPy doesn't report, would be lost. So it raises an error."""
     untouched = np.arange(12).reshape(3, 4).tolist()
-    for idiom in ("r = a[1]; r[2] = 99", "r = a[1]; r -= r.mean()", "(lambda x: x.fill(0))(a[0])", "for row in a: row[0] = 1",
-                  "for row in reversed(a): row += 1", "[row.fill(0) for row in a if row[0] == 4]", "r = a[1]; np.copyto(r, 1)",
+    for idiom in ("r = a[1]; r[2] = 99", "r = a[1]; r -= r.mean()", "(lambda x: x.fill(0))(a[0])",
+                  "for row in a: row[0] = 1", "for row in reversed(a): row += 1",
+                  "[row.fill(0) for row in a if row[0] == 4]", "r = a[1]; np.copyto(r, 1)",
                   "for k, row in zip(range(1), a): np.negative(row, out=row)", "for one in records: one['id'] += 1"):
         raises(mycel.UsageError, "np.array(a[i])", lambda: after(idiom, mycel.array))  # noqa: B023
     for idiom, words in (("io.BytesIO(bytes(8)).readinto(a[1])", "read-write"), ("a[0].flat[1] = 7", "read-only"),

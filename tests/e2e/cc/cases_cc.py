@@ -59,13 +59,14 @@ def a_program_exits_while_it_waits(world: World) -> None:
 
 @case
 def cuda_arch_follows_the_flags(world: World) -> None:
-    """If the kernels can't be compiled so, at the build or at the first launch, only a lower one that is named may serve."""
+    """If the kernels can't be compiled so, at the build or at the first launch, a lower one must be named."""
     world.file("arch.so.cu", cc_sources.ARCH)
     for flags, arch in ((["-gencode", "arch=compute_86,code=[sm_89,compute_86]", "-arch", "sm_70"], 860),
                         (["-arch=sm_80", "-arch=sm_70", "-DASSEMBLY"], 700), (["-arch=all", "-DLIBRARY"], 600)):
         equal(start(world, world.binary, "cc", *flags, "arch.so.cu").stderr, "", f"the messages with {flags}")
         equal(start(world, "./a.out").stdout, f"{arch} on 6.0\n", f"the macro and the device with {flags}")
-    said = " ".join(start(world, world.binary, "cc", "-arch=sm_80", "-DASSEMBLY", "arch.so.cu", status=1).stderr.split())
+    refused = start(world, world.binary, "cc", "-arch=sm_80", "-DASSEMBLY", "arch.so.cu", status=1)
+    said = " ".join(refused.stderr.split())
     expect("arch.so.cu:6: error: assembly isn't offered" in said and "add -arch=sm_60" in said, said)
     # Clang stops at once at a standard that doesn't exist, and -v has then printed its command.
     for flags, arch in ((["-arch=sm_52"], 600), (["--gpu-architecture=sm_90a"], 900), (["-arch=all"], 900), (["-code", "sm_75,sm_120"], 1200),
@@ -75,15 +76,17 @@ def cuda_arch_follows_the_flags(world: World) -> None:
 
 @case
 def code_behind_a_vendors_macro_is_named(world: World) -> None:
-    """Or taken: the vendors' macros are defined, and host and kernels agree on a wave's size. Code for waves of 64 fails."""
+    """Or taken: the macros are defined, and host and kernels agree on a wave's size. Code for waves of 64 fails."""
     kernel = "defined(__CUDA_ARCH__) || defined(__HIP_DEVICE_COMPILE__)"
     for name, flags, in_kernels, on_host in (
-            ("a.hip", ["--offload-arch=gfx90a,gfx1100"], "__gfx1100__ && __GFX11__ && !__gfx90a__ && __HIP_ARCH_HAS_DOUBLES__",
+            ("a.hip", ["--offload-arch=gfx90a,gfx1100"],
+             "__gfx1100__ && __GFX11__ && !__gfx90a__ && __HIP_ARCH_HAS_DOUBLES__",
              "__HIP__ && __AMDGCN__ && __AMDGCN_WAVEFRONT_SIZE__ == 32"),
             ("a.hip", ["-U__HIP__", "--offload-arch=gfx90a", "-U__gfx90a__"], "!__gfx90a__", "!__HIP__"),
             ("a.cu", ["-arch=sm_90a", "-rdc=true", "--expt-relaxed-constexpr"], "__CUDA_ARCH_FEAT_SM90_ALL",
              "__CUDA_ARCH_LIST__ == 900 && __CUDACC_RDC__ && __CUDACC_RELAXED_CONSTEXPR__ && !__HIP__ && !__AMDGCN__")):
-        world.file(name, f"#if !({on_host})\n#error both\n#endif\n#if ({kernel}) && !({in_kernels})\n#error kernels\n#endif")
+        world.file(name, f"#if !({on_host})\n#error both\n#endif\n"
+                         f"#if ({kernel}) && !({in_kernels})\n#error kernels\n#endif")
         start(world, world.binary, "cc", "-fsyntax-only", *flags, name)
     for name, macro, flags, status, named in (
             ("a.cu", "__CUDA_ARCH__ >= 800", ["-arch=native"], 0, "'native'"),

@@ -6,7 +6,8 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/thread_races.c", "hip/arrays/cores/trial_reports.c", "hip/arrays/cores/stray_reads.c", "hip/arrays/queue/queue_warnings.c", "hip/toolkit/host_warnings.c",
+COVERS = ("hip/user/thread_races.c", "hip/arrays/cores/trial_reports.c", "hip/arrays/cores/stray_reads.c",
+          "hip/arrays/queue/queue_warnings.c", "hip/toolkit/host_warnings.c",
           "hip/user/waiting.c", "hip/arrays/cores/waiting_blocks.c", "hip/arrays/cores/engine_atomics.c", "hip/arrays/cores/private_copies.c")
 
 COMMON = r"""#include <assert.h>
@@ -278,7 +279,7 @@ def blocks_may_wait_for_each_other(world: World) -> None:
 
 @case
 def a_race_between_threads_is_named_once(world: World) -> None:
-    """Only if it changes a result. Barriers, atomics and equal values are no race, and the search leaves no trace in the arrays."""
+    """Only if it changes a result. Barriers, atomics and equal values are no race, and the search leaves no trace."""
     start(world, world.binary, "cc", world.file("races.cu", RACES))
     for way in ("0", "2"):  # the first one's racing sum isn't used
         ran = start(world, "./a.out", way)

@@ -210,7 +210,7 @@ def generators_mix_floats_and_doubles(world: World) -> None:
 
 @case
 def generators_give_published_numbers(world: World) -> None:
-    """Philox's number is the first of Random123's known answers. The two twisters, whose numbers we lack, are refused."""
+    """Philox's number is the first of Random123's known answers. The two twisters are refused."""
     start(world, world.binary, "cc", world.file("published.cu", PUBLISHED), "-o", "published")
     ran = start(world, "./published")
     equal(ran.stdout, "0.127011122 1 6627e8d5 7\n", "the numbers")

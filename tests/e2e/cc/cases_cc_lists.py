@@ -141,7 +141,8 @@ def an_audit_finds_a_member_that_spoils_hits(world: World) -> None:
 def races_and_overruns_beside_a_list_are_found(world: World) -> None:
     """A mesh runs racing blocks in order, as it does without a recorder."""
     start(world, world.binary, "cc", world.file("note.cu", UNRECORDED))
-    expect("past the end of 'list'" in (said := start(world, "./a.out", "short", status=1, MYCEL_RACES="none").stderr), said)
+    said = start(world, "./a.out", "short", status=1, MYCEL_RACES="none").stderr
+    expect("past the end of 'list'" in said, said)
     expect("has a race between blocks" in (said := start(world, "./a.out", "long", status=1).stderr), said)
     expect("give other at byte" in (said := start(world, "./a.out", "long", status=1, MYCEL_RACES="all").stderr), said)
     first, _ = lenders(world, 3)

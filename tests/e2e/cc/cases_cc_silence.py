@@ -9,7 +9,8 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "hip/arrays/cores/poll_watch.c", "hip/arrays/queue/queue_writers.c", "hip/arrays/cores/trial_reports.c",
+COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "hip/arrays/cores/poll_watch.c",
+          "hip/arrays/queue/queue_writers.c", "hip/arrays/cores/trial_reports.c",
           "tools/cc/respelling.c", "hip/toolkit/include/mycel_shifts.h", "hip/toolkit/include/mycel_thrust")
 MAIN_CASES = ()
 GATE_CASES = ("wide_shifts_and_missing_returns_have_one_result",)

@@ -121,8 +121,8 @@ def faults():
         with raises(mycel.UsageError, words):
             launch(rows, tags, **changes)
     check(launch(rows, tags))
-    reading = mesh.kernel("__global__ void k(const float *x, int *total) { if (mycel_index() < mycel_over && *total < 9)"
-                          "atomicAdd(total, 1); }")
+    reading = mesh.kernel("__global__ void k(const float *x, int *total) {"
+                          "if (mycel_index() < mycel_over && *total < 9) atomicAdd(total, 1); }")
     with raises(mycel.UsageError, "reads total=sum", "its own share"):
         reading.launch(over=ROWS, x=rows, total=mycel.Sum(1))
     highest = mesh.kernel("__global__ void k(const uint8_t *tag, int *most) { const int64_t i = mycel_index();"

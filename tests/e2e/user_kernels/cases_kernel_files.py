@@ -151,7 +151,8 @@ def options_from_python_and_c(world: World) -> None:
     subprocess.run([*c_compiler(), world.file("main.c", FROM_C), f"-I{prefix}/include", f"{prefix}/lib/libmycel.a", "-lpthread", "-o", world.path("main")], check=True)
     for words in ([os.path.join(ROOT, ".venv", "bin", "python"), "-c", FROM_PYTHON], [world.path("main")]):
         def launch(source: str, words: list[str] = words) -> subprocess.CompletedProcess[str]:
-            return subprocess.run([*words, source], capture_output=True, text=True, timeout=10 * GUARD, check=False, cwd=world.folder, env=env)
+            return subprocess.run([*words, source], capture_output=True, text=True, timeout=10 * GUARD, check=False,
+                                  cwd=world.folder, env=env)
 
         ran = launch(WITH_MISSING_HEADER)
         equal(ran.stdout, f"{32 * 7 * 3}\n", f"the output of {words[0]} ({ran.stderr[-800:]})")

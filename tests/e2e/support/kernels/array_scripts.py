@@ -127,7 +127,8 @@ mirror = mycel.kernel("__global__ void mirror(int *a, int by) { __shared__ int s
                       "s[t] = t + 1; a[t] = 5 + s[63 - t] / by; }")
 mirrored = mycel.zeros(64, "i4")
 for _ in range(3):
-    raises(mycel.KernelError, "a race between a block's threads", lambda: (mirror.launch(over=64, block=64, a=mirrored, by=1), mirrored.wait()))
+    raises(mycel.KernelError, "a race between a block's threads",
+           lambda: (mirror.launch(over=64, block=64, a=mirrored, by=1), mirrored.wait()))
     mirrored[...] = 0
 mirror.launch(over=64, block=64, a=mirrored, by=100)
 assert mirrored[:].tolist() == [5] * 64
