@@ -174,7 +174,7 @@ struct mycel_group_options {
     uint32_t ranks;       // exactly so many programs, and an error for all when one is lost; 0: they come and go
     int32_t rank;         // the one that you want, from 0 on; -1: any
     uint32_t min_ranks;   // wait until so many programs are there
-    uint32_t timeout_ms;  // for a slow program; 0: by the last 16 operations, 2 s at least; with `ranks`, no limit
+    uint32_t timeout_ms;  // then the others go on without a slow program, if `min_ranks` remain; 0: no limit
 };
 struct mycel_group_info {
     uint32_t size, rank, programs;

@@ -183,16 +183,17 @@ static struct group_call join_calls(struct group *g)
 static uint64_t due_ms(const struct group *g, const struct group_look *look)
 {
     uint64_t first_ms = UINT64_MAX;
-    bool missing = false;
+    uint32_t missing = 0;
     for (uint32_t i = 0; i < g->count; i++) {
         const struct program *p = &g->programs[i];
         if ((p->opening && look->calls) || p->next) continue;
-        missing |= !p->call;
+        missing += !p->call;
         if (p->call && p->since_ms < first_ms) first_ms = p->since_ms;
     }
     if (!missing || first_ms == UINT64_MAX || look->state != RUN_RUNNING) return 0;
     if (first_ms < g->few_ms) first_ms = g->few_ms;
-    return look->spec->ranks && !look->spec->timeout_ms ? UINT64_MAX : first_ms + look->timeout_ms;
+    const uint32_t others = look->size > missing ? look->size - missing : 0;
+    return group_spec_waits(look->spec, others) ? UINT64_MAX : first_ms + look->timeout_ms;
 }
 
 static bool any_called(const struct group *g)

@@ -401,6 +401,8 @@ static void answer_openings(struct groups *all, struct group *g, const struct jo
             return;
         }
         if (!ranked || !look->calls || (look->spec->ranks && !full)) continue;
+        // The open call lacks this program's vector, so it begins with the next operation.
+        if (g->called && !look->spec->timeout_ms) continue;
         if (!pipelines_open(all, g, job)) {
             refuse(all, g, p, MYCEL_NO_MEMORY, "the peer lacks memory or open files for the group");
             return;

@@ -6,7 +6,7 @@
 //
 // All programs of a peer in a group call one operation together: the last call, or `timeout_ms` after the first one,
 // tells the machine (calls.c), which without `ranks` waits for its turn (turns.h). Who was too slow gets the kept
-// result when it calls. With `ranks` nobody is left out: a late program ends the group, and only if that has a timeout.
+// result when it calls. Without a timeout nobody is late, and with `ranks` a late program ends the group.
 // A program that ends, or cancels a call, leaves its groups. Most operations of a group with `ranks` go through its
 // pipeline instead (pipelines.h).
 #ifndef NODE_GROUP_GROUPS_H

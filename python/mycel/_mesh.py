@@ -245,7 +245,7 @@ class Mesh:
     def group(self, name: str, ranks: int = 0, *, rank: int | None = None, min_ranks: int = 0, timeout: float | None = None) -> "Group":
         """Joins a group of programs that sum and exchange values: see `help(mycel.Group)`. `ranks`: exactly so many programs, and
         `MemberLost` for all when one is lost; 0: they come and go. `min_ranks`: waits until so many are there. `timeout`: seconds
-        after which the others go on without a slow one."""
+        after which the others go on without a slow one, if `min_ranks` remain. By default they wait."""
         from mycel.group import Group
         return Group(self, name, ranks, rank, min_ranks, timeout)
 

@@ -16,7 +16,7 @@ enum {
     IDLE_MS = 60000,     // a group ends if no program comes
     FORGOT_MS = 2000,    // time for statements of the deciders that remember the epoch
     PAUSE_MS = 1000,     // nothing is held meanwhile, so that a proposal isn't overtaken by the next result
-    TIMEOUT_MS = 2000,   // the least for a slow member
+    TIMEOUT_MS = 2000,   // the least patience of a group without a timeout
     DEVIATIONS = 6,
     EPOCH_OPERATIONS = 1 << 30,  // a round has 32 bits for the number of an operation in its epoch
     STALLED_TIMES = 2,           // an operation that stands still for so many timeouts begins again ..
@@ -117,12 +117,21 @@ static void note_suspects(struct group_job *g, uint64_t now_ms)
     }
 }
 
-// A group with `ranks` and no timeout waits for the calls of living programs.
+static uint32_t count_programs(const struct group_epoch *e, uint64_t slots)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < e->count; i++)
+        if (slots & GROUP_SLOT(e->members[i].of.slot)) count += e->members[i].program_count;
+    return count;
+}
+
+// True if the open operation lacks calls of living programs, and waits for them without limit.
 static bool waits_for_calls(const struct group_job *g)
 {
     const struct group_heard *h = &g->heard[g->at.operation % GROUP_OPEN];
     const uint64_t begun = h->operation == g->at.operation ? h->begun : 0;
-    return g->spec.ranks && !g->spec.timeout_ms && !g->at.result && group_waited(g, g->at.operation) & ~begun;
+    const uint64_t missing = group_waited(g, g->at.operation) & ~begun;
+    return !g->at.result && missing && group_spec_waits(&g->spec, count_programs(&g->now, ~missing));
 }
 
 // Slots without which the open operation goes on, since they are missing or too slow.
@@ -382,17 +391,20 @@ static void end(const struct group_job *g, struct group_epoch *next, enum group_
         next->members[next->count++] = (struct group_member){.of = {.id = g->spec.deciders[i], .slot = i}};
 }
 
-// The open operation doesn't wait for newcomers, unless too few programs were there for it to begin.
+// In a group with a timeout, the open operation waits for newcomers only if it has too few programs without them.
 static uint64_t waited_for(const struct group_job *g, const struct group_epoch *next, uint64_t late)
 {
     uint64_t set = 0;
-    if (group_epoch_size(&g->now) < g->spec.least) return group_epoch_programs(next);
+    if (!g->spec.timeout_ms || group_epoch_size(&g->now) < g->spec.least) return group_epoch_programs(next);
     for (uint32_t i = 0; i < next->count; i++) {
         const struct group_member *m = &next->members[i], *before = group_epoch_find(&g->now, &m->of.id);
         if (m->program_count && before && before->program_count && !(late & GROUP_SLOT(m->of.slot)))
             set |= GROUP_SLOT(m->of.slot);
     }
-    return set && next->error != GROUP_RESTARTED ? set : group_epoch_programs(next);
+    if (!set || next->error == GROUP_RESTARTED) return group_epoch_programs(next);
+    if (count_programs(next, set) >= g->spec.least) return set;
+    if (count_programs(next, ~late) >= g->spec.least) return group_epoch_programs(next) & ~late;
+    return group_epoch_programs(next);
 }
 
 // When newcomers get their ranks; UINT64_MAX: there are none.
@@ -419,6 +431,15 @@ static bool is_abandoned(const struct group_job *g)
     return deciders && chain_status(g->job->chain).round > deciders;
 }
 
+// A group that falls below `least` has an epoch of that size first. Members then take back their calls, which lack the
+// vectors of newcomers on their own peers.
+static bool admits_newcomers(const struct group_job *g, const struct group_epoch *next)
+{
+    const uint32_t kept = group_epoch_size(next);
+    if (g->spec.ranks) return !g->now.height;
+    return !kept || kept >= g->spec.least || group_epoch_size(&g->now) < g->spec.least;
+}
+
 // Makes the next epoch. False: the present one can go on.
 static bool compose(struct group_job *g, uint64_t now_ms, struct group_epoch *next)
 {
@@ -429,7 +450,7 @@ static bool compose(struct group_job *g, uint64_t now_ms, struct group_epoch *ne
     const bool full = g->now.height && g->at.operation > g->now.last + EPOCH_OPERATIONS;
     *next = (struct group_epoch){.height = g->now.height + 1, .last = results_here(g), .state = RUN_RUNNING};
     for (uint32_t i = 0; i < g->now.count; i++) keep_member(g, &g->now.members[i], late, next, &change);
-    if (!g->spec.ranks || !g->now.height) add_newcomers(g, now_ms, next, &change);
+    if (admits_newcomers(g, next)) add_newcomers(g, now_ms, next, &change);
     if (forgotten) {
         next->last = next->height << 32;
         next->error = GROUP_RESTARTED;
@@ -491,6 +512,11 @@ bool group_epoch_follows(const struct group_job *g, const struct group_epoch *ne
     for (uint32_t i = 0; i < next->count; i++)
         if (!group_spec_admits(&g->spec, &next->members[i].of.id)) return false;
     if (!now->height) return next->last == 0;
+    // Programs check the members of a group with `ranks` once, before they trust its data.
+    for (uint32_t i = 0; i < next->count && g->spec.ranks; i++) {
+        const struct group_member *m = &next->members[i], *before = group_epoch_find(now, &m->of.id);
+        if (m->program_count > (before ? before->program_count : 0)) return false;
+    }
     return renumbered || (next->last >= now->last && next->last - now->last < UINT32_MAX);
 }
 

@@ -105,6 +105,12 @@ enum core_err group_spec_decode(struct slice bytes, struct group_spec *spec, str
     return sound && admits_its_founders(spec) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
+bool group_spec_waits(const struct group_spec *spec, uint32_t called)
+{
+    if (!spec->timeout_ms) return true;
+    return !spec->ranks && called < spec->least;
+}
+
 bool group_spec_older(const struct group_spec *a, const struct core_hash *run_a, const struct group_spec *b,
                       const struct core_hash *run_b)
 {

@@ -25,7 +25,7 @@ struct group_spec {
     struct slice name;    // a view into the description's bytes
     uint32_t ranks;       // exactly so many programs: the group is over once one is lost; 0: programs come and go
     uint32_t least;       // operations wait until so many programs are there
-    uint32_t timeout_ms;  // for a slow program; 0: from the durations of recent operations; with `ranks`, no limit
+    uint32_t timeout_ms;  // for a slow program; 0: no limit
     struct slice hosts;   // a view as well: only these members enter, decide or get data; empty: the group is open
     uint32_t decider_count;
     struct core_id deciders[GROUP_DECIDERS_MAX];
@@ -37,6 +37,10 @@ void group_spec_encode(struct writer *w, const struct group_spec *spec, const st
 CORE_MUST_USE enum core_err group_spec_decode(struct slice bytes, struct group_spec *spec, struct core_hash *run);
 
 bool group_spec_admits(const struct group_spec *spec, const struct core_id *member);
+
+// True if an operation that `called` programs have called waits for the others without limit: the group has no timeout,
+// or going on would leave it with fewer than `least` programs.
+bool group_spec_waits(const struct group_spec *spec, uint32_t called);
 
 // Of two groups with one name, made at once by peers that didn't know of each other, the older one keeps the name.
 // True: `a` does. The driver of a peer that knows both tells the other one GROUP_TOLD_YIELDS.

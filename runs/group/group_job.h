@@ -39,9 +39,9 @@
 //   5. A round's result depends only on the contributions of its epoch's `waited` members: deciders compute the same.
 //   By 1 to 3, `last` is at least every operation that any program got a result of; by 5 the others get the same.
 //
-// A group with `ranks` leaves nobody out: a member begins an operation only with all its programs. It waits for living
-// ones without limit, unless it has a timeout. Then a late program ends it, and the last epoch marks that member as
-// absent.
+// A group without a timeout leaves no living program out: a member begins an operation only with all its programs, and
+// all wait for it. With a timeout, an operation goes on without late programs if `least` remain. A late program ends a
+// group with `ranks` instead, and the last epoch marks that member as absent.
 //
 // Floats are summed exactly (GROUP_EXACT) if the BEGINs of all waited members offer it, and else on a grid. Exact
 // contributions of several programs and sums below the top are partial sums of varying size, which their DATA names in
@@ -246,7 +246,7 @@ struct group_look {
     uint32_t size;        // programs with a rank
     bool calls;           // operations can begin: `least` programs are there
     bool member;          // this peer's programs have ranks
-    uint32_t timeout_ms;  // for a slow member, at present
+    uint32_t timeout_ms;  // the group's, or else its patience with stalls, by recent operations
     uint64_t waits;       // slots whose BEGIN the open operation lacks, as far as this peer knows; 0: none, or no call
     uint32_t deciders, here;  // deciders, and those of them that are present
 };

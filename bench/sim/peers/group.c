@@ -230,6 +230,8 @@ static void give(struct node *n, const struct group_work *work)
     if (b && kept->ranks && work->counted != kept->ranks)
         world_fail(w, "group: operation %llu has %u of %u ranks", (unsigned long long)work->operation, work->counted,
                    kept->ranks);
+    if (b && work->call.what == GROUP_GATHER && !work->in_time && !group_spec_of(node_job(n))->timeout_ms)
+        world_fail(w, "group: operation %llu leaves out peer %u", (unsigned long long)work->operation, n->index);
     struct given *first = &kept->given[work->operation % RESULTS];
     if (first->operation != work->operation) {
         kept->count++;
@@ -486,6 +488,8 @@ static void work_due(struct node *n, uint32_t kind, const void *work)
 
 // ---- the run ----
 
+enum { TIMEOUT_MS = 2000 };  // less than a slow program's pause
+
 static void open_run(struct world *w)
 {
     struct group_kept *kept = calloc(1, sizeof *kept);
@@ -497,7 +501,8 @@ static void open_run(struct world *w)
     if (rng_below(&rng, 4) == 0) kept->members = 1 + (uint32_t)rng_below(&rng, w->options.nodes);
     if (w->options.faults && rng_below(&rng, 8) == 0 && w->victim == UINT32_MAX && w->hostile == UINT32_MAX)
         for (uint32_t i = 0; i < kept->members; i++) kept->ranks += 1 + i % 3;
-    const uint32_t timeout_ms = group_progress_open(w, &rng);
+    uint32_t timeout_ms = group_progress_open(w, &rng);
+    if (!timeout_ms && !kept->ranks && w->options.faults && w->options.seed % 3) timeout_ms = TIMEOUT_MS;
     if (w->member_count > GROUP_DECIDERS_MAX) w->member_count = GROUP_DECIDERS_MAX;
     struct group_spec spec = {.created_ms = 1 + w->options.seed,
                               .name = {(const uint8_t *)"flowers", 7},

@@ -222,6 +222,29 @@ def group_with_ranks_waits_for_living_programs(world):
 
 
 @case
+def group_waits_for_late_programs(world):
+    """Only a timeout leaves a living program out, and not below min_ranks. Each group has a late program on one peer."""
+    peers = mesh_of(world, 2)
+    groups = {"apart": (1, 0, 0), "beside": (0, 0, 0), "few-apart": (1, 2, 0.1), "few-beside": (0, 2, 0.1)}
+    pairs = [(Program(peers[0]), Program(peers[place])) for place, _, _ in groups.values()]
+    for (first, late), (name, (_, least, timeout)) in zip(pairs, groups.items(), strict=True):
+        first.tell("open", name, 0, least, timeout)
+        if not least:  # the late one is a newcomer
+            first.answer()
+        late.ask("open", name, 0, least, timeout)
+        if least:
+            first.answer()
+        until(lambda: first.ask("info")["programs"] == 2, "both have ranks")
+        first.ask("listen")
+        first.tell("sum", "i32", "sum", 7, 8, 1)
+    wanted = [sum(column) for column in zip(numbers(1, 8), numbers(2, 8), strict=True)]
+    for (first, late), name in zip(pairs, groups, strict=True):
+        expect("waits for the other programs" in first.answer().get("warning", ""), f"{name} waits")
+        answers = [late.ask("sum", "i32", "sum", 7, 8, 2), first.answer()]
+        equal(same(answers)["first"], wanted, f"the sum of {name}")
+
+
+@case
 def group_with_ranks_fails_for_all(world):
     """A program that is later than the timeout, or ends, is in no sum: all get MEMBER_LOST, which tells the two apart."""
     peers = mesh_of(world, 3)
