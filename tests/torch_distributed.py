@@ -32,8 +32,8 @@ BARRIER_S = 120  # for the barrier of the tests themselves, whose 10 s a busy ma
 MIN_SELECTED = 50  # With fewer, PyTorch has changed the way in which it marks its tests.
 # Two ranks that find each other through the mesh. 80 MiB are more than a receiver keeps unread.
 MESSAGES = """
-import torch, torch.distributed as dist, mycel.torch
-dist.init_process_group("mycel", init_method="mycel://messages?ranks=2")
+import os, torch, torch.distributed as dist, mycel.torch
+dist.init_process_group("mycel", init_method="mycel://messages?ranks=2&trust=" + os.environ["HOSTS"])
 large, small = torch.arange(20 << 20, dtype=torch.float32), [torch.full((3,), float(i)) for i in range(8)]
 if dist.get_rank() == 0:
     dist.send(large, 1)
@@ -48,10 +48,11 @@ dist.destroy_process_group()
 """
 # Each asks for the rank that the mesh's order gives the other one in one of two turns. Doubling needs no rounding.
 SMALL_SUMS = """
-import sys, torch, torch.distributed as dist, mycel.torch
+import os, sys, torch, torch.distributed as dist, mycel.torch
 for turn in (0, 1):
     asked = int(sys.argv[1]) ^ turn
-    dist.init_process_group("mycel", init_method=f"mycel://sums{turn}", rank=asked, world_size=2)
+    address = f"mycel://sums{turn}?trust={os.environ['HOSTS']}"
+    dist.init_process_group("mycel", init_method=address, rank=asked, world_size=2)
     assert dist.get_rank() == asked
     for kind in (torch.float16, torch.bfloat16, torch.float32, torch.float64, torch.complex64):
         given = torch.tensor([3e4, 1.23e-5, 2.345, float("-inf")], dtype=kind)
@@ -67,7 +68,7 @@ CTRL_C = """
 import fcntl, os, signal, sys, threading, torch, torch.distributed as dist, mycel.torch
 rank, lock = int(sys.argv[1]), open(os.environ["TEMP_DIR"] + "/rank-0", "w")
 if rank == 0: fcntl.flock(lock, fcntl.LOCK_EX)
-dist.init_process_group("mycel", init_method="mycel://ctrl-c", rank=rank, world_size=2)
+dist.init_process_group("mycel", init_method="mycel://ctrl-c?trust=" + os.environ["HOSTS"], rank=rank, world_size=2)
 if rank == 1:
     fcntl.flock(lock, fcntl.LOCK_EX)
     sys.exit()
@@ -145,7 +146,9 @@ def own_test(name: str, homes: list[Path]) -> unittest.TestCase:
     """A test of OWN: two programs, which get their numbers."""
 
     def run() -> None:
-        env = {**os.environ, "PYTHONPATH": str(ROOT / "python")}
+        import mycel
+        hosts = ",".join(mycel.connect(home).members()[0].id for home in homes[:2])
+        env = {**os.environ, "PYTHONPATH": str(ROOT / "python"), "HOSTS": hosts}
         programs = [subprocess.Popen([sys.executable, "-c", OWN[name], str(k)], env={**env, "MYCEL_HOME": str(homes[k])}) for k in (0, 1)]
         try:
             assert [program.wait(120) for program in programs] == [0, 0]

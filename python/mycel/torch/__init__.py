@@ -4,7 +4,7 @@
 
     mycel.torch.together(trainer, "flowers", send=["data"])         # train on every lent machine: help(together)
     outer = mycel.torch.DiLoCo(model, group="flowers", every=500)   # train with friends who come and go: help(DiLoCo)
-    torch.distributed.init_process_group("mycel", init_method="mycel://flowers?ranks=4")   # or as a backend
+    torch.distributed.init_process_group("mycel", init_method="mycel://flowers?ranks=4&trust=ben")   # a backend
 
 Collectives of the backend give the same bits on all ranks, whatever their machines.
 """

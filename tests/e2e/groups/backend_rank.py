@@ -65,7 +65,7 @@ def sums() -> Any:
 def asks() -> Any:
     """FOLDER is the group's name, and RANK the one that the script asks for."""
     try:
-        group = link.open_rendezvous(f"mycel://{FOLDER}?ranks={SIZE}&rank={RANK}&world_size={SIZE}")
+        group = link.open_rendezvous(f"mycel://{FOLDER}?ranks={SIZE}&rank={RANK}&world_size={SIZE}&trust=p1,p2")
         rank = group.rank
         group.all_gather()
     except ValueError as error:
@@ -73,6 +73,24 @@ def asks() -> Any:
     except mycel.MemberLost:
         return "MemberLost"
     return rank
+
+
+def trusts() -> int | str:
+    """FOLDER is the group's name. The address names nobody."""
+    try:
+        return len(link.open_rendezvous(f"mycel://{FOLDER}?ranks={SIZE}").all_gather())
+    except (mycel.Refused, mycel.MemberLost) as error:
+        return str(error)
+
+
+def meets() -> int | str:
+    """Rank 1 knows the group's name, but doesn't write to the store."""
+    try:
+        if RANK == 0:
+            return link.open_link(Store(), RANK, SIZE, 600).size
+        return len(mycel.connect().group(Store().get("group").decode(), SIZE, rank=RANK).all_gather())
+    except (mycel.Refused, mycel.MemberLost) as error:
+        return str(error)
 
 
 def receives() -> Any:

@@ -56,6 +56,24 @@ def backend_ranks_are_who_they_say(world: World) -> None:
 
 
 @case
+def backend_takes_only_trusted_ranks(world: World) -> None:
+    """mycel:// refuses a member until it is one of your machines. A process group refuses one that its store lacks."""
+    peers = world.lab(2)
+
+    def meet(what: str, name: str) -> list[Any]:
+        return [seen(program) for program in [rank(world, peer, what, name, k) for k, peer in enumerate(peers)]]
+    refused = meet("trusts", "strangers")
+    expect("&trust=p2" in str(refused[0]) or "&trust=p1" in str(refused[1]), f"a refusal with its remedy: {refused}")
+    expect(2 not in refused, f"no rank exchanges data: {refused}")
+    refused = meet("meets", store(world, "store"))
+    expect("a program on p2 has taken a rank" in str(refused[0]), f"a rank that the store lacks: {refused}")
+    for peer, other in zip(peers, ("p2", "p1"), strict=True):
+        peer.json("mine", other)
+    until(lambda: all(peer.json("mine")["machines"][0]["state"] == "mine" for peer in peers), "both have agreed")
+    equal(meet("trusts", "own"), [2, 2], "ranks on one owner's machines")
+
+
+@case
 def backend_rank_ends_without_waiting_for_others(world: World) -> None:
     """After Ctrl-C, an exception or a timeout its open sum is cancelled; a rank that ends in order finishes it."""
     peer = world.founder()

@@ -353,7 +353,8 @@ def ddp(rank: str) -> None:
     import torch.distributed as dist
     me, patience = int(rank), datetime.timedelta(seconds=GUARD)
     kept = dist.FileStore("store")
-    for attempt, way in enumerate([{"store": kept}] * 2 + [{"init_method": "mycel://again?ranks=2"}] * 2):
+    address = "mycel://again?ranks=2&trust=anna,ben"
+    for attempt, way in enumerate([{"store": kept}] * 2 + [{"init_method": address}] * 2):
         if attempt == 1 and me == 0:  # rank 1 finds the name of the last group, and waits there
             until(lambda: any("waits for 2 programs" in text for text in open("warnings-1")), "rank 1 waits")
         handler = logging.FileHandler(f"warnings-{me}", "w")

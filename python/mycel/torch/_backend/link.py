@@ -21,7 +21,7 @@ from mycel.group import NAN
 from .time_limit import MAX_SECONDS, Status, TimedOut, TimeLimit, bounded
 
 if TYPE_CHECKING:
-    from mycel import Group, Mesh, Message
+    from mycel import Group, Member, Mesh, Message
 
     from .collective import Collective
 
@@ -251,6 +251,39 @@ def _open_group(mesh: Mesh, name: str, size: int, rank: int | None, timeout: flo
         watcher.join()
 
 
+def _host_key(name: str, member: Member) -> str:
+    """The store's key by which a rank names its member, before it joins the group `name`."""
+    return f"{name}-host-{member.id}"
+
+
+def _refuse_strangers(group: Group, store: Store) -> None:
+    """Any member can see a group's name and take a free rank, but only real ranks reach the store."""
+    members = {_host_key(group.name, member): member for member in group.members}
+    if store.check(list(members)):
+        return
+    group.close()
+    names = ", ".join(member.name for key, member in members.items() if not store.check([key]))
+    raise mycel.Refused(f"a program on {names} has taken a rank, although it is no part of this process group: "
+                        "start the ranks again, with one version of mycel")
+
+
+def _refuse_untrusted(group: Group, named: set[bytes]) -> None:
+    """Ranks unpickle each other's objects, so each one can run code in the others."""
+    mesh = group.mesh
+    own = {bytes.fromhex(row["id"]) for row in mesh.command("mine")["machines"] if row["state"] == "mine"}
+    trusted = {*named, *own, *mesh._roster.trusted()}
+    names = ",".join(sorted({member.name for member in group.members if member.key not in trusted}))
+    if names:
+        # A rank that is still opening the group would otherwise wait for a new one, and never hear of the refusal.
+        timer = threading.Timer(_ANSWER_S, library.mycel_cancel, [mesh._handle])
+        timer.start()
+        with contextlib.suppress(mycel.Error), group:
+            group.all_gather()
+        timer.cancel()
+        raise mycel.Refused(f"a program on {names} has a rank of '{group.name}', and could run any code as you. If you "
+                            f"trust it with this machine, add &trust={names} to the address")
+
+
 def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Group:
     """Joins the group whose name rank 0 puts into the store.
 
@@ -265,6 +298,9 @@ def _meet(mesh: Mesh, store: Store, rank: int, size: int, timeout: float) -> Gro
             pause = min(2 * pause, _LOOK_S)
             continue
         name = store.get("group")
+        claim = _host_key(name.decode(), mesh.members()[0])
+        store.set(claim, "1")
+        store.check([claim])  # A TCPStore's `set` doesn't wait, but it is served before this.
 
         def is_over(name: bytes = name) -> bool:
             return time.monotonic() > end or store.get("group") != name
@@ -288,10 +324,7 @@ def open_link(store: Store, rank: int, size: int, timeout: float, home: str | No
         store.set("group", f"{family}-{secrets.token_hex(8)}")
     mesh = mycel.connect(home)
     group = _meet(mesh, store, rank, size, timeout)
-    # Ranks with the package of 1.8 read these keys, and would otherwise cut tensors differently.
-    store.set(f"{group.name}-meets-{rank}", "1")
-    store.set(f"{group.name}-cuts-{rank}", "1")
-    store.check([f"{group.name}-cuts-{rank}"])  # A TCPStore's `set` doesn't wait, but it is served before this.
+    _refuse_strangers(group, store)
     link = MeshLink(mesh, group, timeout, excuse)
     for _ in range(_MEETING):
         link.all_gather(b"")
@@ -299,7 +332,7 @@ def open_link(store: Store, rank: int, size: int, timeout: float, home: str | No
 
 
 def open_rendezvous(url: str, timeout: float = math.inf) -> Group:
-    """Opens the group of mycel://NAME?ranks=N. PyTorch adds the script's `rank` and `world_size` to the address."""
+    """Opens the group of mycel://NAME?ranks=N&trust=A,B. PyTorch adds `rank` and `world_size` to the address."""
     parts = urlparse(url)
     query = parse_qs(parts.query)
     sizes = {int(query[key][0]) for key in ("ranks", "world_size") if key in query} - {-1}
@@ -312,10 +345,13 @@ def open_rendezvous(url: str, timeout: float = math.inf) -> Group:
         raise ValueError(f"invalid rank {rank}: {ranks} ranks count from 0 to {ranks - 1}")
     end = time.monotonic() + bounded(timeout)
     wanted_rank = None if rank < 0 else rank
-    group = _open_group(mycel.connect(), parts.netloc, ranks, wanted_rank, timeout=None,
+    mesh = mycel.connect()
+    named = {mesh.member(name).key for names in query.get("trust", []) for name in names.split(",")}
+    group = _open_group(mesh, parts.netloc, ranks, wanted_rank, timeout=None,
                         gives_up=lambda: time.monotonic() > end)
     if not group:
         raise mycel.TimedOut(f"timed out: not all {ranks} ranks of {parts.netloc} came within {timeout:g} s")
+    _refuse_untrusted(group, named)
     if rank >= 0 and group.rank != rank:
         group.close()
         raise ValueError(f"another program of {parts.netloc} has rank {rank}: give each its own `rank`, or none")
