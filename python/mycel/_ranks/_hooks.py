@@ -284,7 +284,7 @@ def install() -> None:
         changes["transformers.trainer"] = _change_trainer
     if _rank.HOSTS > 1:
         changes["torch.utils.data.distributed"] = _check_sampler
-        changes |= dict.fromkeys(_launchers.LAUNCHERS, _launchers.warn_of_inner_launcher)
+        changes |= dict.fromkeys(_launchers.LAUNCHERS, _launchers.refuse_inner_launcher)
     if _rank.IS_LAUNCHED:
         atexit.register(_report_gpu_use)
     if _rank.IS_LAUNCHED and str(_rank.RANK) != _rank.LOCAL_RANK:

@@ -96,12 +96,11 @@ def _count_all_gpus(module: ModuleType) -> None:
     replace(module, "device_count", device_count)
 
 
-def warn_of_inner_launcher(launcher: ModuleType) -> None:
-    """Makes a launcher warn when a rank of a job on several hosts calls it."""
-    def launch(call: Call, _given: Given) -> object:
-        _rank.warn("a rank starts a launcher of its own, so each host trains apart from the others. "
-                   f"One launch spans the hosts with: mycel job run --gpus N --nnodes {_rank.HOSTS} -- COMMAND")
-        return call()
+def refuse_inner_launcher(launcher: ModuleType) -> None:
+    """Makes a launcher end the job when a rank of a job on several hosts calls it."""
+    def launch(_call: Call, _given: Given) -> None:
+        _rank.refuse("a rank starts a launcher of its own, so each host would train apart from the others. "
+                     f"One launch spans the hosts with: mycel job run --gpus N --nnodes {_rank.HOSTS} -- COMMAND")
 
     intercept(launcher, LAUNCHERS[launcher.__name__], launch)
 

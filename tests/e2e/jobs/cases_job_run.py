@@ -158,7 +158,7 @@ def launchers_span_hosts(world: World) -> None:
 
 @case
 def commands_that_stay_apart_fail(world: World) -> None:
-    """Without a launcher, or with samples by the local rank. A launcher inside of a rank gets a warning."""
+    """Without a launcher, with samples by the local rank, or with a launcher inside of a rank."""
     python = real_torch(world)
     start = begin(world, python)
     start("--nnodes", "2", "--", "true").ends(1, "never called a launcher")
@@ -170,7 +170,7 @@ def commands_that_stay_apart_fail(world: World) -> None:
     job = start("--nnodes", "2", "--", "sh", "-c", "torchrun --nproc-per-node 2 sample.py; true")
     job.ends(2, "DistributedSampler")
     inner = "torchrun --standalone --local-addr 127.0.0.1 --no-python true".split()
-    Job(world, world.peer("anna"), python, "--trust", "ben", "--no-python", *inner).says("mycel job run --gpus N")
+    Job(world, world.peer("anna"), python, "--trust", "ben", "--no-python", *inner).ends(2, "mycel job run --gpus N")
 
 
 @case
