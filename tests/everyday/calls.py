@@ -38,7 +38,7 @@ def finds_a_shell(_):
 
 
 def runs_a_program():
-    return subprocess.run(["echo", "data", "."], capture_output=True, text=True, check=True).stdout
+    return subprocess.run(["echo", "two", "words"], capture_output=True, text=True, check=True).stdout
 
 
 def starts_python():

@@ -38,12 +38,6 @@ def tables():
     class Level(enum.IntEnum):
         HIGH = 2
     check("counts by label", lambda: total([pd.Series(list(text)).value_counts() for text in ("aab", "bc")]).to_dict())
-    check("a matrix with named columns", lambda: total([pd.DataFrame({"cat": [n, 3], "dog": [2, 4]}) for n in (1, 2)]).values.tolist())
-    check("a row of sums", lambda: total([pd.DataFrame([{"rows": n, "sum": n / 2}]) for n in (1, 2)]).to_dict("records"))
-    check("unnamed keys in descending order", lambda: total([pd.DataFrame({"a": [1, 2], "b": [3, 4]}, [5, 1])] * 2).to_dict())
-    check("ordered categories of each file", lambda: total([counts(list(marks), ordered=True) for marks in ("ab", "bc")]).to_dict())
-    check("ordered categories as columns",
-          lambda: total([pd.crosstab(pd.Series(["x", "y"]), pd.Categorical(list(marks), ordered=True)) for marks in ("ab", "bc")]).values.tolist())
     check("the maximum of ordered numbers", lambda: total([pd.Series(pd.Categorical(marks, ordered=True)) for marks in ([1, 2], [3, 0])], "max").tolist())
     check("ordered categories that agree", lambda: total([counts(["low"], categories=["low", "high"], ordered=True)] * 2).to_dict())
     check("bins over each file's range", lambda: mesh.map_reduce(own_bins, [[0.5, 1.5], [1.5, 2.5]]).tolist())
@@ -53,8 +47,6 @@ def tables():
     check("enums in cells", lambda: total([pd.Series([Level.HIGH], dtype=object)] * 2).tolist())
     check("calendar weeks", lambda: resampled("W"))
     check("days", lambda: resampled("D")[10:14])
-    check("weekly readings on different days",
-          lambda: total([pd.Series(1, pd.date_range(day, periods=2, freq="7D")) for day in ("2024-01-01", "2024-01-02")]).index.day.tolist())
 
 
 def apart():

@@ -133,8 +133,8 @@ class Call:
         return [*([self.function.data] if self.function else []), b"".join(map(_data, self.pickles)),
                 *(_data(self.buffers[at]) for at in self.results), *(one for call in self._initializer() for one in call.code())]
 
-    def hear_draws(self, report: str) -> None:
-        self.job.hear_draws(self.pace, report)
+    def hear_draws(self, report: str) -> str:
+        return self.job.hear_draws(self.pace, report)
 
     def begin(self) -> bool:
         """False: it was cancelled, or has a result."""
@@ -154,7 +154,8 @@ class Job:
     """The calls of one executor or map. Only the pool's thread changes it, but for `cancelling` and `private`."""
 
     def __init__(self, trusted: Callable[[dict[str, Any]], bool], wanted: Needs, here: float, packages: tuple[str, ...],
-                 in_caller: Callable[[Original, Future, str], None], hear_draws: Callable[[str, str], None], falls_back: bool = False) -> None:
+                 in_caller: Callable[[Original, Future, str], None], hear_draws: Callable[[str, str], str],
+                 falls_back: bool = False) -> None:
         self.trusted, self.needs, self.here, self.packages, self.in_caller = trusted, wanted, here, packages, in_caller
         self.hear_draws = hear_draws  # gets a call's pace, and its worker's report on random numbers (mycel/_scheduler/_generators.py)
         world = wanted.world._replace(watched=()) if here == math.inf else wanted.world

@@ -88,7 +88,7 @@ class Executor(concurrent.futures.Executor):
         wanted = wanted._replace(world=_reach.complete(wanted.world, mesh._roster.is_own_machine()))
         fits_here = not wanted.are_special() and _reach.is_here(wanted.world)
         self._open: set[Future] = set()
-        self.places = Places(self.pool.warn, wanted.world.draws, self._open)
+        self.places = Places(wanted.world.draws, self._open)
         self.job = Job(truster(mesh, trust), wanted, here if fits_here else 0, packages, Caller().add,
                        self.places.hear, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
@@ -144,8 +144,7 @@ class Executor(concurrent.futures.Executor):
                 if function is None or original[0] is not last:
                     function = None
                     last, function = original[0], self.pickle(original[0])
-                call = self._pack(future, self.places.add(original, function), function)
-                self.places.check_arguments(original, call.marks, function[2])
+                call = self.pack_with_stream(future, original, function, self._pack)
                 if call.buffers and call.awaited():
                     self._await(call)
                 else:
@@ -226,6 +225,14 @@ class Executor(concurrent.futures.Executor):
         if call.awaited():
             self._fill(call)
         return call
+
+    def pack_with_stream(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str],
+                         pack: Callable[..., Call]) -> Call:
+        """The call of `pack`, with all that a worker must know about its random generators."""
+        placed = self.places.add(original, function)
+        call = pack(future, placed, function)
+        marked = self.places.mark_copies(placed, call.marks)
+        return pack(future, marked, function) if marked else call
 
     def _pack(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
         """The call, with the settings that the script has changed."""

@@ -1,31 +1,27 @@
 """The caller's search for random generators in calls, by the marks of their pickles (mycel/_scheduler/_calls.py). mycel/_workers/_streams.py gives their
-copies different streams. Where it can't, or where a script may have meant the same numbers, the caller warns."""
+copies different streams. Where it can't, or where a script may have meant the same numbers, the calls fail."""
 import itertools
 import random
 import re
 import sys
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Sized
+from collections.abc import Iterable, Iterator, Sized
 from typing import Any
 
 from mycel._scheduler._calls import Original, Shared
 from mycel._workers import _streams
-from mycel._workers._worker import STREAM
+from mycel._workers._worker import COPIED, STREAM
 from mycel._workers._world import NOISE, PARAMETERS
 
 MARK = re.compile(r"numpy\.random\S* \w*(ctor|Generator|RandomState)|torch(\._C)? Generator")  # its module and name
-SAME_IN_SHARDS = ("the function or its arguments hold a random generator, and each shard gets a copy of it, so all draw the same numbers. Make one for "
-                  "each call, as in numpy.random.default_rng([seed, mycel.shard_number()])")
-SAME_IN_WORKERS = ("the function holds a random generator, and each worker gets a copy of it. If calls draw from it, all workers draw the same numbers. "
-                   "Make one in each call, from a seed among its arguments")
-SAME_IN_CALLS = ("several calls have one random generator among their arguments, and each gets a copy of it, so all draw the same numbers. Give each call "
-                 "its own, as from rng.spawn(count), or a seed")
-FIRST_CALL_ONLY = ("a worker drew from a random generator in its first call and in no later one. mycel gives each worker other random numbers, so weights or "
-                   f'a projection that are drawn once differ by worker, and the results are wrong. For the same numbers in all workers, pass draws="{PARAMETERS}". '
-                   f'If they should differ, pass draws="{NOISE}"')
-UNSEEDED = ("workers drew different parameters in their first calls, from a global generator or one of a module. A seed that your script sets has no effect in "
-            "them, so the results are wrong. Seed that generator in your module or just before the draw, or draw from numpy.random.default_rng(SEED)")
+FIRST_CALL_ONLY = ("a worker drew from a random generator in its first call and in no later one. mycel gives each "
+                   "worker other random numbers, so weights or a projection that are drawn once differ by worker. For "
+                   f'the same numbers in all workers, pass draws="{PARAMETERS}". If they should differ, pass '
+                   f'draws="{NOISE}"')
+UNSEEDED = ("workers drew different parameters in their first calls, from a global generator or one of a module. A "
+            "seed that your script sets has no effect in them. Seed that generator in your module or just before the "
+            "draw, or draw from numpy.random.default_rng(SEED)")
 REPORTED_MOST = 4096  # pairs of a generator and a worker that the caller keeps for one function
 FUNCTIONS_MOST = 256  # of an executor, likewise
 
@@ -84,8 +80,10 @@ class Reports:
             elif key and len(self._states) < REPORTED_MOST:
                 self._states[tuple(key)] = state
 
-    def warning(self, draws: str) -> str:
-        """The warning that they call for, or "". If all workers have left a generator in one state, the call has seeded it by itself, or they have drawn the same."""
+    def find_fault(self, draws: str) -> str:
+        """The reason why the results are wrong, or "".
+
+        If all workers have left a generator in one state, the call has seeded it, or they have drawn the same."""
         by_name: dict[str, list[str]] = {}
         for (name, *_), state in self._states.items():
             by_name.setdefault(name, []).append(state)
@@ -99,49 +97,48 @@ class Reports:
 
 
 class Places:
-    """Numbers an executor's calls of each function that draws from a generator, for `_worker.take_stream`, and hears the workers' reports. `warn` takes
-    a pace and a text, `draws` is the script's keyword, and `unfinished` has the executor's open futures."""
+    """Numbers an executor's calls of each function that holds a generator, and hears the workers' reports.
 
-    def __init__(self, warn: Callable[[str, str], None], draws: str, unfinished: Sized) -> None:
-        self._warn, self._draws, self._unfinished = warn, draws, unfinished
+    `draws` is the script's keyword, and `unfinished` has the executor's open futures."""
+
+    def __init__(self, draws: str, unfinished: Sized) -> None:
+        self._draws, self._unfinished = draws, unfinished
         self._all_calls = itertools.count()
         self._lock = threading.Lock()
         self._reports: dict[str, Reports] = {}  # by pace
         self._counters: weakref.WeakKeyDictionary[Shared, Iterator[int] | None] = weakref.WeakKeyDictionary()
         self._last_states: set[tuple[int, bytes]] = set()  # of the generators among the last call's arguments
 
-    def check_arguments(self, original: Original, marks: set[Any], pace: str) -> None:
-        """Warns if a call has the generator of the call before it, in the same state. `marks` are those of the packed call."""
+    def mark_copies(self, original: Original, marks: set[Any]) -> Original | None:
+        """The call with COPIED, if it has the last call's generator in the same state. `marks` are its pickles'."""
         if self._draws:
-            return
+            return None
         before, self._last_states = self._last_states, _streams.states_in(original[1:]) if are_among(marks) else set()
-        if before & self._last_states:
-            self._warn(pace, SAME_IN_CALLS)
+        return (*original[:2], {**original[2], COPIED: True}) if before & self._last_states else None
 
     def add(self, original: Original, packed: tuple[Shared | None, set[Any], str]) -> Original:
         """The call, with its place if it needs one. `packed` is its pickled function."""
-        shared, marks, pace = packed
+        shared, marks, _ = packed
         if self._draws == NOISE:
             return *original[:2], {**original[2], STREAM: next(self._all_calls)}
         if shared is None or self._draws == PARAMETERS:
             return original
         if shared not in self._counters:
-            holds_generators = are_among(marks)
-            draws = holds_generators and bool(_streams.all_drawn_by_name(original[0]))
-            self._counters[shared] = itertools.count() if draws else None
-            if holds_generators and not draws:
-                self._warn(pace, SAME_IN_WORKERS)
+            self._counters[shared] = itertools.count() if are_among(marks) else None
         counter = self._counters[shared]
         return original if counter is None else (*original[:2], {**original[2], STREAM: next(counter)})
 
-    def hear(self, pace: str, report: str) -> None:
-        """Before a call's future gets its result. The last open call's result comes after the warning. Any thread."""
+    def hear(self, pace: str, report: str) -> str:
+        """Takes a call's report, and returns the reason why that call must fail, or "". Any thread.
+
+        A worker may take a report back, so only the last open call fails."""
         if not report and not self._reports:
-            return
+            return ""
         with self._lock:
             if report and (pace in self._reports or len(self._reports) < FUNCTIONS_MOST):
                 self._reports.setdefault(pace, Reports()).add(report)
-            due = {one: reports.warning(self._draws) for one, reports in self._reports.items()} if len(self._unfinished) <= 1 else {}
-        for one, text in due.items():
-            if text:
-                self._warn(one, text)
+            for one, reports in self._reports.items() if len(self._unfinished) <= 1 else ():
+                if fault := reports.find_fault(self._draws):
+                    del self._reports[one]
+                    return fault
+        return ""

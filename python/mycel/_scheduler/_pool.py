@@ -32,7 +32,6 @@ from mycel._scheduler._calls import Call, Job, Needs, Packer, settle
 from mycel._scheduler._channel import EXCEEDED, EXITED, LOST, REFUSED, STARTED, STATE, WAITS, YIELDED, Worker
 from mycel._scheduler._tasks import TaskError, ending, log
 from mycel._shipping import _memmaps, _reach
-from mycel._workers import _watch
 from mycel._workers._worker import ANSWER, IMPORTED, LAST, NOTE, RAN, RETURNED, USED
 
 if TYPE_CHECKING:
@@ -339,13 +338,8 @@ class Pool:
         elif data[:1] != bytes([USED]):
             worker.show(data)
         elif (call := next(iter(worker.open.values()), None)) and not worker.depends and not call.job.stays():
-            why = _reach.dependence(use := os.fsdecode(data[1:]), call.job.needs.world)
-            may_be_text = use[0] == _watch.ARGUMENT  # no more than that to the call
-            if not why or ((call.job.may_stay() or not may_be_text) and self.keep_here(call.job, call.pace, why)):
-                return
-            if may_be_text:
-                self.warn(call.pace, "results may be wrong", why)
-            else:
+            why = _reach.dependence(os.fsdecode(data[1:]), call.job.needs.world)
+            if why and not self.keep_here(call.job, call.pace, why):
                 worker.depends = why
 
     def _stay(self, job: Job) -> None:

@@ -267,7 +267,8 @@ def show(said: str, peer: str) -> None:
         print(f"{peer}: {line}", flush=True)
 
 
-def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: str = "", hear_draws: Callable[[str], None] | None = None) -> None:
+def open_result(future: Future, data: bytes, trusted: bool, peer: str, depends: str = "",
+                hear_draws: Callable[[str], str] | None = None) -> None:
     """`depends` says why the call needs this machine: then its result can't be relied on, but an exception may be the sign of it."""
     try:
         done, result, trace = _values.load(data, trusted)
@@ -278,8 +279,8 @@ def open_result(future: Future, data: Any, trusted: bool, peer: str, depends: st
     except Exception as error:  # a trusted pickle runs its classes' own code
         settle(future, error=TaskError(f"{peer} gave no valid result: {error}"))
     else:
-        if hear_draws:
-            hear_draws(trace if done and isinstance(trace, str) else "")
+        if hear_draws and (fault := hear_draws(trace if done and isinstance(trace, str) else "")):
+            depends = depends or fault
         if done:
             settle(future, result, TaskError(depends) if depends else None)
             return

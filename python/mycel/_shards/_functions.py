@@ -35,6 +35,7 @@ from mycel._shards._merger import Merger
 from mycel._shards._steps import Collection, Fault, Holders, Listener
 from mycel._shipping import _interpreter, _reach
 from mycel._workers import _holder, _installed, _streams, _totals
+from mycel._workers._worker import COPIED
 from mycel._workers._world import World, is_within
 
 if TYPE_CHECKING:
@@ -158,7 +159,8 @@ class Functions:
         self._executors[options].job.private = ""
         return self._executors[options]
 
-    def _pack(self, options: Options, function: Callable[..., Any], arguments: Iterable[tuple[Any, ...]]) -> tuple[Order, list[Call]]:
+    def _pack(self, options: Options, function: Callable[..., Any], arguments: Iterable[tuple[Any, ...]],
+              named: dict[str, Any] | None = None) -> tuple[Order, list[Call]]:
         """The order lacks its call and shared bytes."""
         with self._lock, _steps.pickled_collections() as found:
             executor = self._executor(options)
@@ -167,7 +169,7 @@ class Functions:
             packed = executor.pickle(function)
             if not all(one.whole for one in found.values()):
                 raise UsageError("the function itself refers to a collection of shards: pass that in args=, and it gets the shard")
-            calls = [executor.pack(UNUSED, (function, one, {}), packed) for one in arguments]
+            calls = [executor.pack(UNUSED, (function, one, named or {}), packed) for one in arguments]
             packages = (*options.packages, *{"numpy" for one in found.values() if one.shape is not None})
             for call in calls:
                 self._environments.note(call.marks, call.code, packages)
@@ -179,8 +181,9 @@ class Functions:
 
     def _over_shards(self, options: Options, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Order:
         order, (call,) = self._pack(options, function, [arguments])
-        if _generators.are_among(call.marks) and not options.needs.world.draws:
-            self.warn(order.pace, _generators.SAME_IN_SHARDS)
+        marks = call.marks.union(*(one.code[0] for one in order.inputs if one.whole))
+        if _generators.are_among(marks) and not options.needs.world.draws:
+            order, (call,) = self._pack(options, function, [arguments], {COPIED: True})
         tables = {one.table_rows for one in order.inputs if not one.whole and (one.shape is not None or one.table_rows is not None)}
         if len(tables) > 1:
             raise UsageError("a table's shards lie together only with those of a table with equally many rows: make arrays its columns, or Series")
@@ -304,7 +307,8 @@ class Functions:
             skipped[member] = data.decode(errors="replace")
         elif what == _steps.OUTPUT and data.startswith(_holder.USE_NOTE):
             if why := _reach.dependence(os.fsdecode(data.removeprefix(_holder.USE_NOTE)), order.options.needs.world):
-                self.warn(order.pace, "results may be wrong", why)
+                self._greetings.pop(self._world(order), None)  # Its workers may have kept what they saw.
+                raise DependenceError(why)
         elif what == _steps.OUTPUT and data.startswith(_streams.DRAW_NOTE):
             draws.add(data)
         elif what == _steps.OUTPUT and data.startswith(_streams.FIRST_DRAWS_NOTE):
@@ -356,8 +360,8 @@ class Functions:
                     one.offers = order.offers
                 if order.offers:
                     order.offers.note_step(skipped)
-                if warning := order.first_draws.warning(order.options.needs.world.draws):
-                    self.warn(order.pace, warning)
+                if fault_text := order.first_draws.find_fault(order.options.needs.world.draws):
+                    raise TaskError(fault_text)
                 return total, made
             except Fault as fault:
                 if may_share and fault.data.rstrip().endswith(_streams.SHARED.encode()):

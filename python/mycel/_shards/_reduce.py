@@ -14,7 +14,7 @@ from mycel._scheduler._tasks import DependenceError, Task, TaskError, cleared
 from mycel._shards._functions import Options, parse_op
 from mycel._shards._merger import ERRORS, Merger
 from mycel._shards._steps import Collection, HolderFunction
-from mycel._workers import _labels, _totals
+from mycel._workers import _labels, _totals, _watch
 from mycel._workers._holder import count_rows
 from mycel._workers._worker import REDUCTION
 
@@ -22,10 +22,12 @@ if TYPE_CHECKING:
     from mycel._mesh import Mesh
 
 INPUTS_MOST = 100_000
-UNEVEN = '"mean" is the mean of the results, and {}, so the rows don\'t weigh equally. mycel.stats.mean gives the pooled mean of all rows'
+UNEVEN = ('"mean" is the mean of the results, and {}, so the rows don\'t weigh equally. Add up sums and counts, or use '
+          "mycel.stats.mean")
 GROUPS_UNEVEN = "a table's label may stand for more rows in one result than in another"
-UNNAMED = ("the results have an index of unnamed integers, so their rows are added by these numbers. If these are row numbers and a column has group "
-           "keys, the total is wrong: make the keys the index, by groupby(as_index=True) or set_index(). Otherwise name the index, by rename_axis()")
+UNNAMED = ("they have an index of unnamed integers. If these are row numbers, a column of group keys would be added "
+           "up: make the keys the index, by groupby(as_index=True) or set_index(). To add the rows by these numbers, "
+           "name the index, by rename_axis()")
 
 
 class Reduction(Task):
@@ -33,7 +35,7 @@ class Reduction(Task):
 
     def __init__(self, executor: Executor, function: Callable[..., Any], inputs: list[Any], op: str, args: tuple[Any, ...]) -> None:
         total, packed = Future(), executor.pickle(function)
-        calls = [executor.pack(total, executor.places.add((function, (one, *args), {}), packed), packed)
+        calls = [executor.pack_with_stream(total, (function, (one, *args), {}), packed, executor.pack)
                  for one in inputs]
         if executor.job.private:  # every member can read a task's files
             raise DependenceError(f"{executor.job.why_private()}True")
@@ -57,8 +59,11 @@ def _differing(lengths: Iterable[Any], what: str) -> str:
     return f"the {what} have from {min(known)} to {max(known)} rows" if len(known) > 1 else ""
 
 
-def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn: Callable[[str], None], uneven: str = "") -> Any:
-    """The flat total in the results' shape. A ranking gets the inputs instead of their places. `uneven` says how shards differ in length."""
+def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn: Callable[[str], None],
+            uneven: str = "", is_divided: bool = False) -> object:
+    """The flat total in the results' shape. A ranking gets the inputs instead of their places.
+
+    `uneven` says how shards differ in length. `is_divided`: mycel has chosen the shards' rows, and not the user."""
     def unevenness() -> str:
         return uneven or _differing((count_rows(one) for one in inputs or () if hasattr(one, "shape")), "inputs")
 
@@ -69,8 +74,10 @@ def _shaped(flat: Callable[[], Any], inputs: Sequence[Any] | None, op: str, warn
         keys, leaves = ("".join(total), total.values()) if isinstance(total, dict) else ("", [total])
         tables = [leaf for leaf in leaves if hasattr(leaf, "iloc")]
         if any(map(_labels.has_unnamed_integers, tables)):
-            warn(UNNAMED)
+            raise ValueError(UNNAMED)
         if op == "mean" and (how := unevenness() or GROUPS_UNEVEN * bool(tables)):
+            if is_divided:
+                raise ValueError(UNEVEN.format(how))
             warn(UNEVEN.format(how))
         if ":" in op:
             total = {key: ranking(best) for key, best in total.items()} if isinstance(total, dict) else ranking(total)
@@ -110,7 +117,10 @@ def by_task(executor: Executor, function: Callable[..., Any], inputs: list[Any],
                 raise
             if _totals.UNFIT in str(error):
                 return by_calls(executor, function, inputs, op, args)
-            executor.job.needs = executor.job.needs._replace(world=cleared(executor.job.needs.world, error, rounds))
+            world = cleared(executor.job.needs.world, error, rounds)
+            if _watch.ANY in world.cleared:  # A task can't report uses without failing.
+                return by_calls(executor, function, inputs, op, args)
+            executor.job.needs = executor.job.needs._replace(world=world)
     task.thread.join()  # the command still ends the task
     return _shaped(lambda: total, inputs, op, _warner(executor.mesh, function))
 
@@ -143,7 +153,10 @@ def run(mesh: "Mesh", options: Options, function: Callable[..., Any], inputs: Co
     parse_op(op)
     if isinstance(inputs, Collection):
         flat = mesh._python_steps().total(options, function, inputs, args, op)
-        return _shaped(flat, None, op, _warner(mesh, function), _unevenness(mesh, options, inputs) if op == "mean" else "")
+        uneven = _unevenness(mesh, options, inputs) if op == "mean" else ""
+        has_rows = inputs.shape is not None or inputs.table_rows is not None
+        is_divided = has_rows and not inputs.offers and inputs.shards_most > 1
+        return _shaped(flat, None, op, _warner(mesh, function), uneven, is_divided)
     listed = list(inputs)
     if not 0 < len(listed) <= INPUTS_MOST:
         raise UsageError(f"map_reduce takes 1 to {INPUTS_MOST} inputs, not {len(listed)}")

@@ -20,9 +20,10 @@ from mycel._workers._totals import BLOCK_NUMBERS, array_of, load_numpy, load_pan
 DTYPE = re.compile(r"[<>|]([biuf][1248]|[mM]8\[\w+\])")
 KEPT_DTYPE = re.compile(r"U?Int\d+|Float\d+|boolean|string|object")  # pandas infers the others from the labels
 CACHED_BYTES = 4096  # of an axis that many results may have alike
-UNORDERED = ("the results have different ordered categories, so the total's labels are plain values, sorted as such. If a label means something else in "
-             "each result, the total is wrong. Give all calls one CategoricalDtype, or the same bins")
-MAY_BE_SHIFTED = "the results have times of the frequency {} that lie on different grids. If these stand for bins, as after resample, the total is wrong"
+UNORDERED = ("they have different ordered categories, so a label may mean something else in each. Give all calls one "
+             "CategoricalDtype or the same bins, or make the labels plain values, by astype(object)")
+MAY_BE_SHIFTED = ("they have times of the frequency {} on different grids, which may stand for bins that overlap. Give "
+                  "all calls the same bins. If the times are single readings, set each result's index.freq to None")
 MIXED = "some results have labels, and others don't"
 Warn = Callable[[str], None]
 
@@ -192,7 +193,7 @@ def _check_grids(index: Any, level: int, results: dict[_Axis, Any], warn: Warn) 
         if are_bins:
             _bins.check_grids(index, level, frequency, [(read_label(axis.bins[level][1]), own) for axis, own in results.items()], warn)
         else:
-            warn(MAY_BE_SHIFTED.format(frequency))
+            raise ValueError(MAY_BE_SHIFTED.format(frequency))
 
 
 def _check_bins(index: Any, axes: list[_Axis], positions: list[Any], warn: Warn) -> None:
@@ -205,8 +206,9 @@ def _check_bins(index: Any, axes: list[_Axis], positions: list[Any], warn: Warn)
         if has_more_labels and all(map(_bins.are_bins, labels)) and (pair := _bins.overlap(index, level)):
             raise ValueError(_bins.OVERLAPPING.format(*pair))
         are_ordered = all(isinstance(one, pandas.CategoricalIndex) and one.ordered for one in labels)
-        if are_ordered and _common_categories([one.dtype for one in labels]) is None:
-            warn(UNORDERED)
+        are_intervals = all(map(_bins.are_bins, labels))  # These mean the same in each result.
+        if are_ordered and not are_intervals and _common_categories([one.dtype for one in labels]) is None:
+            raise ValueError(UNORDERED)
 
 
 # ---- columns ----

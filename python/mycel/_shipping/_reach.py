@@ -3,7 +3,6 @@ and the verdict on uses that a worker's watch reports (mycel/_workers/_watch.py)
 import contextlib
 import json
 import locale
-import logging
 import os
 import pickle
 import re
@@ -24,7 +23,6 @@ SPARED_BYTES = 48  # of these words for each member in `spared`, at most
 ROUNDS_MOST = 3  # for which a step starts anew since its uses were harmless
 CATEGORIES = locale.LC_CTYPE, locale.LC_NUMERIC, locale.LC_TIME, locale.LC_COLLATE, locale.LC_MONETARY, locale.LC_MESSAGES
 LOCALE_VARIABLES = ("LANG", "LANGUAGE", "LC_ALL", "LC_CTYPE", "LC_NUMERIC", "LC_TIME", "LC_COLLATE", "LC_MONETARY", "LC_MESSAGES")
-log = logging.getLogger("mycel")
 
 
 # ---- the user's arguments ----
@@ -174,13 +172,18 @@ def _of_file(kind: str, name: str, world: World) -> str:
     verb = {_watch.READ: "reads", _watch.LIST: "lists the files of", _watch.ARGUMENT: "gets the path"}[kind]
     is_named = any(is_within(path, named) for named, _ in world.folders)
     remedy = "Give it the absolute path" if is_named else f"Pass the file's data instead, or add folders=[{folder!r}] if members lend that folder"
+    if kind == _watch.ARGUMENT:
+        remedy += ". If the call doesn't open it, add folders=[]"
     return f"a call {verb} {_shown(path)}, which a member's sandbox lacks. {remedy}"
 
 
 def dependence(use: str, world: World) -> str:
     """How the use makes a call depend on this machine, and the remedy; "": it is harmless. Any text may come."""
     kind, name = use[:1], use[1:]
-    if kind == _watch.VARIABLE and VARIABLES in world.watched:
+    if use == _watch.VARIABLE + _watch.ALL_VARIABLES and VARIABLES in world.watched and not world.env:
+        return ("a call copies os.environ, and a member's sandbox lacks your variables. Name those that it needs, as "
+                "in env=['NAME'], or add env=[] if it needs none")
+    if kind in (_watch.VARIABLE, _watch.SETTING) and VARIABLES in world.watched:
         name, has_default, default = name.partition("=")
         differs = name.isidentifier() and name in os.environ and not (has_default and os.environ[name] == default)
         return f"a call reads the variable {name}, which a member's sandbox lacks. Add env=[{name!r}]" if differs else ""
@@ -204,7 +207,4 @@ def first_dependence(uses: Iterable[str], world: World) -> str:
 
 def cleared(world: World, uses: list[str], rounds: int) -> World:
     """The world for the next try of a step, after so many that ended with harmless uses."""
-    if rounds >= ROUNDS_MOST:
-        log.warning("the calls look for many files or variables that this machine lacks, too, such as %s. Further ones aren't checked, and a "
-                    "member's sandbox has none of yours", _shown(uses[0][1:]))
     return world._replace(cleared=(*world.cleared, *uses, *[_watch.ANY] * (rounds >= ROUNDS_MOST)))

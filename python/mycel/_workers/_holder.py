@@ -32,7 +32,7 @@ RESULT, ERROR = range(2)
 TOTAL, EACH, KEEP, VALUES = range(4)  # what becomes of the results. VALUES: the caller adds them up
 KEPT_BYTES = 64 << 10  # from this size on, a function is loaded again only if calls change it
 USE_NOTE = b"\0use:"  # begins a note with a use that may be harmless (mycel/_workers/_watch.py), among a call's output
-TOLD_MOST = 256  # such notes in a step
+TOLD_MOST = 4096  # such uses that a worker remembers, so as not to repeat them
 STATE_NOTE = b"\0state"  # a note that calls over plain inputs keep changing their function
 DROPPED_NOTE = b"\0dropped"  # a note that files which a loader has made were removed with its copy
 NEIGHBOURS_NOTE = b"\0neighbours"  # a note that a loader gave another result with its copy apart
@@ -350,12 +350,12 @@ class Step:
         plan, totals = self._plan, self.modules["totals"]
         function, arguments, named = self.worker.load(*call)
         self.modules["watch"].see_arguments(function, arguments, named)
-        first_draws = None
+        first_draws, copies = None, contextlib.nullcontext()
         if self._streams:
             first_draws = self._streams.begin_call(place, arguments[2:] if function is self.worker.with_settings else arguments)
         elif plan.call:
-            self.worker.take_stream(self.modules, call[0], function, arguments, named)
-        with self._reporting(first_draws), self._reporting(self._watch_modules(call[0])):
+            copies = self.worker.take_stream(self.modules, call[0], function, arguments, named)
+        with copies, self._reporting(first_draws), self._reporting(self._watch_modules(call[0])):
             if plan.mode == KEEP:
                 result = function(*arguments, **named)
                 return [b"".join(_boxed(result)) if plan.rows is None else _as_rows(result, plan.rows)]
@@ -420,21 +420,25 @@ class Step:
 
     def _result(self, place: int, call: Any, begins_run: bool) -> Pieces:
         assert self._plan
-        watch = self.modules["watch"]
         if self._copies:
             self._copies.begin_call()
         try:
             pieces = self._try_loader_twice(place, call) if self._plan.mode == KEEP else self._try(place, call, begins_run)
         except Exception:
-            watch.check()  # what the sandbox lacks may be the cause
+            self._report_uses()  # what the sandbox lacks may be the cause
             raise
         if self._copies and self._copies.has_dropped_files:
             self._copies.has_dropped_files = False
             self._tell(DROPPED_NOTE)
-        for use in set(watch.check()) - self._told if len(self._told) < TOLD_MOST else ():
+        self._report_uses()
+        return pieces
+
+    def _report_uses(self) -> None:
+        if len(self._told) > TOLD_MOST:
+            self._told.clear()
+        for use in set(self.modules["watch"].check()) - self._told:
             self._told.add(use)
             self._tell(USE_NOTE + os.fsencode(use))
-        return pieces
 
     def _run(self, number: int, inputs: list[memoryview]) -> tuple[int, Pieces]:
         """The shard's record. That of an error is u32 the call's place | u32 0 | its traceback."""

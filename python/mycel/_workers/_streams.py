@@ -12,7 +12,8 @@ the step, and go on from their present state. Each worker mixes the place of its
 
 Streams are right for noise, and wrong for parameters that a function draws at their first use. Only the script knows which it means, and says so
 by `draws=`. With "parameters" no generator is seeded. With "noise" maps, executors and steps over shards seed all of theirs, too. Without the
-keyword, workers report the generators that they have drawn from in their first call alone (`FirstDraws`), and the caller warns.
+keyword, workers report the generators that they have drawn from in their first call alone (`FirstDraws`), and the caller raises.
+A call also fails if it draws from a generator of which other calls have equal copies (`Copies`).
 """
 import contextlib
 import dis
@@ -30,6 +31,9 @@ from typing import Any, NamedTuple
 SHARED = "<two runs draw from one generator>"
 DRAW_NOTE = b"\0drawn:"  # begins a note with a run's place and the keys of the generators that it has drawn from
 FIRST_DRAWS_NOTE = b"\0first draws:"  # begins a note with a report of FirstDraws
+SAME_NUMBERS = ('the call has drawn from a random generator of which other calls have equal copies, so they would draw '
+                'the same numbers. For different numbers pass draws="noise", or make a generator in each call. If they '
+                'should be the same, pass draws="parameters"')
 KEYS_TOLD = 256  # in notes of either kind, by one worker in one step
 COPYING = {"bit_generator", "_bit_generator", "seed_seq", "jumped", "state", "setstate", "set_state", "getstate", "get_state", "spawn", "generate_state", "entropy"}
 _seeded_in_modules: dict[str, Any] = {}  # by their names: the generators that this worker has seeded, and that outlive a step
@@ -236,6 +240,21 @@ class _Watched:
         return before != self._seen
 
 
+class Copies:
+    """Generators of which other calls have equal copies. A call in a `with` of it fails if it draws from one."""
+
+    def __init__(self, generators: Iterable[Any]) -> None:
+        drawing = (one for one in generators if hasattr(one, "random") or hasattr(one, "manual_seed"))
+        self._watched = [_Watched("", one) for one in drawing]
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is None and any(one.was_drawn_from() for one in self._watched):
+            raise RuntimeError(SAME_NUMBERS)
+
+
 class FirstDraws:
     """The generators from which a function has drawn in its first call in this worker, and in no later one. Each call runs in a `with` of it.
 
@@ -373,6 +392,12 @@ def separate_worker(function: Any, place: int) -> FirstDraws:
     for generator in generators if place else ():
         _reseed(generator, _digest(generator), place)
     return FirstDraws().watch({f"function:{number}": generator for number, generator in enumerate(generators)}, bool(place))
+
+
+def without_stream(function: object) -> list[Any]:
+    """The function's generators that `separate_worker` leaves as they are."""
+    separated = {id(_engine(one)) for one in all_drawn_by_name(function)}
+    return [one for one in find(function)[0] if id(_engine(one)) not in separated]
 
 
 def separate_all(function: Any, own_modules: list[types.ModuleType], place: int) -> None:

@@ -8,7 +8,8 @@ mycel/_shipping/_reach.py judges them. It travels as a text, with mycel/_workers
 Audit events show what Python opens, and wrappers show stat, os.environ and sys.argv, which have none. Of compiled code and other programs it
 sees the paths among their arguments, and the files that they leave in a sandbox.
 
-Libraries read settings and keep caches on any machine. So nothing counts while one is imported, nor its variables, nor its hidden files in ~.
+Libraries read settings and keep caches on any machine. So no file counts while one is imported, nor its hidden files
+in ~, nor the variables that describe a machine.
 A temporary file counts only if the call's result names it.
 """
 import contextlib
@@ -23,8 +24,10 @@ from typing import Any
 
 # A use is one of these letters and a name. A path begins with "/", "./", "~/", or PACKAGES: the folder that holds the caller's modules.
 READ, LIST, WRITE, VARIABLE, CONNECT, ARGUMENT, COMMAND_LINE = "rlwvcag"
+SETTING = "s"  # a variable that a library reads
+ALL_VARIABLES = "*"  # the name of a variable's use that copies them all
 PACKAGES = "@/"
-ANY = "*"  # among the cleared uses: all that the caller would have to judge
+ANY = "*"  # among the cleared uses: a step reports those that the caller must judge, and goes on
 USES_MOST = 4096  # of a call
 RECENT_NS = 50_000_000  # a folder that changes again so soon may keep its time
 NOBODY, LIBRARY, USER = range(3)  # who asks
@@ -37,6 +40,15 @@ OFFER = "/offer"  # a holder's offered files (mycel/_workers/_holder.py)
 DEVICES = ("/proc", "/sys", "/dev")
 SYSTEM = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc", "/run", "/var/run")
 MACHINE = re.compile(r"PATH|HOME|USER|LOGNAME|SHELL|HOSTNAME|PWD|TERM|COLUMNS|LINES|TMPDIR|TZ|LANG|LANGUAGE|(LC_|XDG_|MYCEL_|PYTHON).*|.*_NUM_THREADS")
+# Libraries also ask where they find devices, programs, caches and the network, and how they should print.
+MACHINE_FOR_LIBRARIES = re.compile(
+    r".*(_VISIBLE_DEVICES|_PATH|_HOME|_DIR|_PREFIX|_CACHE|_CA_BUNDLE|_proxy|_PROXY|COLOR)"
+    r"|(CONDA|LD|SSL|SSH|JPY|JUPYTER|PYDEVD|JOBLIB|LOKY|OMP|KMP|MKL|OPENBLAS|TERM|WSL)_.*"
+    r"|VIRTUAL_ENV|(WAYLAND_)?DISPLAY|MPLBACKEND|COLORTERM|PAGER|EDITOR|TE?MP|CC|CXX|CI")
+# A variable's reader is the caller of these modules.
+GO_BETWEENS = {"os", "collections", "_collections_abc", "posixpath", "copy", "string", "configparser"}
+# These copy the environment only to pick their own settings, or to start a compiler or a worker.
+COPYING_LIBRARIES = {"numba", "torch", "triton", "joblib", "dask"}
 PATH = re.compile(r"[^\0\n:*]{0,500}([^\0\n:*./]/|/[^\0\n:*./]|\w\.[A-Za-z]\w{0,7}$)[^\0\n:*]{0,500}")  # a text that may name a file
 HAS_ENDING = re.compile(r"(?!tmp|sem\.).+\.[A-Za-z]\w{0,7}")
 WRITES = os.O_WRONLY | os.O_RDWR
@@ -213,7 +225,7 @@ class Watch:
         return any(use[0] == WRITE for use in self.uses) and not self.has_missed_something()
 
     def has_missed_something(self) -> bool:
-        return any(use[0] not in (WRITE, ARGUMENT) for use in self.uses)
+        return any(use[0] != WRITE and not self._is_likely_harmless(use) for use in self.uses)
 
     def own_modules(self) -> list[types.ModuleType]:
         """The imported modules that are the user's, and no library's."""
@@ -238,7 +250,7 @@ class Watch:
 
     def _use(self, kind: str, name: str) -> None:
         use, is_certain = kind + name[:2048], kind in (WRITE, CONNECT)
-        is_cleared = use in self._world.cleared or ANY in self._world.cleared
+        is_cleared = use in self._world.cleared
         if use not in self.uses and (is_certain or (not is_cleared and len(self.uses) < USES_MOST)):
             self.uses[use] = None
             if self._tell:
@@ -431,11 +443,15 @@ class Watch:
     def _run_program(self, _program: Any, words: Any, folder: Any, *_: Any) -> None:
         if folder:
             self._look(folder)
-        line = " ".join(map(os.fsdecode, [words] if isinstance(words, str | bytes | os.PathLike) else words))
+        texts = list(map(os.fsdecode, [words] if isinstance(words, str | bytes | os.PathLike) else words))
+        has_shell = len(texts) == 1 or any(text.endswith("sh") for text in texts)  # Only a shell expands a lone *.
+        line = " ".join(texts)
         for word in re.findall(r"""[^\s'"=<>|;&()]+""", line[:4096]):
             path = os.path.dirname(re.split(r"[*?]", word)[0]) or "." if "*" in word and PATH.fullmatch(word.replace("*", "a")) else word
             if path != word or PATH.fullmatch(word):
                 self._look(os.path.join(os.fsdecode(folder or ""), path), READ if path == word and os.path.abspath(path) not in self._ensured else LIST)
+            elif word == "*" and not has_shell:
+                continue
             elif word in ("*", "./*") or not (word.startswith("-") or any(os.path.isfile(f"{entry}/{word}") for entry in os.get_exec_path())):
                 self._look(os.path.join(os.fsdecode(folder or ""), "." if word in ("*", "./*") else word), ARGUMENT)  # as in `ls data` or `du .`
 
@@ -496,7 +512,7 @@ class Watch:
                 super().__setitem__(name, value)
 
             def __iter__(self) -> Iterator[str]:
-                """A copy of all reads none in particular."""
+                watch._guard(watch._copy_variables)
                 names = list(super().__iter__())
                 watch._iterated.update(names)
                 return iter(names)
@@ -521,18 +537,35 @@ class Watch:
         if name in self._iterated:
             self._iterated.remove(name)
         elif name not in self._set and (name in os.environ) != bool(self.sandbox) and not MACHINE.fullmatch(name):
-            reader = next((one for one in _callers() if one[0] not in ("os", "collections", "_collections_abc", "posixpath")), None)
-            if not reader or not (reader[0] in sys.stdlib_module_names or self._is_library(*reader)):
-                self._use(VARIABLE, f"{name}={default}" if isinstance(default, str) else name)
+            kind = self._judge_reader()[0]
+            if kind == VARIABLE or (kind and not MACHINE_FOR_LIBRARIES.fullmatch(name)):
+                self._use(kind, f"{name}={default}" if isinstance(default, str) else name)
+
+    def _copy_variables(self) -> None:
+        """Nothing shows which variables the call takes from its copy."""
+        kind, package = self._judge_reader()
+        if kind and package not in COPYING_LIBRARIES and self._asker() != NOBODY:
+            self._use(VARIABLE, ALL_VARIABLES)
+
+    def _judge_reader(self) -> tuple[str, str]:
+        """The kind of a variable's use, and the package that reads it. The kind is "" for Python and mycel."""
+        package, frame = next((one for one in _callers() if one[0] not in GO_BETWEENS), ("", None))
+        if package in sys.stdlib_module_names or package in ("mycel", "cloudpickle"):
+            return "", package
+        return SETTING if frame and self._is_library(package, frame) else VARIABLE, package
 
     def _read_command_line(self, parses: bool) -> None:
         if self._asker() in ((USER, LIBRARY) if parses else (USER,)):
             self._use(COMMAND_LINE, "sys.argv")
 
-    def check(self) -> list[str]:
-        """For a step or a reduced task, whose results the caller never sees: an error takes the uses there (mycel/_shipping/_reach.py). Returns the
-        paths among arguments, which may be mere texts."""
-        if uses := [use for use in self.uses if use[0] != ARGUMENT]:
+    def _is_likely_harmless(self, use: str) -> bool:
+        """A path among the arguments may be a mere text, and a library reads many variables that nobody sets."""
+        return use[0] in (ARGUMENT, SETTING) or (ANY in self._world.cleared and use[0] not in (WRITE, CONNECT))
+
+    def check(self, can_report: bool = True) -> list[str]:
+        """For a step or a reduced task, whose results the caller never sees: an error takes the uses there
+        (mycel/_shipping/_reach.py). With `can_report`, it returns those that are likely harmless instead."""
+        if uses := [use for use in self.uses if not (can_report and self._is_likely_harmless(use))]:
             uses.sort(key=lambda use: use[0] in (WRITE, CONNECT))  # of a long text only the end arrives
             raise RuntimeError("the call depends on its sandbox: " + "".join(f"<use:{os.fsencode(use).hex()}>" for use in uses[-64:]))
-        return list(self.uses)[:64]
+        return list(self.uses)

@@ -30,6 +30,7 @@ RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
 SETTINGS = "\0settings"  # among a call's named arguments
 REDUCTION = "\0reduction"  # likewise: the op and the call's place. The result becomes a value for the caller (mycel/_shards/_merger.py)
 STREAM = "\0stream"  # likewise: the call's place among those of a function that draws random numbers (mycel/_workers/_streams.py)
+COPIED = "\0copied"  # likewise: other calls get equal copies of its generators
 # A call that has no processors of its own shares the member's with as many others as there are processors.
 THREADS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "BLIS_NUM_THREADS", "NUMEXPR_NUM_THREADS", "NUMBA_NUM_THREADS")
 IMPORTED, USED = 3, 4  # NOTEs that name a module's file, and a use (mycel/_workers/_watch.py); 1 and 2 have output
@@ -93,6 +94,7 @@ class Blob:
         self.function: Any = None
         self.has_stream = False
         self.first_draws: Any = None  # of its generators that have got a stream (mycel/_workers/_streams.py)
+        self.copied_generators: list[Any] = []  # the others
 
 
 class Initializer:
@@ -195,9 +197,12 @@ def flat_value(modules: dict[str, Any], call: "Callable[[], Any]", op: str, plac
         modules["bins"].end_call()
 
 
-def take_stream(modules: dict[str, Any], function: Blob | None, loaded: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> None:
-    """For any call but those of a step over plain inputs. A function without a blob has come with its arguments, as joblib's batches do."""
-    world, place = modules["world"], named.pop(STREAM, None)
+def take_stream(modules: dict[str, Any], function: Blob | None, loaded: object, arguments: tuple[Any, ...],
+                named: dict[str, Any]) -> "contextlib.AbstractContextManager[None]":
+    """For any call but those of a step over plain inputs. Returns the context in which the call must run.
+
+    A function without a blob has come with its arguments, as joblib's batches do."""
+    world, place, is_copied = modules["world"], named.pop(STREAM, None), named.pop(COPIED, False)
     if world.draws == world.NOISE:
         place = world.shard_number if place is None else place
         with modules["watch"].paused():
@@ -207,11 +212,25 @@ def take_stream(modules: dict[str, Any], function: Blob | None, loaded: Any, arg
     elif world.draws == world.PARAMETERS and function and not function.has_stream and world.shard_number is None:
         function.first_draws = modules["streams"].FirstDraws().watch_unseeded(modules["watch"].own_modules())
     elif place is None:
-        return
+        has_copies = is_copied and world.shard_number != 0  # The first shard draws what a loop would.
+        return watch_copies(modules, (loaded, arguments, named) if has_copies else None, [])
     elif function and not function.has_stream:
         function.first_draws = modules["streams"].separate_worker(function.function, place)
+        function.copied_generators = modules["streams"].without_stream(function.function)
     if function:
         function.has_stream = True
+    in_function = function.copied_generators if function and place else []
+    return watch_copies(modules, (arguments, named) if is_copied else None, in_function)
+
+
+def watch_copies(modules: dict[str, Any], value: object, known: list[Any]) -> "contextlib.AbstractContextManager[None]":
+    """The context that fails a call if it draws from a `known` generator, or from one in `value`."""
+    if value is None and not known:
+        return contextlib.nullcontext()
+    with modules["watch"].paused():
+        streams = modules["streams"]
+        copies: contextlib.AbstractContextManager[None] = streams.Copies(known + streams.find(value)[0])
+    return copies
 
 
 def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
@@ -223,10 +242,10 @@ def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
         outcome = RAN
         op, place = named.pop(REDUCTION, ("", modules["world"].shard_number))
         modules["world"].shard_number = place
-        take_stream(modules, call[0], loaded, arguments, named)
+        copies = take_stream(modules, call[0], loaded, arguments, named)
         watch.see_arguments(loaded, arguments, named)
         first_draws = call[0] and call[0].first_draws
-        with first_draws or contextlib.nullcontext():
+        with copies, first_draws or contextlib.nullcontext():
             if op:
                 result = b"".join(modules["totals"].write(flat_value(modules, lambda: loaded(*arguments, **named), op, place), place, False))
             else:
@@ -455,12 +474,13 @@ def give_value(number: int, op: str) -> None:
     watch, modules["world"].shard_number = modules["watch"], number - 1
     watch.begin()
     function, arguments, named = load(*call)
-    take_stream(modules, call[0], function, arguments, named)
+    copies = take_stream(modules, call[0], function, arguments, named)
 
     def call_and_check() -> Any:
-        result = function(*arguments, **named)
+        with copies:
+            result = function(*arguments, **named)
         watch.end(b"")
-        watch.check()
+        watch.check(can_report=False)
         os.chdir(folder)
         return result
     result = flat_value(modules, call_and_check, op, number - 1)

@@ -38,6 +38,12 @@ def calls_that_need_this_machine_stay_or_raise(world: World) -> None:
 
 
 @case
+def no_map_mixes_two_environments(world: World) -> None:
+    """A copy of os.environ, and a library's read of a set variable, keep calls here."""
+    run(world, lenders(world, 2)[0], "variables")
+
+
+@case
 def local_calls_see_the_callers_machine(world: World) -> None:
     """The peers of mycel.local have its files, variables and latest modules, and are trusted."""
     run(world, world.peer("nobody"), "own_machine")

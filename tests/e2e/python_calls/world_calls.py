@@ -70,7 +70,7 @@ def harmless(number: int) -> int:
     pathlib.Path(scratch := f"scratch-{os.getpid()}.txt").write_text("1")
     os.unlink(scratch)
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
-        return number + os.path.exists("override.json") + len(os.environ.get("NOWHERE_SET", "")) + (not dict(os.environ))
+        return number + os.path.exists("override.json") + len(os.environ.get("NOWHERE_SET", ""))
 
 
 def probe(number: int) -> int:
@@ -79,6 +79,10 @@ def probe(number: int) -> int:
 
 def variable(name: str) -> str:
     return os.environ.get(name, "unset")
+
+
+def copied_variable(name: str) -> str:
+    return dict(os.environ).get(name, "unset")
 
 
 def fetch(address: str) -> str:

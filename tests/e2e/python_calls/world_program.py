@@ -69,14 +69,12 @@ def unlent() -> None:
     warnings.clear()
     raises(lambda: mesh.map(calls.variable, ["PROJECT"], here=0), "env=['PROJECT']")
     assert list(mesh.map(calls.count_by_number, [1], here=0, folders=[])) == [(0, True)], "its caller said that it needs no files"
-    assert list(mesh.map(os.path.basename, ["data/0/a.csv"], here=0)) == ["a.csv"]
-    warned("results may be wrong", "data/0/a.csv")
+    raises(lambda: mesh.map(os.path.basename, ["data/0/a.csv"], here=0), "data/0/a.csv", "folders=[]")
     assert list(mycel.connect().map(subprocess.getoutput, ["ls data | wc -l"], here=SOON)) == ["5"]
     warned("this machine alone", f"folders=['{HERE}/data']")
-    assert list(mesh.map(subprocess.getoutput, ["grep -rhx 1 . | wc -l"], here=0)) != ["4"]
-    warned("results may be wrong", f"folders=['{HERE}']")
-    mesh.map_reduce(calls.count_by_grep, [1])
-    warned("results may be wrong", f"folders=['{HERE}']")
+    raises(lambda: mesh.map(subprocess.getoutput, ["grep -rhx 1 . | wc -l"], here=0), f"folders=['{HERE}']")
+    assert mesh.map_reduce(calls.count_by_grep, [1]) == 4
+    warned("this machine alone", f"folders=['{HERE}']")
 
     late = mycel.connect()
     executor = mycel._scheduler._executor.Executor(late, here=SOON)
@@ -90,6 +88,31 @@ def unlent() -> None:
     warned("this machine alone", "data/1")
 
 
+def variables() -> None:
+    """Reads from a copy of os.environ, and by an installed package."""
+    site = pathlib.Path("site-packages")
+    (site / "reader-1.dist-info").mkdir(parents=True)
+    (site / "reader-1.dist-info/METADATA").write_text("Name: reader\nVersion: 1\n")
+    (site / "reader-1.dist-info/top_level.txt").write_text("reader")
+    (site / "reader.py").write_text("import os\nHAS_PROXY = 'https_proxy' in os.environ\n"
+                                    "def read(name): return os.environ.get(name, 'unset')\n"
+                                    "def copied(name): return os.environ.copy().get(name, 'unset')\n")
+    sys.path.append(str(site.resolve()))
+    os.environ["https_proxy"] = "a machine's setting"
+    reader = importlib.import_module("reader")
+    for function, remedy in ((calls.copied_variable, "env=['NAME']"), (reader.copied, "env=['NAME']"),
+                             (reader.read, "env=['PROJECT']")):
+        for here in (SOON, 60):  # a member's worker finds it, or a child
+            assert list(mycel.connect().map(function, ["PROJECT"] * 4, here=here)) == ["rose"] * 4
+            warned("this machine alone", remedy)
+        mesh = mycel.connect()
+        assert mesh.map_reduce(lambda name, read=function: {read(name): 1}, ["PROJECT"] * 2) == {"rose": 2}  # type: ignore[misc]
+        warned("this machine alone", remedy)
+        assert list(mesh.map(function, ["PROJECT"], here=0, env=["PROJECT"])) == ["rose"]
+    assert list(mesh.map(reader.read, ["NOWHERE_SET"], here=0)) == ["unset"]
+    warned()
+
+
 def totals() -> None:
     """Steps and reduced tasks."""
     mesh = mycel.connect()
@@ -99,7 +122,10 @@ def totals() -> None:
     raises(lambda: _reduce.by_task(mesh.executor(), calls.count_by_shell, [1], "sum"), f"{HERE}/data/1")
     assert _reduce.by_task(mesh.executor(), calls.harmless, [1, 2], "sum") == 3
     assert mesh.map_reduce(calls.probe, range(8)) == 28
-    warned("aren't checked")
+    warned()
+    pathlib.Path("override-299.json").touch()
+    assert mesh.map_reduce(calls.probe, range(300)) == sum(range(300)) + 1, "a file after many that no machine has"
+    warned("this machine alone", "override-299.json")
     pathlib.Path("table.py").write_text("import glob\nFILES = glob.glob('data/*')\ndef size(_): return len(FILES)\n")
     size = importlib.import_module("table").size
     for _ in range(2):  # a worker has imported it by the second time

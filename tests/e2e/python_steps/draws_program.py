@@ -73,7 +73,7 @@ def closure(draw):
         time.sleep(0.01)
         kept.extend(() if kept else [os.urandom(8).hex(), draw()])
         return {tuple(kept): 1}
-    call.__qualname__ = f"closure_{next(serials)}"  # mycel warns once for a name
+    call.__qualname__ = f"closure_{next(serials)}"  # mycel keeps reports by the name
     return call
 
 
@@ -89,12 +89,9 @@ def by_map(function, inputs, **options):
 def on_several_workers(make_function, way=mesh.map_reduce, **options):
     """Counts the numbers of a try in which two workers have made two calls each, since a worker reports its draws after the second.
 
-    On a busy machine one worker may finish before another starts. Only that causes another try, with more calls; numbers and warnings never do."""
-    function = None
+    On a busy machine one worker may finish before another starts. Only that causes another try, with more calls."""
     for calls in (60 << doublings for doublings in range(8)):
-        before, function = function, make_function()
-        if before and function is not before:  # the same function wouldn't get its warning again
-            warnings.clear()
+        function = make_function()
         workers, numbers = zip(*collections.Counter(way(function, range(calls), **options)).elements(), strict=True)
         assert len(numbers) == calls
         if sum(count >= 2 for count in collections.Counter(workers).values()) >= 2:
@@ -102,19 +99,26 @@ def on_several_workers(make_function, way=mesh.map_reduce, **options):
     raise AssertionError("no second worker takes part")
 
 
+def fails(make_function, *words, **options):
+    try:
+        numbers = on_several_workers(make_function, **options)
+    except mycel.TaskError as error:
+        assert all(word in str(error) for word in words), error
+    else:
+        raise AssertionError(f"no error with {words}, but {numbers}")
+
+
 def lazy_parameters():
-    """Weights that are drawn at their first use get a warning, and with the keyword the numbers of a loop. Noise gets no warning."""
+    """Weights that are drawn at their first use fail, and with the keyword are those of a loop. Noise passes."""
     for way in (mesh.map_reduce, by_map):
         assert set(on_several_workers(projection, way, draws="parameters")) == {np.random.default_rng(5).random()}
         warned()
     for way in (mesh.map_reduce, by_map):
-        assert len(on_several_workers(projection, way)) > 1
-        warned('draws="parameters"', 'draws="noise"')
+        fails(projection, 'draws="parameters"', 'draws="noise"', way=way)
     assert len(on_several_workers(projection, draws="noise")) > 1
     warned()
     for draw in ("numpy.random.rand()", "random.random()"):
-        assert len(on_several_workers(lambda draw=draw: lazy_module(draw).score)) > 1
-        warned("first call", 'draws="parameters"')
+        fails(lambda draw=draw: lazy_module(draw).score, "first call", 'draws="parameters"')
         assert max(on_several_workers(lambda: modules[-1].noise).values()) == 1
         warned()
     assert set(on_several_workers(lambda: modules[-1].score, draws="parameters")) == {random.Random(0).random()}, "workers with other weights are used"
@@ -122,8 +126,7 @@ def lazy_parameters():
     assert set(on_several_workers(lambda: lazy_module("numpy.random.seed(3) or numpy.random.rand()").score)) == {np.random.RandomState(3).rand()}
     warned()
     np.random.seed(0)
-    assert len(on_several_workers(lambda: closure(lambda: np.random.rand()), draws="parameters")) > 1
-    warned("has no effect in them")
+    fails(lambda: closure(lambda: np.random.rand()), "has no effect in them", draws="parameters")
     assert len(mesh.map_reduce(lambda _: {np.random.rand(): 1}, range(60), draws="parameters")) == 60
     warned()
     try:
@@ -134,7 +137,7 @@ def lazy_parameters():
 
 
 def declared_noise():
-    """With the keyword, no two calls draw the same numbers, also where mycel otherwise only warns, or doesn't look."""
+    """With the keyword, no two calls draw the same numbers, also where mycel otherwise raises, or doesn't look."""
     shards, module = mesh.shard(list(range(12))), lazy_module("(random.random(), numpy.random.rand(), own.random())")
     for function, args in ((Walker(), ()), (lambda _, own: {own.random(): 1}, (np.random.default_rng(1),))):
         total = mesh.map_reduce(function, shards, args=args, draws="noise")

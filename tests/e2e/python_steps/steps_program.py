@@ -247,8 +247,13 @@ def state():
     warned()
     assert mesh.map_reduce(lambda _: calls.append(1) or len(calls), range(2048), "max") > 3
     warned("keep changing", "number of workers")
-    assert mesh.map_reduce(lambda part: draw.choice(part), rows) == sum(copy.deepcopy(draw).choice(part) for part in np.split(np.arange(8192), 8))
-    warned("same numbers", "mycel.shard_number()")
+    for function, args in ((lambda part: draw.choice(part), ()), (lambda part, own: own.choice(part), (draw,)),
+                           (lambda part, own: own.choice(part), (mesh.share(draw),))):
+        with raises(mycel.TaskError, 'draws="noise"'):
+            mesh.map_reduce(function, rows, args=args)
+    with raises(RuntimeError, 'draws="noise"'):
+        list(mesh.map(lambda part: draw.choice(part), rows))
+    assert mesh.map_reduce(lambda part, _: len(part), rows, args=(draw,)) == 8192, "a generator that no call draws from"
     assert list(mesh.map(lambda _: mycel.shard_number(), rows)) == list(range(8))
     assert mesh.map_reduce(lambda x: x * mycel.shard_number(), range(3000)) == sum(x * x for x in range(3000))
     with raises(mycel.UsageError, "map_reduce"):
@@ -292,12 +297,15 @@ def streams():
     assert are_all_different(mesh.map_reduce(lambda pair: {pair[1].random(): 1}, [(number, draw) for number in range(50)]), 50)
     assert are_all_different(_reduce.by_task(mesh.executor(), functions[0], [0, 1, 2], "sum"), 3)
     warned()
-    list(mesh.map(Walker(), range(2), here=0))
-    warned("each worker gets a copy")
+    with raises(RuntimeError, "same numbers"):
+        list(mesh.map(Walker(), range(2), here=0))
     list(mesh.map(lambda own: own.random(), [np.random.default_rng(seed) for seed in range(3)], here=0))
+    with raises(RuntimeError, "same numbers"):
+        list(mesh.map(lambda own: own.normal(), [draw] * 3, here=0))
+    with raises(mycel.TaskError, "same numbers"):
+        _reduce.by_task(mesh.executor(), lambda _, own: own.random(), [0, 1], "sum", (draw,))
+    assert list(mesh.map(bool, [draw] * 3, here=0)) == [True] * 3, "a generator that no call draws from"
     warned()
-    list(mesh.map(lambda own: own.normal(), [draw] * 3, here=0))
-    warned("one random generator among their arguments")
     made = {}
     mesh.map_reduce(lambda _: made.setdefault("own", random.Random(1)).random(), range(200))
     warned("keep changing", "generator")

@@ -104,27 +104,22 @@ def shards_of_a_table():
 
     for keys_as_column in (lambda part: part.groupby("shop", as_index=False).sum(),
                            lambda part: part.groupby("shop").sum().reset_index().iloc[[2, 0, 1]]):
-        assert mesh.map_reduce(keys_as_column, sales).sold.sum() == sum(keys_as_column(table[at:at + 1024]).sold.sum() for at in range(0, 5000, 1024))
-        warned("row numbers", "as_index=True")
+        refused(lambda: mesh.map_reduce(keys_as_column, sales), "as_index=True")  # noqa: B023
     refused(lambda: mesh.map_reduce(same, [pd.DataFrame({"shop": ["a"], "sold": [1]})]), "as_index=True")
     assert mesh.map_reduce(lambda part: pd.DataFrame({"a": [1], "b": [2]}).rename_axis("row"), sales).to_numpy().tolist() == [[5, 10]]
     warned()
-    assert mesh.map_reduce(lambda part: pd.DataFrame(np.eye(2)), sales).to_numpy().tolist() == [[5, 0], [0, 5]]
-    warned("unnamed integers")
-    assert_frame_equal(mesh.map_reduce(lambda part: part.groupby(part.shop.to_numpy()).sum(), sales), table.groupby(table.shop.to_numpy()).sum())
-    warned("unnamed integers")
+    refused(lambda: mesh.map_reduce(lambda part: pd.DataFrame(np.eye(2)), sales), "rename_axis()")
     refused(lambda: mesh.map_reduce(lambda part: part.groupby(pd.cut(part.sold, 2), observed=False).size(), sales), "bins that overlap")
 
     assert mesh.map_reduce(np.mean, mesh.shard(np.arange(2048.0)), "mean") == 1023.5
     warned()
-    assert mesh.map_reduce(np.mean, mesh.shard(np.arange(1100.0)), "mean") == 786.5
-    warned("76 to 1024 rows", "mycel.stats.mean")
+    refused(lambda: mesh.map_reduce(np.mean, mesh.shard(np.arange(1100.0)), "mean"), "76 to 1024 rows")
     mesh.map_reduce(lambda rows: rows.mean(), mesh.load(np.ones, [1, 2]), "mean")
     warned("1 to 2 rows")
     mesh.map_reduce(lambda rows: rows.mean(), [np.ones(3), np.ones(4)], "mean")
     warned("3 to 4 rows")
-    mesh.map_reduce(lambda part: part.groupby("shop").mean(), mesh.shard(table[:2048]), "mean")
-    warned("more rows in one result")
+    refused(lambda: mesh.map_reduce(lambda part: part.groupby("shop").mean(), mesh.shard(table[:2048]), "mean"),
+            "more rows in one result")
 
 
 def bins():
@@ -164,11 +159,15 @@ def bins():
         warned("lie apart")
         refused(lambda: mesh.map_reduce(form, seasons), "begin at different times")  # noqa: B023
     readings = [pd.Series(1, pd.date_range(day, periods=2, freq="7D")) for day in ("2024-01-01", "2024-01-02")]
+    refused(lambda: mesh.map_reduce(same, readings), "different grids")
+    for one in readings:
+        one.index.freq = None
     assert mesh.map_reduce(same, readings).to_dict() == pd.concat(readings).to_dict()
-    warned("7D", "different grids")
     grades = [pd.Series(pd.Categorical(marks, ordered=True)).value_counts(sort=False) for marks in (["a", "b"], ["b", "c"])]
-    assert mesh.map_reduce(same, grades).to_dict() == {"a": 1, "b": 2, "c": 1}
-    warned("different ordered categories")
+    refused(lambda: mesh.map_reduce(same, grades), "different ordered categories")
+    plain = [one.set_axis(one.index.astype(object)) for one in grades]
+    assert mesh.map_reduce(same, plain).to_dict() == {"a": 1, "b": 2, "c": 1}
+    warned()
 
 
 def large_integers_and_decimals():
