@@ -131,7 +131,8 @@ class Payload:
         for path in itertools.chain(*code.values(), *named.values()):
             if path.is_file() and not self.mounts.holds(str(path)):
                 searched.append(path)
-        self.warnings = _launch_secrets.search(self.arguments, searched)
+        _launch_secrets.refuse_tokens(searched)
+        self.warnings: list[str] = []
 
         self.groups: _launch.Groups = {}
         for label, paths in [*code.items(), *named.items()]:

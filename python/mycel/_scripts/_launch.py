@@ -94,7 +94,8 @@ def read_source(path: pathlib.Path) -> bytes:
     """A source as it was at the first call of `together`. An edit during a sweep doesn't change the running script."""
     is_loaded = any(_launch_hub._attributes(one).get("__file__") == str(path) for one in list(sys.modules.values()))
     if is_loaded and find_start_time() < path.stat().st_mtime <= time.time():
-        say(f"warning: {path} was saved after this script began, so members may run other code than it does")
+        raise UsageError(f"{path} was saved after this script began, so members would run other code than it does: "
+                         "run the script again")
     return path.read_bytes()
 
 
@@ -145,17 +146,17 @@ def _first_folder(script: pathlib.Path) -> pathlib.Path:
 
 def _say_plan(command: Command, *groups: Groups) -> None:
     words = ["-m", command.module] if command.module else [os.path.basename(command.script)]
-    words += map(_launch_secrets.mask, command.arguments)
+    words += command.arguments
     say(f"members that lend tasks to you run: python {shlex.join(words)}")
     sent = (f"{name} ({amount(sum(path.stat().st_size for path in files))})" for group in groups for name, files in group.items())
     say(f"every member can read what is sent: {', '.join(sent)}")
 
 
 def prepare(mesh: "Mesh", send: Place | Iterable[Place], plan: Plan | None = None,
-            named: Groups | None = None) -> str | None:
+            named: Groups | None = None, revision: str = "") -> str | None:
     """Stores all that members need to start this script, and returns the object that lists it. None: they can't start it.
 
-    `named` has the files of `send`, if the caller has listed them."""
+    `named` has the files of `send`, if the caller has listed them. `revision` is as in Command."""
     if not (script := _launch_modules.script()):
         say("members can't start this program, since it is no script file: their owners can join by running the same code")
         return None
@@ -165,10 +166,9 @@ def prepare(mesh: "Mesh", send: Place | Iterable[Place], plan: Plan | None = Non
     data = {name: [path for path in paths if not path.is_dir()] for name, paths in named.items()}
     command = _command(script, modules)
     command.plan = dataclasses.asdict(plan) if plan else None
+    command.revision = revision
     command.sent_folders = [str(path) for paths in named.values() for path in paths if path.is_dir()]
-    searched = (path for files in [*code.values(), *data.values()] for path in files)
-    for warning in _launch_secrets.search(command.arguments, searched):
-        say(warning)
+    _launch_secrets.refuse_tokens(path for files in [*code.values(), *data.values()] for path in files)
     hub = _launch_hub.used_files({path for files in code.values() for path in files if path.suffix == ".py"} | {script})
     _say_plan(command, code, data, hub)
     try:

@@ -44,6 +44,7 @@ class Command:
     folders: list[str]  # hashes of the further sent folders
     sent_folders: list[str] = dataclasses.field(default_factory=list)  # all within `send`, since some have no files
     plan: dict[str, Any] | None = None  # the fields of a Plan
+    revision: str = ""  # tells this script's notes from those of earlier revisions; empty for a run's first script
 
 
 @dataclasses.dataclass
@@ -170,7 +171,7 @@ def run(folder: str, pipes: str) -> None:
     _launch_libraries.adapt(functools.partial(_locate, mirror))
     _launch_variables.guard(command.unsent_variables, mirror, leave)
     caches = [path for name, path in command.path_variables.items() if name.startswith(("HF_", "HUGGINGFACE_"))]
-    _launch_missed.watch(mirror, caches, lambda path: peer.note(MISSES + path))
+    _launch_missed.watch(mirror, caches, lambda path: peer.note(MISSES + command.revision + path))
     try:
         if command.module:
             runpy.run_module(command.module, run_name="__main__", alter_sys=True)

@@ -1,7 +1,7 @@
 """The code of a script that was started by hand, compared with its run's (node/runs/script_revision.h).
 
     the run is        and this script differs from it
-    done              a warning
+    done              Mismatch
     this peer's       a revision: members stop, and under the new rules they start this script
     another member's  Mismatch if it has what a revision replaced, and otherwise a warning
 """
@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from mycel._base._errors import Error, Mismatch, NotFound
 from mycel._scripts import _launch, _launch_modules, _launch_secrets, _launch_store, _launch_variables, _training
 from mycel._scripts._launch_calls import Plan
-from mycel._scripts._launch_code import Fingerprint, Items, argument_items, digest
+from mycel._scripts._launch_code import Fingerprint, argument_items, digest
 from mycel._scripts._launch_member import COMMAND, TREE
 
 if TYPE_CHECKING:
@@ -45,10 +45,6 @@ def _list_code() -> list[pathlib.Path]:
     return list(dict.fromkeys([_launch._absolute(script), *modules]))
 
 
-def _mask(arguments: list[str]) -> Items:
-    return argument_items([_launch_secrets.mask(word) for word in arguments])
-
-
 def _read_sent(mesh: Mesh, launch: str) -> str:
     """The fingerprint of a run of 1.5, which has only its sent files. Empty: they aren't stored any more."""
     with contextlib.suppress(Error):
@@ -56,8 +52,14 @@ def _read_sent(mesh: Mesh, launch: str) -> str:
         command = json.loads(files[COMMAND])
         sources = [name for name in files if name.startswith(f"{TREE}/") and name.endswith(".py")]
         code = [(name, files[name]) for name in dict.fromkeys([TREE + command["script"], *sources])]
-        return str(Fingerprint({"code": code, "arguments": _mask(command["arguments"])}))
+        arguments = argument_items(_launch_secrets.withhold(command["arguments"]))
+        return str(Fingerprint({"code": code, "arguments": arguments}))
     return ""
+
+
+def tag_revision(code: str) -> str:
+    """The short name of a revision with this fingerprint. It has no slash."""
+    return digest([code.encode()])
 
 
 class Code:
@@ -72,7 +74,7 @@ class Code:
             sources = [path for path in paths if path.suffix == ".py" or path == paths[0]]
             files = {name: path for name in send if (path := _launch._absolute(name)).is_file()}
             self._own = Fingerprint({"code": [(path.name, _launch.read_source(path)) for path in sources],
-                                     "arguments": _mask(_launch_secrets.withhold(_launch._first_arguments())),
+                                     "arguments": argument_items(_launch_secrets.withhold(_launch._first_arguments())),
                                      "sent files": [(name, _sample(path)) for name, path in files.items()]})
 
     def _describe(self, plan: Plan, send: list[str]) -> str:
@@ -105,19 +107,23 @@ class Code:
         if not changes and (code == latest or "code" not in run["identity"]):
             return
         if not changes and not restarts:
-            self._say("warning: the sent files, variables or batches have changed, and members keep the old ones")
-            return
+            raise Mismatch("the sent files, variables or batches have changed, and the members of a run of mycel 1.5 "
+                           "keep the old ones: undo the change, or choose another name")
         launch = None if self._own.describe_changes(first) else run["launch"]
         if restarts:
-            launch = _launch.prepare(self._mesh, self._send, plan, self._named)
+            launch = _launch.prepare(self._mesh, self._send, plan, self._named, tag_revision(code))
         step = (_training.find(self._mesh, run["name"]) or run)["step"]  # Storing the files takes long.
         try:
             self._mesh.command("script_revise", run=run["run"], code=code, step=step, launch=launch)
         except NotFound:
-            return  # The run has just ended, so `compare` warns.
+            return  # The run has just ended, so `compare` raises.
         self._say(f"goes on with {changes or 'other sent files, variables or batches'}, so members "
                   f"{'start again with these' if launch else 'with the old ones stop'}. The first {step:,} of "
                   f"{run['steps']:,} steps stay as they were trained; to train anew, choose another name")
+
+    def is_first(self, run: Fields) -> bool:
+        """Tests whether the run began with this script, as far as that can be told."""
+        return not self._own or not self._own.describe_changes(str(run["identity"].get("code", "")))
 
     def compare(self, run: Fields) -> None:
         """Warns of a difference from the run that this script fetches or joins, or raises Mismatch."""
@@ -127,7 +133,9 @@ class Code:
         if run["state"] != "done":
             self.follow(latest)
         elif self._own and (changes := self._own.describe_changes(latest)):
-            self._say(f"warning: this script has {changes} than the one that trained the result")
+            raise Mismatch(f"the run '{run['name']}' is done, and this script has {changes} than the one that trained "
+                           "it. To train anew, choose another name. For the old result, undo the change, or run: "
+                           f"mycel model export {run['run'][:8]} --as safetensors -o DIR")
         elif revision:
             self._say(f"the run's first {revision['step']:,} steps had other code, arguments or files")
 

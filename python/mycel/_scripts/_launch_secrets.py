@@ -17,17 +17,36 @@ OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wa
                     r"|(github|gitlab|openai|neptune|comet|mlflow|kaggle|slack|telegram)[-_.]?(token|key)))", re.IGNORECASE)
 FILE = re.compile(r"\.env(\.(?!(example|sample|template)\Z).*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token"
                   r"|stored_tokens|kaggle\.json")
-TOKEN_LEAST = 16  # characters; shorter values may occur by chance
-MIN_WARNED_LENGTH = 4  # characters; shorter values occur nearly everywhere
+MIN_IN_FILES = 8  # characters of a secret; shorter values occur by chance
+MIN_IN_ARGUMENTS = 4  # likewise, as a whole word
+TOKENIZERS_VARIABLE = re.compile(r"(.*_)?(BOS|EOS|PAD|UNK|SEP|CLS|MASK)_TOKEN")
 SWITCHES = ("true", "false", "none")  # values of variables such as HF_HUB_DISABLE_IMPLICIT_TOKEN
 SEARCHED_MOST = 1 << 20  # bytes of a file
 
 
-def _pattern() -> re.Pattern[bytes]:
-    known = [os.fsencode(value) for name, value in os.environ.items() if VARIABLE.fullmatch(name)]
+def _list_secrets() -> dict[str, bytes]:
+    """The values of secret variables by their names, and Hugging Face's stored token."""
+    secrets = {}
+    for name, value in os.environ.items():
+        is_count = name.endswith("TOKEN") and value.isdigit() and len(value) < MIN_IN_FILES
+        is_setting = is_count or value.lower() in SWITCHES or TOKENIZERS_VARIABLE.fullmatch(name)
+        if name.endswith(ENDINGS) and not is_setting:
+            secrets[name] = os.fsencode(value)
+    stored = os.environ.get("HF_TOKEN_PATH") or f"{_launch_hub.variables()['HF_HOME']}/token"
     with contextlib.suppress(OSError):
-        known.append(pathlib.Path(os.environ.get("HF_TOKEN_PATH") or f"{_launch_hub.variables()['HF_HOME']}/token").read_bytes().strip())
-    return re.compile(b"|".join([SHAPE, *(re.escape(token) for token in known if len(token) >= TOKEN_LEAST)]))
+        secrets[""] = pathlib.Path(stored).read_bytes().strip()
+    return secrets
+
+
+def _pattern() -> re.Pattern[bytes]:
+    """Finds secrets in an argument, the longest first."""
+    choices = [SHAPE]
+    for value in sorted(_list_secrets().values(), key=len, reverse=True):
+        if len(value) >= MIN_IN_FILES:
+            choices.append(re.escape(value))
+        elif len(value) >= MIN_IN_ARGUMENTS:
+            choices.append(rb"(?:(?<![A-Za-z0-9])|(?<=^-[A-Za-z]))" + re.escape(value) + rb"(?![A-Za-z0-9])")
+    return re.compile(b"|".join(choices))
 
 
 def variables() -> dict[str, str]:
@@ -49,40 +68,20 @@ def withhold(arguments: list[str]) -> list[str]:
     return words
 
 
-def _possible_passwords() -> dict[str, str]:
-    """The variables whose values get a warning where they travel, the longest value first."""
-    return {name: value for name, value in sorted(os.environ.items(), key=lambda item: -len(item[1]))
-            if name.endswith(ENDINGS) and len(value) >= MIN_WARNED_LENGTH and value.lower() not in SWITCHES}
-
-
-def mask(text: str) -> str:
-    """Replaces possible passwords by their variables' names, for a message."""
-    for name, value in _possible_passwords().items():
-        text = text.replace(value, f"${name}")
-    return text
-
-
-def refuse_token(path: pathlib.Path, content: bytes, pattern: re.Pattern[bytes] | None = None) -> None:
-    if (pattern or _pattern()).search(content):
+def refuse_token(path: pathlib.Path, content: bytes, secrets: dict[str, bytes] | None = None) -> None:
+    """Raises UsageError if this content of a sent file has a secret."""
+    secrets = _list_secrets() if secrets is None else secrets
+    names = [name for name, value in secrets.items() if len(value) >= MIN_IN_FILES and value in content]
+    if names and names[0]:
+        raise UsageError(f"{path} contains a token or password, the value of {names[0]}, and members could read it: "
+                         f"take it out, or unset {names[0]} if it is no secret")
+    if names or re.search(SHAPE, content):
         raise UsageError(f"{path} contains a token, and members could read it: "
                          "take it from a variable such as HF_TOKEN instead")
 
 
-def search(arguments: list[str], files: Iterable[pathlib.Path]) -> list[str]:
-    """Refuses a file with a token. Returns a warning for each possible password that travels, with its first place."""
-    pattern = _pattern()
-    passwords = {name: os.fsencode(value) for name, value in _possible_passwords().items()}
-    places: dict[str, str] = {}
-
-    def note_passwords(place: str, content: bytes) -> None:
-        places.update({name: place for name, value in passwords.items() if name not in places and value in content})
-
-    for number, argument in enumerate(arguments, 1):
-        note_passwords(f"argument {number}", os.fsencode(argument))
+def refuse_tokens(files: Iterable[pathlib.Path]) -> None:
+    secrets = _list_secrets()
     for path in files:
-        content = path.read_bytes() if path.stat().st_size <= SEARCHED_MOST else b""
-        refuse_token(path, content, pattern)
-        note_passwords(str(path), content)
-    return [f"warning: {mask(place)} contains the value of {name}, and every member can read it. "
-            "It is sent since the match may be chance; if it isn't, change that secret"
-            for name, place in places.items()]
+        if path.stat().st_size <= SEARCHED_MOST:
+            refuse_token(path, path.read_bytes(), secrets)

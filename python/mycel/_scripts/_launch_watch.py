@@ -4,6 +4,7 @@ import pathlib
 import textwrap
 import threading
 import time
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from mycel._base._errors import Error
@@ -32,23 +33,24 @@ def _send_packages(mesh: "Mesh", run: str, members: list[str]) -> None:
         say(f"your packages weren't sent: {error}")
 
 
-def _read_notes(peer: str, notes: str) -> dict[str, str]:
-    news = {}
-    for line in notes.splitlines():
-        path = pathlib.Path(line.removeprefix(MISSES))
-        if line.startswith(WARNS):
-            news[line] = f"warning about {peer}: {line.removeprefix(WARNS)}"
-        elif line.startswith(MISSES) and _launch_missed.was_read(path):
+def _read_warnings(peer: str, notes: str) -> dict[str, str]:
+    return {line: f"warning about {peer}: {line.removeprefix(WARNS)}"
+            for line in notes.splitlines() if line.startswith(WARNS)}
+
+
+def _find_missed_files(member: dict[str, Any], revision: str) -> Iterator[str]:
+    """Explains each file that the member's script has missed, although this one has read it."""
+    for line in member.get("notes", "").splitlines():
+        path = pathlib.Path(line.removeprefix(MISSES + revision))
+        if line.startswith(f"{MISSES}{revision}/") and _launch_missed.was_read(path):
             is_withheld = any(map(_launch_secrets.FILE.fullmatch, path.parts))
             remedy = "send= leaves it out, so pass its settings as arguments" if is_withheld else "add it to send="
-            news[line] = (f"warning: {peer} has looked in vain for {path}, which was read here, "
-                          f"and may train something else: {remedy}")
-    return news
+            yield f"{member['peer']} has looked in vain for {path}, which was read here: {remedy}"
 
 
 def _news(member: dict[str, Any]) -> dict[str, str]:
     """Texts by their subjects. The peer has taken all control characters out."""
-    news = _read_notes(member["peer"], member.get("notes", ""))
+    news = _read_warnings(member["peer"], member.get("notes", ""))
     for line in member["lines"].splitlines():
         if line.startswith(_launch_member.STAYS_OUT) and member["state"] not in ("trains", "by_hand"):
             return {"state": f"{member['peer']} {line}"}
@@ -64,13 +66,15 @@ def _news(member: dict[str, Any]) -> dict[str, str]:
     return news
 
 
-def _follow(mesh: "Mesh", run: str, device: str, versions: str) -> None:
+def _follow(mesh: "Mesh", run: str, revision: str | None, missed: list[str], device: str, versions: str) -> None:
     said: dict[str, dict[str, str]] = {}  # by member and subject
     is_sending = False
     with contextlib.suppress(Error), mesh._second() as own:  # until the run or the peer ends
         while True:
             answer = own.command("script_members", run=run, device=device, versions=versions)
             for member in answer["members"]:
+                if revision is not None and not missed:
+                    missed.extend(list(_find_missed_files(member, revision)))
                 known = said.setdefault(member["id"], {"state": "", "failure": ""})
                 for subject, text in _news(member).items():
                     if known.get(subject) != text and (subject in known or len(known) < SUBJECTS_MOST):
@@ -83,6 +87,12 @@ def _follow(mesh: "Mesh", run: str, device: str, versions: str) -> None:
             time.sleep(EVERY_SECONDS)
 
 
-def watch(mesh: "Mesh", run: str) -> None:
-    """Prints the members' devices, reasons and failures in the background. `run` is the run's id."""
-    threading.Thread(target=_follow, args=(mesh, run, *_launch_member.describe()), name="mycel-members", daemon=True).start()
+def watch(mesh: "Mesh", run: str, revision: str | None = None) -> list[str]:
+    """Prints the members' devices, reasons and failures in the background. `run` is the run's id.
+
+    The run's starter passes its script's `revision`, as in Command. The returned list then gets a sentence for each
+    file that a member misses."""
+    missed: list[str] = []
+    arguments = (mesh, run, revision, missed, *_launch_member.describe())
+    threading.Thread(target=_follow, args=arguments, name="mycel-members", daemon=True).start()
+    return missed

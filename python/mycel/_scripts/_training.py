@@ -105,9 +105,9 @@ def attach(mesh: Mesh, run: str) -> socket.socket:
     return own
 
 
-def keep_checkpoints(mesh: Mesh, run: str) -> list[int]:
-    """Makes the peer keep the run's states at the ends of epochs and at visits. Returns the steps that it has."""
-    return list(mesh.command("program_checkpoints", run=run)["steps"])
+def keep_checkpoints(mesh: Mesh, run: str) -> None:
+    """Makes the peer keep the run's states at the ends of epochs and at visits."""
+    mesh.command("program_checkpoints", run=run)
 
 
 def read_checkpoint(mesh: Mesh, run: str, step: int, size: int) -> memoryview | None:

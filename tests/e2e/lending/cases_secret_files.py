@@ -1,6 +1,7 @@
 """Secret files stay behind when a folder is sent or stored (docs/files.md)."""
 import pathlib
 import shutil
+import textwrap
 import subprocess
 import sys
 import tarfile
@@ -177,13 +178,16 @@ def a_started_script_keeps_no_secret(world: World) -> None:
 
 
 @case
-def a_short_password_gets_a_warning(world: World) -> None:
-    """A password that travels in an argument or a file gets a warning, and no message shows it."""
-    world.file("settings", "password: swordfish\nshuffle: true\nseed: 1\n")
-    said = run_script(world, world.founder(), SCRIPT, "settings", "--db=me:hunter2@db", "--password=sesame",
-                      DB_PASSWORD="hunter2", PGPASSWORD="swordfish", OTHER_PASSWORD="sesame", USE_TOKEN="true",
-                      NO_TOKEN="1").stderr
-    expect("argument 2 contains the value of DB_PASSWORD" in said, said)
-    expect("settings contains the value of PGPASSWORD" in said, said)
-    equal(said.count("warning"), 2, "the warnings")
-    expect(not any(value in said for value in ("hunter2", "swordfish", "sesame")), said)
+def a_short_password_stays_here(world: World) -> None:
+    """It is withheld from arguments, and a file with one is refused. No message shows it."""
+    anna = world.founder()
+    variables = {"DB_PASSWORD": "hunter2", "PGPASSWORD": "swordfish", "USE_TOKEN": "true", "MAX_TOKEN": "4096",
+                 "EOS_TOKEN": "<|endoftext|>"}
+    world.file("settings", "end: <|endoftext|>\nshuffle: true\n")
+    said = run_script(world, anna, SCRIPT, "settings", "--db=me:hunter2@db", "-phunter2", "swordfish2", "4096", "true",
+                      **variables).stderr
+    expect("settings --db=me:withheld@db -pwithheld withheld2 4096 true" in said, said)
+    world.file("settings", "password: swordfish\n")
+    catching = f"try:\n{textwrap.indent(SCRIPT, '    ')}except mycel.UsageError as error:\n    print(error)"
+    said = run_script(world, anna, catching, "settings", **variables).stdout
+    expect("the value of PGPASSWORD" in said and "swordfish" not in said, said)

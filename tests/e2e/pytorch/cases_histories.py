@@ -28,6 +28,7 @@ EPOCHS, STEPS = 6, 240  # as in that script
 RELEARNING_STEPS = 100  # suffice for the slope of an edit
 STOPS = {"kill": signal.SIGKILL, "interrupt": signal.SIGINT, "peer": signal.SIGKILL, "cancel": signal.SIGINT}
 MISTAKES = {"list": "reads ahead or doesn't train", "early stop": "ended after 2 of 6 whole passes"}
+REFUSED_EDIT = "than the one that trained it"
 
 
 @dataclasses.dataclass
@@ -122,14 +123,15 @@ class History:
             expect(re.search("was cancelled|other code|other arguments", cause), f"Ben's script has failed: {cause}")
         self.helper = self.start_script(self.peers[1])
 
-    def run_starter(self, status: int, words: str = "") -> str:
+    def run_starter(self, status: int | None, words: str = "") -> str:
         def look() -> str:
             if self.habits.helper == "by hand":
                 self.tend_helper(output)
             return self.status_of(output)
 
         output = self.start_script(self.peers[0])
-        equal(int(until(look, "the script's end", 3 * GUARD, 0.1)), status, "the exit status")
+        found = int(until(look, "the script's end", 3 * GUARD, 0.1))
+        equal(found, int(REFUSED_EDIT in output.read_text()) if status is None else status, "the exit status")
         expect(words in output.read_text(), f"the script doesn't say '{words}'")
         return output.read_text()
 
@@ -172,11 +174,7 @@ class History:
         result = parse_saves(said, name)[-1]
         equal((result[f"call {1 - call}"], result["unsampled"]), (0, 0), "the marks of another call and of other rows")
         joined = re.search(rf"'{name}': joins the run \w+ at step (\d+)", said)
-        if self.is_edited and re.search(rf"'{name}': the run \w+ is done", said):
-            cause = "train.py" if self.habits.edit == "code" else "arguments"
-            expect(re.search(f"warning: .*{cause}", said), "no warning names the edit")
-            expect(abs(result["slope"] - (call + 1)) < 0.1, f"the unedited result is {result}")
-        elif not (self.is_edited and joined and int(joined[1]) > STEPS - RELEARNING_STEPS):
+        if not (self.is_edited and joined and int(joined[1]) > STEPS - RELEARNING_STEPS):
             expect(abs(result["slope"] - (call + 1) * (-1) ** self.is_edited) < 0.1, f"the result is {result}")
         expect(self.habits.helper == "none" or result["helper 0"] + result["helper 1"] > 0, "Ben has taken no step")
 
@@ -191,7 +189,7 @@ class History:
         equal(saves["result"], parse_saves(said, name)[-1], "the fetched result")
         may_miss_rounds = self.habits.helper != "none" and self.habits.event == "peer"
         may_miss_rounds |= any(f"'{name}': starts" in path.read_text() for path in self.top.glob("[0-9]*-ben"))
-        if may_miss_rounds and f"'{name}': warning: this peer lacks the model" in fetched:
+        if may_miss_rounds and f"'{name}': this peer lacks the model" in fetched:
             return
         for save in parse_saves(self.earlier + said, name):
             equal(save, saves[save["place"]], "a replayed model")
@@ -202,7 +200,11 @@ class History:
     def play(self) -> None:
         self.start_peers()
         self.disturb()
-        said = self.run_starter(0)
+        said = self.run_starter(None if self.is_edited else 0)
+        if REFUSED_EDIT in said:  # A run was done before the edit.
+            expect(("train.py" if self.habits.edit == "code" else "arguments") in said, "the edit has no name")
+            return
+        expect(not self.is_edited or "fetches its result" not in said, "an edited script gets an old result")
         (self.project / "fetches").touch()
         fetched = self.run_starter(0, "fetches its result")
         for call in range(self.habits.calls):

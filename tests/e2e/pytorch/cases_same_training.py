@@ -128,7 +128,8 @@ def members_start_again_with_an_edited_script(world: World) -> None:
         lab.ben.run("down")
         lab.ben.up(*lab.lending)
         lab.finish("slow")
-        Script(lab, "slow=5").end("warning: this script has other arguments (slow=5) than", "has learned -3.0")
+        Script(lab, "slow=5").end("this script has other arguments (slow=5) than", "model export", status=1)
+        Script(lab, "slow=3").end("has learned -3.0")
         expect("(revision 1)" in lab.anna.run("record", "show", "slow").out, "the record notes the edit")
 
 
@@ -147,27 +148,30 @@ def an_edit_stops_the_members_of_a_run_of_1_5(world: World) -> None:
 
 @case
 def a_member_that_numbers_words_differently_stays_out(world: World) -> None:
-    """It trains once the starter goes on with PYTHONHASHSEED. Its other floats only get a warning."""
+    """So does the starter's next start. With PYTHONHASHSEED both train. Other floats only get a warning."""
     with lab_of(world) as lab:
         (lab.gates / "sets").touch()
         said = Script(lab, "slow=1").kill_after("ben stays out: its batches have other integers", "batch['words']")
         expect("ben trains" not in said, said)
-        Script(lab, "slow=1", PYTHONHASHSEED="7").kill_after(
-            "other integers than those that the run began with", "ben trains", "differ from yours in batch['floats']")
+        Script(lab, "slow=1", PYTHONHASHSEED="7").end("other integers than those that the run began with", status=1)
+        lab.anna.run("runs", "cancel", "slow")
+        Script(lab, "slower=1", PYTHONHASHSEED="7").kill_after("ben trains", "differ from yours in batch['floats']")
         equal(lab.ben.log().count("task.script_started"), 2, "ben's starts")
 
 
 @case
 def the_starter_hears_of_files_that_a_member_misses(world: World) -> None:
-    """It has read one before `together`, and one after. The run's name holds a time."""
+    """It has read one after `together`, so it fails and pauses the run. The run's name holds a time."""
     with lab_of(world) as lab:
-        for name in ("early.txt", "late.txt", "unread.txt"):
+        for name in ("late.txt", "unread.txt"):
             (lab.project / name).write_text("1")
             os.utime(lab.project / name)
-        missed = [f"ben has looked in vain for {lab.project}/{name}.txt" for name in ("early", "late")]
-        said = Script(lab, "slow-TIME=1").kill_after("ben trains", "add it to send=", *missed)
+        said = Script(lab, "slow-TIME=1").end(f"ben has looked in vain for {lab.project}/late.txt", "add it to send=",
+                                              status=1)
         keeps_times = not os.statvfs(lab.project).f_flag & os.ST_NOATIME
-        equal(said.count("in vain"), 2 if keeps_times else 3, f"the warnings in {said}")
+        equal("unread.txt" in said, not keeps_times, f"a file that nobody has read, in {said}")
+        run = said.split("mycel runs resume ")[1][:8]
+        until(lambda: lab.anna.closed(run).get("state") == "paused", "the run's pause", 3 * GUARD, 0.2)
 
 
 @case

@@ -70,7 +70,7 @@ def together_takes_samplers_and_skipped_batches(world: World) -> None:
 
 @case
 def together_replays_the_past(world: World) -> None:
-    """A script that goes on or fetches sees the model of each epoch and visit, or is warned first."""
+    """A script that goes on or fetches sees the model of each epoch and visit, or can't save."""
     output_of(start(world, world.founder("anna"), "past_epochs", "visits", program="together_habits_program.py"))
 
 

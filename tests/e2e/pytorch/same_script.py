@@ -15,8 +15,7 @@ SIGN = 1
 ROWS = [f"word {number % 20}" for number in range(4000)]
 gates, *goals = sys.argv[1:]
 words = list(set(ROWS)) if os.path.exists(f"{gates}/sets") else sorted(set(ROWS))
-if os.path.exists("early.txt") | os.path.exists("unread.txt"):
-    pathlib.Path("early.txt").read_text()
+os.path.exists("unread.txt")
 
 
 def collate(rows: list[str]) -> dict[str, torch.Tensor]:

@@ -165,7 +165,6 @@ def past_epochs() -> None:
             script.train(loader)
             equal(loader.step, 13 * (epoch + 1), "the step after a pass")
             models.append(copy.deepcopy(script.model))
-            print("saved", epoch + 1, file=sys.stderr)
         return models
 
     with contextlib.redirect_stderr(io.StringIO()) as said:
@@ -179,11 +178,16 @@ def past_epochs() -> None:
         damaged.write(b"damage")
     for path in [folder / "checkpoint-39", *folder.glob("kept-*")]:
         path.unlink()
-    with contextlib.redirect_stderr(io.StringIO()) as said:
-        fourth = take(8)
-    places = [said.getvalue().index(text) for text in ("model of step 39,", "saved 1", "model of step 26,", "saved 2")]
-    equal(places, sorted(places), "the order of warnings")
-    expect(same_tensors(fourth[1], third[7]) and same_tensors(fourth[3], third[3]), "the models around a missing one")
+    script = Script()
+    loader = script.join("past", 8)
+    for epoch, model in enumerate(third, 1):
+        script.train(loader)
+        if epoch not in (2, 3):
+            expect(same_tensors(script.model, model), f"the model of epoch {epoch}")
+            continue
+        for save in (script.model[0].state_dict, lambda: torch.save(script.model, io.BytesIO())):
+            with refused(f"lacks the model of step {13 * epoch},", mycel.NotFound):
+                save()
 
 
 def short_fetches() -> None:

@@ -4,6 +4,7 @@ import copy
 import io
 import math
 import os
+import pathlib
 import random
 import sys
 from collections.abc import Iterator
@@ -85,7 +86,9 @@ def passes() -> None:
 
     late = Script(shuffle=True)
     loader = late.join("passes")
-    equal([len(late.train(loader)) for _ in range(2)], [4, 4], "the discarded rows of a finished run")
+    for _ in range(2):
+        equal(len(late.train(loader)), 4, "the discarded rows of a finished run")
+        equal((5 / len(loader), 5 * len(loader)), (5, 65), "the mean loss of a pass with one batch, and a schedule")
     expect(same_tensors(result, late.model), "the fetched result differs")
     expect("transformers" not in sys.modules, "a plain loop has imported Transformers")
 
@@ -201,7 +204,19 @@ class Cached(Noisy):
         return self.cache.setdefault(row, super().__getitem__(row))
 
 
+class CachedOnDisk(Cached):
+    def __getitem__(self, row: int) -> float:
+        path = pathlib.Path(f"row-{row}")
+        if not path.exists():
+            path.write_text(str(super().__getitem__(row)))
+        return float(path.read_text())
+
+
 def cached_rows() -> None:
+    for _ in ("cold", "warm"):
+        script = Script()
+        script.loader = DataLoader(CachedOnDisk())
+        equal([script.join("on disk").dataset[row] for row in range(8)], [-row for row in range(8)], "cached rows")
     script = Script()
     script.loader = DataLoader(Cached())
     equal(script.join("cached").dataset[5], -5, "a transformed row")
@@ -315,9 +330,8 @@ def refusals() -> None:
         loader = script.join(f"buffer-{int(edits)}")
         script.train(loader)
         script.model.temperature += int(edits)
-        with contextlib.redirect_stderr(io.StringIO()) as said:
+        with refused("outside of the run's steps (temperature)") if edits else contextlib.nullcontext():
             script.train(loader)
-        assert ("the buffer temperature has changed" in said.getvalue()) == edits, said.getvalue()
 
     script = Script()
     script.model.register_buffer("queue", torch.zeros(200, 200))

@@ -25,7 +25,7 @@ from .state import bytes_of
 Hashes = dict[str, str]
 ADVICE = "If the script numbers words or labels by a set, sort them, or set PYTHONHASHSEED"
 _EXACT, _LOOSE = "=", "~"  # begin a hash
-_PADDING = "the padding"  # A collator's options for it may follow the device.
+PADDING = "the padding"  # A collator's options for it may follow the device.
 _BATCHES, _MAX_FIELDS, _MAX_DEPTH = 8, 256, 6
 
 
@@ -98,7 +98,7 @@ def hash_batches(batches: Batches) -> Hashes:
     except Exception:  # The script may complete its data set only after `together`.
         return {}
     padding = [getattr(loader.collate_fn, option, None) or None for option in ("pad_to_multiple_of", "padding_free")]
-    return {**hashes, _PADDING: f"{_LOOSE}{padding}"}
+    return {**hashes, PADDING: f"{_LOOSE}{padding}"}
 
 
 def summarise(hashes: Hashes) -> str:
@@ -111,6 +111,6 @@ def find_differences(own: Hashes, starter: Hashes) -> tuple[list[str], list[str]
     """The fields with other integers than the starter's, and those that differ in another way."""
     differing = [name for name in starter if own.get(name) != starter[name]]
     wrong = [name for name in differing if starter[name][0] == own.get(name, _LOOSE)[0] == _EXACT]
-    if _PADDING in differing:
+    if PADDING in differing:
         wrong = []
     return wrong, [name for name in differing if name not in wrong]

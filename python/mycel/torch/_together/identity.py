@@ -171,6 +171,8 @@ class Identity:
             if own[key] != run[key] and not is_rounded:
                 return sentence + _locate(own[key], run[key], self._names[key])
         count, run_count = own["rows"]["count"], run["rows"]["count"]
+        if not count or not run_count:  # One side couldn't read its stored rows.
+            return None
         advice = ". If the script shuffles, splits or draws its data, give that a seed"
         if count != run_count:
             return f"it has {count} rows, and the run has {run_count}{advice}"

@@ -5,15 +5,17 @@ docs/together.md has the rules, and mycel/_scripts the parts that need no PyTorc
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import socket
 from collections.abc import Callable
 
+from mycel._base._errors import Error, Mismatch
 from mycel._mesh import Mesh
 from mycel._scripts import _launch_member, _training
 from mycel._scripts._launch_calls import Call, Plan
 from mycel._scripts._launch_member import leave, match_call, stay_out
-from mycel._scripts._launch_revision import Code, Fields
+from mycel._scripts._launch_revision import Code, Fields, tag_revision
 from mycel._scripts._launch_watch import watch
 
 from . import collated
@@ -51,9 +53,11 @@ class ByHand:
         self._mesh, self._say = mesh, say
         self._code = Code(mesh, send, say)
         self._batches = collated.hash_batches(batches) if batches else {}
+        self._missed_files: list[str] = []
 
     def _plan(self, order: _training.Order, place: int | None = None) -> Plan:
         order.identity["batches"] = collated.summarise(self._batches)
+        order.identity["padding"] = self._batches.get(collated.PADDING, "")
         names = {run["name"] for run in self._mesh.command("runs")["runs"] if run.get("program")}
         return Plan(_calls[:place], dataclasses.asdict(order), self._batches, sorted(names - {order.name, None}))
 
@@ -63,18 +67,23 @@ class ByHand:
 
     def go_on(self, run: Fields, order: _training.Order) -> None:
         """Gives the members this script, if it is the starter's. Call it before attaching to an existing run."""
+        self._check_batches(run)
         if run["own"] and run["state"] != "done":
             self._code.go_on(run, self._plan(order, _places.get(run["run"])))
 
+    def _check_batches(self, run: Fields) -> None:
+        """Refuses a script that hasn't changed, and still numbers its words or labels differently than the run."""
+        own, first = collated.summarise(self._batches), run["identity"].get("batches")
+        padding = self._batches.get(collated.PADDING, "")
+        pads_alike = run["identity"].get("padding", padding) == padding
+        if own and first and own != first and pads_alike and self._code.is_first(run):
+            raise Mismatch("this script's batches have other integers than those that the run began with, so the "
+                           f"model doesn't fit them. {collated.ADVICE}. Then choose another name")
+
     def compare(self, channel: _training.Channel) -> None:
         """Compares this script with the run's, now and at each revision."""
-        run = channel.run
-        self._code.compare(run)
+        self._code.compare(channel.run)
         channel.revised = self._code.follow
-        own, first = collated.summarise(self._batches), run["identity"].get("batches")
-        if own and first and own != first:
-            self._say(f"warning: this script's batches have other integers than those that the run began with, "
-                      f"so the model may not fit them. {collated.ADVICE}")
 
     def enter(self, run: Fields) -> None:
         """Counts the call, and prints the members' reports from now on."""
@@ -83,7 +92,17 @@ class ByHand:
             _places[self._run] = len(_calls)
             _calls.append(Call(run["name"], run["rules"]))
         self._call = _calls[_places[self._run]]
-        watch(self._mesh, run["run"])
+        revision = tag_revision(run["revision"]["code"]) if run.get("revision") else ""
+        self._missed_files = watch(self._mesh, run["run"], revision if run["own"] else None)
+
+    def check_members(self) -> None:
+        """Raises Mismatch if a member lacks a file. It pauses the run, whose result would be wrong."""
+        if not self._missed_files:
+            return
+        with contextlib.suppress(Error):  # The run may be done.
+            self._mesh.command("runs_pause", run=self._run)
+        raise Mismatch(f"{'; '.join(self._missed_files)}. It may have trained something else, so choose another name, "
+                       f"or keep the trained steps with 'mycel runs resume {self._run[:8]}'")
 
     def finish(self) -> None:
         """Notes that the script has the run's result, which members then need on their way to a later run."""

@@ -10,9 +10,11 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import dis
 import os
 import sys
 from collections.abc import Generator, Iterator
+from types import FrameType
 from typing import Any
 
 import torch
@@ -68,9 +70,11 @@ class Loop:
         self._visits = Visits(training.visit_every if connection.mesh else 0, training.steps)
         self._reports_leaps = connection.mesh is not None and not training.visit_every
         self._step = -1  # the last one that was yielded
-        self.member.keep_past([*range(self._epoch_steps, training.steps, self._epoch_steps), *self._visits.multiples])
+        self.member.keep_past()
         self._pass: object = None  # stands for the latest pass, until that is complete
         self._has_left = False
+        self._yielded = 0  # batches of the present pass
+        self.pass_length: int | None = None  # of the last pass, until the next one begins
         self._process = os.getpid()
         _loops.append(self)
         atexit.register(self._check_finished)
@@ -129,11 +133,13 @@ class Loop:
             raise refusal("a new pass after an unfinished one, as after break or early stopping",
                           "let each pass end, and call together again to go on with the run")
         own = self._pass = object()
+        self._yielded, self.pass_length = 0, None
         past_step = self.member.past_step
         is_latest = False
         try:
             with contextlib.closing(self._yield_epoch()) as items:
                 for item in items:
+                    self._yielded += 1
                     try:
                         yield item
                     finally:
@@ -199,7 +205,7 @@ class Loop:
         if self.member.is_done and not self._has_result:
             self.member.say_once(f"each pass replays its epoch's model, so the result comes with pass {self.epochs}")
         self.passes += 1
-        self._pass = None
+        self._pass, self.pass_length = None, self._yielded
         if self._batches:
             self._batches.end_pass()
 
@@ -242,7 +248,7 @@ class Loop:
     def _yield_unit(self, unit: Unit) -> Iterator[Any]:
         member, batches, own = self.member, self._batches, self._pass
         if batches and unit.dealt > len(unit.steps):
-            member.say_once("others train, too, so a pass has fewer batches than len(loader): count them for a mean")
+            member.say_once("others train, too, so a pass has fewer rows than the data set: count them for a mean")
         member.begin_unit()
         loaded = self._read(unit.steps)
         for rows in unit.steps:
@@ -326,8 +332,18 @@ class Loop:
             schedule.restore()  # Later, that would also undo the script's change of the rate between two passes.
 
 
+def _is_divisor(frame: FrameType) -> bool:
+    """Tests whether the frame divides by the result of its present call, as in `total / len(loader)`."""
+    later = (one for one in dis.get_instructions(frame.f_code) if one.offset > frame.f_lasti)
+    use = next(one for one in later if one.opname not in ("PRECALL", "CALL", "CALL_FUNCTION"))
+    return use.opname.endswith("_TRUE_DIVIDE") or (use.opname == "BINARY_OP" and use.argrepr in ("/", "/="))
+
+
 class SharedLoader:
-    """A loader whose passes are this member's shares of the epochs. Its length and its attributes are the `original`'s."""
+    """A loader whose passes are this member's shares of the epochs. Its attributes are the `original`'s.
+
+    So is its length, by which scripts plan their schedules. Only a division after a pass gets the length of that pass,
+    since it makes the pass's mean loss."""
 
     def __init__(self, connection: Connection, model: torch.nn.Module, optimizer: torch.optim.Optimizer, scheduler: Any, loader: Any,
                  epochs: int, accumulate: int, visit_every: int = 0) -> None:
@@ -351,9 +367,15 @@ class SharedLoader:
 
     def __iter__(self) -> Iterator[Any]:
         only_reads = not torch.is_grad_enabled() or self._loop.passes == self._loop.epochs
-        return iter(self.original) if only_reads else self._loop.run_pass()
+        if not only_reads:
+            return self._loop.run_pass()
+        self._loop.pass_length = None
+        batches: Iterator[Any] = iter(self.original)
+        return batches
 
     def __len__(self) -> int:
+        if self._loop.pass_length and _is_divisor(sys._getframe(1)):
+            return self._loop.pass_length
         return len(self.original)
 
     def __getattr__(self, name: str) -> Any:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import copy
 import dataclasses
 import shlex
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import torch
@@ -32,6 +32,7 @@ from .seeds import seed_generators
 from .state import State
 
 DIVERGENCES_MOST = 3  # in a row
+_NORM_STATISTICS = ("running_mean", "running_var", "num_batches_tracked")
 _LAYOUT = ("rows", "step_rows", "epoch_steps", "steps", "shuffle", "buffer_bytes", "tensors")
 
 
@@ -235,13 +236,15 @@ class Member:
         """The run's steps up to the state of the last `fetch`."""
         return self.unit.first if self.unit else self.step
 
-    def keep_past(self, steps: Iterable[int]) -> None:
-        """Prepares `rewind` to these steps. Only a script that was started by hand saves files that last."""
+    def keep_past(self) -> None:
+        """Prepares `rewind`. Only a script that was started by hand saves files that last."""
         if self._connection.mesh:
-            self._checkpoints = Checkpoints(self._connection.mesh, self._channel, steps)
+            self._checkpoints = Checkpoints(self._connection.mesh, self._channel, self._state.model)
 
     def rewind(self, step: int) -> None:
         """Gives the model the state after so many of the run's steps, or the latest if that one is missing."""
+        if self._checkpoints:
+            self._checkpoints.allow_saving()
         if step == (self.shared_step if self.past_step is None else self.past_step):
             return
         self.past_step = self._past = None
@@ -262,14 +265,16 @@ class Member:
         if not self.taken:
             has_loaded = self.unit is not None or self.is_done
             self._state.check_unedited(self._loaded()[0] if has_loaded else None)
-            if edited := self._state.find_edited_buffer():
-                self.say_once(f"warning: the buffer {edited} has changed outside of the run's steps, and gets the run's value back; "
-                              "change it within the loop over the loader, or evaluate after model.eval()")
+            self._check_buffers()
         if not self.is_done:
             self.unit, self.taken = self._channel.next(), 0
+        if self._by_hand:
+            self._by_hand.check_members()
         if self.unit:
             self._tell_lines(self.unit)
         self.past_step = self._past = None
+        if self._checkpoints:
+            self._checkpoints.allow_saving()
         self.reload()
         if self.unit is None and not self.is_done:
             self.is_done = True
@@ -280,6 +285,15 @@ class Member:
                 self._by_hand.finish()
             if self._connection.call and not self._connection.call.run:
                 launch.leave()
+
+    def _check_buffers(self) -> None:
+        """Refuses an edit that the next `reload` would drop. Only an evaluation changes a norm's statistics there."""
+        for name in self._state.list_edited_buffers():
+            if not name.endswith(_NORM_STATISTICS):
+                raise refusal(f"a buffer that changes outside of the run's steps ({name})",
+                              "change it within the loop over the loader, or evaluate after model.eval()")
+            self.say_once("warning: an evaluation without model.eval() has changed a norm's statistics, which get the "
+                          "run's values back")
 
     def _tell_lines(self, unit: _training.Unit) -> None:
         """The speed-up is said once it is measured, and again when it has doubled or halved."""

@@ -2,42 +2,65 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from typing import NoReturn
 
+import torch
+from torch.utils.hooks import RemovableHandle
+
+from mycel._base._errors import NotFound
 from mycel._mesh import Mesh
 from mycel._scripts import _training
 
 from .messages import say
 
-MAX_NAMED_STEPS = 5
+
+class _SavingGuard:
+    """A hook of `state_dict` that raises. It also raises when the whole model is pickled or copied with it."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+
+    def __call__(self, *_: object) -> NoReturn:
+        raise NotFound(self._text)
+
+    def __reduce__(self) -> NoReturn:
+        self()
 
 
 class Checkpoints:
-    """The states that this machine's peer keeps of a run (llm/node/models/run_checkpoints.h)."""
+    """The states that this machine's peer keeps of a run (llm/node/models/run_checkpoints.h).
 
-    def __init__(self, mesh: Mesh, channel: _training.Channel, needed: Iterable[int]) -> None:
-        """Warns of the `needed` steps that the run has passed without a checkpoint, before any file is overwritten."""
-        self._mesh, self._channel = mesh, channel
-        kept = _training.keep_checkpoints(mesh, channel.run["run"])
-        self._missing = {step for step in needed if step < channel.run["step"]} - set(kept)
-        if self._missing:
-            self._warn(sorted(self._missing))
+    In place of a missing one, `model` has a later state. The script can't save that, since it might overwrite its best
+    model. Only a latecomer to another member's unfinished run can, since it has never had those states."""
 
-    def _warn(self, steps: list[int]) -> None:
-        named = ", ".join(map(str, steps[:MAX_NAMED_STEPS]))
-        more = f" and {len(steps) - MAX_NAMED_STEPS} more" if len(steps) > MAX_NAMED_STEPS else ""
-        say(self._channel.run["name"],
-            f"warning: this peer lacks the model of step {named}{more}, so the script sees a later model there. "
-            "That one overwrites any file that the script saves there, such as its best model")
+    def __init__(self, mesh: Mesh, channel: _training.Channel, model: torch.nn.Module) -> None:
+        self._mesh, self._channel, self._model = mesh, channel, model
+        self._guards: list[RemovableHandle] = []
+        self._missing: set[int] = set()
+        _training.keep_checkpoints(mesh, channel.run["run"])
 
     def read(self, step: int) -> memoryview | None:
-        """The state after so many steps. None: it is missing, and the script has been warned."""
+        """The state after so many steps. None: it is missing, and saving the model raises until `allow_saving`."""
+        run = self._channel.run
         size = len(self._channel.parameters) + len(self._channel.buffers)
-        state = _training.read_checkpoint(self._mesh, self._channel.run["run"], step, size)
-        if state is None and step not in self._missing:
+        state = _training.read_checkpoint(self._mesh, run["run"], step, size)
+        if state is not None:
+            return state
+        lack = f"this peer lacks the model of step {step}, so the script sees a later one there"
+        if step not in self._missing:
             self._missing.add(step)
-            self._warn([step])
-        return state
+            say(run["name"], lack)
+        if not run["own"] and run["state"] != "done":
+            return None
+        guard = _SavingGuard(f"{lack}, and can't save it. To train anew, choose another name. For the latest "
+                             f"model, run: mycel model export {run['run'][:8]} --as safetensors -o DIR")
+        self._guards += [module.register_state_dict_pre_hook(guard) for module in self._model.modules()
+                         if not isinstance(module, torch.jit.ScriptModule)]
+        return None
+
+    def allow_saving(self) -> None:
+        while self._guards:
+            self._guards.pop().remove()
 
 
 class Visits:

@@ -7,7 +7,7 @@ import hashlib
 import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy
 import torch
@@ -17,6 +17,7 @@ from .identity import Outline, make_outline
 from .seeds import fixed_seeds
 from .state import bytes_of
 
+_Rows = TypeVar("_Rows")
 _BLOCK = 1 << 14  # bytes
 _DEPTH_MOST = 8  # A row's objects may refer to each other.
 
@@ -72,20 +73,39 @@ def _pass_on(*values: Any, **named: Any) -> Any:
     return named or (values[0] if len(values) == 1 else values)
 
 
+def _copy_shallowly(dataset: _Rows, **replaced: object) -> _Rows:
+    """A copy with its own containers, since any of them may be a cache of transformed rows."""
+    twin = copy.copy(dataset)
+    containers = {name: value for name, value in vars(twin).items() if isinstance(value, dict | list | set)}
+    vars(twin).update({name: copy.copy(value) for name, value in containers.items()}, **replaced)
+    return twin
+
+
+def _shares_cache(whole: Sequence[object], bare: Sequence[object]) -> bool:
+    """Tests whether `bare` gives a row that `whole` has transformed, as from a cache on disk or in an array."""
+    for row in {0, len(whole) // 2, len(whole) - 1}:
+        if _encode(whole[row]) == _encode(bare[row]):
+            return True
+    return False
+
+
 def _without_transforms(dataset: Any) -> Any:
-    """A shallow copy that reads the stored rows, or the data set itself if it needs its transforms."""
+    """A shallow copy that reads the stored rows, or the data set itself if it needs its transforms.
+
+    None: the copy would fill the data set's cache with raw rows."""
     if type(dataset) is Subset:
-        return Subset(_without_transforms(dataset.dataset), dataset.indices)
+        inner = _without_transforms(dataset.dataset)
+        return None if inner is None else Subset(inner, dataset.indices)
     if type(dataset) is ConcatDataset:
-        return ConcatDataset([_without_transforms(part) for part in dataset.datasets])
+        parts = [_without_transforms(part) for part in dataset.datasets]
+        return None if any(part is None for part in parts) else ConcatDataset(parts)
     names = [name for name in ("transform", "transforms") if callable(getattr(dataset, "__dict__", {}).get(name))]
     if not names:
         return dataset
     try:
-        bare = copy.copy(dataset)
-        # Any of these may be a cache of transformed rows.
-        vars(bare).update({name: copy.copy(value) for name, value in vars(bare).items() if isinstance(value, dict | list | set)})
-        vars(bare).update(dict.fromkeys(names, _pass_on))
+        bare = _copy_shallowly(dataset, **dict.fromkeys(names, _pass_on))
+        if _shares_cache(_copy_shallowly(dataset), bare):
+            return None
         if _is_instance(bare, "torchvision.datasets", "DatasetFolder"):
             bare.loader = hash_file  # Decoding is slow, and decoders differ.
         bare[0]
@@ -117,10 +137,12 @@ def outline_rows(loader: Any) -> Outline | None:
 
 
 def _outline(dataset: Any) -> Outline | None:
-    """Returns None if reading the first rows twice gives different values, even with the same global seeds."""
+    """Returns None if the rows come from a cache, or differ between two reads with the same global seeds."""
     rows = range(len(dataset))
     with fixed_seeds():
         bare = _without_transforms(dataset)
+    if bare is None:
+        return None
     with fixed_seeds():
         first = list(_read(bare, rows[:16]))
     with fixed_seeds():

@@ -192,9 +192,9 @@ class State:
     def _hash_buffers(self) -> dict[str, bytes]:
         return {slot.name: _hash_weights(slot.tensor) for slot in self._buffers}
 
-    def find_edited_buffer(self) -> str | None:
-        """The name of a buffer that has changed since the last `load`, or since the beginning."""
-        return next((name for name, present in self._hash_buffers().items() if present != self._loaded_buffers[name]), None)
+    def list_edited_buffers(self) -> list[str]:
+        """The names of the buffers that have changed since the last `load`, or since the beginning."""
+        return [name for name, present in self._hash_buffers().items() if present != self._loaded_buffers[name]]
 
     def check_unedited(self, loaded: memoryview | None) -> None:
         """Refuses an edit that the next `load` would drop. `loaded` has the parameters of the last one, if there was any."""
