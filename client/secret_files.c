@@ -1,6 +1,7 @@
 #include "client/secret_files.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <pthread.h>
 #include <pwd.h>
@@ -34,6 +35,36 @@ static const char *last_name(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash ? slash + 1 : path;
+}
+
+// ---- by name ----
+
+static const char *describe_name(const char *name)
+{
+    static const char settings[] = "settings that may be secret", credentials[] = "credentials";
+    static const struct {
+        const char *pattern, *description;  // the first that fits decides; NULL: it is no secret
+    } names[] = {{".env.example", NULL},
+                 {".env.sample", NULL},
+                 {".env.template", NULL},
+                 {".env", settings},
+                 {".env.*", settings},
+                 {".git", "a repository's history and settings"},
+                 {".git-credentials", credentials},
+                 {".netrc", credentials},
+                 {".ssh", "ssh's keys"},
+                 {".aws", credentials},
+                 {"token", credentials},
+                 {"stored_tokens", credentials},
+                 {"kaggle.json", credentials}};
+    for (size_t i = 0; i < COUNT(names); i++)
+        if (names[i].pattern[0] == name[0] && fnmatch(names[i].pattern, name, 0) == 0) return names[i].description;
+    return NULL;
+}
+
+bool mycel_secret_is_name(const char *name)
+{
+    return describe_name(name);
 }
 
 // ---- by content ----
@@ -199,7 +230,7 @@ static const char *describe_place(const char *path, const struct stat *st)
     return NULL;
 }
 
-const char *mycel_secret_describe(const char *path, secret_gunzip_fn *gunzip)
+const char *mycel_secret_describe_content(const char *path, secret_gunzip_fn *gunzip)
 {
     char real[PATH_MAX];
     struct stat st;
@@ -211,4 +242,39 @@ const char *mycel_secret_describe(const char *path, secret_gunzip_fn *gunzip)
     if (is_private_in_home(path) || (S_ISDIR(st.st_mode) && is_home(path))) return peer_files;
     const char *description = describe_place(path, &st);
     return description ? description : describe_content(path, &st, gunzip);
+}
+
+// ---- all of these ----
+
+static const char *describe_entry(const char *path, secret_gunzip_fn *gunzip)
+{
+    struct stat st;
+    const char *name = last_name(path), *by_name = describe_name(name);
+    if (by_name && (name[0] == '.' || (stat(path, &st) == 0 && !S_ISDIR(st.st_mode)))) return by_name;
+    return mycel_secret_describe_content(path, gunzip);
+}
+
+// Checks a link's target, and the folders above it. The walk is inside those that also hold the link, so the user has
+// named them, or a path in them.
+static const char *describe_target(const char *link, secret_gunzip_fn *gunzip)
+{
+    char target[PATH_MAX], folder[PATH_MAX], real_folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%.*s.", (int)(last_name(link) - link), link);
+    if (!realpath(link, target) || !realpath(folder, real_folder)) return NULL;
+    const bool is_annexed = strstr(target, "/annex/objects/");  // git-annex keeps its data in .git
+    for (size_t size; (size = strlen(target)); *strrchr(target, '/') = 0) {
+        if (starts_with(real_folder, target) && (real_folder[size] == '/' || !real_folder[size])) break;
+        if (is_annexed && strcmp(last_name(target), ".git") == 0) continue;
+        const char *description = describe_entry(target, gunzip);
+        if (description) return description;
+    }
+    return NULL;
+}
+
+const char *mycel_secret_describe(const char *path, secret_gunzip_fn *gunzip)
+{
+    struct stat st;
+    if (lstat(path, &st)) return NULL;
+    const char *description = describe_entry(path, gunzip);
+    return !description && S_ISLNK(st.st_mode) ? describe_target(path, gunzip) : description;
 }

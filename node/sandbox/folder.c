@@ -41,6 +41,16 @@ static void set_mode(int handle, mode_t mode)
     (void)chmod(path, mode);
 }
 
+int folder_open_same(int top, const char *path, struct file_identity identity)
+{
+    struct stat st;
+    const int fd = openat(top, path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    if (fd < 0 || (fstat(fd, &st) == 0 && st.st_dev == identity.device && st.st_ino == identity.inode)) return fd;
+    close(fd);
+    errno = ELOOP;
+    return -1;
+}
+
 DIR *folder_list(int handle)
 {
     const int fd = openat(handle, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -25,6 +25,12 @@ void folder_give(const char *folder, uint32_t user);
 // links. The path must consist of plain names (see pack_path_stays_inside). `top` stays open; -1 and errno, ENOTDIR for
 // a link.
 int folder_holding(int top, const char *path, const char **name);
+// Opens a path for reading through links that the caller has judged, if it still leads to that file. -1 and errno,
+// ELOOP for another file.
+struct file_identity {
+    uint64_t device, inode;
+};
+int folder_open_same(int top, const char *path, struct file_identity identity);
 // Opens the folder of an O_PATH handle for listing; NULL: it can't be read. The caller closes it.
 DIR *folder_list(int handle);
 const char *folder_next(DIR *d);  // NULL: there are no more names

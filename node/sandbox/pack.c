@@ -37,7 +37,7 @@ void pack_free(struct pack *p)
     *p = (struct pack){0};
 }
 
-static bool add(struct pack *p, const char *path, const struct stat *st)
+static bool add(struct pack *p, const char *path, const struct stat *st, bool is_linked)
 {
     if (p->count == p->room) {
         const size_t room = p->room ? 2 * p->room : 256;
@@ -52,7 +52,9 @@ static bool add(struct pack *p, const char *path, const struct stat *st)
                                      : st->st_mode & S_IXUSR ? KIND_PROGRAM
                                                              : KIND_FILE,
                              .changed_s = st->st_mtim.tv_sec,
-                             .changed_ns = st->st_mtim.tv_nsec};
+                             .changed_ns = st->st_mtim.tv_nsec,
+                             .is_linked = is_linked,
+                             .identity = {st->st_dev, st->st_ino}};
     if (!e->path) return false;
     if (e->kind != KIND_FOLDER) e->size = (uint64_t)st->st_size;
     p->count++;
@@ -60,18 +62,50 @@ static bool add(struct pack *p, const char *path, const struct stat *st)
 }
 
 struct filter {
-    const char *folder;
-    pack_filter_fn *leaves_out;  // NULL: everything is listed
+    pack_filter_fn *choose;  // NULL: everything but links is listed
+    void *context;
 };
 
-// Lists everything in `inside`, a path in the folder or "" for the folder itself; its name in `above` is `name`.
-static enum core_err list(struct pack *p, int above, const char *name, const char *inside, unsigned depth,
-                          const struct filter *filter, char *trouble)
+// An entry that a listing has come to.
+struct step {
+    int above;           // the open folder that has it
+    const char *name;    // in that folder
+    const char *inside;  // its path in the listed folder; "": that folder itself
+    unsigned depth;
+    bool is_link;    // it is a link that is followed
+    bool is_linked;  // it or a folder above it is
+};
+
+static enum core_err list(struct pack *p, const struct step *folder, const struct filter *filter, char *trouble);
+
+static enum core_err list_entry(struct pack *p, struct step *s, const struct filter *filter, char *trouble)
 {
-    int fd = openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat st;
+    if (fstatat(s->above, s->name, &st, AT_SYMLINK_NOFOLLOW)) return troubled(trouble, s->inside, read_error(errno));
+    const enum pack_choice choice = filter->choose ? filter->choose(filter->context, s->inside) : PACK_TAKE;
+    if (choice != PACK_TAKE) return choice == PACK_STOP ? CORE_ERR_INTERRUPTED : CORE_ERR_OK;
+    s->is_link = filter->choose && S_ISLNK(st.st_mode);
+    s->is_linked |= s->is_link;
+    if (s->is_link && fstatat(s->above, s->name, &st, 0)) return troubled(trouble, s->inside, read_error(errno));
+    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
+        if (p->left_out++ == 0 || strcmp(s->inside, p->first_left) < 0)
+            snprintf(p->first_left, sizeof p->first_left, "%.200s", s->inside);
+        return CORE_ERR_OK;
+    }
+    if (S_ISREG(st.st_mode) && faccessat(s->above, s->name, R_OK, AT_EACCESS))
+        return troubled(trouble, s->inside, read_error(errno));
+    if (!add(p, s->inside, &st, s->is_linked)) return CORE_ERR_NO_MEMORY;
+    return S_ISDIR(st.st_mode) ? list(p, s, filter, trouble) : CORE_ERR_OK;
+}
+
+static enum core_err list(struct pack *p, const struct step *folder, const struct filter *filter, char *trouble)
+{
+    const char *inside = folder->inside;
+    int fd =
+        openat(folder->above, folder->name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (folder->is_link ? 0 : O_NOFOLLOW));
     DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
-    if (!d || depth > DEPTH_MOST) {
-        const enum core_err err = depth > DEPTH_MOST ? CORE_ERR_TOO_LARGE : read_error(errno);
+    if (!d || folder->depth > DEPTH_MOST) {
+        const enum core_err err = folder->depth > DEPTH_MOST ? CORE_ERR_TOO_LARGE : read_error(errno);
         if (d)
             closedir(d);
         else if (fd >= 0)
@@ -79,26 +113,12 @@ static enum core_err list(struct pack *p, int above, const char *name, const cha
         return troubled(trouble, inside, err);
     }
     enum core_err err = CORE_ERR_OK;
-    for (struct dirent *e = readdir(d); e && !err; e = readdir(d)) {
+    for (const char *name; !err && (name = folder_next(d));) {
         char path[PATH_MOST];
-        struct stat st;
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
-        const int n = snprintf(path, sizeof path, "%s%s%s", inside, *inside ? "/" : "", e->d_name);
-        if (n >= (int)sizeof path) err = troubled(trouble, inside, CORE_ERR_TOO_LARGE);
-        if (!err && fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW)) err = troubled(trouble, path, read_error(errno));
-        if (err) break;
-        if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
-            if (p->left_out++ == 0 || strcmp(path, p->first_left) < 0)
-                snprintf(p->first_left, sizeof p->first_left, "%.200s", path);
-            continue;
-        }
-        if (filter->leaves_out && filter->leaves_out(filter->folder, path)) continue;
-        if (S_ISREG(st.st_mode) && faccessat(fd, e->d_name, R_OK, AT_EACCESS)) {
-            err = troubled(trouble, path, read_error(errno));
-            break;
-        }
-        if (!add(p, path, &st)) err = CORE_ERR_NO_MEMORY;
-        if (!err && S_ISDIR(st.st_mode)) err = list(p, fd, e->d_name, path, depth + 1, filter, trouble);
+        struct step step = {fd, name, path, folder->depth + 1, .is_linked = folder->is_linked};
+        const int n = snprintf(path, sizeof path, "%s%s%s", inside, *inside ? "/" : "", name);
+        err = n < (int)sizeof path ? list_entry(p, &step, filter, trouble)
+                                   : troubled(trouble, inside, CORE_ERR_TOO_LARGE);
     }
     closedir(d);
     return err;
@@ -149,19 +169,46 @@ static enum core_err make_head(struct pack *p, const char *top)
 
 enum core_err pack_list(struct pack *p, const char *folder, char *trouble)
 {
-    return pack_list_filtered(p, folder, NULL, trouble);
+    return pack_list_filtered(p, folder, NULL, NULL, trouble);
 }
 
-enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *leaves_out, char *trouble)
+enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *choose, void *context,
+                                 char *trouble)
 {
     *p = (struct pack){0};
     trouble[0] = 0;
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return troubled(trouble, folder, read_error(errno));
-    enum core_err err = list(p, fd, ".", "", 0, &(struct filter){folder, leaves_out}, trouble);
+    enum core_err err =
+        list(p, &(struct step){.above = fd, .name = ".", .inside = ""}, &(struct filter){choose, context}, trouble);
     close(fd);
     if (!err && p->count) qsort(p->entries, p->count, sizeof *p->entries, by_path);
     return err ? err : make_head(p, "");
+}
+
+enum core_err pack_add(struct pack *p, const char *path, struct slice bytes)
+{
+    size_t place = 0;
+    while (place < p->count && strcmp(p->entries[place].path, path) < 0) place++;
+    if (place < p->count && strcmp(p->entries[place].path, path) == 0) return CORE_ERR_EXISTS;
+    if (!add(p, path, &(struct stat){.st_mode = S_IFREG, .st_size = (off_t)bytes.size}, false))
+        return CORE_ERR_NO_MEMORY;
+    struct pack_entry added = p->entries[p->count - 1];
+    added.bytes = bytes.data;
+    memmove(p->entries + place + 1, p->entries + place, (p->count - 1 - place) * sizeof added);
+    p->entries[place] = added;
+    return make_head(p, "");
+}
+
+void pack_hash_listing(const struct pack *p, struct hash_state *state)
+{
+    hash_add(state, p->head, p->head_size);
+    for (size_t i = 0; i < p->count; i++) {
+        const struct pack_entry *e = &p->entries[i];
+        if (e->kind == KIND_FOLDER) continue;
+        hash_add(state, &e->changed_s, sizeof e->changed_s);
+        hash_add(state, &e->changed_ns, sizeof e->changed_ns);
+    }
 }
 
 enum core_err pack_under(struct pack *p, const char *name)
@@ -211,7 +258,8 @@ static int open_listed(const struct pack_entry *e, int top)
 static enum core_err write_entry(const struct pack_entry *e, int top, int to, uint8_t *buffer)
 {
     struct stat st;
-    const int fd = open_listed(e, top);
+    if (e->bytes) return file_write(to, (struct slice){e->bytes, e->size});
+    const int fd = e->is_linked ? folder_open_same(top, e->path, e->identity) : open_listed(e, top);
     if (fd < 0) return errno == ELOOP || errno == ENOTDIR ? CORE_ERR_VERIFY_FAILED : core_error_from_errno(errno);
     uint8_t last;
     enum core_err err = e->size ? copy(fd, to, e->size - 1, buffer) : CORE_ERR_OK;

@@ -1,5 +1,5 @@
-// A folder as one stream of bytes, which is the same for the same files: the form of an object in the store. Links,
-// devices and sockets are left out. One thread.
+// A folder as one stream of bytes, which is the same for the same files: the form of an object in the store. Devices
+// and sockets are left out, and so are links, unless a filter takes them. One thread.
 //
 //   "mycel folder v1\n" | u32 count | count * (u8 kind | u64 size | slice path) | the files' bytes, in that order
 //   kind 0 file, 1 program, 2 folder; paths inside the folder, ascending by bytes, parts separated by '/'
@@ -12,6 +12,8 @@
 
 #include "core/bytes.h"
 #include "core/error.h"
+#include "core/hash.h"
+#include "node/sandbox/folder.h"
 
 enum { PACK_NAME_SIZE = 256, PACK_ONE_SIZE = 16 + 4 + 13 + PACK_NAME_SIZE };
 
@@ -20,6 +22,9 @@ struct pack_entry {
     uint64_t size;
     uint8_t kind;
     int64_t changed_s, changed_ns;  // time of the last change when it was listed
+    bool is_linked;                 // its path has a link, so ..
+    struct file_identity identity;  // .. this tells that it still leads to the listed file
+    const uint8_t *bytes;           // of pack_add; NULL: the file has them
 };
 
 struct pack {
@@ -34,10 +39,16 @@ struct pack {
 
 // Lists the folder. On an error `trouble` (256 bytes) names the unreadable file; REFUSED: this user may not read it.
 CORE_MUST_USE enum core_err pack_list(struct pack *p, const char *folder, char *trouble);
-// The same without the files and folders for which `leaves_out` is true; `inside` is their path in the folder.
-typedef bool pack_filter_fn(const char *folder, const char *inside);
-CORE_MUST_USE enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *leaves_out,
-                                               char *trouble);
+// The same with a filter, which gets each path inside the folder. A link that it takes is listed as its target.
+// INTERRUPTED: it has stopped the listing.
+enum pack_choice { PACK_TAKE, PACK_SKIP, PACK_STOP };
+typedef enum pack_choice pack_filter_fn(void *context, const char *inside);
+CORE_MUST_USE enum core_err pack_list_filtered(struct pack *p, const char *folder, pack_filter_fn *choose,
+                                               void *context, char *trouble);
+// Adds a file with these bytes, which must outlive the pack, to a listed folder. EXISTS, NO_MEMORY.
+CORE_MUST_USE enum core_err pack_add(struct pack *p, const char *path, struct slice bytes);
+// Hashes the entries' names, sizes and times.
+void pack_hash_listing(const struct pack *p, struct hash_state *state);
 void pack_free(struct pack *p);
 // Puts all listed entries into one more folder called `name`. NO_MEMORY.
 CORE_MUST_USE enum core_err pack_under(struct pack *p, const char *name);

@@ -16,6 +16,7 @@
 #include "node/task/reach.h"
 #include "node/task/tasks.h"
 #include "node/sandbox/holder.h"
+#include "node/sandbox/withheld.h"
 
 static enum core_err hide_files(struct sandbox_reach *reach, const glob_t *files)
 {
@@ -44,7 +45,7 @@ static enum core_err run_with_mounts(const struct program_mounts *mounts, struct
     return sandbox_run(&order, end);
 }
 
-enum core_err program_run(const struct program_order *o, struct sandbox_end *end)
+static enum core_err run_sandboxed(const struct program_order *o, struct withheld_watch *watch, struct sandbox_end *end)
 {
     const struct task_inputs *inputs = &o->task->inputs;
     const char *names[INPUTS_SENT_MAX];
@@ -53,6 +54,10 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     snprintf(sent, sizeof sent, "%s/sent", o->task->folder);
     const uint32_t count = o->sent_count ? o->sent_count : inputs->sent_count;
     for (uint32_t i = 0; i < count; i++) names[i] = o->sent_count ? o->sent_names[i] : inputs->sent[i].name;
+    for (uint32_t i = 0; i < count; i++) {
+        const enum core_err unwatched = withheld_watch_add(watch, sent, names[i]);
+        if (unwatched) return unwatched;
+    }
     enum core_err err =
         o->whole_paths && !o->task->offered && !render_places_find(&places, sent) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     struct program_reach reach = {.also_lent = o->also_lent};
@@ -97,6 +102,28 @@ enum core_err program_run(const struct program_order *o, struct sandbox_end *end
     free(compiler.words);
     program_reach_close(&reach);
     render_places_free(&places);
+    return err;
+}
+
+static void fail_for_withheld(const char *folder, const char *read, struct sandbox_end *end)
+{
+    char path[TASKS_PATH + 8];
+    end->code = TASK_CODE_NO_INPUT;
+    snprintf(path, sizeof path, "%s/err", folder);
+    FILE *err = fopen(path, "ae");
+    if (!err) return;
+    fprintf(err,
+            "mycel: the program has read '%s', which is withheld; pass each of its variables by --env NAME=VALUE, "
+            "or name the file by --send\n",
+            read);
+    fclose(err);
+}
+
+enum core_err program_run(const struct program_order *order, struct sandbox_end *end)
+{
+    struct withheld_watch watch = {0};
+    const enum core_err err = run_sandboxed(order, &watch, end);
+    if (withheld_watch_end(&watch) && !err) fail_for_withheld(order->folder, watch.read, end);
     return err;
 }
 

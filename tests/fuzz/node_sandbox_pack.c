@@ -1,5 +1,7 @@
 // A member's folder as a stream, changed by the input: a task's files, or the packages of warm workers. It is refused,
-// or unpacked inside its folder into no more bytes than were reckoned for it.
+// or unpacked inside its folder into no more bytes than were reckoned for it. The input also serves as its list of
+// withheld files.
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -8,6 +10,7 @@
 #include "fuzz/input.h"
 #include "node/sandbox/folder.h"
 #include "node/sandbox/pack.h"
+#include "node/sandbox/withheld.h"
 
 static size_t write_stream(uint8_t *bytes, size_t room)
 {
@@ -25,6 +28,20 @@ static size_t write_stream(uint8_t *bytes, size_t room)
     }
     write_bytes(&w, "bytes", 5);
     return w.size;
+}
+
+static void watch_withheld(const char *top, const uint8_t *list, size_t size)
+{
+    char path[96];
+    struct withheld_watch watch = {0};
+    snprintf(path, sizeof path, "%s/out/" WITHHELD_LIST, top);
+    FILE *file = fopen(path, "we");
+    if (!file) return;
+    if (fwrite(list, 1, size, file) != size || fclose(file)) abort();
+    const enum core_err err = withheld_watch_add(&watch, top, "out");
+    check(!err || size > 0);
+    for (size_t i = 0; i < watch.count; i++) check(!strstr(watch.files[i].path, "/../"));
+    check(!withheld_watch_end(&watch));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -46,6 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (size_t i = 0; i < found.count; i++) held += found.entries[i].size;
     check(held <= reckoned);
     pack_free(&found);
+    if (!err) watch_withheld(top, data, size);
     folder_remove(folder);
     if (rmdir(top)) abort();  // something lies beside the folder
     close(fd);

@@ -37,6 +37,7 @@ static const struct flag task_run_flags[] = {
     {"halt", 0, FLAG_COUNT, "N", "begin no more parts once N have failed", false},
     {"after", 0, FLAG_TEXT, "ID", "begin when that task has succeeded; repeatable", true},
     {"resume", 0, FLAG_SWITCH, NULL, "run only parts that failed or are missing", false},
+    {"allow-changed", 0, FLAG_SWITCH, NULL, "with --resume: keep parts of an edited script", false},
     {"anew", 0, FLAG_SWITCH, NULL, "run again, and don't fetch an earlier run's results", false},
     {"cpus", 0, FLAG_COUNT, "N", "processors that each part needs, at each peer", false},
     {"memory", 0, FLAG_SIZE, "SIZE", "memory that each part needs, such as 4G", false},
@@ -90,8 +91,8 @@ static const struct flag task_hold_flags[] = {
      "Without parts the command runs once. With --reduce, the last line of each part's output is a JSON number, list " \
      "or object, and the mesh adds them up exactly:\n" \
      "mycel task run --each '*.txt' --reduce sum --shell -- 'wc -w < {}'\n" \
-     "After Ctrl-C the task continues (exit status 130); the same command attaches to it again, unless a file " \
-     "that it names has changed or you give --anew. Exit status 7: some parts failed.\n" \
+     "After Ctrl-C the task continues (exit status 130); the same command attaches to it again, unless it " \
+     "reads shared folders or you give --anew. Exit status 7: some parts failed.\n" \
      "With --data, {} is each member's offered file or folder, and nothing is stored (docs/tables.md).\n" \
      "Every peer also runs 'mycel hash {}', 'mycel evaluate MODEL {}' (a text's loss), 'mycel embed MODEL {}' " \
      "(a text's embedding) and 'mycel score MODEL {}' (right answers to a file's questions).", \

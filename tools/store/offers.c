@@ -17,6 +17,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/store/secrets.h"
+#include "tools/store/sent_folder.h"
 
 enum { HASH_DIGITS = 12 };
 
@@ -94,7 +95,28 @@ static int add_file(struct walk *w, int file, const char *name)
     return 0;
 }
 
-// Adds the entries of the file with this index, if it is a folder. Links are never followed.
+static void leave_out(struct walk *w, const char *own)
+{
+    if (!w->left_out++) snprintf(w->example, sizeof w->example, "%s", own);
+}
+
+// `own` is its name in the open folder `at`. A home is no secret to leave out, since add_file refuses it.
+static int add_entry(struct walk *w, int at, const char *own, const char *name)
+{
+    struct stat st;
+    if (fstatat(at, own, &st, AT_SYMLINK_NOFOLLOW)) return cannot_open(w, name);
+    struct sent_folder folder = {.call = w->call, .path = w->top};
+    const enum pack_choice choice =
+        S_ISDIR(st.st_mode) ? PACK_TAKE : sent_folder_choose(&folder, strchr(name, '/') + 1);
+    if (choice != PACK_TAKE) return choice == PACK_STOP ? core_error_exit(CORE_ERR_REFUSED) : 0;
+    if (S_ISLNK(st.st_mode) && fstatat(at, own, &st, 0)) return cannot_open(w, name);
+    if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+        return add_file(w, folder_open_same(at, own, (struct file_identity){st.st_dev, st.st_ino}), name);
+    leave_out(w, own);
+    return 0;
+}
+
+// Adds the entries of the file with this index, if it is a folder.
 static int add_entries(struct walk *w, uint32_t index)
 {
     const char *folder = json_string_value(json_array_get(w->names, index));
@@ -109,14 +131,10 @@ static int add_entries(struct walk *w, uint32_t index)
         char name[PATH_MAX];
         snprintf(name, sizeof name, "%s/%s", folder, own);
         if (status) continue;
-        if (fstatat(at, own, &st, AT_SYMLINK_NOFOLLOW))
-            status = cannot_open(w, name);
-        else if (S_ISREG(st.st_mode) && secrets_leave_out_of(w->top, strchr(name, '/') + 1))
-            continue;
-        else if (own[0] != '.' && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-            status = add_file(w, openat(at, own, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), name);
-        else if (!w->left_out++)
-            snprintf(w->example, sizeof w->example, "%s", own);
+        if (own[0] == '.')
+            leave_out(w, own);
+        else
+            status = add_entry(w, at, own, name);
     }
     free(entries);
     return status;
@@ -222,7 +240,7 @@ int command_data_offer(struct call *call)
     int status = open_files(&w, call->args.words[1], path);
     output_line(w.example);
     if (!status && w.left_out)
-        output_note(&call->out, "Left out: %u that %s hidden, a link or no regular file, such as %s", w.left_out,
+        output_note(&call->out, "Left out: %u that %s hidden or no regular file, such as %s", w.left_out,
                     w.left_out == 1 ? "is" : "are", w.example);
     if (!status) status = send_offer(&w, path);
     while (w.count) close(w.files[--w.count]);

@@ -32,17 +32,14 @@ static bool report_secret(const char *path, const char *label, const char *endin
     return true;
 }
 
+bool secrets_has(const char *path)
+{
+    return mycel_secret_describe(path, gunzip_head);
+}
+
 bool secrets_leave_out(const char *path)
 {
     return report_secret(path, "Left out", "");
-}
-
-bool secrets_leave_out_of(const char *folder, const char *inside)
-{
-    char path[2 * PATH_MAX];
-    const bool has_slash = folder[0] && folder[strlen(folder) - 1] == '/';
-    snprintf(path, sizeof path, "%s%s%s", folder, has_slash ? "" : "/", inside);
-    return secrets_leave_out(path);
 }
 
 void secrets_warn_of_named(const char *path)

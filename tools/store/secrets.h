@@ -5,10 +5,9 @@
 
 #include <stdbool.h>
 
+bool secrets_has(const char *path);  // without a notice
 // Checks a path that a walk or a pattern has found. True: the caller must leave it out, and the user has been told.
 bool secrets_leave_out(const char *path);
-// The same for a path inside a folder. It is a `pack_filter_fn`.
-bool secrets_leave_out_of(const char *folder, const char *inside);
 // Warns if a path that the user has named is a secret. The caller still takes it.
 void secrets_warn_of_named(const char *path);
 

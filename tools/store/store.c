@@ -20,6 +20,7 @@
 #include "tools/cli/output_path.h"
 #include "tools/cli/verbs.h"
 #include "tools/store/secrets.h"
+#include "tools/store/sent_folder.h"
 
 enum { TROUBLE_SIZE = 256, NAME_SIZE = 32, SHORT_HASH = 8 };
 
@@ -177,11 +178,7 @@ static json_t *source_of(const struct pack *p, int folder)
     hash_begin(&state);
     hash_add(&state, &st.st_dev, sizeof st.st_dev);
     hash_add(&state, &st.st_ino, sizeof st.st_ino);
-    hash_add(&state, p->head, p->head_size);
-    for (size_t i = 0; i < p->count; i++) {
-        hash_add(&state, &p->entries[i].changed_s, sizeof p->entries[i].changed_s);
-        hash_add(&state, &p->entries[i].changed_ns, sizeof p->entries[i].changed_ns);
-    }
+    pack_hash_listing(p, &state);
     const struct core_hash source = hash_end(&state);
     hex_encode(hex, source.bytes, sizeof source.bytes);
     return json_string(hex);
@@ -232,31 +229,26 @@ static int end_writing(const struct writing *w, int status)
 static int put_folder(struct call *call, const char *path, int folder, json_t *fields, json_t **answer)
 {
     struct pack p;
-    char trouble[TROUBLE_SIZE];
-    enum core_err err = pack_list_filtered(&p, path, secrets_leave_out_of, trouble);
     const char *name = field_text(fields, "name", "");
-    if (!err && long_name_is(name)) err = pack_under(&p, name);
     int ends[2] = {-1, -1};
-    if (!err && pipe2(ends, O_CLOEXEC)) err = core_error_from_errno(errno);
+    int status = sent_folder_list(&(struct sent_folder){.call = call, .path = path}, &p);
+    enum core_err err = !status && long_name_is(name) ? pack_under(&p, name) : CORE_ERR_OK;
+    if (!status && !err && pipe2(ends, O_CLOEXEC)) err = core_error_from_errno(errno);
     if (err) {
-        output_safe(trouble);
-        output_error(&call->out, core_error_name(err), "'%s' cannot be read: %s", trouble,
-                     err == CORE_ERR_REFUSED ? "permission denied" : core_error_text(err));
+        output_error(&call->out, core_error_name(err), "'%s' cannot be stored: %s", path, core_error_text(err));
+        status = core_error_exit(err);
+    }
+    if (status) {
         pack_free(&p);
         json_decref(fields);
-        return core_error_exit(err);
-    }
-    if (p.left_out) {
-        output_safe(p.first_left);
-        output_note(&call->out, "Left out: %zu that %s, such as %s", p.left_out,
-                    p.left_out == 1 ? "isn't a regular file" : "aren't regular files", p.first_left);
+        return status;
     }
     struct writing w = begin_writing(&p, path, ends);
     close(ends[1]);
     json_object_set_new(fields, "what", json_string("folder"));
     json_object_set_new(fields, "bytes", json_integer((json_int_t)p.size));
     json_object_set_new(fields, "source", source_of(&p, folder));
-    const int status = store_move(call, "store_put", fields, ends[0], answer);
+    status = store_move(call, "store_put", fields, ends[0], answer);
     close(ends[0]);
     pack_free(&p);
     return end_writing(&w, status);
@@ -269,7 +261,7 @@ int command_store_put(struct call *call)
     char *path = strdup(args->words[0]);
     check(path);
     struct stat st;
-    json_t *answer, *fields = json_object();
+    json_t *answer = NULL, *fields = json_object();
     const char *name = args_text(args, "name", last_part(path));
     int status = 0;
     // In whatever bytes the disk has for it: only text can be sent, and only text is a name.

@@ -16,10 +16,14 @@
 #include "node/store/long_name.h"
 #include "tools/cli/client.h"
 #include "tools/store/secrets.h"
+#include "tools/store/sent_folder.h"
 #include "tools/store/store_lookup.h"
 
 struct names {
-    char **items;
+    struct name {
+        char *name;
+        struct file_identity listed;
+    } * items;
     size_t count, capacity;
     size_t left_out;
     char first_left[256];
@@ -27,37 +31,41 @@ struct names {
 
 static int by_name(const void *a, const void *b)
 {
-    return strcmp(*(char *const *)a, *(char *const *)b);
+    return strcmp(((const struct name *)a)->name, ((const struct name *)b)->name);
 }
 
-static void add_name(struct names *n, const char *name)
+static void add_name(struct names *n, const char *name, const struct stat *st)
 {
     if (n->count == n->capacity) {
         n->capacity = n->capacity ? 2 * n->capacity : 1024;
         n->items = realloc(n->items, n->capacity * sizeof *n->items);
         check(n->items);
     }
-    n->items[n->count] = strdup(name);
-    check(n->items[n->count++]);
+    n->items[n->count] = (struct name){strdup(name), {st->st_dev, st->st_ino}};
+    check(n->items[n->count++].name);
 }
 
-static void list_names(struct names *n, DIR *d, const char *path)
+// False: a link is refused, and the user has been told.
+static bool list_names(struct names *n, DIR *d, struct sent_folder *folder)
 {
     for (struct dirent *e = readdir(d); e; e = readdir(d)) {
         struct stat st;
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
-        if (secrets_leave_out_of(path, e->d_name)) continue;
-        if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode))
-            add_name(n, e->d_name);
+        const enum pack_choice choice = sent_folder_choose(folder, e->d_name);
+        if (choice == PACK_STOP) return false;
+        if (choice == PACK_SKIP) continue;
+        if (fstatat(dirfd(d), e->d_name, &st, 0) == 0 && S_ISREG(st.st_mode))
+            add_name(n, e->d_name, &st);
         else if (n->left_out++ == 0)
             snprintf(n->first_left, sizeof n->first_left, "%s", e->d_name);
     }
     if (n->count) qsort(n->items, n->count, sizeof *n->items, by_name);
+    return true;
 }
 
 static void free_names(struct names *n)
 {
-    for (size_t i = 0; i < n->count; i++) free(n->items[i]);
+    for (size_t i = 0; i < n->count; i++) free(n->items[i].name);
     free(n->items);
 }
 
@@ -66,8 +74,8 @@ static void give_all(const struct names *n, int folder, int to)
 {
     bool taken = true;
     for (size_t i = 0; i < n->count && taken; i++) {
-        const int file = openat(folder, n->items[i], O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-        taken = named_file_give(to, n->items[i], file);
+        const int file = folder_open_same(folder, n->items[i].name, n->items[i].listed);
+        taken = named_file_give(to, n->items[i].name, file);
         if (file >= 0) close(file);
     }
 }
@@ -80,11 +88,11 @@ static void say_short(struct call *call, const struct names *n, json_t *answer)
     size_t count = 0;
     for (size_t i = 0; i < n->count; i++) {
         char called[LONG_NAME_SHORT];
-        if (!long_name_is(n->items[i]) || !long_name_short(n->items[i], called)) continue;
+        if (!long_name_is(n->items[i].name) || !long_name_short(n->items[i].name, called)) continue;
         if (call->out.json)
-            json_array_append_new(list, json_pack("{s:s, s:s}", "name", n->items[i], "called", called));
+            json_array_append_new(list, json_pack("{s:s, s:s}", "name", n->items[i].name, "called", called));
         else if (count < SHOWN)
-            store_say_short(call, n->items[i]);
+            store_say_short(call, n->items[i].name);
         count++;
     }
     if (count > SHOWN) output_note(&call->out, "So it is with %zu more; 'get' takes whole names, too", count - SHOWN);
@@ -136,7 +144,13 @@ int store_put_folder_each(struct call *call)
         return 1;
     }
     secrets_warn_of_named(path);
-    list_names(&names, folder, path);
+    if (!list_names(&names, folder, &(struct sent_folder){.call = call, .path = path})) {
+        free_names(&names);
+        closedir(folder);
+        close(ends[0]);
+        close(ends[1]);
+        return core_error_exit(CORE_ERR_REFUSED);
+    }
     if (names.left_out) {
         output_safe(names.first_left);
         output_note(&call->out, "Left out: %zu that %s, such as %s", names.left_out,

@@ -200,11 +200,8 @@ int render_list_ask(struct call *call, const char *blend, const char *folder, co
     enum core_err err = spawn_start(&s, words[0], (char *const *)words, "");
     if (err) return refuse(call, err, blend, core_error_text(err));
     const int status = spawn_wait(&s, said, sizeof said);
-    if (status == NOT_THERE && access(path, F_OK)) {
-        output_note(&call->out, "There is no Blender here to list what the film needs: only '%s' itself goes along.",
-                    blend);
-        return 0;
-    }
+    if (status == NOT_THERE && access(path, F_OK))
+        return refuse(call, CORE_ERR_USAGE, blend, "install Blender on this machine, which lists the scene's files");
     return status || !read_list(path, l) ? refuse(call, CORE_ERR_USAGE, blend, trouble(said)) : 0;
 }
 

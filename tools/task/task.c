@@ -26,6 +26,7 @@
 #include "tools/task/task_after.h"
 #include "tools/task/task_audits.h"
 #include "tools/task/task_compiler.h"
+#include "tools/task/task_folder.h"
 #include "tools/task/task_names.h"
 #include "tools/task/task_offers.h"
 #include "tools/task/task_reach.h"
@@ -47,7 +48,8 @@ struct order {
     char sent[INPUTS_SENT_MAX][NAME_MAX + 1];
     size_t sent_count, stored_from;
     struct stored stored[INPUTS_SENT_MAX];
-    int packed[INPUTS_SENT_MAX];  // of a folder of --send: a nameless file with its stream; else -1
+    int packed[INPUTS_SENT_MAX];                 // of a folder of --send: a nameless file with its stream; else -1
+    struct core_hash versions[INPUTS_SENT_MAX];  // of these folders
     struct task_compiler compiler;
     struct task_rows rows;
     struct reach_flags reach;
@@ -89,7 +91,7 @@ static int pack_folders(struct order *o)
         if (!is_folder(path)) continue;
         status = client_open(&c, o->call);  // without a peer, the time would be wasted
         if (!status) client_close(&c);
-        if (!status) status = task_stream_pack(o->call, path, &o->packed[i]);
+        if (!status) status = task_folder_pack(o->call, path, &o->packed[i], &o->versions[i]);
     }
     return status;
 }
@@ -235,21 +237,19 @@ static void warn_of_secret_parts(const struct order *o)
         if (!o->reach.in_place || !o->reach.in_place[i]) secrets_warn_of_named(o->parts.paths[i]);
 }
 
-// A part's stdin is empty. True: it has warned.
-static bool warn_of_unread_input(const struct call *call)
+// A part's stdin is empty, as under GNU parallel and in the background. But a single command at home would read what is
+// piped to it. Returns the exit status.
+static int check_unread_input(const struct order *o)
 {
-    static const char *const readers[] = {"lines", "files", "table"};
-    const char *path;
+    const struct args *args = &o->call->args;
     struct stat st;
     int waiting = 0;
-    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
-        for (size_t k = 0; (path = args_nth(&call->args, readers[i], k)); k++)
-            if (strcmp(path, "-") == 0) return false;
-    const bool is_pipe = fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode);
-    if (!is_pipe || args_has(&call->args, "attached") || ioctl(STDIN_FILENO, FIONREAD, &waiting) || !waiting)
-        return false;
-    output_note(&call->out, "No part reads the piped input: give --lines - for a part per line, or --send a file.");
-    return true;
+    if (!o->parts.single || o->take.watch) return 0;
+    if (args_has(args, "detach") || args_has(args, "attached") || args_has(args, "dry-run")) return 0;
+    const bool has_input = fstat(STDIN_FILENO, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISREG(st.st_mode));
+    if (!has_input || ioctl(STDIN_FILENO, FIONREAD, &waiting) || !waiting) return 0;
+    return task_refuse(o->call, "no part reads the piped input; --send a file, give --lines - for a part per line, or "
+                                "add </dev/null");
 }
 
 static int read_hosts(struct order *o)
@@ -420,21 +420,37 @@ static int check_flags(const struct order *o)
         return task_refuse(call, "--resume fetches results, which a dry run must not; leave one of them out");
     if (args_has(&call->args, "anew") && args_has(&call->args, "resume"))
         return task_refuse(call, "--anew runs all parts, and --resume only the missing ones; leave one of them out");
+    if (args_has(&call->args, "allow-changed") && !args_has(&call->args, "resume"))
+        return task_refuse(call, "--allow-changed keeps the finished parts of an earlier run; give --resume");
     if (args_has(&call->args, "attached") && args_has(&call->args, "resume"))
         return task_refuse(call, "an --attached task keeps no record; leave out --resume");
     return 0;
+}
+
+static void add_sent_versions(struct order *o)
+{
+    for (size_t i = 0; i < o->sent_count; i++) {
+        if (i >= o->stored_from)
+            named_files_add_hash(&o->named, "--stored", o->sent[i], o->stored[i].hash);
+        else if (o->packed[i] >= 0)
+            named_files_add_hash(&o->named, "--send", o->sent[i], o->versions[i].bytes);
+        else
+            named_files_add_sent(&o->named, o->sent[i], args_nth(&o->call->args, "send", i));
+    }
 }
 
 // Programs that run the command, such as Python's calls and films, keep their results themselves.
 static int plan_record(struct order *o)
 {
     const struct args *args = &o->call->args;
-    if (o->take.watch || args_has(args, "attached")) return 0;
+    if (o->take.watch) return 0;
+    named_files_find(o->call, &o->command, &o->parts, &o->named);
+    if (args_has(args, "attached")) return 0;
     char *to = args_has(args, "output") ? realpath(o->take.to, NULL) : NULL;
     json_t *keys = task_resume_keys(o->call, &o->command, &o->parts);
     task_resume_command_key(o->call, &o->command, o->key);
     o->take.command = o->key;
-    named_files_find(o->call, &o->command, &o->parts, &o->named);
+    add_sent_versions(o);
     o->take.order =
         json_pack("{s:o, s:o*, s:O}", "keys", keys, "to", json_string(to), "named_files", o->named.versions);
     free(to);
@@ -447,13 +463,12 @@ static int send_and_take(struct order *o)
     if (!status) hint_at_files(o);
     if (!status) warn_of_secret_parts(o);
     if (!status) status = task_rows_read(o->call, &o->parts, &o->rows);
-    if (!status) status = pack_folders(o);
     if (!status) task_compiler_find(o->call, INPUTS_SENT_MAX - o->sent_count, &o->compiler);
     if (!status) status = task_after_find(o->call, &o->after, &o->succeeded);
     json_t *names = task_names_of_parts(&o->parts);
     if (!status) make_repeat_key(o, names);
-    if (!status && (o->take.order || args_has(&o->call->args, "anew")))
-        status = task_repeat_find(o->call, &o->command, o->repeat_key, o->named.versions, &o->take.repeat);
+    if (!status && (!o->take.watch || args_has(&o->call->args, "anew")))
+        status = task_repeat_find(o->call, &o->command, o->repeat_key, &o->named, &o->take.repeat);
     json_object_set(o->take.order, "names", names);
     o->take.names = names;
     o->take.parts = o->parts.count;
@@ -472,6 +487,7 @@ static int print_commands(struct order *o)
 static int run_missing_parts(struct order *o)
 {
     int status = task_take_prepare(&o->take);
+    if (!status) status = pack_folders(o);
     if (!status) status = plan_record(o);
     const bool is_done = o->take.order && !json_array_size(json_object_get(o->take.order, "keys"));
     return status || is_done ? status : send_and_take(o);
@@ -513,9 +529,9 @@ int task_run(struct call *call, const struct task_watch *watch)
     if (!status) status = check_program(&o);
     if (!status) status = check_flags(&o);
     if (!status) status = read_hosts(&o);
-    const bool has_warned = status || watch || warn_of_unread_input(call);
+    if (!status) status = check_unread_input(&o);
     if (!status) status = args_has(&call->args, "dry-run") ? print_commands(&o) : run_missing_parts(&o);
-    if (!has_warned) (void)warn_of_unread_input(call);  // the pipe's writer may have been slower than this command
+    if (!status) status = check_unread_input(&o);  // the pipe's writer may have been slower than this command
     json_decref(o.hosts);
     json_decref(o.after);
     json_decref(o.succeeded);

@@ -70,7 +70,7 @@ static void examine_file(const char *path, struct findings *found)
 // Only files with the right to be executed count, which the linker also gives to a shared library.
 static void examine_tree(const char *path, struct findings *found)
 {
-    FTS *tree = fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_COMFOLLOW | FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    FTS *tree = fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_LOGICAL | FTS_NOCHDIR, NULL);
     for (const FTSENT *entry; tree && (entry = fts_read(tree));)
         if (entry->fts_info == FTS_F && entry->fts_statp->st_mode & S_IXUSR) examine_file(entry->fts_path, found);
     if (tree) fts_close(tree);

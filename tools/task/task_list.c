@@ -108,18 +108,22 @@ int task_list_of_numbers(const struct call *call, const char *text, struct task_
 int task_list_of_commas(const struct call *call, const char *text, struct task_list *list)
 {
     struct text_buffer item = {0};
+    bool has_empty_item = false;
     for (const char *c = text;; c++) {
         if (*c && *c != ',') {
             c += c[0] == '\\' && c[1] == ',';
             text_buffer_add(&item, (struct slice){(const uint8_t *)c, 1});
             continue;
         }
+        has_empty_item |= !item.size;
         if (item.size) task_list_add(list, text_buffer_from(&item, 0));
         item.size = 0;
         if (!*c) break;
     }
     text_buffer_free(&item);
-    return list->cell_count ? 0 : task_refuse(call, "--list '%s' has no parts", text);
+    if (!list->cell_count) return task_refuse(call, "--list '%s' has no parts", text);
+    if (!has_empty_item) return 0;
+    return task_refuse(call, "--list '%s' has an empty value; remove its comma, or give the values as a --table", text);
 }
 
 int task_list_read(const struct call *call, const char *path, struct text_buffer *text)

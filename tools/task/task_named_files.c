@@ -30,6 +30,7 @@ struct search {
     char base[PATH_MAX];  // the part's current folder; "": its own
     bool has_own_base;    // a placeholder has named it
     bool is_first_part;
+    bool reads_in_place;
     unsigned patterns;
     enum task_placeholders placeholders;
     struct part_row row;
@@ -62,9 +63,9 @@ static json_t *hash_json(const char *path, const struct stat *st)
     return is_read ? json_string(digits) : NULL;
 }
 
-static json_t *version_json(const struct search *s, const char *path, const struct stat *st)
+static json_t *version_json(const json_t *versions, const char *path, const struct stat *st)
 {
-    const bool is_hashed = st->st_size <= HASHED_BYTES && json_object_size(s->versions) < HASHED_FILES;
+    const bool is_hashed = st->st_size <= HASHED_BYTES && json_object_size(versions) < HASHED_FILES;
     json_t *stamp = json_sprintf("%lld %lld.%ld %lld.%ld", (long long)st->st_size, (long long)st->st_mtim.tv_sec,
                                  st->st_mtim.tv_nsec, (long long)st->st_ctim.tv_sec, st->st_ctim.tv_nsec);
     return json_pack("{s:o, s:o*, s:b}", "stamp", stamp, "hash", is_hashed ? hash_json(path, st) : NULL, "runs", true);
@@ -83,7 +84,7 @@ static void add_file(struct search *s, const char *path, const struct word *w)
     if (w->role == ROLE_OUTPUT)
         json_object_set_new(s->outputs, key, json_true());
     else if (!json_object_get(s->versions, key) && stat(path, &st) == 0 && S_ISREG(st.st_mode))
-        json_object_set_new(s->versions, key, version_json(s, path, &st));
+        json_object_set_new(s->versions, key, version_json(s->versions, path, &st));
     json_t *version = json_object_get(s->versions, key);
     if (version && w->role != ROLE_PROGRAM) json_object_del(version, "runs");
     if (version && depends_on_part(s, w)) json_array_append(s->of_part, name);
@@ -116,6 +117,15 @@ static bool is_system_path(const char *path)
     return is_device || path_is_within(path, "/proc") || path_is_within(path, "/sys");
 }
 
+// A sandbox also shows the lent folders that a task doesn't ask for.
+static bool may_be_lent(const char *path)
+{
+    static const char *const of_sandbox[] = {"/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc", "/task"};
+    for (size_t i = 0; i < sizeof of_sandbox / sizeof *of_sandbox; i++)
+        if (path_is_within(path, of_sandbox[i])) return false;
+    return strcmp(path, "/") != 0 && strcmp(path, "/tmp") != 0 && access(path, F_OK) == 0;
+}
+
 static void add_path(struct search *s, const struct word *w)
 {
     char path[PATH_MAX];
@@ -127,9 +137,11 @@ static void add_path(struct search *s, const struct word *w)
         s->has_own_base |= w->is_filled;
     }
     if (!s->is_first_part && !depends_on_part(s, w)) return;
+    if (!s->reads_in_place) s->reads_in_place = may_be_lent(path);
     add_file(s, path, w);
     if (!w->is_pattern || s->patterns++ >= PATTERNS_MAX) return;
     const bool fits = glob(path, 0, NULL, &fitting) == 0;
+    if (fits && may_be_lent(fitting.gl_pathv[0])) s->reads_in_place = true;
     for (size_t i = 0; fits && i < fitting.gl_pathc; i++) add_file(s, fitting.gl_pathv[i], w);
     globfree(&fitting);
 }
@@ -226,6 +238,44 @@ static void visit_command(struct search *s, const struct args *args, const struc
     }
 }
 
+// ---- versions ----
+
+static void set_version(struct named_files *files, const char *flag, const char *name, json_t *version)
+{
+    char text[2 * NAME_MAX];
+    snprintf(text, sizeof text, "%s%s%s", flag, name[0] ? " " : "", name);
+    json_t *key = output_text(text);
+    json_object_set_new(files->versions, json_string_value(key), version);
+    json_decref(key);
+}
+
+void named_files_add_sent(struct named_files *files, const char *name, const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) == 0) set_version(files, "--send", name, version_json(NULL, path, &st));
+}
+
+void named_files_add_hash(struct named_files *files, const char *flag, const char *name,
+                          const uint8_t hash[CORE_HASH_SIZE])
+{
+    char digits[2 * CORE_HASH_SIZE + 1];
+    hex_encode(digits, hash, CORE_HASH_SIZE);
+    set_version(files, flag, name, json_pack("{s:s}", "hash", digits));
+}
+
+static void add_header(struct named_files *files, const struct part_row *row)
+{
+    struct hash_state state;
+    bool has_names = false;
+    hash_begin(&state);
+    for (uint32_t i = 0; i < row->columns; i++) {
+        const char *name = row->names[i] ? row->names[i] : "";
+        hash_add(&state, name, strlen(name) + 1);
+        has_names |= name[0] != 0;
+    }
+    if (has_names) named_files_add_hash(files, NAMED_HEADER, "", hash_end(&state).bytes);
+}
+
 void named_files_find(const struct call *call, const struct task_command *command, const struct task_parts *parts,
                       struct named_files *files)
 {
@@ -234,7 +284,8 @@ void named_files_find(const struct call *call, const struct task_command *comman
     const json_t *output;
     struct search *s = calloc(1, sizeof *s);
     check(s);
-    *files = (struct named_files){json_object(), json_array()};
+    *files = (struct named_files){.versions = json_object(), .of_parts = json_array()};
+    s->reads_in_place = args_has(&call->args, "folder") || args_has(&call->args, "workdir");
     s->versions = files->versions;
     s->outputs = json_object();
     s->placeholders = command->placeholders;
@@ -258,6 +309,8 @@ void named_files_find(const struct call *call, const struct task_command *comman
     {
         if (!field_true(json_object_get(s->versions, path), "is_input")) json_object_del(s->versions, path);
     }
+    files->reads_in_place = s->reads_in_place;
+    add_header(files, &s->row);
     json_decref(s->outputs);
     free(s);
     free(current);

@@ -16,7 +16,7 @@
 #include "node/steps/command_order.h"
 #include "node/sandbox/pack.h"
 #include "tools/task/input_watch.h"
-#include "tools/task/task_stream.h"
+#include "tools/task/task_folder.h"
 #include "tools/task/task_take.h"
 
 enum { NAME_SIZE = 128, WHY_SIZE = 256, NAMES_SIZE = 600, NAMED_FILES = 100 };
@@ -96,7 +96,7 @@ static int map_sent(struct offers_run *r, const char *name)
     struct stat st = {0};
     int fd = -1;
     const bool is_folder = !stat(path, &st) && S_ISDIR(st.st_mode);
-    int status = is_folder ? task_stream_pack(r->call, path, &fd) : 0;
+    int status = is_folder ? task_folder_pack(r->call, path, &fd, NULL) : 0;
     if (!is_folder) fd = open(path, O_RDONLY | O_CLOEXEC);
     void *data = NULL;
     if (!status &&

@@ -8,23 +8,18 @@ static bool has_state(const json_t *task, const char *state)
     return strcmp(field_text(task, "state", ""), state) == 0;
 }
 
-static void judge_files(const struct args *args, const json_t *task, json_t *before, json_t *now, struct task_repeat *r)
+// Returns the first named file that has changed, or NULL. The peer compares the sent ones.
+static const char *find_edited_file(const struct args *args, json_t *before, json_t *now)
 {
     const bool may_write = task_reach_is_writable(args) || args_has(args, "after");
-    const bool runs = has_state(task, "running");
-    const bool all_failed = !runs && field_number(task, "failed", 0) >= field_number(task, "counted", 0);
-    const char *id = field_text(task, "id", ""), *path;
-    json_t *all = json_copy(before), *version;
-    json_object_update(all, now);
-    json_object_foreach(all, path, version)
+    const char *path;
+    const json_t *version;
+    json_object_foreach(now, path, version)
     {
-        const bool may_be_output = may_write && !field_true(version, "runs");
-        const bool is_output = may_write && !json_object_get(before, path) && !all_failed;
-        if (is_output || !named_file_differs(before, now, path)) continue;
-        json_t *verdicts = may_be_output && runs ? r->doubtful : r->outdated;
-        if (!json_object_get(verdicts, id)) json_object_set_new(verdicts, id, json_string(path));
+        const bool may_be_output = may_write && !(field_true(version, "runs") && json_object_get(before, path));
+        if (path[0] == '/' && !may_be_output && named_file_differs(before, now, path)) return path;
     }
-    json_decref(all);
+    return NULL;
 }
 
 // Returns the exit status.
@@ -47,24 +42,33 @@ static int check_inputs(const struct call *call, const char *id, const json_t *b
 }
 
 // Returns the exit status.
-static int judge_task(const struct call *call, const json_t *task, json_t *versions, struct task_repeat *r)
+static int judge_task(const struct call *call, const json_t *task, const struct named_files *files,
+                      struct task_repeat *r)
 {
     struct task_record record;
     const char *id = field_text(task, "id", "");
     (void)task_record_open(call, id, &record);
     json_t *before = json_object_get(record.order, "named_files");
-    if (args_has(&call->args, "anew") || task_record_is_outdated(&record))
+    const bool has_begun = !has_state(task, "paused");
+    const char *edited = has_begun ? find_edited_file(&call->args, before, files->versions) : NULL;
+    const bool has_read_in_place = has_begun && files->reads_in_place;
+    int status = 0;
+    if (args_has(&call->args, "anew") || task_record_is_outdated(&record)) {
         json_object_set_new(r->outdated, id, json_string(""));
-    else if (before && versions && !has_state(task, "paused"))
-        judge_files(&call->args, task, before, versions, r);
-    const bool is_doubtful = json_object_get(r->doubtful, id) && !json_object_get(r->outdated, id);
-    const int status = is_doubtful ? check_inputs(call, id, before, versions) : 0;
+    } else if (edited) {
+        json_object_set_new(r->outdated, id, json_string(edited));
+    } else if (has_read_in_place && !has_state(task, "running")) {
+        json_object_set_new(r->outdated, id, json_string(""));
+    } else if (has_read_in_place) {
+        json_object_set_new(r->running, id, json_true());
+        status = check_inputs(call, id, before, files->versions);
+    }
     task_record_close(&record);
     return status;
 }
 
-int task_repeat_find(struct call *call, const struct task_command *command, const char *key, json_t *versions,
-                     struct task_repeat *r)
+int task_repeat_find(struct call *call, const struct task_command *command, const char *key,
+                     const struct named_files *files, struct task_repeat *r)
 {
     json_t *answer, *task,
         *fields = json_pack("{s:o?, s:s*}", "program", task_command_json(command), "repeat_key", key[0] ? key : NULL);
@@ -75,7 +79,7 @@ int task_repeat_find(struct call *call, const struct task_command *command, cons
     *r = (struct task_repeat){json_object(), json_object()};
     json_array_foreach(json_object_get(answer, "tasks"), i, task)
     {
-        if (!status) status = judge_task(call, task, versions, r);
+        if (!status) status = judge_task(call, task, files, r);
     }
     json_decref(answer);
     return status;
@@ -84,7 +88,7 @@ int task_repeat_find(struct call *call, const struct task_command *command, cons
 void task_repeat_free(struct task_repeat *r)
 {
     json_decref(r->outdated);
-    json_decref(r->doubtful);
+    json_decref(r->running);
 }
 
 void task_repeat_pass_over(const struct call *call, const struct task_repeat *r, const json_t *ids)
@@ -105,12 +109,17 @@ void task_repeat_pass_over(const struct call *call, const struct task_repeat *r,
     }
 }
 
-void task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task)
+int task_repeat_follow(const struct call *call, const struct task_repeat *r, const json_t *task)
 {
-    const char *id = field_text(task, "id", ""), *path = field_text(r->doubtful, id, NULL);
-    struct output out = call->out;
-    out.quiet &= !path;
-    output_note(&out, "You get the results of an earlier run of this command, task %.8s; --anew runs it again.", id);
-    if (path)
-        output_note(&out, "'%s' has changed while that task runs. Unless the task has written it, give --anew.", path);
+    const char *id = field_text(task, "id", "");
+    if (json_object_get(r->running, id)) {
+        output_error(&call->out, "REFUSED",
+                     "task %.8s of this command still runs, and may have read older files in its folders; 'mycel task "
+                     "get %.8s' follows it, and --anew starts a second one",
+                     id, id);
+        return core_error_exit(CORE_ERR_REFUSED);
+    }
+    output_note(&call->out, "You get the results of an earlier run of this command, task %.8s; --anew runs it again.",
+                id);
+    return 0;
 }

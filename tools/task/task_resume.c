@@ -106,7 +106,7 @@ static void note_record(struct task_record *record, json_t *done)
         const json_t *result = task_record_result(record, p);
         if (has_succeeded(result) && files_are_there(result))
             json_object_set(done, key_of(record, p), versions ? versions : json_true());
-        else if (result)
+        else if (result || !json_equal(json_object_get(done, key_of(record, p)), versions))  // it is to run anew
             json_object_del(done, key_of(record, p));
     }
 }
@@ -130,6 +130,54 @@ static bool record_unfetched(void *context, json_t *answer)
     }
     return true;
 }
+
+// ---- changed files ----
+
+// Returns the first changed file that all parts share, or NULL. `own` has the paths that belong to single parts. In a
+// writable folder, the parts may have changed any file but their program.
+static const char *find_changed_file(const struct args *args, const struct named_files *files, const json_t *own,
+                                     json_t *before)
+{
+    const bool may_write = task_reach_is_writable(args);
+    const char *path;
+    const json_t *version;
+    json_object_foreach(before, path, version)
+    {
+        if (strcmp(path, NAMED_HEADER) == 0 || !json_object_get(files->versions, path)) continue;
+        const bool may_be_output = may_write && path[0] == '/' && !field_true(version, "runs");
+        const bool runs_again = !may_write && json_object_get(own, path);
+        if (!may_be_output && !runs_again && named_file_differs(before, files->versions, path)) return path;
+    }
+    return NULL;
+}
+
+struct resuming {
+    const struct task_take *take;
+    const struct named_files *files;
+    json_t *own;   // the paths that placeholders give, as keys
+    json_t *done;  // of note_record
+};
+
+// Refuses to mix the results of two versions of a script. Returns the exit status.
+static int check_shared_files(const struct resuming *r, json_t *before)
+{
+    const struct call *call = r->take->call;
+    const char *path = find_changed_file(&call->args, r->files, r->own, before);
+    if (!path || args_has(&call->args, "allow-changed")) return 0;
+    output_error(
+        &call->out, "REFUSED",
+        "'%s' has changed since earlier parts ran; give --anew in place of --resume to run all parts again, or "
+        "add --allow-changed to keep their results",
+        path);
+    return core_error_exit(CORE_ERR_REFUSED);
+}
+
+static bool has_changed_header(const struct named_files *files, const json_t *before)
+{
+    return json_object_get(before, NAMED_HEADER) && named_file_differs(before, files->versions, NAMED_HEADER);
+}
+
+// ---- resuming ----
 
 static int fetch_rest(const struct task_take *take, struct task_view *view, const json_t *done)
 {
@@ -163,16 +211,29 @@ static bool peer_may_have(const struct call *call, const char *id)
     return !is_removed;
 }
 
-static int note_task(const struct task_take *take, const char *id, json_t *done)
+// Returns the exit status.
+static int check_unfetched(const struct resuming *r, const struct task_view *view)
 {
+    const char *state = field_text(view->task, "state", "");
+    const bool has_results = field_number(view->task, "counted", 0) > field_number(view->task, "failed", 0);
+    if (!has_results && strcmp(state, "ready") == 0) return 0;
+    return check_shared_files(r, json_object_get(view->record.order, "named_files"));
+}
+
+static int note_task(const struct resuming *r, const char *id)
+{
+    const struct task_take *take = r->take;
+    json_t *done = r->done;
     struct task_record record;
     if (!task_record_open(take->call, id, &record)) return 0;
     json_t *ended = task_record_ended(&record);
     int status = 0;
     note_record(&record, done);
-    if (!ended && !task_record_is_outdated(&record) && peer_may_have(take->call, id)) {
+    const bool has_other_rows = has_changed_header(r->files, json_object_get(record.order, "named_files"));
+    if (!ended && !has_other_rows && !task_record_is_outdated(&record) && peer_may_have(take->call, id)) {
         struct task_view view;
         status = task_view_open(take->call, id, &view);
+        if (!status && !task_is_over(view.task)) status = check_unfetched(r, &view);
         if (!status && !task_is_over(view.task))
             status = fetch_rest(take, &view, done);
         else if (!status && task_reach_is_writable(&take->call->args))
@@ -195,17 +256,24 @@ static bool has_changed_input(const struct named_files *files, size_t part, cons
     return false;
 }
 
-static void say_changed_program(const struct output *out, const struct named_files *files, json_t *before)
+static json_t *list_own_files(const struct named_files *files)
 {
-    const char *path;
-    const json_t *version;
-    json_object_foreach(before, path, version)
-    {
-        const bool is_program = field_true(version, "runs") && json_object_get(files->versions, path);
-        if (!is_program || !named_file_differs(before, files->versions, path)) continue;
-        output_note(out, "'%s' has changed since; --anew in place of --resume runs all parts again.", path);
-        return;
+    json_t *own = json_object();
+    for (size_t p = 0; p < json_array_size(files->of_parts); p++) {
+        const json_t *paths = json_array_get(files->of_parts, p);
+        for (size_t i = 0; i < json_array_size(paths); i++)
+            json_object_set_new(own, json_string_value(json_array_get(paths, i)), json_true());
     }
+    return own;
+}
+
+// False: the list has this very object.
+static bool add_once(json_t *list, json_t *object)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_array_get(list, i) == object) return false;
+    json_array_append(list, object);
+    return true;
 }
 
 int task_resume(const struct task_take *take, const struct named_files *files, struct task_parts *parts, json_t *keys)
@@ -215,14 +283,16 @@ int task_resume(const struct task_take *take, const struct named_files *files, s
     bool *dropped = calloc(parts->count, sizeof *dropped);
     int status = 0;
     check(dropped);
+    const struct resuming r = {take, files, list_own_files(files), done};
     for (size_t i = 0; !status && i < json_array_size(ids); i++)
-        status = note_task(take, json_string_value(json_array_get(ids, i)), done);
+        status = note_task(&r, json_string_value(json_array_get(ids, i)));
     const bool inputs_count = !task_reach_is_writable(&take->call->args);
-    json_t *first_done = NULL;
+    json_t *checked = json_array();  // an element for each earlier task
     for (size_t p = 0; p < parts->count; p++) {
         json_t *before = json_object_get(done, json_string_value(json_array_get(keys, p)));
-        dropped[p] = before && !(inputs_count && has_changed_input(files, p, before));
-        if (dropped[p] && !first_done) first_done = before;
+        dropped[p] =
+            before && !has_changed_header(files, before) && !(inputs_count && has_changed_input(files, p, before));
+        if (!status && dropped[p] && add_once(checked, before)) status = check_shared_files(&r, before);
         if (!dropped[p]) json_array_append(left, json_array_get(keys, p));
     }
     const size_t all = (size_t)parts->count, count = json_array_size(left);
@@ -230,7 +300,6 @@ int task_resume(const struct task_take *take, const struct named_files *files, s
         output_note(out, "This command hasn't run in this folder, so all parts run.");
     else if (!status)
         output_note(out, "Done before: %zu of %zu part%s.", all - count, all, all == 1 ? "" : "s");
-    if (!status) say_changed_program(out, files, first_done);
     if (count && count < all) task_parts_drop(parts, dropped);
     json_array_clear(keys);
     json_array_extend(keys, left);
@@ -238,5 +307,7 @@ int task_resume(const struct task_take *take, const struct named_files *files, s
     json_decref(ids);
     json_decref(done);
     json_decref(left);
+    json_decref(checked);
+    json_decref(r.own);
     return status;
 }

@@ -1,10 +1,11 @@
 // --resume: finds the parts that earlier tasks of the same command have done, by their records (task_record.h).
 // One thread.
 //
-// Two commands are the same if they have the same folder, words, -o and --workdir; limits, sent and named files may
-// differ, so that a user can mend them. A part is done if its last result succeeded, the files that it brought are
-// still there, and its input file and those that its placeholders name are unchanged. With a writable folder inputs may
-// change, since the parts may change them.
+// Two commands are the same if they have the same folder, words, -o and --workdir; limits may differ. A part is done if
+// its last result succeeded, the files that it brought are still there, and its table's header, its input file and the
+// files that its placeholders name are unchanged. With a writable folder inputs may change, since the parts may change
+// them. If a sent, stored or named file of all parts has changed since a part was done, the command is refused, unless
+// it has --allow-changed.
 #ifndef TOOLS_TASK_TASK_RESUME_H
 #define TOOLS_TASK_TASK_RESUME_H
 

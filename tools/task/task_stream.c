@@ -1,6 +1,5 @@
 #include "tools/task/task_stream.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,10 +8,6 @@
 
 #include "core/file.h"
 #include "node/task/inputs.h"
-#include "node/sandbox/pack.h"
-#include "tools/cli/input.h"
-#include "tools/cli/verbs.h"
-#include "tools/store/secrets.h"
 
 bool task_stream_head(int to, uint8_t what, uint64_t size, const char *name)
 {
@@ -42,24 +37,6 @@ bool task_stream_file(int to, uint8_t what, const char *path, const char *name, 
            after.st_mtim.tv_nsec == st.st_mtim.tv_nsec;
     close(fd);
     return good;
-}
-
-int task_stream_pack(const struct call *call, const char *path, int *fd)
-{
-    char trouble[256] = "";
-    struct pack pack;
-    enum core_err err = pack_list_filtered(&pack, path, secrets_leave_out_of, trouble);
-    if (!err && (*fd = input_new_file()) < 0) err = core_error_from_errno(errno);
-    if (!err) err = pack_write(&pack, path, *fd, trouble);
-    pack_free(&pack);
-    if (!err) return 0;
-    output_safe(trouble);
-    output_error(&call->out, core_error_name(err), "'%s' cannot be sent: %s", trouble[0] ? trouble : path,
-                 err == CORE_ERR_REFUSED         ? "permission denied"
-                 : err == CORE_ERR_VERIFY_FAILED ? "it changed while it was read"
-                 : err == CORE_ERR_NO_SPACE      ? "no space left for a copy of its folder; set TMPDIR"
-                                                 : core_error_text(err));
-    return core_error_exit(err);
 }
 
 bool task_stream_packed(int to, int fd, const char *name, uint8_t *buffer)

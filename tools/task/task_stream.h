@@ -5,16 +5,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct call;
-
 enum { TASK_STREAM_COPY = 1 << 20 };
 
 bool task_stream_head(int to, uint8_t what, uint64_t size, const char *name);
 // False also if the file changes meanwhile.
 bool task_stream_file(int to, uint8_t what, const char *path, const char *name, uint8_t *buffer);
-// Packs a folder into a nameless file, since its size comes first in the stream. The caller closes `fd` if it is set.
-// Prints the error, and returns the exit status.
-int task_stream_pack(const struct call *call, const char *path, int *fd);
+// `fd`: of task_folder_pack.
 bool task_stream_packed(int to, int fd, const char *name, uint8_t *buffer);
 
 #endif

@@ -307,13 +307,14 @@ static void take_task(struct taking *t, json_t *task)
                     take->parts == 1 ? "" : "s");
 }
 
-static void take_repeat(struct taking *t, const json_t *answer)
+// Returns the exit status.
+static int take_repeat(struct taking *t, const json_t *answer)
 {
     const struct task_repeat *repeat = &t->take->repeat;
     const json_t *task = t->id[0] ? NULL : json_object_get(answer, "task");
     t->goes_on |= field_true(answer, "goes_on");
     task_repeat_pass_over(t->call, repeat, json_object_get(answer, "passed_over"));
-    if (task && t->goes_on && repeat->outdated) task_repeat_follow(t->call, repeat, task);
+    return task && t->goes_on && repeat->outdated ? task_repeat_follow(t->call, repeat, task) : 0;
 }
 
 static void take_answer(struct taking *t, json_t *answer)
@@ -410,9 +411,7 @@ static int finish(struct taking *t)
         if (client_interrupted()) return leave(t);
         if (lacks_stdout) output_error(t->out, "IO", "cannot write to standard output");
         if (t->record.order)
-            output_note(t->out,
-                        "The task stays until all its results are here: the same command continues, and so does 'mycel "
-                        "task get %.8s'.",
+            output_note(t->out, "The task stays until all its results are here: 'mycel task get %.8s' continues.",
                         t->id);
         else
             output_note(t->out, "The task stays until all its results are here: the same command continues.");
@@ -452,9 +451,10 @@ static int follow(struct taking *t, struct client *c)
         json_t *answer;
         status = client_next(c, -1, &answer, &last, &final);
         if (!answer) break;
-        take_repeat(t, answer);
-        take_answer(t, answer);
+        const int refusal = take_repeat(t, answer);
+        if (!refusal) take_answer(t, answer);
         json_decref(answer);
+        if (refusal) return refusal;
         if (t->total.end && !t->lost) return finish_total(t, last);
         if (t->halted) shown_total_clear_line(&t->total);
         if (!last && !take->detach && (t->halted || (!take->reduces && t->placed == take->parts))) return finish(t);

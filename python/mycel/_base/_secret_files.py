@@ -1,14 +1,19 @@
-"""Notices about secret files, such as peers' keys. libmycel recognises them (client/secret_files.h)."""
+"""Secret files and links in folders that are sent. libmycel judges them (client/secret_files.h, client/sent_links.h)."""
 import ctypes
 import os
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from mycel._base import _bar
+from mycel._base._errors import UsageError
 from mycel._base._library import INT, SIZE, Pointer, declare, library
 
 GUNZIP = ctypes.CFUNCTYPE(SIZE, INT, Pointer, SIZE)
 declare("mycel_secret_describe", ctypes.c_char_p, ctypes.c_char_p, GUNZIP)
+declare("mycel_secret_describe_content", ctypes.c_char_p, ctypes.c_char_p, GUNZIP)
+declare("mycel_secret_is_name", ctypes.c_bool, ctypes.c_char_p)
+declare("mycel_link_refuse", ctypes.c_char_p, ctypes.c_char_p, ctypes.c_char_p, ctypes.POINTER(ctypes.c_char_p))
+Place = str | os.PathLike[str]
 _warnings = _bar.Warnings()
 
 
@@ -28,19 +33,38 @@ def _warn_once(text: str) -> None:
     _warnings.warn("", text)
 
 
-def describe(path: str | os.PathLike[str]) -> str:
+def is_name(name: str) -> bool:
+    """Tells whether secrets have this name, as .env does. One without a leading dot counts only for a file."""
+    return bool(library.mycel_secret_is_name(os.fsencode(name)))
+
+
+def describe(path: Place) -> str:
+    """Describes a secret that is known by its content or its place, whatever its name is."""
+    description: bytes = library.mycel_secret_describe_content(os.fsencode(path), _gunzip) or b""
+    return description.decode()
+
+
+def _describe_sent(path: Place) -> str:
     description: bytes = library.mycel_secret_describe(os.fsencode(path), _gunzip) or b""
     return description.decode()
 
 
-def leave_out(path: str | os.PathLike[str], say: Callable[[str], None] = _warn_once) -> bool:
+def leave_out(path: Place, say: Callable[[str], None] = _warn_once) -> bool:
     """Checks a path that a walk has found. True: the caller must leave it out, and the user has been told."""
-    if description := describe(path):
+    if description := _describe_sent(path):
         say(f"{path} isn't sent, since it holds {description}")
     return bool(description)
 
 
-def warn_of_named(path: str | os.PathLike[str], say: Callable[[str], None] = _warn_once) -> None:
+def warn_of_named(path: Place, say: Callable[[str], None] = _warn_once) -> None:
     """Warns if a path that the user has named is a secret. The caller still sends it."""
-    if description := describe(path):
+    if description := _describe_sent(path):
         say(f"warning: {path} holds {description}. It is sent since you named it, so members may read it")
+
+
+def check_link(link: Place, folder: Place, also_sent: Iterable[Place] = ()) -> None:
+    """Raises UsageError unless a walk of `folder` may follow this link. Ask `leave_out` first."""
+    others = [*map(os.fsencode, also_sent), None]
+    refusal = library.mycel_link_refuse(os.fsencode(link), os.fsencode(folder), (ctypes.c_char_p * len(others))(*others))
+    if refusal:
+        raise UsageError(f"{os.fspath(link)} {refusal.decode()}")

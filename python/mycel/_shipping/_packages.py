@@ -222,29 +222,53 @@ def installed(packages: dict[str, list[pathlib.Path]]) -> list[str]:
 
 # ---- their files ----
 
-def _walk(top: pathlib.Path) -> Iterator[pathlib.Path]:
+def _follows_link(link: str, top: pathlib.Path, is_strict: bool) -> bool:
+    """Judges a link in a package of yours. Code goes along from anywhere, since an import names it.
+
+    Without `is_strict`, a link that can't be followed is left out, and else it raises UsageError."""
+    if not os.path.exists(link):  # such as an editor's lock; nothing can read it here either
+        return False
+    target = os.path.realpath(link)
+    is_code = target.endswith(CODE) if os.path.isfile(target) else os.path.isfile(f"{target}/__init__.py")
+    try:
+        _secret_files.check_link(link, top, [target] if is_code else [])
+    except UsageError:
+        if is_strict:
+            raise
+        return False
+    return True
+
+
+def _walk(top: pathlib.Path, is_strict: bool) -> Iterator[pathlib.Path]:
     if top.is_file():
         yield top
     # A folder of yours without __init__.py may be any folder, with data and secrets in it.
     installed = top.is_dir() and is_installed(top)
     bare = top.is_dir() and top.suffix not in (".libs", ".dist-info") and not any(top.glob("__init__.*")) and not installed
-    for folder, folders, names in os.walk(top):
+
+    def is_sent(folder: str, name: str, code_only: bool) -> bool:
+        path = os.path.join(folder, name)
+        if installed:
+            return True
+        if _secret_files.leave_out(path):
+            return False
+        return not os.path.islink(path) or _follows_link(path, top, is_strict and not code_only)
+
+    for folder, folders, names in os.walk(top, followlinks=not installed):
         # Packages import helpers from their tests, as astropy does. The tests themselves and their data are a third of pandas.
         in_tests = TESTS in folder[len(str(top)):].split(os.sep)
         code_only = bare or in_tests
         folders[:] = sorted(name for name in folders if name.isidentifier() or not code_only)
-        if not installed:
-            folders[:] = [name for name in folders if not _secret_files.leave_out(os.path.join(folder, name))]
+        folders[:] = [name for name in folders if is_sent(folder, name, code_only)]
         for name in sorted(names):
             is_used = name.endswith(CODE) if code_only else not name.endswith(LEFT_OUT) or name == "__init__.pyi"  # lazy_loader reads this
-            if is_used and not installed and _secret_files.leave_out(os.path.join(folder, name)):
-                continue
-            if is_used and not (in_tests and installed and name.startswith("test_")):
+            if is_used and not (in_tests and installed and name.startswith("test_")) and is_sent(folder, name, code_only):
                 yield pathlib.Path(folder, name)
 
 
-def files_of(tops: list[pathlib.Path]) -> Files:
-    return {path.relative_to(top.parent): path for top in reversed(tops) for path in _walk(top) if path.is_file()}
+def files_of(tops: list[pathlib.Path], is_strict: bool = True) -> Files:
+    """Raises UsageError for a link that can't go along, if `is_strict`."""
+    return {path.relative_to(top.parent): path for top in reversed(tops) for path in _walk(top, is_strict) if path.is_file()}
 
 
 def _with_libraries(files: Files, site: pathlib.Path) -> Files | None:
@@ -289,7 +313,7 @@ def place(files: Files, folder: pathlib.Path, link: bool = True) -> None:
             target.write_bytes(data)
             continue
         try:
-            (os.link if link else shutil.copy)(source.resolve(), target)  # the store leaves symbolic links out
+            (os.link if link else shutil.copy)(source.resolve(), target)
         except OSError:
             shutil.copy(source, target)
 

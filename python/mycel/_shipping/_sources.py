@@ -50,7 +50,8 @@ class Sources:
         if _packages.is_installed(tops[0]):
             self._keep([str(top / "__init__.py" if (top / "__init__.py").exists() else top) for top in tops], True)
             return
-        files = [path for path in _packages.files_of(tops).values() if path.parent.name != "__pycache__"]
+        sent = _packages.files_of(tops, is_strict=False)
+        files = [path for path in sent.values() if path.parent.name != "__pycache__"]
         folders = {os.path.join(path.parent, "") for path in files if path not in tops}  # they show new files
         self._keep([*map(str, files), *folders], False)
 

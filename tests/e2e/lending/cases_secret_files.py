@@ -8,13 +8,15 @@ import tarfile
 from harness import GUARD, Peer, World, await_lending, case, equal, expect, free_port, sentences, until
 from support.apps import environment
 
-COVERS = ("client/secret_files.c", "core/secret_places.def", "tools/store", "tools/task/task_stream.c",
+COVERS = ("client/secret_files.c", "client/sent_links.c", "core/secret_places.def", "tools/store",
+          "tools/task/task_folder.c", "node/sandbox/withheld.c", "node/sandbox/pack.c",
           "tools/task/task_files.c", "llm/tools/data/data.c", "python/mycel/_base/_secret_files.py",
           "python/mycel/_scripts/_launch.py", "python/mycel/_scripts/_launch_secrets.py",
           "python/mycel/_shipping/_packages.py")
 INNOCENT = ["__init__.py", "key", "music/charter", "music/invitations", "music/key", "notes.txt", "notes.tgz",
             "template.cluster"]
 SECRET = ["backup.tar", "backup.tar.gz", "copy.txt", "edited.txt", "hard-link", "lab.cluster", "other-home"]
+NAMED = [".aws/credentials", ".env", ".git/config", ".netrc", "sub/.env.local", "sub/kaggle.json", "token"]
 SCRIPT = """import sys, mycel
 from mycel._scripts import _launch
 _launch.prepare(mycel.connect(), sys.argv[1].split(","))
@@ -43,6 +45,15 @@ def make_project(world: World) -> Peer:
             archive.add(top / "notes.txt", "notes.txt")
             archive.add(member, "key")
     return anna
+
+
+def make_tree(world: World, files: dict[str, str], links: dict[str, str] | None = None) -> None:
+    for name in [*files, *(links or {})]:
+        pathlib.Path(world.path(name)).parent.mkdir(parents=True, exist_ok=True)
+    for name, text in files.items():
+        world.file(name, text)
+    for name, target in (links or {}).items():
+        pathlib.Path(world.path(name)).symlink_to(target)
 
 
 def list_files(folder: str) -> set[str]:
@@ -76,6 +87,86 @@ def a_stored_folder_keeps_no_secret(world: World) -> None:
     named = anna.run("store", "put", "project/lab.cluster", "--copies", "1", "--quiet", "--json")
     expect_notices(named.err, "Warning", ["lab.cluster"])
     expect("\nkey = " in anna.run("store", "get", "lab.cluster", "-o", "-").out, "a named file is stored")
+
+
+@case
+def every_sender_knows_secrets_by_name(world: World) -> None:
+    """Tasks, the store and a map's package leave out the same files, also behind links."""
+    anna = world.founder("anna")
+    add_lender(world, anna)
+    code = ("import pathlib\ndef find(_):\n    top = pathlib.Path(__file__).parent\n"
+            "    return [str(p.relative_to(top)) for p in top.rglob('*') if p.is_file() and p.suffix != '.pyc']\n")
+    make_tree(world, {f"app/{name}": "KEY=made-up\n" for name in NAMED} |
+              {"app/__init__.py": code, "app/.env.example": "KEY=", "app/data/token/words": ""},
+              {"app/settings": ".env", "app/sub/profile": "../.aws/credentials"})
+    sent = {"__init__.py", ".env.example", "data/token/words"}
+    anna.run("store", "put", "app", "--copies", "1")
+    anna.run("store", "get", "app", "-o", "got")
+    equal(list_files(world.path("got")), sent, "the stored files")
+    done = anna.run("task", "run", "--send", "app", "--", "find", "app", "-type", "f", "-printf", "%P\\n")
+    equal(set(done.out.split()), sent | {".env", "sub/.env.local", "settings", ".mycel-withheld"}, "files and stand-ins")
+    found = anna.run("task", "run", "--retries", "0", "--send", "app", "--", "grep", "-r", "made-up", "app", status=7)
+    equal(found.out, "", "what the stand-ins hold")
+    done = run_script(world, anna, "import mycel, app\nprint(*next(mycel.connect().map(app.find, [0], here=0)))\n")
+    equal(set(done.stdout.split()), sent, "the package's files")
+
+
+@case
+def a_part_that_reads_a_withheld_file_fails(world: World) -> None:
+    """It would go on with its defaults. Passing all variables, or naming the file, gives the result of home."""
+    anna = world.founder("anna")
+    add_lender(world, anna)
+    make_tree(world, {"app/.env": "# ours\nexport RATE=7\nKEY='made\nup='\n"})
+    script = ("--shell", "--", '[ -r app/.env ] && . app/.env; echo "${RATE:-1}"')
+    run = ("task", "run", "--retries", "0", "--send", "app")
+    for flags in ((), ("--env", "KEY=")):
+        said = anna.run(*run, *flags, *script, status=7).err
+        expect("has read 'app/.env'" in said and "--env" in said, said)
+    equal(anna.run(*run, "--env", "RATE=7", "--env", "KEY=", *script).out, "7\n", "with its variables")
+    equal(anna.run(*run, "--send", "app/.env", *script).out, "7\n", "with the file")
+    make_tree(world, {"app/__init__.py": "import os\ndef rate(_):\n    path = os.path.dirname(__file__) + '/.env'\n"
+                                         "    return 7 if os.path.exists(path) else 1\n"})
+    done = run_script(world, anna, "import mycel, app\ntry:\n    print(*mycel.connect().map(app.rate, [0], here=0))\n"
+                                   "except mycel.Error as error:\n    print(error)\n")
+    expect(done.stdout == "7\n" or "app/.env" in done.stdout, f"a map gives {done.stdout}")
+
+
+@case
+def every_sender_follows_links(world: World) -> None:
+    """Those into the project and into caches of data are followed. Any other fails, unless its target is sent."""
+    anna = world.founder("anna")
+    add_lender(world, anna)
+    cached = ["repo/.git/annex/objects/k/k", "hub/datasets--a--b/blobs/1", "dvc/files/md5/0a/1"]
+    make_tree(world, {name: "row\n" for name in [*cached, "repo/shared/a.txt", "outside/b.txt"]},
+              {"repo/data/file.txt": "../shared/a.txt", "repo/data/folder": "../shared"} |
+              {f"repo/data/{k}.txt": world.path(name) for k, name in enumerate(cached)})
+    code = "import glob, os\ndef count(_): return len(glob.glob(os.path.dirname(__file__) + '/**/*.txt', recursive=True))\n"
+    make_tree(world, {"repo/data/__init__.py": code})
+    count = ("--shell", "--", "cat data/*.txt data/*/*.txt | wc -l")
+    script = ("import sys; sys.path.insert(0, 'repo')\nimport mycel, data\ntry:\n"
+              "    print(*mycel.connect().map(data.count, [0], here=0))\nexcept mycel.Error as error:\n    print(error)\n")
+    equal(anna.run("task", "run", "--send", "repo/data", *count).out, "5\n", "a task's rows")
+    equal(run_script(world, anna, script).stdout, "5\n", "a map's files")
+    anna.run("store", "put", "repo/data", "--copies", "1")
+    anna.run("store", "get", "data", "-o", "got")
+    equal(len(list_files(world.path("got"))), 6, "the stored files")
+    expect(anna.run("store", "put", "repo/data", "--each", "--copies", "1").out.startswith("5 files"), "files stored singly")
+    expect("(6 files" in anna.run("data", "offer", "rows", "repo/data", "--to", "ben").err, "offered files")
+    expect(anna.run("data", "show", "repo/data").out.startswith("5 files"), "training data")
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", world.path("tool/.venv")], check=True)
+    anna.run("task", "run", "--send", "tool", "--", "test", "-x", "tool/.venv/bin/python")
+    senders = (("task", "run", "--send", "repo/data", *count), ("store", "put", "repo/data"),
+               ("store", "put", "repo/data", "--each"), ("data", "offer", "rows", "repo/data", "--to", "ben"),
+               ("data", "show", "repo/data"))
+    link = pathlib.Path(world.path("repo/data/bad.txt"))
+    for target, cause in (("missing", "is missing"), ("..", "has no end"), ("../../outside/b.txt", "out of your project")):
+        link.unlink(missing_ok=True)
+        link.symlink_to(target)
+        for words in senders:
+            said = " ".join(anna.run(*words, status=4).err.split())
+            expect("repo/data/bad.txt" in said and cause in said, f"{words}: {said}")
+    expect("bad.txt is a link" in run_script(world, anna, script).stdout, "a map follows it")
+    equal(anna.run("task", "run", "--send", "outside", *senders[0][2:]).out, "6\n", "the rows with the target")
 
 
 @case

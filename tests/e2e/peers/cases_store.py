@@ -42,14 +42,12 @@ def store_keeps_what_it_is_given(world):
     os.chmod(world.path("folder/run.sh"), 0o755)
     with open(os.fsencode(world.path("folder")) + b"/any \xff\n\x1b bytes", "w") as odd:
         odd.write("odd")
-    os.symlink("/etc/hostname", world.path("folder/link"))
     os.mkfifo(world.path("folder/pipe"))
     put = stored(first, world.path("letters.txt"), "--name", "letters")
     equal((put["copies"], put["kept"], put["here"]), (2, True, True), "what put promises")
     folder = peers["p2"].run("store", "put", world.path("folder"), status=(0, 7))
-    expect("Left out: 2" in folder.err, f"a link and a pipe in the folder: {folder.err}")
+    expect("Left out: 1" in folder.err, f"a pipe in the folder: {folder.err}")
     stored(peers["p2"], world.path("folder"))
-    os.remove(world.path("folder/link"))
     os.remove(world.path("folder/pipe"))
     for name, peer in peers.items():
         until(lambda: len(objects(peer)) == 2, f"{name} sees both objects")
@@ -112,7 +110,7 @@ def store_keeps_each_file(world):
     world.file("odd/file 1", b"another one")
     world.file("odd/-" + "x" * 65, b"x")
     world.file("odd/good", b"good")
-    os.symlink("good", world.path("odd/link"))
+    os.mkfifo(world.path("odd/pipe"))
     with open(os.fsencode(world.path("odd")) + b"/\xff\x1b", "w"):
         pass
     odd = first.run("store", "put", world.path("odd"), "--each", status=7)

@@ -141,6 +141,19 @@ def render_makes_a_film(world):
 
 
 @case
+def render_needs_blender_here(world):
+    """Without it, the scene would go without its files."""
+    with_stand_ins(world)
+    first, _ = lenders(world, 2)
+    os.mkdir(world.path("few"))
+    for name in ("env", "sh", "mount", "unshare"):
+        os.symlink(shutil.which(name), world.path("few", name))
+    world.file("ring.blend", b"BLENDER-v304 a scene\n")
+    said = first.run("render", "ring.blend", "--frames", "1-2", env={"PATH": world.path("few")}, status=2).err
+    expect("install Blender" in " ".join(said.split()), said)
+
+
+@case
 def render_never_mixes(world):
     """When something that goes along has changed, all frames are made anew, and the old ones stay aside."""
     with_stand_ins(world)

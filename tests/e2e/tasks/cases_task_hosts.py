@@ -41,7 +41,7 @@ def ordinary_programs_run(world):
     expect("{3} stays as it is: the parts have 2 columns" in note("--list", "b", "--", "echo", "{2}", "{3}"), "a place beyond the last column")
     for words in (("--literal", "--", "grep", "-E", "a{1}", "{}"), ("-q", "--", "grep", "-E", "a{1}", "{}"), ("--shell", "--", "echo ${1} {0} {1,2} {}")):
         equal(note(*words), "", f"notes about {words}")
-    expect("piped input" in peer.run("task", "run", "--", "true", stdin="a\n").err, "input that nobody reads")
+    expect("piped input" in peer.run("task", "run", "--", "wc", stdin="a\n", status=2).err, "input that nobody reads")
     equal(peer.run("task", "run", "--dry-run", "--lines", "-", "--", "awk", "{print}", "{}", stdin="a\n").err, "", "neither warning")
 
 

@@ -157,21 +157,22 @@ def a_job_waits_for_a_member_that_fits(world):
 
 @case
 def a_repeated_loop_follows_its_jobs(world):
-    """Their command is the same, and they differ in their text, folder, variable, limit, or the bytes of a sent file."""
+    """Their command is the same, and they differ in their text, variable, limit, or the bytes of a sent file."""
     on_disk(world, as_user=False)
     first = world.founder()
 
     def loop():
         jobs = []
         for n in range(4):
-            os.makedirs(world.path(f"d{n}"), exist_ok=True)
             world.file("sent", str(n))
-            for flags in (("--list", f"s{n}"), ("--workdir", f"d{n}"), ("--env", f"N={n}"), ("--timeout", f"{9 + n}s"), ("--send", "sent")):
+            for flags in (("--list", f"s{n}"), ("--env", f"N={n}"), ("--timeout", f"{9 + n}s"), ("--send", "sent")):
                 jobs.append(submit(first, *flags, *(() if "--list" in flags else ("--each", "1-1")), "--", "echo", "{}"))
         return jobs
 
     jobs = loop()
-    equal((len(set(jobs)), loop()), (20, jobs), "the jobs of the second loop")
+    equal((len(set(jobs)), loop()), (16, jobs), "the jobs of the second loop")
+    in_folders = {submit(first, "--workdir", f"d{n}", "--each", "1-1", "--", "echo", "{}") for n in range(4)}
+    equal(len(in_folders), 4, "the jobs with other folders, which are neither followed nor refused")
 
 
 @case

@@ -1,4 +1,4 @@
-"""A repeated command follows its earlier task, unless a file that it names has changed."""
+"""A repeated command follows its earlier task, unless that may have read other files."""
 import os
 
 from harness import Peer, World, case, equal, expect, single_job_case, until
@@ -29,24 +29,25 @@ def finish(peer: Peer, *words: str) -> str:
     return task
 
 
+def expect_refusal(peer: Peer, task: str, *words: str) -> None:
+    said = peer.run("task", "run", "--detach", "--retries", "0", *words, status=4).err
+    expect(task[:8] in said and "--anew" in said, said)
+
+
 @single_job_case
 def an_edited_job_runs_again(world: World) -> None:
-    """The job's own output changes nothing, and a task that was passed over isn't followed later."""
-    first = with_shared_folder(world, job="echo old | tee $1", log="")
-    command = ("--workdir", "shared:rw", "--shell", "--", "sh job answer; echo ran >> log")
-    old = finish(first, *command)
-    equal(submit(first, *command), old, "the task of the same command")
-    os.remove(world.path("shared/answer"))
-    world.file("shared/job", "echo new")
-    edited = first.run("task", "run", "--retries", "0", *command)
-    expect(edited.out == "new\n" and "has changed" in " ".join(edited.err.split()), f"the edited job: {edited.out} {edited.err}")
-    world.file("shared/job", "echo old | tee $1")
-    reverted, anew = finish(first, *command), finish(first, "--anew", *command)
-    equal(len({old, reverted, anew}), 3, "tasks")
+    """Any file in a shared folder may have changed, such as a module. Only a task with sent files is followed."""
+    first = with_shared_folder(world, job=". ${0%job}./module")
+    for command in (("--workdir", "shared", "--", "sh", "job"), ("--", "sh", world.path("shared/job"))):
+        world.file("shared/module", "echo old")
+        old = finish(first, *command)
+        world.file("shared/module", "echo new")
+        equal(first.run("task", "run", *command).out, "new\n", f"the output of {command}")
+        equal(first.run("task", "get", old).out, "old\n", "the first task's output")
+    command = ("--send", "shared", "--", "sh", "shared/job")
+    sent, anew = finish(first, *command), finish(first, "--anew", *command)
     said = " ".join(first.run("task", "run", "--retries", "0", *command).err.split())
-    expect(all(text in said for text in ("earlier run", anew[:8], "--anew")), said)
-    equal(came(world, ["log"], "shared")["log"], "ran\n" * 4, "the runs")
-    equal(first.run("task", "get", old).out, "old\n", "the first task's output")
+    expect(sent != anew and all(text in said for text in ("earlier run", anew[:8], "--anew")), said)
 
 
 @single_job_case
@@ -72,7 +73,7 @@ def a_command_names_files_in_many_ways(world: World) -> None:
         world.file(f"d/{name}", "old")
         task = submit(peer, *command)
         before = os.stat(world.file(f"d/{name}", "old"))
-        equal(submit(peer, *command), task, f"the task of {command} with the same bytes")
+        expect_refusal(peer, task, *command)
         os.utime(world.file(f"d/{name}", "new"), ns=(before.st_atime_ns, before.st_mtime_ns))
         expect(submit(peer, *command) != task, f"{command} follows its task after an edit")
 
@@ -86,8 +87,7 @@ def a_running_job_is_not_started_twice(world: World) -> None:
     later_command = ("--after", task, "--workdir", "shared", "--", "cat", "existing", "fresh")
     later = submit(first, *later_command)
     until(lambda: list(came(world, ["existing", "fresh"], "shared").values()) == ["begun\n"] * 2, "it has written")
-    again = first.run("task", "run", "--detach", "--retries", "0", "-q", *command)
-    expect(again.out.strip() == task and "shared/existing" in again.err, f"the same command: {again.out} {again.err}")
+    expect_refusal(first, task, *command)
     world.file("shared/existing", "more")
     equal(submit(first, *later_command), later, "the waiting task")
     world.file("shared/job", "true")
@@ -101,8 +101,7 @@ def a_job_that_changes_its_inputs_is_not_started_twice(world: World) -> None:
     command = ("--each", "shared/data", "--folder", "shared:rw", "--shell", "--", "echo begun >> {}; sleep 300")
     task = submit(first, *command)
     until(lambda: came(world, ["data"], "shared")["data"], "it has written")
-    said = first.run("task", "run", "--detach", "--retries", "0", *command, status=4).err
-    expect(task[:8] in said and "--anew" in said, said)
+    expect_refusal(first, task, *command)
     expect(submit(first, "--anew", *command) != task, "--anew follows the running task")
     copied = ("--each", world.file("copied", "old"), *command[2:])
     task = submit(first, *copied)
@@ -112,11 +111,29 @@ def a_job_that_changes_its_inputs_is_not_started_twice(world: World) -> None:
 
 @case
 def resume_runs_parts_whose_named_file_has_changed(world: World) -> None:
-    """A mended script keeps the finished parts, and is named."""
+    """A mended script keeps the finished parts only if the user says so."""
     first = with_shared_folder(world, job="cat $1", in1="a", in2="b")
     command = ("task", "run", "--resume", "-k", "--each", "1-2", "--workdir", "shared", "--", "sh", "job", "in{}")
     equal(first.run(*command).out, "ab", "the first run")
     world.file("shared/in2", "c")
     world.file("shared/job", "cat < $1")
-    resumed = first.run(*command)
-    expect(resumed.out == "c" and "shared/job" in resumed.err, f"the second run: {resumed.out} {resumed.err}")
+    expect("shared/job" in first.run(*command, status=4).err, "the changed script isn't named")
+    equal(first.run(*command[:3], "--allow-changed", *command[3:]).out, "c", "the second run")
+
+
+@case
+def resume_mixes_no_results(world: World) -> None:
+    """A changed header runs the rows again, and a changed module of a sent folder is refused, also before its fetch."""
+    first = with_shared_folder(world, job=". shared/module", module="echo $1")
+    words = ("--table", "rows.csv", "--send", "shared", "--", "sh", "shared/job", "{a}")
+    resume = ("task", "run", "--resume", *words)
+    world.file("rows.csv", "a,b\n1,2\n")
+    equal(first.run(*resume).out, "1\n", "the first run")
+    world.file("rows.csv", "b,a\n1,2\n")
+    equal([first.run(*resume).out for _ in range(2)], ["2\n", ""], "the runs with another header")
+    world.file("shared/module", "echo new $1")
+    expect("--send shared" in " ".join(first.run(*resume, status=4).err.split()), "the changed folder isn't named")
+    finish(first, "--anew", *words)
+    world.file("shared/module", "echo newer $1")
+    equal(first.run(*resume, status=4).out, "", "the output of the earlier module")
+    expect("empty value" in first.run("task", "run", "--list", "a,,b", "--", "echo", "{}", status=2).err, "a list's gap")

@@ -1,7 +1,6 @@
 // Access rules of the server: the shared folders, their read-only parts, and secrets (docs/files.md).
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,17 +80,9 @@ void folder_access_close(struct folder_server *s)
 
 // ---- secrets ----
 
-// As FILE in python/mycel/_scripts/_launch_secrets.py.
 static bool is_secret_name(const char *name)
 {
-    static const char *const examples[] = {".env.example", ".env.sample", ".env.template"};
-    static const char *const patterns[] = {".env", ".env.*", ".netrc", ".git",          ".git-credentials",
-                                           ".ssh", ".aws",   "token",  "stored_tokens", "kaggle.json"};
-    for (size_t i = 0; name[0] == '.' && i < sizeof examples / sizeof *examples; i++)
-        if (strcmp(examples[i], name) == 0) return false;
-    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
-        if (patterns[i][0] == name[0] && fnmatch(patterns[i], name, 0) == 0) return true;
-    return folder_name_is_staging(name);
+    return mycel_secret_is_name(name) || folder_name_is_staging(name);
 }
 
 static bool has_id(void *const *tree, uint64_t id)
@@ -177,7 +168,7 @@ static size_t gunzip_head(int fd, char *out, size_t capacity)
 static bool has_secret_content(struct folder_server *s, const struct folder_spot *at)
 {
     char located[JOINED_SIZE];
-    return mycel_secret_describe(folder_locate(s, at->path, located), gunzip_head);
+    return mycel_secret_describe_content(folder_locate(s, at->path, located), gunzip_head);
 }
 
 uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_spot *at)

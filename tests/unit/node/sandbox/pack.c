@@ -71,6 +71,37 @@ static void streams_hold_names(void **state)
     folder_remove(folder);
 }
 
+static enum pack_choice take_all(void *context, const char *inside)
+{
+    return PACK_TAKE;
+}
+
+// The filter has judged the first target, and the second may be a secret with the same size and time.
+static void a_turned_link_is_not_followed(void **state)
+{
+    char folder[] = "/tmp/mycel-pack-XXXXXX", trouble[256];
+    struct pack p;
+    assert_non_null(mkdtemp(folder));
+    const int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    for (const char *const *name = (const char *[]){"a", "b", NULL}; *name; name++) {
+        const int fd = openat(top, *name, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+        assert_true(write(fd, *name, 1) == 1 && futimens(fd, (struct timespec[2]){{1, 0}, {1, 0}}) == 0);
+        close(fd);
+    }
+    assert_int_equal(symlinkat("a", top, "link"), 0);
+    assert_int_equal(pack_list_filtered(&p, folder, take_all, NULL, trouble), CORE_ERR_OK);
+    FILE *stream = tmpfile();
+    assert_non_null(stream);
+    assert_int_equal(pack_write(&p, folder, fileno(stream), trouble), CORE_ERR_OK);
+    assert_int_equal(unlinkat(top, "link", 0) | symlinkat("b", top, "link"), 0);
+    assert_int_equal(pack_write(&p, folder, fileno(stream), trouble), CORE_ERR_VERIFY_FAILED);
+    assert_string_equal(trouble, "link");
+    pack_free(&p);
+    fclose(stream);
+    close(top);
+    folder_remove(folder);
+}
+
 // A part's result comes from another member.
 static void no_file_is_unfolded_outside(void **state)
 {
@@ -93,8 +124,8 @@ static void no_file_is_unfolded_outside(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(an_unreadable_file_is_named),
-                                       cmocka_unit_test(streams_hold_names),
-                                       cmocka_unit_test(no_file_is_unfolded_outside)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_unreadable_file_is_named), cmocka_unit_test(streams_hold_names),
+        cmocka_unit_test(a_turned_link_is_not_followed), cmocka_unit_test(no_file_is_unfolded_outside)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
