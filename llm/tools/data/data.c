@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,21 +14,24 @@
 #include "llm/tools/data/choices.h"
 #include "llm/tools/data/ignored.h"
 #include "llm/tools/data/source.h"
+#include "llm/tools/data/splits.h"
 #include "tools/store/secrets.h"
+#include "tools/store/sent_folder.h"
 
 struct reading {
     struct call *call;
     const struct data_order *order;
+    const char **paths;  // the order's, ending with NULL
     struct source_options options;
     const char *speaker;
     struct text_buffer question;  // all --question, between commas
     struct written out;
     struct talks talks;
     struct source_summary summary;
-    uint64_t other;     // files of folders that aren't called like texts
-    uint64_t left_out;  // files of folders that should be texts and aren't
-    char first[160];    // of those
-    struct ignored ignored;
+    uint64_t other;                         // files of folders that aren't called like texts
+    uint64_t left_out;                      // files of folders that should be texts and aren't
+    char first[160];                        // of those
+    struct ignored ignored, ignored_above;  // the rules in a named folder, and those of the repository around it
 };
 
 static int fail(struct reading *r, enum core_err err, const char *path, const char *why)
@@ -89,67 +93,159 @@ static int by_name(const FTSENT **a, const FTSENT **b)
     return strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
-// Data sets are often files that git ignores, so training skips only such folders.
-static bool is_ignored(const struct reading *r, const FTSENT *e)
+// ---- folders ----
+
+struct found {
+    uint64_t count;
+    char first[PATH_MAX];
+};
+
+struct walk {
+    struct sent_folder folder;
+    char real[PATH_MAX];  // the folder's path without links
+    bool with_rules;      // of Git
+    uint64_t texts;       // that Git doesn't ignore
+    struct found ignored, splits[SPLIT_MAYBE_TEST + 1];
+};
+
+static void note_found(struct found *f, const char *path)
 {
-    const bool folder = e->fts_info == FTS_D || e->fts_info == FTS_DNR;
-    const bool text = e->fts_info == FTS_F && r->order->quoted && is_text_name(e->fts_name);
-    return e->fts_level > 0 && (folder || text) && ignored_has(&r->ignored, e->fts_path, folder);
+    if (!f->count++) snprintf(f->first, sizeof f->first, "%s", path);
 }
 
-// A file that isn't named like a text is never read, and needs no check.
-static bool leave_out_secret(const FTSENT *e)
+static const char *path_inside(const struct walk *w, const FTSENT *e)
 {
-    const bool is_read = e->fts_info == FTS_D || is_text_name(e->fts_name);
-    return e->fts_level > 0 && is_read && secrets_leave_out(e->fts_path);
+    const char *rest = e->fts_path + strlen(w->folder.path);
+    return rest + (*rest == '/');
+}
+
+static bool is_folder(const FTSENT *e)
+{
+    return e->fts_info == FTS_D || e->fts_info == FTS_DNR;
+}
+
+static bool is_read(const struct reading *r, const FTSENT *e)
+{
+    return is_text_name(e->fts_name) || (form_named(e->fts_name, ".parquet") && !r->options.columns.earlier);
+}
+
+// A folder's `fts_number` keeps the answer for its entries.
+static bool is_ignored_above(const struct reading *r, const struct walk *w, FTSENT *e)
+{
+    char path[2 * PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", w->real, path_inside(w, e));
+    e->fts_number = e->fts_parent->fts_number || ignored_has(&r->ignored_above, path, is_folder(e));
+    return e->fts_number;
+}
+
+// Data sets are often files that Git ignores, and so are private notes. So training neither reads nor skips such a
+// file, and check_choice refuses it. Ignored subfolders mostly hold environments and builds, and are skipped.
+static bool skip_ignored(struct reading *r, struct walk *w, FTSENT *e)
+{
+    const bool is_text = e->fts_info == FTS_F && is_read(r, e);
+    if (!w->with_rules || (!is_folder(e) && !is_text)) return false;
+    const bool is_ignored = ignored_has(&r->ignored, e->fts_path, is_folder(e));
+    if (is_ignored && (is_folder(e) || r->order->quoted)) {
+        r->summary.left_out.counts[LEFT_OUT_IGNORED]++;
+        return true;
+    }
+    const bool is_in_doubt = (is_ignored || is_ignored_above(r, w, e)) && is_text;
+    if (is_in_doubt) note_found(&w->ignored, e->fts_path);
+    return is_in_doubt;
+}
+
+// Documents to quote from stay on this machine, so their links may lead anywhere.
+static bool may_follow(const struct reading *r, const struct walk *w, const FTSENT *e)
+{
+    struct stat st;
+    if (r->order->quoted || e->fts_level == 0 || lstat(e->fts_path, &st) || !S_ISLNK(st.st_mode)) return true;
+    return sent_folder_allows_link(&w->folder, e->fts_path);
+}
+
+// Returns the exit status. A file that isn't named like a text is never read, and needs no check.
+static int visit_entry(struct reading *r, struct walk *w, FTS *walk, FTSENT *e)
+{
+    const bool is_file = e->fts_info == FTS_F || e->fts_info == FTS_SLNONE;
+    const bool is_wanted = e->fts_info == FTS_D || (is_file && is_read(r, e));
+    const bool is_inside = e->fts_level > 0;
+    const bool is_skipped = is_inside && (e->fts_name[0] == '.' || skip_ignored(r, w, e));
+    if (is_skipped || (is_inside && is_wanted && secrets_leave_out(e->fts_path))) {
+        fts_set(walk, e, FTS_SKIP);
+        return 0;
+    }
+    if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR)
+        return fail(r, core_error_from_errno(e->fts_errno), e->fts_path, strerror(e->fts_errno));
+    if (is_wanted && !may_follow(r, w, e)) return core_error_exit(CORE_ERR_REFUSED);
+    if (e->fts_info == FTS_D && w->with_rules) ignored_enter(&r->ignored, e->fts_path);
+    if (e->fts_info != FTS_F) return 0;
+    r->summary.rows.outdated |= form_named(e->fts_name, ".parquet") && r->options.columns.earlier;
+    if (!is_wanted) {
+        r->other++;
+        return 0;
+    }
+    w->texts++;
+    note_found(&w->splits[split_of_path(path_inside(w, e))], e->fts_path);
+    return read_file(r, e->fts_path, e->fts_accpath, true);
 }
 
 // All texts below a folder, by name, so that the same folder gives the same data. Hidden files aren't looked at.
-static int walk_folder(struct reading *r, const char *path, bool with_rules)
+static int walk_folder(struct reading *r, struct walk *w)
 {
-    char *const paths[] = {(char *)path, NULL};
+    char *const paths[] = {(char *)w->folder.path, NULL};
     FTS *walk = fts_open(paths, FTS_LOGICAL | FTS_NOCHDIR, by_name);
-    if (!walk) return fail(r, CORE_ERR_IO, path, strerror(errno));
+    if (!walk) return fail(r, CORE_ERR_IO, w->folder.path, strerror(errno));
     int status = 0;
     r->ignored.count = 0;
     for (FTSENT *e; status == 0 && (e = fts_read(walk)) != NULL;) {
-        const bool hidden = e->fts_level > 0 && e->fts_name[0] == '.';
-        if (e->fts_info == FTS_DP) {
+        if (e->fts_info == FTS_DP)
             ignored_leave(&r->ignored, e->fts_path);
-        } else if (hidden || is_ignored(r, e)) {
-            r->summary.left_out.counts[LEFT_OUT_IGNORED] += !hidden;
-            if (e->fts_info == FTS_D) fts_set(walk, e, FTS_SKIP);
-        } else if (leave_out_secret(e)) {
-            fts_set(walk, e, FTS_SKIP);
-        } else if (e->fts_info == FTS_D) {
-            if (with_rules) ignored_enter(&r->ignored, e->fts_path);
-        } else if (e->fts_info == FTS_DNR || e->fts_info == FTS_ERR) {
-            status = fail(r, core_error_from_errno(e->fts_errno), e->fts_path, strerror(e->fts_errno));
-        } else if (e->fts_info == FTS_F) {
-            const bool parquet = form_named(e->fts_name, ".parquet"), earlier = r->options.columns.earlier;
-            r->summary.rows.outdated |= parquet && earlier;
-            if (is_text_name(e->fts_name) || (parquet && !earlier))
-                status = read_file(r, e->fts_path, e->fts_accpath, true);
-            else
-                r->other++;
-        }
+        else
+            status = visit_entry(r, w, walk, e);
     }
     fts_close(walk);
     return status;
 }
 
+static int refuse_found(struct reading *r, const struct walk *w, const struct found *f, const char *cause)
+{
+    char why[SOURCE_WHY], more[TEXT_SIZE + sizeof " and  more"] = "";
+    if (f->count > 1) snprintf(more, sizeof more, " and %llu more", (unsigned long long)f->count - 1);
+    snprintf(why, sizeof why, "%s '%.200s'%s; name the files or subfolders that you mean, each by itself", cause,
+             f->first, more);
+    output_line(why);
+    return fail(r, CORE_ERR_REFUSED, w->folder.path, why);
+}
+
+// Refuses a folder of which the user probably means only a part. Returns the exit status.
+static int check_choice(struct reading *r, const struct walk *w)
+{
+    const struct found *tests = &w->splits[SPLIT_TEST], *maybe_tests = &w->splits[SPLIT_MAYBE_TEST];
+    if (r->order->quoted) return 0;
+    if (w->ignored.count) return refuse_found(r, w, &w->ignored, "members would get it, but Git ignores");
+    if (tests->count && tests->count < w->texts) return refuse_found(r, w, tests, "it has the test split");
+    if (maybe_tests->count && w->splits[SPLIT_TRAIN].count)
+        return refuse_found(r, w, maybe_tests, "it has the test split");
+    return 0;
+}
+
 // Whoever names a folder whose texts are all ignored means these.
 static int read_folder(struct reading *r, const char *path)
 {
-    const uint64_t before = r->summary.files + r->left_out, other = r->other;
+    const uint64_t other = r->other;
     const struct left_out parts = r->summary.left_out;
-    for (int with_rules = 1; with_rules >= 0; with_rules--) {
+    struct walk w = {.folder = {.call = r->call, .path = path, .also_sent = r->paths}, .with_rules = true};
+    r->ignored_above.count = 0;
+    if (!r->order->quoted && realpath(path, w.real)) ignored_enter_above(&r->ignored_above, w.real);
+    int status = walk_folder(r, &w);
+    if (!status && !w.texts) {
         r->other = other;
         r->summary.left_out = parts;
-        const int status = walk_folder(r, path, with_rules);
-        if (status || r->summary.files + r->left_out > before) return status;
+        w = (struct walk){.folder = w.folder};
+        status = walk_folder(r, &w);
     }
-    return fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
+    if (status) return status;
+    return w.texts ? check_choice(r, &w)
+                   : fail(r, CORE_ERR_NOT_FOUND, path, "the folder holds no texts, tables or documents");
 }
 
 static int read_path(struct reading *r, const char *path)
@@ -273,6 +369,9 @@ int data_read(struct call *call, const struct data_order *order, int *fd, struct
     check(r);
     r->call = call;
     r->order = order;
+    r->paths = calloc(order->count + 1, sizeof *r->paths);
+    check(r->paths);
+    memcpy(r->paths, order->paths, order->count * sizeof *r->paths);
     if (order->choices) *order->choices = NULL;
     read_flags(r);
     int status = 0;
@@ -298,6 +397,7 @@ int data_read(struct call *call, const struct data_order *order, int *fd, struct
     written_close(&r->out);
     talks_close(&r->talks);
     text_buffer_free(&r->question);
+    free(r->paths);
     free(r);
     return status;
 }

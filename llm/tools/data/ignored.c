@@ -32,10 +32,10 @@ static void add_rule(struct ignored *g, size_t base, const char *line)
     g->rules[g->count++] = r;
 }
 
-void ignored_enter(struct ignored *g, const char *folder)
+static void read_rules(struct ignored *g, const char *folder, const char *name)
 {
     char path[PATH_MAX], text[FILE_MOST + 1], *rest;
-    if (snprintf(path, sizeof path, "%s/.gitignore", folder) >= PATH_MAX) return;
+    if (snprintf(path, sizeof path, "%s/%s", folder, name) >= PATH_MAX) return;
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
     if (fd < 0) return;
     ssize_t size = pread(fd, text, FILE_MOST, 0);
@@ -47,6 +47,11 @@ void ignored_enter(struct ignored *g, const char *folder)
     char *begin = text + (strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
     for (char *line = strtok_r(begin, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest))
         if (line[0] != '#') add_rule(g, base_of(folder), line);
+}
+
+void ignored_enter(struct ignored *g, const char *folder)
+{
+    read_rules(g, folder, ".gitignore");
 }
 
 void ignored_leave(struct ignored *g, const char *folder)
@@ -97,4 +102,34 @@ bool ignored_has(const struct ignored *g, const char *path, bool folder)
         if (path_matches(r->pattern, r->anchored ? path + r->base + 1 : strrchr(path, '/') + 1)) return !r->negated;
     }
     return false;
+}
+
+// Returns the length of the repository's path; 0: the folder is in none.
+static size_t find_repository(const char *folder)
+{
+    char path[PATH_MAX + sizeof "/.git"];
+    size_t size = strlen(folder);
+    while (size) {
+        snprintf(path, sizeof path, "%.*s/.git", (int)size, folder);
+        if (access(path, F_OK) == 0) break;
+        while (size && folder[--size] != '/') continue;
+    }
+    return size;
+}
+
+void ignored_enter_above(struct ignored *g, const char *folder)
+{
+    char path[PATH_MAX];
+    size_t size = find_repository(folder);
+    if (!size) return;
+    snprintf(path, sizeof path, "%.*s", (int)size, folder);
+    read_rules(g, path, ".git/info/exclude");
+    while (folder[size]) {
+        ignored_enter(g, path);
+        size += 1 + strcspn(folder + size + 1, "/");
+        snprintf(path, sizeof path, "%.*s", (int)size, folder);
+        if (!ignored_has(g, path, true)) continue;
+        g->count = 0;
+        return;
+    }
 }

@@ -23,4 +23,8 @@ void ignored_leave(struct ignored *g, const char *folder);
 // `path` begins with the paths of the entered folders.
 bool ignored_has(const struct ignored *g, const char *path, bool folder);
 
+// Adds the rules that the Git repository around a folder has for it: those of the folders above, and .git/info/exclude.
+// `folder` is a real path. It adds none if they ignore the folder itself, since the user has named that.
+void ignored_enter_above(struct ignored *g, const char *folder);
+
 #endif

@@ -163,9 +163,14 @@ def a_record_called_like_a_run(world):
     equal([peer.json("record", "show", word)["run"] for word in ("./songs", "name:songs")], [runs["verses"], runs["songs"]], "each by its form")
 
 
+def expect_refusal(world: World, folder: str, cause: str) -> None:
+    said = " ".join(world.run("data", "show", folder).good(4).err.split())
+    expect(cause in said, said)
+
+
 @case
 def a_project_is_read_without_what_git_ignores(world: World) -> None:
-    """Notes of all kinds count. Ignored folders don't, and for a search no ignored files; a folder of ignored files alone is read."""
+    """Notes of all kinds count. Ignored folders don't, and for a search no ignored files, which training refuses; a folder of ignored files alone is read."""
     kept = ["README.md", "a/build/x.md", "a/keep.log.txt", "a/ops.rst", "b/only-a.md", "out/wanted/x.adoc", "todo.org"]
     files = ["a/only-a.md", "a/x.log.txt", "with space.txt"]
     folders = ["a/b/node_modules/p/README.md", "build/x.md", "docs/v1/en/made/x.md", "node_modules/p/README.md", "out/other/x.md"]
@@ -174,15 +179,37 @@ def a_project_is_read_without_what_git_ignores(world: World) -> None:
         world.file(f"shop/{name}", name)
     world.file("shop/.gitignore", "# README.md\r\nnode_modules/\r\n/build\n*.log.txt\ndocs/**/made\nout/*\n!out/wanted\nwith space.txt  \ntodo.org/\n")
     world.file("shop/a/.gitignore", "only-a.md\n!keep.*")
-    for folder in ("shop", "shop/"):
-        documents, said = learned(world, folder)
-        equal([d["text"] for d in documents], sorted(kept + files), f"learned from {folder}")
-        expect("5 files or folders in .gitignore" in said, said)
+    expect_refusal(world, "shop", "Git ignores 'shop/a/only-a.md' and 2 more")
     peer = world.founder()
     added = peer.run("data", "add", world.path("shop"), "--name", "shop", "--private", "--quoted")
     expect(f"{len(kept)} files" in added.out + added.err and "8 files or folders in .gitignore" in added.out + added.err, added.out + added.err)
+    for name in files:
+        os.remove(world.path("shop", name))
+    for folder in ("shop", "shop/"):
+        documents, said = learned(world, folder)
+        equal([d["text"] for d in documents], sorted(kept), f"learned from {folder}")
+        expect("5 files or folders in .gitignore" in said, said)
     world.file("shop/docs/.gitignore", "*")
     equal(len(learned(world, "shop/docs")[0]), 1, "all is ignored")
+    os.makedirs(world.path("shop/.git/info"))
+    world.file("shop/.git/info/exclude", "/b/diary.md")
+    for name in ("b/diary.md", "b/x.log.txt", "build/x.log.txt"):
+        world.file(f"shop/{name}", name)
+    expect_refusal(world, "shop/b", "Git ignores 'shop/b/diary.md' and 1 more")
+    equal(len(learned(world, "shop/build")[0]), 2, "the texts of an ignored folder that is named")
+
+
+@case
+def a_test_split_is_not_trained_on(world: World) -> None:
+    """A folder that has one beside other texts is refused. A word in a name makes no split by itself."""
+    folders = {"table": ["rows.txt", "test.csv"], "parts": ["train/1.txt", "x_dev/1.txt"], "words": ["blood test.txt", "x.txt"]}
+    for folder, names in folders.items():
+        for name in names:
+            os.makedirs(os.path.dirname(world.path(folder, name)), exist_ok=True)
+            world.file(f"{folder}/{name}", name)
+    expect_refusal(world, "table", "test split 'table/test.csv'")
+    expect_refusal(world, "parts", "test split 'parts/x_dev/1.txt'")
+    equal([len(learned(world, path)[0]) for path in ("words", "parts/x_dev", "table/test.csv")], [2, 1, 1], "the texts")
 
 
 @case
