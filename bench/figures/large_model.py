@@ -10,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Peer, until
+from support.llm.serving import make_own
 from support.llm.tiny_model import gguf_pieces
 from support.network.small_hosts import small_hosts
 
@@ -56,7 +57,7 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
         first, model = peers[0], os.path.join(os.path.dirname(peers[0].home), "large.gguf")
         namespace, _ = list_hosts(world, os.path.dirname(os.path.dirname(first.home)))[0]
         for peer in peers[1:]:
-            peer.run("down")
+            make_own(first, peer).run("down")
         write_model(model, args.layers)
         first.run("model", "add", model, "--name", "large", guard=600)
         print(f"{os.path.getsize(model) / 1e6:.0f} MB on hosts of {args.memory} MB\n")

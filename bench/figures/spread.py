@@ -45,7 +45,8 @@ class Mesh:
 
     def serve(self, model: str, count: int) -> Server:
         """Over so many peers."""
-        more = ["--spread", str(count)] if count > 1 else []
+        only = [f"--only={name}" for name in self.first.states() if name != self.first.json("status")["name"]]
+        more = ["--spread", str(count), *only] if count > 1 else []
         return Server(self.first.json("serve", model, "--listen", "127.0.0.1:0", *more)["url"], self.first.pid())
 
     def clients(self, count: int) -> ThreadPoolExecutor:

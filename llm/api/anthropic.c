@@ -244,7 +244,7 @@ static bool read_format(struct request *r, const char *field, const char *at, co
     if (!format || json_is_null(format)) return true;
     if (!json_is(json_object_get(format, "type"), "json_schema") || !schema)
         return request_wrong(why, at, "of type json_schema, with a schema");
-    return output_format_take_schema(r, field, at, schema, false, why);
+    return output_format_take_schema(r, field, at, schema, true, why);  // Anthropic's formats are always strict
 }
 
 static bool read_output(struct request *r, const char *name, const json_t *value, struct request_error *why)

@@ -63,7 +63,7 @@ static bool read_dimensions(struct request *r, const char *name, const json_t *v
     return field_read_count(name, value, 1, INT32_MAX, &r->dimensions, why);
 }
 
-static bool read_truncate(struct request *r, const char *name, const json_t *value, struct request_error *why)
+bool embeddings_read_truncate(struct request *r, const char *name, const json_t *value, struct request_error *why)
 {
     bool cut;
     if (!field_read_flag(name, value, &cut, why)) return false;
@@ -74,10 +74,16 @@ static bool read_truncate(struct request *r, const char *name, const json_t *val
 static bool read_openai(struct request *r, struct request_error *why)
 {
     static const struct field fields[] = {
-        {"model", ~0u, field_model},          {"input", ~0u, read_texts}, {"encoding_format", ~0u, read_encoding},
-        {"dimensions", ~0u, read_dimensions}, {"user", ~0u, NULL},        {"api_key_name", ~0u, NULL},
+        {"model", ~0u, field_model},
+        {"input", ~0u, read_texts},
+        {"encoding_format", ~0u, read_encoding},
+        {"dimensions", ~0u, read_dimensions},
+        {"user", ~0u, NULL},
+        {"api_key_name", ~0u, NULL},
+        {"truncate", ~0u, embeddings_read_truncate},
     };
     static const struct field_table table = {fields, sizeof fields / sizeof *fields, NULL, 0, false};
+    r->no_truncation = true;
     if (!fields_read(r, "", r->body, &table, why)) return false;
     if (!r->texts) return request_refuse(why, 400, "input", "missing_required_parameter", "'input' is missing");
     return json_array_size(r->texts) > 0 ||
@@ -88,13 +94,17 @@ static bool read_openai(struct request *r, struct request_error *why)
 static bool read_ollama(struct request *r, struct request_error *why)
 {
     static const struct field fields[] = {
-        {"model", ~0u, field_model},      {"name", ~0u, field_model},  // before it was called `model`
-        {"input", ~0u, read_texts},       {"prompt", ~0u, read_texts},
-        {"truncate", ~0u, read_truncate}, {"dimensions", ~0u, read_dimensions},
+        {"model", ~0u, field_model},
+        {"name", ~0u, field_model},  // before it was called `model`
+        {"input", ~0u, read_texts},
+        {"prompt", ~0u, read_texts},
+        {"truncate", ~0u, embeddings_read_truncate},
+        {"dimensions", ~0u, read_dimensions},
         {"options", ~0u, NULL},  // sampling settings, and settings that the peer decides on
         {"keep_alive", ~0u, NULL},
     };
     static const struct field_table table = {fields, sizeof fields / sizeof *fields, NULL, 0, .open = true};
+    r->no_truncation = r->dialect == &ollama_vector;  // only /api/embed documents that it truncates
     if (!fields_read(r, "", r->body, &table, why)) return false;
     if (json_array_size(r->texts) == 1 && json_string_length(json_array_get(r->texts, 0)) == 0 &&
         !json_is_array(json_array_get(r->texts, 0)))

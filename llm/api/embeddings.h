@@ -2,12 +2,13 @@
 // there are no streams and no receipts (request.h). Pure; any thread.
 //
 // Differences between the references and their clients:
-// - A text over the model's limit is cut, as sentence-transformers and Ollama do, unless `truncate` is false.
+// - A text over the model's limit is refused, as by OpenAI, unless `truncate` is true. That is /api/embed's default.
 // - OpenAI's own clients request base64 and decode it; others get numbers.
 #ifndef LLM_API_EMBEDDINGS_H
 #define LLM_API_EMBEDDINGS_H
 
 #include "llm/api/dialect.h"
+#include "llm/api/field.h"
 
 enum { EMBEDDINGS_TEXTS_MAX = 2048 };
 
@@ -23,5 +24,8 @@ struct embeddings_made {
 
 // The reply to `r`, whose `dimensions` must not exceed `width`. False: no memory.
 bool embeddings_write(const struct request *r, const struct embeddings_made *made, struct text *out);
+
+// Reads a flag that allows cutting texts to the model's context.
+field_reader embeddings_read_truncate;
 
 #endif

@@ -9,10 +9,6 @@
 struct slice passages_question(const struct request *r);
 // Replaces that question, in the form of every template. False: no memory.
 bool passages_ask(struct request *r, const char *question);
-// Leaves out earlier answers that are known, each with its question, and returns how many messages that are. The newest
-// message stays.
-uint32_t passages_leave_out(struct request *r, bool (*is_known)(const void *context, struct slice answer),
-                            const void *context);
 // Reads `document_search`: "auto", "quote" or "off".
 field_reader passages_read_way;
 

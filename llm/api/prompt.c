@@ -127,8 +127,11 @@ static void expect_answer(struct request *r, const struct chat_habits *h, bool t
 
 // ---- templates without a place for tools ----
 
+// The grammar can't check the arguments in a model's own form of calls, as strict tools demand.
 static bool needs_words(const struct request *r, const struct chat_habits *h)
 {
+    const bool may_use_own_form = h->calls != CALLS_TAGGED && !r->must_call && !r->grammar_field;
+    if (may_use_own_form && tools_have_strict(r->tools)) return true;
     return (r->tools && (!h->tools || h->calls == CALLS_UNKNOWN)) || (r->has_tool_messages && !h->writes_calls);
 }
 

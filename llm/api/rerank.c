@@ -65,10 +65,10 @@ static bool read(struct request *r, struct request_error *why)
         {"top_n", ~0u, read_best},
         {"return_documents", ~0u, read_back},
         {"rank_fields", ~0u, field_unused},
+        {"truncation", ~0u, embeddings_read_truncate},
         // How long texts are cut, which is the model's affair.
         {"max_chunks_per_doc", ~0u, NULL},
         {"max_tokens_per_doc", ~0u, NULL},
-        {"truncation", ~0u, NULL},
         {"user", ~0u, NULL},
     };
     static const struct field_table table = {fields, sizeof fields / sizeof *fields, NULL, 0, false};

@@ -148,7 +148,7 @@ static json_t *join_additional(struct schemas *s, json_t *schema, const json_t *
     json_t *others = json_object_get(other, "additionalProperties");
     char at[SCHEMA_PATH_SIZE];
     schema_put_path(at, path, "additionalProperties");
-    if (json_is_false(others)) request_ignore(s->ignored, at);
+    if (json_is_false(others)) schema_ignore(s, at, "isn't supported where another part names further properties");
     return !others || json_is_false(others) ? json_incref(schema) : join_both(schema, others);
 }
 

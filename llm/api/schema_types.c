@@ -49,11 +49,12 @@ static uint32_t count_of(struct schemas *s, const json_t *schema, const char *ke
     return schema_ignore(s, at, "is more than 4096") ? unsaid : 0;
 }
 
-static void tell(struct schemas *s, const char *path, const char *key)
+// False: the schema is strict, and is refused.
+static bool ignore_word(struct schemas *s, const char *path, const char *key, const char *why)
 {
     char at[SCHEMA_PATH_SIZE];
     schema_put_path(at, path, key);
-    request_ignore(s->ignored, at);
+    return schema_ignore(s, at, why);
 }
 
 // ---- texts ----
@@ -102,8 +103,22 @@ static uint32_t format_rule(struct schemas *s, int number, const char *pattern)
     return grammar_call(s->g, s->formats[number] - 1, GRAMMAR_RETURN);
 }
 
-// A pattern comes first, then a format, then lengths. zod says an email's pattern, which looks ahead, beside its
-// format, and pydantic a URL's length: strict schemas may have such words, which are only told.
+// zod and pydantic write out a format as a pattern from ^ to $, and give its name beside it.
+static bool is_whole_text(const json_t *pattern)
+{
+    const char *text = json_string_value(pattern);
+    return text && text[0] == '^' && text[json_string_length(pattern) - 1] == '$';
+}
+
+// It looks ahead, which a grammar can't, but it admits every address that the format's rule writes.
+static bool is_zods_email(const json_t *pattern, const json_t *format)
+{
+    static const char email[] = "^(?!\\.)(?!.*\\.\\.)([A-Za-z0-9_'+\\-\\.]*)[A-Za-z0-9_+-]@"
+                                "([A-Za-z0-9][A-Za-z0-9\\-]*\\.)+[A-Za-z]{2,}$";
+    return json_is(format, "email") && json_is(pattern, email);
+}
+
+// A pattern comes first, then a format, then lengths.
 static uint32_t text_type(struct schemas *s, const json_t *schema, const char *path)
 {
     const json_t *pattern = json_object_get(schema, "pattern"), *format = json_object_get(schema, "format");
@@ -111,9 +126,8 @@ static uint32_t text_type(struct schemas *s, const json_t *schema, const char *p
     const uint32_t most = count_of(s, schema, "maxLength", path, UINT32_MAX);
     const bool lengths = least > 1 || most < UINT32_MAX;
     const char *form = "", *why;
-    char at[SCHEMA_PATH_SIZE];
     const int number = format_find(json_string_value(format), &form);
-    if (format && number < 0) tell(s, path, "format");
+    const bool is_unknown = format && number < 0;
     if (pattern) {
         const uint32_t first = match_pattern(s, pattern, path, &why);
         if (!why && (least > 0 || most < UINT32_MAX) &&
@@ -121,17 +135,19 @@ static uint32_t text_type(struct schemas *s, const json_t *schema, const char *p
                 s, path,
                 "has both a length and a pattern, which isn't supported; put the length into the pattern, as '{2,5}'"))
             return GRAMMAR_NEVER;
-        if (!why && *form) tell(s, path, "format");
-        if (!why) return first;
-        schema_put_path(at, path, "pattern");
-        if (*form)
-            request_ignore(s->ignored, at);
-        else if (!schema_ignore(s, at, why))
+        const bool may_miss_format = (*form || is_unknown) && !is_whole_text(pattern);
+        if (!why && may_miss_format &&
+            !ignore_word(s, path, "format", "isn't supported beside a pattern that lacks ^ or $"))
             return GRAMMAR_NEVER;
+        if (!why) return first;
+        if (!is_zods_email(pattern, format) && !ignore_word(s, path, "pattern", why)) return GRAMMAR_NEVER;
     }
+    if (is_unknown && !ignore_word(s, path, "format", "isn't supported; give a pattern")) return GRAMMAR_NEVER;
     s->newer |= pattern && lengths;
     if (!*form) return long_text(s, least, most);
-    if (lengths) tell(s, path, most < UINT32_MAX ? "maxLength" : "minLength");
+    if (lengths &&
+        !ignore_word(s, path, most < UINT32_MAX ? "maxLength" : "minLength", "isn't supported beside a format"))
+        return GRAMMAR_NEVER;
     return format_rule(s, number, form);
 }
 
@@ -205,8 +221,9 @@ static uint32_t whole_type(struct schemas *s, const json_t *schema, const char *
     if (l.above && whole.low == l.low) whole.low++;
     if (l.below && whole.high == l.high) whole.high--;
     s->newer |= fit_bits(json_string_value(json_object_get(schema, "format")), &whole);
-    // Any whole number is a multiple of 0.5; where it isn't of a fraction, that is told.
-    if (by > 0 && floor(by) != by && floor(1 / by) != 1 / by) tell(s, path, "multipleOf");
+    // Any whole number is a multiple of 0.5.
+    const bool is_odd_fraction = by > 0 && floor(by) != by && floor(1 / by) != 1 / by;
+    if (is_odd_fraction && !ignore_word(s, path, "multipleOf", "isn't supported for integers")) return GRAMMAR_NEVER;
     if ((by <= 0 || floor(by) == by) && of_multiples(s, schema, path, &whole, &multiples)) return multiples;
     return whole.high < whole.low ? GRAMMAR_NEVER : json_whole_between(s->g, whole.low, whole.high);
 }
@@ -254,7 +271,8 @@ static uint32_t array_type(struct schemas *s, const json_t *schema, const char *
     if (json_is_false(items) || (count && !items && least <= count)) most = most < count ? most : count;
     if (least < count) least = most < count ? most : count;
     const uint32_t value = items && most > count ? schema_make_rule(s, items, at) : s->json.any;
-    if (json_is_true(unique) && most > 1) tell(s, path, "uniqueItems");  // pydantic's sets, which drop duplicates
+    if (json_is_true(unique) && most > 1 && !ignore_word(s, path, "uniqueItems", "isn't supported"))
+        return GRAMMAR_NEVER;
     return json_array_of(&s->json, first, count, value, least, most);
 }
 

@@ -91,7 +91,7 @@ static bool make_grammar(struct request *r, const struct tools_settings *w, bool
     return good;
 }
 
-static bool has_strict(const json_t *tools)
+bool tools_have_strict(const json_t *tools)
 {
     const json_t *tool;
     size_t i;
@@ -114,7 +114,8 @@ bool tools_take(struct request *r, const struct tools_settings *w, struct reques
     memcpy(ignored, r->ignored, sizeof ignored);
     if (make_grammar(r, w, false, why)) return true;
     // All schemas together may be more than a grammar holds: agents bring many tools, and check arguments themselves.
-    if (r->grammar_field || !r->grammar || r->grammar->err != CORE_ERR_TOO_LARGE || has_strict(w->tools)) return false;
+    if (r->grammar_field || !r->grammar || r->grammar->err != CORE_ERR_TOO_LARGE || tools_have_strict(w->tools))
+        return false;
     grammar_free(r->grammar);
     memcpy(r->ignored, ignored, sizeof ignored);
     request_ignore(r->ignored, "tools");

@@ -52,4 +52,6 @@ json_t *calls_list(json_t *delta);
 // Appends `more` to a malloc'd text. False: no memory.
 bool calls_hear(char **text, size_t *size, size_t *capacity, struct slice more);
 
+bool tools_have_strict(const json_t *tools);  // as request.tools
+
 #endif

@@ -21,7 +21,7 @@ static const struct flag serve_flags[] = {
     {"ollama", 0, FLAG_SWITCH, NULL, "listen on Ollama's port 11434, too, if it is free", false},
     {"ahead", 0, FLAG_TEXT, "SMALL", "draft model for speculative decoding", false},
     {"spread", 0, FLAG_COUNT, "N", "split the layers among at least N peers", false},
-    {"only", 0, FLAG_TEXT, "PEER", "let only this peer hold layers; repeatable", true},
+    {"only", 0, FLAG_TEXT, "PEER", "member that may hold layers (yours); repeatable", true},
     {"detach", 0, FLAG_SWITCH, NULL, "return before the model is ready", false},
 };
 

@@ -328,6 +328,13 @@ void route_gone(struct route *r, const struct core_id *peer, uint64_t now_ms)
         ask_member(r, i, SERVE_WANT_MEMORY, NULL, now_ms);
 }
 
+void route_withdraw(struct route *r, uint32_t member, uint64_t now_ms)
+{
+    check(member > 0 && member < r->member_count);
+    r->o.ask(r->o.context, &r->members[member].id, SERVE_WANT_END, r->session, NULL);
+    look_around(r, now_ms);
+}
+
 void route_take_gpu_report(struct route *r, const struct core_id *from, uint64_t memory, uint32_t speed)
 {
     const uint32_t i = find_route_member(r, from);

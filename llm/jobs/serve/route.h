@@ -111,6 +111,8 @@ void route_take_report(struct route *r, const struct core_id *from, const struct
 void route_take_gpu_report(struct route *r, const struct core_id *from, uint64_t memory, uint32_t speed);
 // The link to `peer` is down.
 void route_gone(struct route *r, const struct core_id *peer, uint64_t now_ms);
+// The member with this index may take part no more, and `members` omits it: any state --> ASKING.
+void route_withdraw(struct route *r, uint32_t member, uint64_t now_ms);
 void route_tick(struct route *r, uint64_t now_ms);
 // Call it once a second. Replaces a makeshift path by a better one when members have come, and any path by one that
 // suits the members' present memory: fewer members where those suffice, more where they don't. Also has a member

@@ -12,6 +12,7 @@
 #include "node/compute/devices.h"
 #include "llm/node/inference/memory.h"
 #include "node/control/names.h"
+#include "node/own_machines.h"
 #include "llm/node/models/models.h"
 #include "node/net/network.h"
 #include "node/protocol.h"
@@ -57,12 +58,18 @@ struct pipeline {
 
 // ---- candidates ----
 
-bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m)
+bool pipeline_request_permits(const struct pipeline_request *wish, const struct self *self,
+                              const struct own_machines *own, const struct gossip_member *m)
 {
-    if (m->self || m->state != GOSSIP_ALIVE) return false;
+    if (!wish->only_count) return own_machines_has(own, &m->id) || member_is_trusted(self, m);
     for (uint32_t i = 0; i < wish->only_count; i++)
         if (id_equal(&wish->only[i], &m->id)) return true;
-    return wish->only_count == 0;
+    return false;
+}
+
+static bool is_permitted(const struct pipeline *s, const struct gossip_member *m)
+{
+    return pipeline_request_permits(&s->wish, s->o.self, s->o.own, m);
 }
 
 static uint64_t far(const struct route_member *self, const struct route_member *m)
@@ -98,7 +105,7 @@ static uint32_t members(void *context, struct route_member *out)
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
-        if (pipeline_request_allows(&s->wish, &m))
+        if (!m.self && m.state == GOSSIP_ALIVE && is_permitted(s, &m))  // one that lends nothing says so itself
             add(out, &count, &(struct route_member){.id = m.id, .at = m.coordinates, .located = m.located});
     }
     return count;
@@ -149,6 +156,12 @@ static void name_unwilling(const struct pipeline *s, char *why)
     }
 }
 
+static void advise_only(char *why)
+{
+    const size_t size = strlen(why);
+    snprintf(why + size, CONFIG_WHY_SIZE - size, "; --only names members that may read the questions");
+}
+
 // Call it under the mutex, and then tell_model.
 static void give_back(struct batch_pass *l, enum core_err err)
 {
@@ -182,6 +195,7 @@ static void publish(struct pipeline *s)
         uint32_t there = 0;
         for (uint32_t i = 0; i < r->member_count; i++) there += r->members[i].reported && r->members[i].memory;
         snprintf(s->why, sizeof s->why, "it needs %u peers, and only %u can take part", s->wish.members, there);
+        if (!s->wish.only_count) advise_only(s->why);
         name_unwilling(s, s->why);
     }
     for (struct batch_pass *l = s->passes; l < s->passes + PIPELINE_BATCHES; l++)
@@ -430,8 +444,22 @@ void pipeline_tick(struct pipeline *s)
     publish(s);
 }
 
+// `mine rm` ends a machine's permission while it computes layers, or stands by for that.
+static void drop_unpermitted(struct pipeline *s)
+{
+    const struct gossip *g = peer_gossip(s->o.protocol->peer);
+    for (uint32_t i = 1; i < s->route.member_count; i++) {
+        struct gossip_member m;
+        if (!gossip_member_find(g, &s->route.members[i].id, &m) || is_permitted(s, &m)) continue;
+        route_withdraw(&s->route, i, s->o.rt->now_ms);
+        publish(s);
+        return;
+    }
+}
+
 void pipeline_second(struct pipeline *s)
 {
+    drop_unpermitted(s);
     route_look_again(&s->route, s->o.rt->now_ms);
     publish(s);
 }

@@ -25,6 +25,7 @@ struct gossip_member;
 struct model_entry;
 struct model_use;
 struct network;
+struct own_machines;
 struct protocol;
 struct runtime;
 struct self;
@@ -34,16 +35,18 @@ enum { PIPELINE_ONLY_MAX = 32, PIPELINE_PARTS_MAX = 32, PIPELINE_BATCHES = 4 };
 // Wishes for the placement of a model.
 struct pipeline_request {
     uint32_t members;                        // minimum number of members, including this peer; 0: as few as possible
-    struct core_id only[PIPELINE_ONLY_MAX];  // the only members to use, besides this peer; none given: any
+    struct core_id only[PIPELINE_ONLY_MAX];  // the only members to use, besides this peer
     uint32_t only_count;
 };
 
-// May this member be asked? One that lends nothing says so itself.
-bool pipeline_request_allows(const struct pipeline_request *wish, const struct gossip_member *m);
+// May this member read the model's questions? Without `only`, the owner's other machines and trusted members may.
+bool pipeline_request_permits(const struct pipeline_request *wish, const struct self *self,
+                              const struct own_machines *own, const struct gossip_member *m);
 
 struct pipeline_options {
     struct runtime *rt;
     const struct self *self;
+    const struct own_machines *own;
     struct protocol *protocol;
     struct network *network;
     struct devices *devices;

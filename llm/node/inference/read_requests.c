@@ -74,7 +74,7 @@ static enum core_err text_pair(const struct reading *w, const struct read_reques
     uint32_t *own;
     size_t size = 0, query = a->query_size - 1;
     enum core_err err = tokenizer_encode(t, json_slice(json_array_get(a->asked.texts, i)), false, &own, &size);
-    share_room(w->encoder.config.context - around, &query, &size);
+    if (!a->asked.no_truncation) share_room(w->encoder.config.context - around, &query, &size);
     uint32_t *all = *tokens = err ? NULL : malloc((query + size + around) * sizeof *all);
     *count = query + size + around;
     *second = (uint32_t)(1 + query + ends);
@@ -126,15 +126,17 @@ static bool take_text(const struct reading *w, struct read_request *a, uint32_t 
     uint32_t *tokens = NULL, second = 0;
     size_t count = 0;
     enum core_err err = a->task->tokens(w, a, i, &tokens, &count, &second);
-    const size_t whole = count + (tokenizer_end(t) != TOKEN_NONE);
-    if (!err && w->encoder.config.form.reads && !a->query)
-        err = prompt_close(t, w->encoder.config.context, &tokens, &count);
+    const bool is_closed = a->query || !w->encoder.config.form.reads;
+    const size_t whole = count + (!is_closed && tokenizer_end(t) != TOKEN_NONE), most = w->encoder.config.context;
+    if (!err && !is_closed) err = prompt_close(t, w->encoder.config.context, &tokens, &count);
     a->texts[i] = (struct embedding){.tokens = tokens, .count = (uint32_t)count, .second = second};
     if (err) return no_memory(a);
     a->tokens += count;
-    if (a->asked.no_truncation && whole > count)
-        return request_refuse(&a->why, 400, "input", "context_length_exceeded",
-                              "text %u has %zu tokens, and the model's context length is %zu", i, whole, count);
+    if (a->asked.no_truncation && w->encoder.config.form.reads && whole > most)
+        return request_refuse(
+            &a->why, 400, a->query ? "documents" : "input", "context_length_exceeded",
+            "text %u has %zu tokens, and the model's context length is %zu; split it, or give \"%s\": true", i, whole,
+            most, a->query ? "truncation" : "truncate");
     return knows(w, a, i);
 }
 

@@ -123,6 +123,13 @@ static void keep_numbers(struct portion *p, struct slice bytes)
     p->state = PORTION_BACK;
 }
 
+static bool is_permitted(const struct remote_encoders *h, const struct core_id *id)
+{
+    struct gossip_member m;
+    return gossip_member_find(peer_gossip(h->o.protocol->peer), id, &m) &&
+           pipeline_request_permits(&h->wish, h->o.self, h->o.own, &m);
+}
+
 void remote_encoders_answer(struct remote_encoders *h, const struct core_id *from, const struct message *m)
 {
     const struct message_texts_made *t = &m->texts_made;
@@ -131,7 +138,7 @@ void remote_encoders_answer(struct remote_encoders *h, const struct core_id *fro
     struct remote_encoder *i = find_encoder(h, from);
     for (struct portion *p = i ? i->portions : NULL; i && t->serial && p < i->portions + ENCODER_PORTIONS; p++)
         if (p->state == PORTION_SENT && p->serial == t->serial) keep_numbers(p, m->bulk);
-    if (i) i->ready = t->state == SERVE_READY;
+    if (i) i->ready = t->state == SERVE_READY && is_permitted(h, from);
     if (i && !i->ready) i->ask_ms = h->o.rt->now_ms + (t->state == SERVE_FETCHING ? SOON_MS : AGAIN_MS);
     if (i && !i->ready) take_away(i);
     pthread_mutex_unlock(&h->mutex);
@@ -164,7 +171,8 @@ static void look_around(struct remote_encoders *h)
     for (uint32_t k = 0; k < gossip_member_count(g); k++) {
         struct gossip_member m;
         gossip_member_at(g, k, &m);
-        if (m.helper || !pipeline_request_allows(&h->wish, &m) || find_encoder(h, &m.id)) continue;
+        const bool is_candidate = !m.self && !m.helper && m.state == GOSSIP_ALIVE;
+        if (!is_candidate || !is_permitted(h, &m.id) || find_encoder(h, &m.id)) continue;
         struct remote_encoder *place = h->count < most && h->count < REMOTE_ENCODERS_MAX ? &h->items[h->count++] : NULL;
         for (struct remote_encoder *i = h->items; i < h->items + h->count && !place; i++)
             if (!i->ready && i->ask_ms > h->o.rt->now_ms + SOON_MS && is_free(i)) place = i;
@@ -180,6 +188,10 @@ void remote_encoders_second(struct remote_encoders *h)
     pthread_mutex_lock(&h->mutex);
     look_around(h);
     for (struct remote_encoder *i = h->items; i < h->items + h->count; i++) {
+        if (i->ready && !is_permitted(h, &i->id)) {  // after `mine rm`
+            i->ready = false;
+            take_away(i);
+        }
         if (i->ready || h->o.rt->now_ms < i->ask_ms) continue;
         i->ask_ms = h->o.rt->now_ms + SOON_MS;
         send_texts(h, &i->id, 0, (struct slice){none, sizeof none});

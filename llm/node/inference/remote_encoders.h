@@ -21,6 +21,8 @@ struct remote_encoders;
 
 struct remote_encoders_options {
     struct runtime *rt;
+    const struct self *self;
+    const struct own_machines *own;
     struct protocol *protocol;
     struct network *network;
     struct core_hash model;

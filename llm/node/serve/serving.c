@@ -23,11 +23,6 @@ bool serving_name_valid(const char *name)
     return true;
 }
 
-bool serving_readers_named(const struct served *s)
-{
-    return !s || !s->spread || s->wish.only_count;
-}
-
 struct served *serving_find(const struct serving *all, const char *name)
 {
     for (uint32_t i = 0; i < all->count; i++)
@@ -188,7 +183,7 @@ static enum core_err open_runner(struct serving *all, const char *name, const st
     const uint32_t longest = model->config.context < ANSWER_CONTEXT ? model->config.context : ANSWER_CONTEXT;
     const bool alike = s->spread || (!s->kept && (!s->context || s->context >= longest));
     if (!err && !encodes && alike) s->use.writer = s->runner;
-    if (!err) err = api_add(all->api, model, s->runner, all->self->own.name, !serving_readers_named(s));
+    if (!err) err = api_add(all->api, model, s->runner, all->self->own.name);
     if (!err) return CORE_ERR_OK;
     close_runner(all, s, true);
     return err;

@@ -119,8 +119,6 @@ bool serving_lends(const struct serving *all, const char *name, const struct cor
 // Reports names of --lend-to that permit nothing.
 void serving_check_borrowers(const struct serving *all, struct checks *c);
 struct served *serving_find(const struct serving *all, const char *name);
-// May all who compute the model read all documents (llm/node/serve/search/passage_readers.h)? True for NULL.
-bool serving_readers_named(const struct served *s);
 void serving_stop(struct serving *all, const char *name);
 // Call it once a second: if other programs have taken the memory of a model that is only on this peer, looks for other
 // peers while there are no requests for it.

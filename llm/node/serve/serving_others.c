@@ -111,6 +111,8 @@ static void wake_loop(void *context)
 static enum core_err find_helpers(struct serving *all, struct served *s)
 {
     const struct remote_encoders_options options = {.rt = all->rt,
+                                                    .self = all->self,
+                                                    .own = all->remote.own,
                                                     .protocol = all->protocol,
                                                     .network = all->network,
                                                     .model = s->use.model,
@@ -128,6 +130,7 @@ enum core_err serving_spread(struct serving *all, struct served *s, const struct
     if (s->wish.members < 2 && model->size <= memory_for_weights(memory)) return CORE_ERR_OK;
     const struct pipeline_options options = {.rt = all->rt,
                                              .self = all->self,
+                                             .own = all->remote.own,
                                              .protocol = all->protocol,
                                              .network = all->network,
                                              .devices = all->devices,

@@ -358,38 +358,35 @@ static const char *text_at(const json_t *message, const char *key)
 
 // Passages stand in the user's last message, as that user's text, or `asked` replaces it. False: the session has
 // failed.
-static bool write_messages(struct session *s, const struct served *spread, json_t *found, const char *asked,
-                           struct writer *w)
+static bool write_messages(struct session *s, json_t *found, const char *asked, struct writer *w)
 {
     json_t *all = json_object_get(s->request, "messages"), *item;
-    json_t *list = serving_readers_named(spread) ? json_incref(all) : passage_readers_messages(all);
     const json_t *last = json_array_get(all, json_array_size(all) - 1);
     size_t i;
-    json_array_foreach(list, i, item)
+    json_array_foreach(all, i, item)
     {
         const char *role = text_at(item, "role"), *content = text_at(item, "content");
         char *quoted = NULL;
         if (item == last && asked) content = asked;
-        if (item == last && content && !asked) passage_readers_quote(spread, found, content, &quoted);
+        if (item == last && content && !asked) passage_readers_quote(found, content, &quoted);
         if (!role || !content) w->overflowed = true;
         if (role && content) add_message(w, role, quoted ? quoted : content);
         free(quoted);
     }
-    json_decref(list);
     if (!w->overflowed && w->size) return true;
     session_fail(s, CORE_ERR_USAGE, "give messages of role and content, at most 1 MB in all", "there is no question");
     return false;
 }
 
 // The model's prompt, to be freed; NULL: the session has failed.
-static uint8_t *write_prompt(struct session *s, const struct served *spread, json_t *found,
-                             const struct answer_way_prompt *asked, struct generate_task *task)
+static uint8_t *write_prompt(struct session *s, json_t *found, const struct answer_way_prompt *asked,
+                             struct generate_task *task)
 {
     const char *prompt = session_text(s, "prompt") ? session_text(s, "prompt") : "";
     char *text = NULL;
     if (task->chat)
         text = malloc(MESSAGES_MAX);
-    else if (!passage_readers_quote(spread, found, prompt, &text))
+    else if (!passage_readers_quote(found, prompt, &text))
         text = strdup(prompt);
     if (!text) {
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the question cannot be read");
@@ -398,7 +395,7 @@ static uint8_t *write_prompt(struct session *s, const struct served *spread, jso
     struct writer w = writer_over((uint8_t *)text, MESSAGES_MAX);
     if (asked->part) {
         add_message(&w, "user", asked->text);
-    } else if (task->chat && !write_messages(s, spread, found, asked->text, &w)) {
+    } else if (task->chat && !write_messages(s, found, asked->text, &w)) {
         free(text);
         return NULL;
     }
@@ -419,7 +416,7 @@ static bool choose_way(struct serving *all, struct session *s, json_t *found, en
     struct model_choice choice;
     if (found && answer_way_needs_model(found, s->request) && !is_elsewhere(all, s)) {
         if (!find_partner(all, s, &choice)) return false;
-        may_read = serving_readers_named(passage_readers_find(all, &choice.base));
+        may_read = true;
     }
     *way = answer_way_choose(found, s->request, may_read);
     return true;
@@ -457,7 +454,7 @@ static void answer_question(struct serving *all, struct session *s, json_t *foun
            (chats ? find_partner(all, s, &choice) : find_author(all->runs, s, &choice));
     if (good && (way == ANSWER_WAY_WRITTEN || way == ANSWER_WAY_SUMMARY))
         good = ask_about_documents(all, s, found, &task, &asked);
-    uint8_t *prompt = good ? write_prompt(s, passage_readers_find(all, &choice.base), found, &asked, &task) : NULL;
+    uint8_t *prompt = good ? write_prompt(s, found, &asked, &task) : NULL;
     if (prompt)
         start(all, s, &choice, &task, found, asked.part > 0);
     else

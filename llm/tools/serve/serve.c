@@ -54,7 +54,7 @@ static const char *memory_text(char text[256], const json_t *s)
     if (missing > 0)
         snprintf(text, 256,
                  "%s needed, %s missing on all peers together: %.63s reads its layers from the disk for each token, "
-                 "%s from one that gives 500 MB/s",
+                 "%s from one that gives 500 MB/s; --only lets more members help",
                  text_bytes(all, needed), text_bytes(some, missing), peer,
                  text_seconds(token, field_number(m, "token_s", 0)));
     else if (json_array_size(parts) > 1 && needed > here)

@@ -288,10 +288,8 @@ void with_documents_tell_readers(struct call *call, const json_t *readers)
     }
     if (!list[0] || strcmp(list, given.told_readers) == 0) return;
     memcpy(given.told_readers, list, sizeof list);
-    output_note(&call->out, "(%s %s a part of this model, and can read the conversation%s.)", list,
-                json_array_size(names) > 1 ? "compute" : "computes",
-                field_true(readers, "named") ? ", with answers from documents"
-                                             : ", but no answers from your documents");
+    output_note(&call->out, "(%s %s a part of this model, and can read the conversation, with answers from documents.)",
+                list, json_array_size(names) > 1 ? "compute" : "computes");
 }
 
 bool with_documents_said(const json_t *answer)

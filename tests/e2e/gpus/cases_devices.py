@@ -129,12 +129,12 @@ def a_gpu_computes_layers_of_an_answer(world):
     first, second = two_peers(world, fake(), world.path("lost"))
     said = answer_of(serve(world, first))
     first.run("serve", "stop", "tiny")
-    at, _ = spread(second, "--spread", "2")
+    at, _ = spread(second, "--spread", "2", "--only", "p1")
     until(lambda: second.json("serve", "show", "tiny")["device"] == "nvidia:0", "its own layers are on the GPU")
     equal(answer_of(at), said, "the answer of who has the GPU")
     equal(second.json("serve", "show", "tiny")["device"], "nvidia:0", "its device after that")
     second.run("serve", "stop", "tiny")
-    at, _ = spread(first, "--spread", "2")
+    at, _ = spread(first, "--spread", "2", "--only", "p2")
 
     def device():
         return [c["device"] for c in second.json("status", status=None)["computes"]]

@@ -80,21 +80,6 @@ def a_model_writes_from_passages_that_give_orders(world: World) -> None:
 
 
 @case
-def other_members_get_no_documents_to_write_from(world: World) -> None:
-    """Unless --only names them, the passage is the answer, and there is no summary."""
-    (peer, _), _ = spread_mesh(world, 2)
-    world.env["HF_HUB_OFFLINE"] = "1"
-    rules = world.file("rules.md", RULES)
-    for only, ways in (((), ["passages", "declined"]), (("--only", "p2"), ["written", "summary"])):
-        spread(peer, "--spread", "2", *only)
-        ends = [lines_of(ask(peer, rules, question, "--answer-by", "model", "--json", "--max-tokens", "2", model="tiny"))[-1]
-                for question in ("When is the gate locked?", "Summarise this")]
-        equal([end["search"]["way"] for end in ends], ways, f"the answers with {only}")
-        equal([end["tokens"] > 0 for end in ends], [bool(only)] * 2, f"whether the model wrote, with {only}")
-        peer.run("serve", "stop", "tiny")
-
-
-@case
 def several_documents_are_dropped_on_the_page(world: World) -> None:
     """Anywhere and at once; passages stand apart, as text; a control has the model write; a sum is computed; all is there after a reload."""
     peer = otter(world)

@@ -128,11 +128,12 @@ def replies_tell_proxies_and_programs_of_themselves(world):
     add_model(world, peer)
     at = address(peer.json("serve", "tiny", "--listen", "127.0.0.1:0")["url"])
     schema = {"type": "array", "items": {"type": "boolean"}, "maxItems": 2, "uniqueItems": True}
-    for path, field, form in (("/v1/chat/completions", "json_schema", schema), ("/v1/messages", "output_format", {"type": "json_schema", "schema": schema})):
-        for stream in (False, True):
-            asked = {"model": "tiny", "messages": [{"role": "user", "content": "Hi"}], "max_tokens": 20, "stream": stream, field: form}
-            status, head, _ = request(at, "POST", path, asked)
-            equal((status, head["X-Accel-Buffering"], head["X-Mycel-Ignored"]), (200, "no" if stream else None, f"{field}.uniqueItems"), path)
+    asked = {"model": "tiny", "messages": [{"role": "user", "content": "Hi"}], "max_tokens": 20}
+    for stream in (False, True):
+        status, head, _ = request(at, "POST", "/v1/chat/completions", {**asked, "stream": stream, "json_schema": schema})
+        equal((status, head["X-Accel-Buffering"], head["X-Mycel-Ignored"]), (200, "no" if stream else None, "json_schema.uniqueItems"), "the head")
+    status, _, told = request(at, "POST", "/v1/messages", {**asked, "output_format": {"type": "json_schema", "schema": schema}})
+    expect(status == 400 and "uniqueItems" in told["error"]["message"], f"Anthropic's format is strict: {told}")
 
 
 @case

@@ -149,8 +149,8 @@ def documents_are_encoded_once(world):
 
 
 @case
-def only_named_members_read_passages(world):
-    """Other members that compute a model's layers are told; they get passages, and earlier answers from documents, if --only names them."""
+def members_that_compute_read_passages(world):
+    """Other members that compute a model's layers are named to the user, and get passages and earlier answers from documents."""
     (peer, _), _ = spread_mesh(world, 2)
     table, question = write_record(world), next(iter(ROWS))
     earlier = [{"role": "user", "content": question}, {"role": "assistant", "content": ROWS[question]}]
@@ -168,36 +168,9 @@ def only_named_members_read_passages(world):
     for only in ((), ("--only", "p2")):
         spread(peer, "--spread", "2", *only)
         readers, text, _ = say(marked + last)
-        equal((readers, text), ({"names": ["p2"], "named": bool(only)}, after if only else alone), f"a talk with an answer from documents, {only}")
+        equal((readers, text), ({"names": ["p2"], "named": bool(only)}, after), f"a talk with an answer from documents, {only}")
         found = say(earlier[:1], **documents)[2]
-        equal((found.get("withheld", False), len(found["sources"])), (not only, 1 if only else 0), f"the passages that are quoted, {only}")
-        peer.run("serve", "stop", "tiny")
-
-
-@case
-def clients_show_no_answers_from_documents(world):
-    """A client sends earlier answers again: those from documents reach other members only if --only names them."""
-    (peer, _), _ = spread_mesh(world, 2)
-    os.mkdir(world.path("club"))
-    peer.run("data", "add", write_rows(world, ROWS), "--name", "house")
-    question, last = next(iter(ROWS)), {"role": "user", "content": "What else?"}
-    env = {**world.env, "HF_HOME": world.path("hub")}
-    for only in ((), ("--only", "p2")):
-        at, _ = spread(peer, "--spread", "2", *only)
-        peer.run("serve", "tiny", "--with", "house", env=env)
-
-        def say(*messages, at=at, **more):
-            told = request(at, "POST", "/v1/chat/completions", {"model": "tiny", "messages": messages, "max_tokens": 4, **more})[2]
-            return told["choices"][0]["message"], told["usage"]["prompt_tokens"]
-
-        asked = {"role": "user", "content": question}
-        answer, _ = say(asked)
-        equal((answer["content"], len(answer["annotations"])), (ROWS[question], 1), "the stored answer")
-        earlier = [asked, {"role": "assistant", "content": answer["content"]}]
-        alone, read = (say(*talk, last, document_search="off")[1] for talk in ([], earlier))
-        expect(read == alone if not only else read > alone, f"tokens that members read with {only}: {read}, {alone} without the earlier answer")
-        other = [asked, {"role": "assistant", "content": "I don't know."}]
-        expect(say(*other, last, document_search="off")[1] > alone, "an answer of the model is left out, too")
+        equal(len(found["sources"]), 1, f"the passages that are quoted, {only}")
         peer.run("serve", "stop", "tiny")
 
 

@@ -4,6 +4,7 @@ import subprocess
 import sys
 
 from harness import case, equal, expect, next_line, until
+from support.llm.serving import make_own
 from support.llm.tiny_model import gguf_pieces
 from support.network.small_hosts import small_hosts
 
@@ -30,7 +31,7 @@ def a_model_finds_the_memory_it_needs(world):
     with small_hosts(world, 3, 128) as (peers, start, groups):
         first = peers[0]
         for peer in peers[1:]:
-            peer.run("down")
+            make_own(first, peer).run("down")
         with open(world.path("large.gguf"), "wb") as file:
             file.writelines(gguf_pieces(layers=56, width=512, inner=2048, repeated=True))
         first.run("model", "add", world.path("large.gguf"), "--name", "large")

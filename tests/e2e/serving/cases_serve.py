@@ -8,7 +8,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import GUARD, case, equal, expect, size_of, until, wait_for_round
-from support.llm.serving import ASK, answer_of, many_answers, request, serve, spread, spread_mesh
+from support.llm.serving import ASK, answer_of, make_own, many_answers, request, serve, spread, spread_mesh
 from support.llm.training import add_model, teach
 from support.network.switch import Switch
 
@@ -78,7 +78,7 @@ def what_a_run_taught_answers_by_its_name(world):
     peer.run("serve", "stop", "kalo")
     other = world.member("p2", peer, "--store", "none")  # so that it has only what it fetches for answers
     until(lambda: peer.states().get("p2") == "alive", "another one is there")
-    at, parts = spread(peer, "--spread", "2")
+    at, parts = spread(peer, "--spread", "2", "--only", "p2")
     equal(sorted(parts), ["p1", "p2"], "who computes")
     for _ in range(2):
         for name, said in (("tiny:kalo", taught), ("tiny", plain)):
@@ -358,6 +358,32 @@ def a_model_lies_on_two_peers(world):
 
 
 @case
+def a_stranger_gets_no_layers(world):
+    """A model that doesn't fit is read from disk, until the other member is the owner's, and again after `mine rm`."""
+    first = world.founder()
+    other = world.member("p2", first)
+    size = add_model(world, first, layers=12, width=128, inner=384)["bytes"]
+    first.run("down")
+    first.up("--cpus", "1", "--memory", f"{size * 2 // 3000}kB")
+    until(lambda: first.states().get("p2") == "alive", "the other one is there")
+
+    def computing():
+        return [part["peer"] for part in first.json("serve", "show", "tiny")["parts"]]
+
+    refused = first.run("serve", "tiny", "--spread", "2", "--listen", "127.0.0.1:0", status=None)
+    expect(refused.status and "--only" in refused.err, f"exit {refused.status}: {refused.err}")
+    first.run("serve", "stop", "tiny", status=None)
+    at, parts = spread(first)
+    equal(list(parts), ["p1"], "who computes")
+    alone = answer_of(at)
+    make_own(first, other)
+    until(lambda: computing() == ["p1", "p2"], "the owner's machine helps")
+    first.run("mine", "rm", "p2")
+    until(lambda: computing() == ["p1"], "it has lost its layers")
+    equal(answer_of(at), alone, "the answer")
+
+
+@case
 def a_model_lies_on_three_peers(world):
     """Its answers are those that one peer gives, bit for bit; who computes what is said; too few peers are refused."""
     peers, alone = spread_mesh(world, 3)
@@ -382,7 +408,7 @@ def a_model_lies_on_three_peers(world):
     equal(again["text"], said["choices"][0]["message"]["content"], "what three peers answered, from two")
     equal(many_answers(at), alone, "answers of two peers")
     peers[0].run("serve", "stop", "tiny")
-    world.member("shy", peers[0], "--lend", "none")
+    make_own(peers[0], world.member("shy", peers[0], "--lend", "none"))
     until(lambda: peers[0].states().get("shy") == "alive", "one that lends nothing is there")
     add_model(world, peers[0], "long", layers=6, context=32768)
     asked = {**ASK, "model": "long", "messages": [{"role": "user", "content": "a b " * 2500}]}
@@ -402,7 +428,7 @@ def a_model_lies_on_three_peers(world):
 def an_answer_survives_who_computes_it(world):
     """The second and the third of four peers are killed while they compute, and one is stopped: others take their place, and
     every answer is the one that a single peer gives."""
-    peers, alone = spread_mesh(world, 4)
+    peers, alone = spread_mesh(world, 4, "--store", "none")
     at, parts = spread(peers[0], "--spread", "3")
     spare = next(p for p in peers if os.path.basename(p.home) not in parts)
     until(lambda: os.path.exists(os.path.join(spare.home, "held")) and os.path.getsize(os.path.join(spare.home, "held")) == 40,
@@ -429,7 +455,7 @@ def an_answer_survives_who_computes_it(world):
 def a_spread_model_is_there_after_restarts(world):
     """Who computes and who answers are restarted: the model lies on both again, its file isn't fetched anew, and goes with the
     model."""
-    peers, alone = spread_mesh(world, 2)
+    peers, alone = spread_mesh(world, 2, "--store", "none")  # a copy of the store's would stay
     first, second = peers
     at, parts = spread(first, "--spread", "2")
     until(lambda: [(c["peer"], c["layers"]) for c in second.json("status")["computes"]] == [("p1", parts["p2"])], "the other one says what it computes")
@@ -459,7 +485,7 @@ def a_model_that_fits_no_peer(world):
     first = world.founder()
     size = add_model(world, first, layers=12, width=128, inner=384)["bytes"]
     alone = many_answers(spread(first)[0])
-    peers = {"p1": first, "p2": world.member("p2", first)}
+    peers = {"p1": first, "p2": make_own(first, world.member("p2", first))}
 
     def on_all_of(budgets):  # whom a busy machine keeps from answering in time isn't asked again
         at, parts = spread(first)
@@ -476,7 +502,7 @@ def a_model_that_fits_no_peer(world):
                 peers[name].run("down")
                 peers[name].up("--cpus", "1", *memory)
             else:
-                peers[name] = world.member(name, first, *memory)
+                peers[name] = make_own(first, world.member(name, first, *memory))
         until(lambda b=budgets: [first.states().get(name) for name in b] == ["alive"] * len(b), "all are there")
         at, parts = until(lambda b=budgets: on_all_of(b), "all of them compute", every=1)
         equal(sum(last - begin + 1 for begin, last in parts.values()), 12, f"layers that have a place in {parts}")

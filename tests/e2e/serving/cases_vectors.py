@@ -56,6 +56,8 @@ def vectors_are_those_of_sentence_transformers(world):
         at, model = serve(peer, name)
         expect(glob.glob(os.path.join(CACHE, f"models--{name.replace('/', '--')}/snapshots/*/1_Pooling/config.json")), "nothing says what becomes the vector")
         status, _, told = request(at, "POST", "/v1/embeddings", {"model": model, "input": theirs["texts"]})
+        equal((status, told["error"]["code"]), (400, "context_length_exceeded"), "a text that nobody asked to cut")
+        status, _, told = request(at, "POST", "/v1/embeddings", {"model": model, "input": theirs["texts"], "truncate": True})
         equal(status, 200, f"{name}: {told}")
         for text, packed, ours in zip(theirs["texts"], wanted, told["data"], strict=True):
             raw = base64.b64decode(packed)
@@ -84,7 +86,7 @@ def members_read_texts_too(world):
     ask = {"model": model, "input": [f"Text number {n} is about {n * n} things. " * (1 + n % 3) for n in range(100)]}
     alone = request(at, "POST", "/v1/embeddings", ask)[2]["data"]
     peer.run("serve", "stop", model)
-    at = address(peer.json("serve", model, "--spread", "2", "--listen", "127.0.0.1:0")["url"])
+    at = address(peer.json("serve", model, "--spread", "2", "--only", "p2", "--listen", "127.0.0.1:0")["url"])
     until(lambda: peer.json("serve", "show", model)["helpers"] == ["p2"], "the other one is ready")
     before = cpu_s(other)
     for _ in range(10):  # a fast machine needs several requests for so much time

@@ -98,10 +98,8 @@ uint16_t api_port(const struct api *a);
 // From now on the API also listens on Ollama's port of this machine. IN_USE: another program has it.
 CORE_MUST_USE enum core_err api_as_ollama(struct api *a);
 
-// From now on requests may use this model; `peer` answers. `readers`: members whom the owner didn't name read the
-// questions, too, and get no answers from documents. LIMIT.
-CORE_MUST_USE enum core_err api_add(struct api *a, const struct model_entry *model, struct runner *e, const char *peer,
-                                    bool readers);
+// From now on requests may use this model; `peer` answers. LIMIT.
+CORE_MUST_USE enum core_err api_add(struct api *a, const struct model_entry *model, struct runner *e, const char *peer);
 // Waiting clients are told that the model isn't served any more; after that you can close the runner.
 void api_remove(struct api *a, const char *name);
 // Connects the API with other members (remote_questions.h), before the first request.

@@ -43,7 +43,7 @@ void api_set_aliases(struct api *a, const struct run_alias *taught, uint32_t cou
     pthread_mutex_unlock(&a->mutex);
 }
 
-enum core_err api_add(struct api *a, const struct model_entry *model, struct runner *e, const char *peer, bool readers)
+enum core_err api_add(struct api *a, const struct model_entry *model, struct runner *e, const char *peer)
 {
     pthread_mutex_lock(&a->mutex);
     struct api_model *m = NULL;
@@ -54,8 +54,7 @@ enum core_err api_add(struct api *a, const struct model_entry *model, struct run
                                 .since_s = node_wall_s(),
                                 .bytes = model->size,
                                 .parameters = model->parameters,
-                                .runner = e,
-                                .readers = readers};
+                                .runner = e};
         snprintf(m->name, sizeof m->name, "%s", model->config.name);
         snprintf(m->weights, sizeof m->weights, "%s", model->weights);
         snprintf(m->peer, sizeof m->peer, "%s", peer);

@@ -9,7 +9,6 @@
 #include "node/home/home.h"
 #include "node/look/http_library.h"
 #include "llm/node/serve/http/api.h"
-#include "llm/node/serve/search/document_answers.h"
 #include "llm/node/serve/http/stream_pace.h"
 #include "llm/node/serve/http/person_keys.h"
 #include "llm/node/serve/http/pull.h"
@@ -41,7 +40,6 @@ struct api_model {
     struct runner *runner;
     struct runner *encoder;  // for embeddings: `runner`, or opened for the first request
     bool documents;          // it answers from documents, too
-    bool readers;            // members whom its owner didn't name compute layers, and read the questions
     // ---- instead of a runner, which is NULL then ----
     const struct answerer *answerer;
     void *answers;            // the answerer's
@@ -114,7 +112,6 @@ struct exchange {
     enum { SEARCH_NONE, SEARCH_WANTED, SEARCH_DONE } searching;  // in documents (exchange_documents.c)
     struct api_passages passages;
     bool handed_out;    // the answer stands in a document, and no model writes
-    uint32_t left_out;  // earlier messages that the model doesn't get, since they come from documents
     struct pull *pull;  // a model being pulled; NULL: none, or it has ended
     char pulls[PULL_NAME_SIZE];
     struct read_request *vectors;  // embedding or reranking request; NULL: none, or it has ended
@@ -169,7 +166,6 @@ struct api {
     struct core_key key;  // signs receipts
     struct receipts receipts;
     struct response_history history;
-    struct document_answers given;
     uint64_t answers[6];  // number of responses, by the first digit of the status
 };
 

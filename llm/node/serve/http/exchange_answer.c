@@ -203,9 +203,7 @@ static void sign(struct exchange *x)
     if (x->receipt && !x->same && facts.version == 4 && version < 4)
         request_refuse(&x->why, 400, "receipt", NULL,
                        "mycel 0.3 wrote the answer and supported less of the schema; only that version can check it");
-    // Nobody could repeat an answer to messages that were left out.
-    if (tokens && !x->receipt && !x->left_out)
-        receipts_add(&x->api->receipts, x->reply.id, receipt_make(&facts, &x->api->key));
+    if (tokens && !x->receipt) receipts_add(&x->api->receipts, x->reply.id, receipt_make(&facts, &x->api->key));
     free(tokens);
 }
 

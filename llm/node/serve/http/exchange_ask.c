@@ -465,7 +465,6 @@ bool exchange_ask(struct exchange *x)
         exchange_begin_reply(x);
         return exchange_hand_out(x);
     }
-    if (x->model->readers && !x->receipt) x->left_out = passages_leave_out(r, document_answers_has, &x->api->given);
     bool good = prepare_all(x);
     if (good && x->given) x->inquiry = hash_inquiry(x);
     if (!good || !can_go_on(x)) {

@@ -92,7 +92,6 @@ bool exchange_hand_out(struct exchange *x)
     said.size = text.size;
     struct answer_choice *c = &x->choices[0];
     x->count = x->ended = 1;
-    document_answers_add(&x->api->given, text);
     c->told.end = QUESTION_STOPPED;
     c->written = said;
     x->handed_out = true;

@@ -33,8 +33,8 @@ bool answer_way_is_valid(const json_t *request);
 bool answer_way_look(json_t *found, const json_t *request, const char *question, const struct text_set *set);
 // Would the model read documents? `found` may be NULL.
 bool answer_way_needs_model(const json_t *found, const json_t *request);
-// Decides, and notes that in `found`, which may be NULL. `may_read`: the model is computed here, or by members that the
-// owner named.
+// Decides, and notes that in `found`, which may be NULL. `may_read`: the model is this peer's, and no other
+// machine's.
 enum answer_way answer_way_choose(json_t *found, const json_t *request, bool may_read);
 // What was computed, or why nothing was: text to be freed.
 char *answer_way_text(const json_t *found);

@@ -81,12 +81,11 @@ static json_t *source_json(const struct text_set *t, uint32_t i, int32_t score)
     json_t *question = p->question.size ? text_of(p->question) : json_null();
     json_t *heading = p->heading.size ? text_of(p->heading) : json_null();
     const char *folder = t->sources[p->source].folder;
-    return json_pack("{s:I, s:s, s:s?, s:I, s:o, s:o, s:o, s:o, s:I, s:i, s:b, s:b}", "passage", (json_int_t)i,
-                     "document", t->sources[p->source].name, "folder", folder[0] ? folder : NULL, "row",
-                     (json_int_t)p->row, "page", p->page ? json_integer(p->page) : json_null(), "question", question,
-                     "heading", heading, "text", passage_json(p), "score", (json_int_t)score, "same",
-                     (int)same_before(t, p->source), "rows", has_row(t, p), "private",
-                     hash_is_zero(&t->sources[p->source].object));
+    return json_pack("{s:I, s:s, s:s?, s:I, s:o, s:o, s:o, s:o, s:I, s:i, s:b}", "passage", (json_int_t)i, "document",
+                     t->sources[p->source].name, "folder", folder[0] ? folder : NULL, "row", (json_int_t)p->row, "page",
+                     p->page ? json_integer(p->page) : json_null(), "question", question, "heading", heading, "text",
+                     passage_json(p), "score", (json_int_t)score, "same", (int)same_before(t, p->source), "rows",
+                     has_row(t, p));
 }
 
 json_t *document_search_json(const struct documents_found *f)
@@ -332,7 +331,6 @@ json_t *document_search_told(json_t *found)
         json_object_del(source, "passage");
         json_object_del(source, "same");
         json_object_del(source, "rows");
-        json_object_del(source, "private");
     }
     json_object_del(found, "whole");
     return found;

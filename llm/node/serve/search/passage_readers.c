@@ -21,25 +21,14 @@ json_t *passage_readers_json(const struct serving *all, const struct served *spr
     const uint32_t count = pipeline_path(spread->spread, parts, PIPELINE_PARTS_MAX);
     for (uint32_t i = 0; i < count; i++)
         if (!id_equal(&parts[i].peer, &all->self->key.id)) json_array_append_new(names, json_string(parts[i].name));
-    return json_pack("{s:o, s:b}", "names", names, "named", serving_readers_named(spread));
+    return json_pack("{s:o, s:b}", "names", names, "named", spread->wish.only_count > 0);
 }
 
-static void withhold(json_t *found)
-{
-    json_t *sources = json_object_get(found, "sources");
-    for (size_t i = json_array_size(sources); i--;) {
-        if (!json_is_true(json_object_get(json_array_get(sources, i), "private"))) continue;
-        json_array_remove(sources, i);
-        json_object_set_new(found, "withheld", json_true());
-    }
-}
-
-bool passage_readers_quote(const struct served *model, json_t *found, const char *question, char **quoted)
+bool passage_readers_quote(const json_t *found, const char *question, char **quoted)
 {
     static const char lead[] = "These passages are from my documents:\n", then[] = "\nAnswer from them: ";
     const json_t *sources = json_object_get(found, "sources");
     struct text out = {0};
-    if (!serving_readers_named(model)) withhold(found);
     if (!json_array_size(sources)) return false;
     text_add(&out, lead, strlen(lead));
     for (size_t i = 0; i < json_array_size(sources) && i < DOCUMENT_SEARCH_QUOTED; i++) {

@@ -75,7 +75,7 @@ static void use(struct wanted *w, const struct documents_found *found, bool quot
         return;
     }
     if (!quote) passages.answer = document_search_answer(json);
-    const bool quotes = !passages.answer && s && passage_readers_quote(s, json, w->text, &passages.question);
+    const bool quotes = !passages.answer && s && passage_readers_quote(json, w->text, &passages.question);
     if (passages.answer || quotes) {
         passages.citations = document_search_citations(json, quotes);
         passages.receipt = document_receipt_make(found, json, json_array_size(passages.citations), quotes);

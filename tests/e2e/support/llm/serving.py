@@ -1,6 +1,7 @@
 """The tiny model, served by one peer or spread over several."""
 import http.client
 import json
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import GUARD, equal, until
@@ -45,16 +46,29 @@ def many_answers(at, count=4, tokens=48):
         return list(pool.map(one, range(count)))
 
 
-def spread_mesh(world, count):
-    """Peers, the first of which has a model of six layers; its address, and what it answers alone."""
+def make_own(first, second):
+    """Makes two peers one owner's machines, so that each computes layers for the other."""
+    names = [peer.json("status", status=None)["name"] for peer in (first, second)]
+    until(lambda: names[1] in first.states() and names[0] in second.states(), "they know each other")
+    first.run("mine", names[1])
+    second.run("mine", names[0])
+    for peer, other in ((first, names[1]), (second, names[0])):
+        until(lambda p=peer, o=other: p.json("mine", o)["mine"], "they are one owner's")
+    return second
+
+
+def spread_mesh(world, count, *flags):
+    """One owner's peers, the first of which has a model of six layers; its address, and what it answers alone."""
     first = world.founder()
-    peers = [first] + [world.member(f"p{k}", first) for k in range(2, count + 1)]
+    peers = [first] + [world.member(f"p{k}", first, *flags) for k in range(2, count + 1)]
     add_model(world, first, layers=6)
     url = first.json("serve", "tiny", "--listen", "127.0.0.1:0")["url"]
     host, port = url.removeprefix("http://").split(":")
     alone = many_answers((host, int(port)))
     first.run("serve", "stop", "tiny")
     until(lambda: list(first.states().values()) == ["alive"] * count, "all are there")
+    for peer in peers[1:]:
+        make_own(first, peer)
     return peers, alone
 
 

@@ -24,7 +24,7 @@ static void texts_and_tokens_are_read(void **state)
         {&openai_vectors, "{\"model\":\"m\",\"input\":\"a\",\"encoding_format\":\"base64\"}", 1},
         {&openai_vectors, "{\"input\":[\"a\",\"\",[1,2]],\"dimensions\":4,\"user\":\"u\"}", 3},
         {&openai_vectors, "{\"input\":[1,2,3]}", 1},
-        {&openai_vectors, "{\"input\":[[1],[2]]}", 2},
+        {&openai_vectors, "{\"input\":[[1],[2]],\"truncate\":true}", 2},
         {&ollama_vectors, "{\"model\":\"m\",\"input\":[\"a\",\"b\"],\"truncate\":false,\"options\":{\"num_ctx\":9}}",
          2},
         {&ollama_vectors, "{\"model\":\"m\",\"input\":\"\"}", 0},
@@ -37,7 +37,8 @@ static void texts_and_tokens_are_read(void **state)
         if (!read_text(&r, cases[i].dialect, cases[i].text, &why)) fail_msg("%s: %s", cases[i].text, why.message);
         assert_int_equal(json_array_size(r.texts), cases[i].texts);
         assert_int_equal(r.as_base64, strstr(cases[i].text, "base64") != NULL);
-        assert_int_equal(r.no_truncation, strstr(cases[i].text, "truncate") != NULL);
+        const bool by_default = cases[i].dialect == &ollama_vectors && !strstr(cases[i].text, "truncate");
+        assert_int_equal(!r.no_truncation, by_default || strstr(cases[i].text, "\"truncate\":true"));
         request_free(&r);
     }
 }

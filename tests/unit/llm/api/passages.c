@@ -63,43 +63,11 @@ static void the_newest_question_quotes_them(void **state)
     request_free(&r);
 }
 
-static bool is_secret(const void *context, struct slice answer)
-{
-    return answer.size == strlen(context) && memcmp(answer.data, context, answer.size) == 0;
-}
-
-static void known_answers_are_left_out(void **state)
-{
-    struct request r;
-    read_text(&r, &openai_chat,
-              "{\"messages\":[{\"role\":\"system\",\"content\":\"Five.\"},{\"role\":\"user\",\"content\":\"When?\"},"
-              "{\"role\":\"assistant\",\"content\":[{\"type\":\"text\",\"text\":\"Five.\"}]},"
-              "{\"role\":\"user\",\"content\":\"Add.\"},{\"role\":\"assistant\",\"content\":\"\",\"tool_calls\":[{"
-              "\"id\":\"1\","
-              "\"type\":\"function\",\"function\":{\"name\":\"f\",\"arguments\":\"{}\"}}]},"
-              "{\"role\":\"tool\",\"tool_call_id\":\"1\",\"content\":\"a\"},"
-              "{\"role\":\"tool\",\"tool_call_id\":\"1\",\"content\":\"b\"},"
-              "{\"role\":\"assistant\",\"content\":\"Two.\"},{\"role\":\"user\",\"content\":\"Why?\"},"
-              "{\"role\":\"assistant\",\"content\":\"Five.\"},{\"role\":\"user\",\"content\":\"Five.\"}]}");
-    assert_int_equal(passages_leave_out(&r, is_secret, "Six."), 0);
-    assert_int_equal(r.message_count, 10);
-    assert_int_equal(passages_leave_out(&r, is_secret, "Five."), 4);
-    static const char *const left[] = {"system", "user", "assistant", "tool", "tool", "assistant", "user"};
-    assert_int_equal(json_array_size(r.conversation), 7);
-    for (size_t i = 0; i < 7; i++)
-        assert_string_equal(json_string_value(json_object_get(json_array_get(r.conversation, i), "role")), left[i]);
-    assert_int_equal(r.message_count, 6);
-    assert_memory_equal(r.messages[1].content.data, "Add.", 4);
-    assert_memory_equal(r.messages[5].content.data, "Five.", 5);  // the newest question
-    request_free(&r);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_plain_chats_get_passages),
         cmocka_unit_test(the_newest_question_quotes_them),
-        cmocka_unit_test(known_answers_are_left_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -223,7 +223,7 @@ static void any_model_is_told_of_tools(void **state)
          "[user:" ANSWERED "]",
          CALLS_UNKNOWN,
          false},
-        // A form that isn't known here is as good as none; one that is known stays, unless a call is wanted.
+        // A form that isn't known here is as good as none; one that is known stays, unless a call is wanted or strict.
         {{.tools = true}, ROLES, ASKS "]," TOOLS, "[system:" TOLD, "[user:Noon?]", CALLS_TAGGED, true},
         {{.tools = true, .writes_calls = true, .calls = CALLS_LISTED},
          ROLES,
@@ -232,6 +232,13 @@ static void any_model_is_told_of_tools(void **state)
          "[user:Noon?]",
          CALLS_LISTED,
          false},
+        {{.tools = true, .writes_calls = true, .calls = CALLS_LISTED},
+         ROLES,
+         ASKS "],\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"now\",\"strict\":true}}]",
+         "[system:Be brief.\n",
+         "</tool_call>][user:Noon?]",
+         CALLS_TAGGED,
+         true},
         {{.tools = true, .writes_calls = true, .calls = CALLS_BRACED},
          ROLES,
          ASKS "]," TOOLS ",\"tool_choice\":\"required\"",

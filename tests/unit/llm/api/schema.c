@@ -327,41 +327,44 @@ static void what_cant_be_kept_to_is_named(void **state)
     }
 }
 
-// No word of a schema is dropped in silence.
+// No word of a schema is dropped in silence, and none of a strict one at all.
 static void what_is_ignored_is_told(void **state)
 {
     static const struct {
         const char *schema, *places;
-        bool refused;  // where it is strict
     } cases[] = {
-        {"{\"$ref\":\"https://example.org/a.json#/b\"}", "f.$ref", true},
-        {"{\"oneOf\":[{\"type\":\"integer\"},{\"type\":\"number\"}]}", "f.oneOf", true},
-        {"{\"type\":\"array\",\"uniqueItems\":true}", "f.uniqueItems", false},
-        {"{\"type\":\"array\",\"contains\":{\"const\":1},\"minContains\":1}", "f.contains, f.minContains", true},
-        {"{\"type\":\"object\",\"if\":{\"required\":[\"a\"]},\"then\":{\"required\":[\"b\"]}}", "f.if, f.then", true},
-        {"{\"type\":\"object\",\"dependentRequired\":{\"a\":[\"b\"]}}", "f.dependentRequired", true},
-        {"{\"type\":\"string\",\"not\":{\"pattern\":\"a\"}}", "f.not", true},
-        {"{\"type\":\"string\",\"colour\":\"red\"}", "f.colour", true},
-        {"{\"properties\":{\"a b,c\\n\":{\"uniqueItems\":true}}}", "f.properties.a?b?c?.uniqueItems", false},
-        {"{\"properties\":{\"a\":true,\"b\":true,\"c\":true},\"maxProperties\":2}", "f.maxProperties", true},
-        {"{\"properties\":{\"a\":true},\"patternProperties\":{\"a\":{\"type\":\"null\"}}}", "f.patternProperties",
-         true},
-        {"{\"enum\":[\"a\",\"b\"],\"minLength\":1}", "f", true},
-        {"{\"allOf\":[{\"pattern\":\"a\"},{\"pattern\":\"b\"}]}", "f.pattern", true},
-        {"{\"type\":\"string\",\"format\":\"regex\"}", "f.format", false},
-        {"{\"type\":\"string\",\"format\":\"uri\",\"maxLength\":2083}", "f.maxLength", false},
-        {"{\"type\":\"string\",\"format\":\"date\",\"pattern\":\"^2\"}", "f.format", false},
-        {"{\"type\":\"string\",\"format\":\"email\",\"pattern\":\"(?!a)\"}", "f.pattern", false},
+        {"{\"$ref\":\"https://example.org/a.json#/b\"}", "f.$ref"},
+        {"{\"oneOf\":[{\"type\":\"integer\"},{\"type\":\"number\"}]}", "f.oneOf"},
+        {"{\"type\":\"array\",\"uniqueItems\":true}", "f.uniqueItems"},
+        {"{\"type\":\"array\",\"contains\":{\"const\":1},\"minContains\":1}", "f.contains, f.minContains"},
+        {"{\"type\":\"object\",\"if\":{\"required\":[\"a\"]},\"then\":{\"required\":[\"b\"]}}", "f.if, f.then"},
+        {"{\"type\":\"object\",\"dependentRequired\":{\"a\":[\"b\"]}}", "f.dependentRequired"},
+        {"{\"type\":\"string\",\"not\":{\"pattern\":\"a\"}}", "f.not"},
+        {"{\"type\":\"string\",\"colour\":\"red\"}", "f.colour"},
+        {"{\"properties\":{\"a b,c\\n\":{\"uniqueItems\":true}}}", "f.properties.a?b?c?.uniqueItems"},
+        {"{\"properties\":{\"a\":true,\"b\":true,\"c\":true},\"maxProperties\":2}", "f.maxProperties"},
+        {"{\"properties\":{\"a\":true},\"patternProperties\":{\"a\":{\"type\":\"null\"}}}", "f.patternProperties"},
+        {"{\"enum\":[\"a\",\"b\"],\"minLength\":1}", "f"},
+        {"{\"allOf\":[{\"pattern\":\"a\"},{\"pattern\":\"b\"}]}", "f.pattern"},
+        {"{\"type\":\"string\",\"format\":\"regex\"}", "f.format"},
+        {"{\"type\":\"string\",\"format\":\"uri\",\"maxLength\":2083}", "f.maxLength"},
+        {"{\"type\":\"string\",\"format\":\"date\",\"pattern\":\"^2\"}", "f.format"},
+        {"{\"type\":\"string\",\"format\":\"email\",\"pattern\":\"(?!a)\"}", "f.pattern"},
         {"{\"allOf\":[{\"properties\":{\"a\":true},\"additionalProperties\":false},{\"properties\":{\"b\":true}}]}",
-         "f.additionalProperties", false},
-        {"{\"type\":\"string\",\"title\":\"t\",\"default\":\"a\",\"format\":\"password\"}", "", false},
+         "f.additionalProperties"},
+        {"{\"type\":\"integer\",\"multipleOf\":1.5}", "f.multipleOf"},
+        {"{\"type\":\"string\",\"format\":\"date\",\"pattern\":\"^2000-01-0[1-9]$\"}", ""},
+        {"{\"type\":\"string\",\"format\":\"email\",\"pattern\":\"^(?!\\\\.)(?!.*\\\\.\\\\.)([A-Za-z0-9_'+\\\\-\\\\.]*)"
+         "[A-Za-z0-9_+-]@([A-Za-z0-9][A-Za-z0-9\\\\-]*\\\\.)+[A-Za-z]{2,}$\"}",
+         ""},
+        {"{\"type\":\"string\",\"title\":\"t\",\"default\":\"a\",\"format\":\"password\"}", ""},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         for (int strict = 0; strict < 2; strict++) {
             struct request_error why;
             char ignored[REQUEST_IGNORED_SIZE] = "";
             struct grammar *g = compile_and_tell(cases[i].schema, strict, ignored, &why);
-            if (!g != (strict && cases[i].refused)) fail_msg("%s: %s", cases[i].schema, why.message);
+            if (!g != (strict && cases[i].places[0])) fail_msg("%s: %s", cases[i].schema, why.message);
             if (g) assert_string_equal(ignored, cases[i].places);
             grammar_free(g);
         }
