@@ -53,12 +53,9 @@ static int judge_task(const struct call *call, const json_t *task, const struct 
     const char *edited = has_begun ? find_edited_file(&call->args, before, files->versions) : NULL;
     const bool has_read_in_place = has_begun && files->reads_in_place;
     int status = 0;
-    if (args_has(&call->args, "anew") || task_record_is_outdated(&record)) {
-        json_object_set_new(r->outdated, id, json_string(""));
-    } else if (edited) {
-        json_object_set_new(r->outdated, id, json_string(edited));
-    } else if (has_read_in_place && !has_state(task, "running")) {
-        json_object_set_new(r->outdated, id, json_string(""));
+    const bool is_passed_over = args_has(&call->args, "anew") || task_record_is_outdated(&record);
+    if (is_passed_over || edited || (has_read_in_place && !has_state(task, "running"))) {
+        json_object_set_new(r->outdated, id, json_string(edited && !is_passed_over ? edited : ""));
     } else if (has_read_in_place) {
         json_object_set_new(r->running, id, json_true());
         status = check_inputs(call, id, before, files->versions);

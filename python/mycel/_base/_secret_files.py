@@ -1,4 +1,4 @@
-"""Secret files and links in folders that are sent. libmycel judges them (client/secret_files.h, client/sent_links.h)."""
+"""Secret files and links in sent folders. libmycel judges them (client/secret_files.h, client/sent_links.h)."""
 import ctypes
 import os
 import zlib
@@ -65,6 +65,7 @@ def warn_of_named(path: Place, say: Callable[[str], None] = _warn_once) -> None:
 def check_link(link: Place, folder: Place, also_sent: Iterable[Place] = ()) -> None:
     """Raises UsageError unless a walk of `folder` may follow this link. Ask `leave_out` first."""
     others = [*map(os.fsencode, also_sent), None]
-    refusal = library.mycel_link_refuse(os.fsencode(link), os.fsencode(folder), (ctypes.c_char_p * len(others))(*others))
+    listed = (ctypes.c_char_p * len(others))(*others)
+    refusal = library.mycel_link_refuse(os.fsencode(link), os.fsencode(folder), listed)
     if refusal:
         raise UsageError(f"{os.fspath(link)} {refusal.decode()}")

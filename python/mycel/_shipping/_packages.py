@@ -262,13 +262,15 @@ def _walk(top: pathlib.Path, is_strict: bool) -> Iterator[pathlib.Path]:
         folders[:] = [name for name in folders if is_sent(folder, name, code_only)]
         for name in sorted(names):
             is_used = name.endswith(CODE) if code_only else not name.endswith(LEFT_OUT) or name == "__init__.pyi"  # lazy_loader reads this
-            if is_used and not (in_tests and installed and name.startswith("test_")) and is_sent(folder, name, code_only):
+            is_test = in_tests and installed and name.startswith("test_")
+            if is_used and not is_test and is_sent(folder, name, code_only):
                 yield pathlib.Path(folder, name)
 
 
 def files_of(tops: list[pathlib.Path], is_strict: bool = True) -> Files:
     """Raises UsageError for a link that can't go along, if `is_strict`."""
-    return {path.relative_to(top.parent): path for top in reversed(tops) for path in _walk(top, is_strict) if path.is_file()}
+    return {path.relative_to(top.parent): path
+            for top in reversed(tops) for path in _walk(top, is_strict) if path.is_file()}
 
 
 def _with_libraries(files: Files, site: pathlib.Path) -> Files | None:

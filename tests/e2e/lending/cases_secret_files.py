@@ -104,7 +104,7 @@ def every_sender_knows_secrets_by_name(world: World) -> None:
     anna.run("store", "get", "app", "-o", "got")
     equal(list_files(world.path("got")), sent, "the stored files")
     done = anna.run("task", "run", "--send", "app", "--", "find", "app", "-type", "f", "-printf", "%P\\n")
-    equal(set(done.out.split()), sent | {".env", "sub/.env.local", "settings", ".mycel-withheld"}, "files and stand-ins")
+    equal(set(done.out.split()), sent | {".env", "sub/.env.local", "settings", ".mycel-withheld"}, "with stand-ins")
     found = anna.run("task", "run", "--retries", "0", "--send", "app", "--", "grep", "-r", "made-up", "app", status=7)
     equal(found.out, "", "what the stand-ins hold")
     done = run_script(world, anna, "import mycel, app\nprint(*next(mycel.connect().map(app.find, [0], here=0)))\n")
@@ -140,17 +140,18 @@ def every_sender_follows_links(world: World) -> None:
     make_tree(world, {name: "row\n" for name in [*cached, "repo/shared/a.txt", "outside/b.txt"]},
               {"repo/data/file.txt": "../shared/a.txt", "repo/data/folder": "../shared"} |
               {f"repo/data/{k}.txt": world.path(name) for k, name in enumerate(cached)})
-    code = "import glob, os\ndef count(_): return len(glob.glob(os.path.dirname(__file__) + '/**/*.txt', recursive=True))\n"
+    code = "import glob\ndef count(_): return len(glob.glob(__path__[0] + '/**/*.txt', recursive=True))\n"
     make_tree(world, {"repo/data/__init__.py": code})
     count = ("--shell", "--", "cat data/*.txt data/*/*.txt | wc -l")
     script = ("import sys; sys.path.insert(0, 'repo')\nimport mycel, data\ntry:\n"
-              "    print(*mycel.connect().map(data.count, [0], here=0))\nexcept mycel.Error as error:\n    print(error)\n")
+              "    print(*mycel.connect().map(data.count, [0], here=0))\n"
+              "except mycel.Error as error:\n    print(error)\n")
     equal(anna.run("task", "run", "--send", "repo/data", *count).out, "5\n", "a task's rows")
     equal(run_script(world, anna, script).stdout, "5\n", "a map's files")
     anna.run("store", "put", "repo/data", "--copies", "1")
     anna.run("store", "get", "data", "-o", "got")
     equal(len(list_files(world.path("got"))), 6, "the stored files")
-    expect(anna.run("store", "put", "repo/data", "--each", "--copies", "1").out.startswith("5 files"), "files stored singly")
+    expect(anna.run("store", "put", "repo/data", "--each", "--copies", "1").out.startswith("5 files"), "--each")
     expect("(6 files" in anna.run("data", "offer", "rows", "repo/data", "--to", "ben").err, "offered files")
     expect(anna.run("data", "show", "repo/data").out.startswith("5 files"), "training data")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", world.path("tool/.venv")], check=True)
@@ -159,7 +160,7 @@ def every_sender_follows_links(world: World) -> None:
                ("store", "put", "repo/data", "--each"), ("data", "offer", "rows", "repo/data", "--to", "ben"),
                ("data", "show", "repo/data"))
     link = pathlib.Path(world.path("repo/data/bad.txt"))
-    for target, cause in (("missing", "is missing"), ("..", "has no end"), ("../../outside/b.txt", "out of your project")):
+    for target, cause in (("missing", "is missing"), ("..", "has no end"), ("../../outside/b.txt", "leads out")):
         link.unlink(missing_ok=True)
         link.symlink_to(target)
         for words in senders:

@@ -130,9 +130,12 @@ def replies_tell_proxies_and_programs_of_themselves(world):
     schema = {"type": "array", "items": {"type": "boolean"}, "maxItems": 2, "uniqueItems": True}
     asked = {"model": "tiny", "messages": [{"role": "user", "content": "Hi"}], "max_tokens": 20}
     for stream in (False, True):
-        status, head, _ = request(at, "POST", "/v1/chat/completions", {**asked, "stream": stream, "json_schema": schema})
-        equal((status, head["X-Accel-Buffering"], head["X-Mycel-Ignored"]), (200, "no" if stream else None, "json_schema.uniqueItems"), "the head")
-    status, _, told = request(at, "POST", "/v1/messages", {**asked, "output_format": {"type": "json_schema", "schema": schema}})
+        body = {**asked, "stream": stream, "json_schema": schema}
+        status, head, _ = request(at, "POST", "/v1/chat/completions", body)
+        equal((status, head["X-Accel-Buffering"], head["X-Mycel-Ignored"]),
+              (200, "no" if stream else None, "json_schema.uniqueItems"), "the head")
+    body = {**asked, "output_format": {"type": "json_schema", "schema": schema}}
+    status, _, told = request(at, "POST", "/v1/messages", body)
     expect(status == 400 and "uniqueItems" in told["error"]["message"], f"Anthropic's format is strict: {told}")
 
 

@@ -150,7 +150,7 @@ def documents_are_encoded_once(world):
 
 @case
 def members_that_compute_read_passages(world):
-    """Other members that compute a model's layers are named to the user, and get passages and earlier answers from documents."""
+    """Members that compute layers are named to the user, and get passages and earlier answers from documents."""
     (peer, _), _ = spread_mesh(world, 2)
     table, question = write_record(world), next(iter(ROWS))
     earlier = [{"role": "user", "content": question}, {"role": "assistant", "content": ROWS[question]}]
@@ -168,7 +168,7 @@ def members_that_compute_read_passages(world):
     for only in ((), ("--only", "p2")):
         spread(peer, "--spread", "2", *only)
         readers, text, _ = say(marked + last)
-        equal((readers, text), ({"names": ["p2"], "named": bool(only)}, after), f"a talk with an answer from documents, {only}")
+        equal((readers, text), ({"names": ["p2"], "named": bool(only)}, after), f"a talk with documents, {only}")
         found = say(earlier[:1], **documents)[2]
         equal(len(found["sources"]), 1, f"the passages that are quoted, {only}")
         peer.run("serve", "stop", "tiny")

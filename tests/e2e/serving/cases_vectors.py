@@ -57,7 +57,8 @@ def vectors_are_those_of_sentence_transformers(world):
         expect(glob.glob(os.path.join(CACHE, f"models--{name.replace('/', '--')}/snapshots/*/1_Pooling/config.json")), "nothing says what becomes the vector")
         status, _, told = request(at, "POST", "/v1/embeddings", {"model": model, "input": theirs["texts"]})
         equal((status, told["error"]["code"]), (400, "context_length_exceeded"), "a text that nobody asked to cut")
-        status, _, told = request(at, "POST", "/v1/embeddings", {"model": model, "input": theirs["texts"], "truncate": True})
+        body = {"model": model, "input": theirs["texts"], "truncate": True}
+        status, _, told = request(at, "POST", "/v1/embeddings", body)
         equal(status, 200, f"{name}: {told}")
         for text, packed, ours in zip(theirs["texts"], wanted, told["data"], strict=True):
             raw = base64.b64decode(packed)

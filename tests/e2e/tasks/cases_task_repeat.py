@@ -136,4 +136,4 @@ def resume_mixes_no_results(world: World) -> None:
     finish(first, "--anew", *words)
     world.file("shared/module", "echo newer $1")
     equal(first.run(*resume, status=4).out, "", "the output of the earlier module")
-    expect("empty value" in first.run("task", "run", "--list", "a,,b", "--", "echo", "{}", status=2).err, "a list's gap")
+    expect("empty value" in first.run("task", "run", "--list", "a,,b", "--", "echo", "{}", status=2).err, "a gap")

@@ -170,7 +170,9 @@ def expect_refusal(world: World, folder: str, cause: str) -> None:
 
 @case
 def a_project_is_read_without_what_git_ignores(world: World) -> None:
-    """Notes of all kinds count. Ignored folders don't, and for a search no ignored files, which training refuses; a folder of ignored files alone is read."""
+    """Notes of all kinds count, but no ignored folders. A search skips ignored files, and training refuses them.
+
+    A folder of ignored files alone is read."""
     kept = ["README.md", "a/build/x.md", "a/keep.log.txt", "a/ops.rst", "b/only-a.md", "out/wanted/x.adoc", "todo.org"]
     files = ["a/only-a.md", "a/x.log.txt", "with space.txt"]
     folders = ["a/b/node_modules/p/README.md", "build/x.md", "docs/v1/en/made/x.md", "node_modules/p/README.md", "out/other/x.md"]
@@ -202,7 +204,8 @@ def a_project_is_read_without_what_git_ignores(world: World) -> None:
 @case
 def a_test_split_is_not_trained_on(world: World) -> None:
     """A folder that has one beside other texts is refused. A word in a name makes no split by itself."""
-    folders = {"table": ["rows.txt", "test.csv"], "parts": ["train/1.txt", "x_dev/1.txt"], "words": ["blood test.txt", "x.txt"]}
+    folders = {"table": ["rows.txt", "test.csv"], "parts": ["train/1.txt", "x_dev/1.txt"],
+               "words": ["blood test.txt", "x.txt"]}
     for folder, names in folders.items():
         for name in names:
             os.makedirs(os.path.dirname(world.path(folder, name)), exist_ok=True)
