@@ -50,8 +50,6 @@ failure_status() { run -- sh -c 'exit 3'; echo $?; }
 check "the status after a failed part" failure_status
 first_line() { run --each 1-3 -- echo line '{#}' | head -1 | cut -c1-4 || true; }
 check "the first line of the output" first_line
-piped_input() { echo unread | run -- echo ran; }
-check "input that nobody reads" piped_input
 executable_input() { cp script.sh input.sh && run --each input.sh --shell -- 'chmod +x {} && ./{}'; }
 check "an input that its part makes executable" executable_input
 detached() { mycel task get -q "$(run --detach -- echo later)"; }

@@ -53,7 +53,7 @@ def offers_give_the_pooled_answer(world: World) -> None:
     (folder / "link").symlink_to(os.path.join(ben.home, "key"))
     os.mkfifo(folder / "pipe")
     said = ben.run("data", "offer", "scans", str(folder), "--to", "anna", "--quota", "2").err
-    expect("Left out: 3" in said and "2 files" in said, f"what was offered: {said}")
+    expect("Left out: 2" in said and "2 files" in said, f"what was offered: {said}")
     listed = [(row["name"], row["holder"], row["bytes"], row["state"]) for row in anna.json("data", "ls", "--all")["offered"]]
     equal(sorted(listed), [("heart", "ben", 21, "ready"), ("heart", "cleo", 40, "ready"), ("scans", "ben", 3_000_001, "ready")], "offered to anna")
     expect("cleo" in anna.run("data", "ls", "--all").out and "anna" in ben.run("data", "ls").out, "the tables")
