@@ -142,7 +142,7 @@ bool job_ephemeral(const struct job *j, const struct core_id *member)
     return j->options->ephemeral && j->options->ephemeral(j->options->context, member);
 }
 
-uint64_t job_other_release_ms(const struct job *j, const struct core_id *member)
+static uint64_t other_release_ms(const struct job *j, const struct core_id *member)
 {
     const struct job_options *o = j->options;
     return o->other_release_ms ? o->other_release_ms(o->context, member) : 0;
@@ -150,7 +150,7 @@ uint64_t job_other_release_ms(const struct job *j, const struct core_id *member)
 
 bool job_has_other_release(const struct job *j, const struct core_id *member)
 {
-    const uint64_t answered_ms = job_other_release_ms(j, member);
+    const uint64_t answered_ms = other_release_ms(j, member);
     return answered_ms && j->now_ms < answered_ms + GOSSIP_OTHER_RELEASE_MS;
 }
 

@@ -299,7 +299,6 @@ enum { JOB_STUCK_MS = 15000, JOB_COUNT_MS = 500 };
 
 // An ephemeral member decides only where no lasting one can: it may vanish together with all others of its batch job.
 bool job_ephemeral(const struct job *j, const struct core_id *member);
-uint64_t job_other_release_ms(const struct job *j, const struct core_id *member);  // as in job_options
 // Does the member run another release? It is expected back, so nothing is given up for its absence.
 bool job_has_other_release(const struct job *j, const struct core_id *member);
 bool job_member(const struct job *j);  // this peer is in the electorate
