@@ -34,11 +34,15 @@ uint32_t disk_space_block(const struct home *home)
     return stat(path, &st) || st.st_blocks <= 0 ? USUAL_BLOCK : (uint32_t)st.st_blocks * SECTOR;
 }
 
+bool disk_space_lacks(struct disk_space disk, uint64_t bytes)
+{
+    return disk.left < bytes + (disk.size / SPARE_PART < SPARE_BYTES ? disk.size / SPARE_PART : SPARE_BYTES);
+}
+
 bool disk_space_short(const struct home *home, uint64_t bytes)
 {
     struct disk_space d;
-    if (!disk_space_measure(home->path, &d)) return false;
-    return d.left < bytes + (d.size / SPARE_PART < SPARE_BYTES ? d.size / SPARE_PART : SPARE_BYTES);
+    return disk_space_measure(home->path, &d) && disk_space_lacks(d, bytes);
 }
 
 static bool give_up(const struct drivers *drivers, struct keeper *keeper, enum disk_spare what)

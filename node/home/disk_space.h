@@ -34,6 +34,7 @@ struct disk_space disk_space_from(const struct statvfs *fs);
 uint32_t disk_space_block(const struct home *home);
 // After writing `bytes` more, would less space be free than the reserve: 1 GiB, or a twentieth of a small disk? Any
 // thread.
+bool disk_space_lacks(struct disk_space disk, uint64_t bytes);
 bool disk_space_short(const struct home *home, uint64_t bytes);
 // Call it once a second. Loop's thread.
 void disk_space_second(struct runtime *rt, const struct drivers *drivers, struct keeper *keeper);

@@ -8,11 +8,14 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/fsuid.h>
+#include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "node/control/digits.h"
+#include "node/home/disk_space.h"
 #include "node/job/copies.h"
 #include "node/sandbox/folder.h"
 
@@ -169,8 +172,25 @@ uint64_t job_record_measure(const char *home, const char *id)
     return bytes;
 }
 
+bool job_records_lack_room(int folder)
+{
+    struct statvfs fs;
+    return fstatvfs(folder, &fs) == 0 && disk_space_lacks(disk_space_from(&fs), JOB_RECORDS_BYTES);
+}
+
+static uint64_t find_most_counted(const char *home)
+{
+    char path[PATH_MAX];
+    const int folder = open(job_record_path(path, home, "", ""), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool lacks_room = job_records_lack_room(folder);
+    if (folder >= 0) close(folder);
+    return lacks_room ? UINT64_MAX : JOB_RECORD_BYTES;
+}
+
+// The latest record stays however large it is, since nobody has read it yet.
 void job_records_sweep(const char *home)
 {
+    const uint64_t most_counted = find_most_counted(home);
     size_t count, ended = 0;
     uint64_t bytes = 0;
     struct job_copies counted = {0};
@@ -179,10 +199,11 @@ void job_records_sweep(const char *home)
     for (size_t i = 0; i < count; i++) {
         char path[PATH_MAX];
         if (job_record_is_live(home, list[i].id)) continue;
-        bytes += job_record_measure(home, list[i].id);
+        const uint64_t measured = job_record_measure(home, list[i].id);
+        bytes += MIN(measured, most_counted);
         bytes += job_copies_add(&counted, job_record_path(path, home, list[i].id, ""));
         ended++;
-        const bool is_surplus = ended > JOB_RECORDS_MAX || bytes > JOB_RECORDS_BYTES;
+        const bool is_surplus = ended > JOB_RECORDS_MAX || (ended > 1 && bytes > JOB_RECORDS_BYTES);
         if (is_surplus || list[i].changed.tv_sec < oldest) folder_remove(path);
     }
     free(list);

@@ -30,6 +30,7 @@ enum {
     JOB_RECORDS_DAYS = 30,
     JOB_RECORDS_MAX = 5000,          // of ended jobs
     JOB_RECORDS_BYTES = 1000000000,  // of ended jobs
+    JOB_RECORD_BYTES = 64000000,     // While the disk has room, no record counts for more.
 };
 
 // Root may use another user's home. The calling thread then reaches all files as that user.
@@ -47,6 +48,8 @@ json_t *job_records_ended(const char *home, size_t most);
 json_t *job_records_all(const char *home);  // also the rows of jobs that run or wait
 // Returns the size of a record's files, with those of a sweep's jobs.
 uint64_t job_record_measure(const char *home, const char *id);
+// True if the disk of this open folder has little room, so that long output can't be kept whole.
+bool job_records_lack_room(int folder);
 // Deletes the oldest records of ended jobs, until the others are within all limits.
 void job_records_sweep(const char *home);
 

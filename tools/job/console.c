@@ -64,7 +64,9 @@ void console_write(struct console *c, enum console_side side, struct slice data)
 {
     struct console_outlet *o = &c->outlets[side];
     if (o->fd < 0 || o->is_broken) return;
-    if (c->may_be_raw && o->is_terminal)
+    if (o->pending.size > CONSOLE_PENDING_BYTES)
+        c->write_error = ENOBUFS;
+    else if (c->may_be_raw && o->is_terminal)
         add_with_returns(&o->pending, data);
     else
         text_buffer_add(&o->pending, data);

@@ -9,6 +9,7 @@
 
 #include "tools/text/text_buffer.h"
 
+enum { CONSOLE_PENDING_BYTES = 64 << 20 };
 enum console_side { CONSOLE_ERR, CONSOLE_OUT, CONSOLE_SIDES };
 
 struct console {
@@ -31,6 +32,7 @@ struct console_stream {
 };
 
 void console_open(struct console *c, bool may_be_terminal);
+// Beyond CONSOLE_PENDING_BYTES that wait for the reader, further ones are dropped, and count as a `write_error`.
 void console_write(struct console *c, enum console_side side, struct slice data);
 bool console_has_room(const struct console *c, enum console_side side);
 struct pollfd console_poll(const struct console *c, enum console_side side);

@@ -1,5 +1,6 @@
 #include "tools/job/events.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,7 @@
 
 #define EVENTS "events"
 
-enum { VERSION = 1 };
+enum { VERSION = 1, JOB_EVENT_BYTES = 128, RESERVE_STEP = 1 << 16 };
 
 static bool is_torn(int file)
 {
@@ -23,19 +24,49 @@ static bool is_torn(int file)
     return last != '\n';
 }
 
-void job_events_append(int folder, const char *event, json_t *fields)
+static int open_events(int folder)
+{
+    return openat(folder, EVENTS, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+}
+
+static bool append_line(int file, char *text)
+{
+    char newline = '\n';
+    const struct iovec pieces[] = {{&newline, is_torn(file)}, {text, strlen(text)}, {&newline, 1}};
+    errno = ENOSPC;  // for a short write
+    return writev(file, pieces, sizeof pieces / sizeof *pieces) == (ssize_t)(pieces[0].iov_len + strlen(text) + 1);
+}
+
+bool job_events_append(int folder, const char *event, json_t *fields)
 {
     json_t *whole = json_pack("{s:i, s:o, s:s}", "v", VERSION, "time", json_time(node_wall_s()), "event", event);
     json_object_update_new(whole, fields);
-    char *text = json_dumps(whole, JSON_COMPACT), newline = '\n';
-    const int file = text ? openat(folder, EVENTS, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600) : -1;
-    if (file >= 0) {
-        const struct iovec pieces[] = {{&newline, is_torn(file)}, {text, strlen(text)}, {&newline, 1}};
-        (void)!writev(file, pieces, sizeof pieces / sizeof *pieces);
-        close(file);
-    }
+    char *text = json_dumps(whole, JSON_COMPACT);
+    const int file = text ? open_events(folder) : -1;
+    const bool is_written =
+        file >= 0 && append_line(file, text) && (!json_object_get(whole, "status") || fdatasync(file) == 0);
+    if (file >= 0) close(file);
     free(text);
     json_decref(whole);
+    return is_written;
+}
+
+// Space that is held already can be asked for on a full disk, too. So most calls succeed there.
+static bool hold_space(int file, off_t size, off_t more)
+{
+    if (!more) return ftruncate(file, size) == 0;
+    if (fallocate(file, FALLOC_FL_KEEP_SIZE, size, more + RESERVE_STEP) == 0 || errno == EOPNOTSUPP) return true;
+    return fallocate(file, FALLOC_FL_KEEP_SIZE, size, more) == 0;
+}
+
+bool job_events_reserve(int folder, uint32_t count)
+{
+    struct stat st;
+    const int file = open_events(folder);
+    if (file < 0) return false;
+    const bool is_held = fstat(file, &st) == 0 && hold_space(file, st.st_size, (off_t)count * JOB_EVENT_BYTES);
+    close(file);
+    return is_held;
 }
 
 FILE *job_events_open(const char *home, const char *id)

@@ -41,6 +41,7 @@ static void start_python(struct supervised_job *j)
     const int out = s->console.is_shared ? err : j->streams[CONSOLE_OUT].command_end;
     if (j->own_row) (void)recorder_open(j->record, s->home, j->own_row);
     j->own_row = NULL;
+    j->record->log.is_only_copy = s->record.log.is_only_copy;
     j->python = s->system->start_python(&s->interpreter, (const char *const *)j->words, out, err, &j->line.fd);
     if (j->python < 0) snprintf(j->cause, sizeof j->cause, "cannot start the job: %s", strerror(errno));
     send_order(j);
@@ -339,12 +340,16 @@ static bool is_peer_up(const struct submission *s)
 
 // ---- its life ----
 
+// A Python that can't write hears no order, so a job that is to end waits for no reader.
+static bool takes_output(const struct supervised_job *j, enum console_side side)
+{
+    return j->machine.ending || console_has_room(&j->submission->console, side);
+}
+
 void job_list_polls(const struct supervised_job *j, struct pollfd out[JOB_POLLS])
 {
-    for (int side = 0; side < CONSOLE_SIDES; side++) {
-        const bool has_room = console_has_room(&j->submission->console, side);
-        out[side] = (struct pollfd){.fd = has_room ? j->streams[side].from : -1, .events = POLLIN};
-    }
+    for (int side = 0; side < CONSOLE_SIDES; side++)
+        out[side] = (struct pollfd){.fd = takes_output(j, side) ? j->streams[side].from : -1, .events = POLLIN};
     out[CONSOLE_SIDES] = (struct pollfd){.fd = j->line.fd, .events = POLLIN};
     out[CONSOLE_SIDES + 1] = (struct pollfd){.fd = j->places.session.fd, .events = POLLIN};
     const int listeners = j->submission->access.ports.ready;
@@ -357,7 +362,7 @@ void job_serve(struct supervised_job *j)
     char record[PATH_MAX];
     if (j->python < 0) job_reap(j, W_EXITCODE(1, 0));
     for (int side = 0; side < CONSOLE_SIDES; side++)
-        if (console_has_room(&j->submission->console, side)) (void)job_output_copy(j, side);
+        if (takes_output(j, side)) (void)job_output_copy(j, side);
     take_notes(j);
     job_ports_accept(&j->submission->access.ports, job_record_path(record, home, submission_id(j->submission), ""),
                      NULL);
@@ -435,13 +440,15 @@ static const char *explain_end(struct supervised_job *j)
     return j->cause;
 }
 
-// A sweep's jobs have their output in their records.
-static void judge_console(struct supervised_job *j)
+// Lost output fails a sweep as a whole, since its done jobs mustn't run again. A job that has failed anyway is recorded
+// without a wait for the reader.
+static void judge_output(struct supervised_job *j)
 {
-    struct console *console = &j->submission->console;
-    if (j->number) return;
-    console_flush(console, true);
-    if (console->write_error) step(j, JOB_OUTPUT_LOST);
+    if (j->number) {
+        if (recorder_has_lost_output(j->record)) j->submission->console.write_error = ENOSPC;
+    } else if (!j->machine.status && submission_finish_output(j->submission)) {
+        step(j, JOB_OUTPUT_LOST);
+    }
 }
 
 int job_finish(struct supervised_job *j)
@@ -449,7 +456,7 @@ int job_finish(struct supervised_job *j)
     const struct job_machine *m = &j->machine;
     check(m->state == JOB_ENDED);
     job_output_flush(j);
-    judge_console(j);
+    judge_output(j);
     const char *cause = explain_end(j), *advice = job_access_judge_failure(&j->submission->access);
     if (m->status && advice) job_say(j, "%s", advice);
     if (cause[0] && (!j->number || !j->own_row)) job_say(j, "%s", cause);

@@ -13,6 +13,7 @@ struct log_reader {
     char folder[PATH_MAX];
     int file;  // -1: none yet
     uint32_t next_segment;
+    bool has_gap;
     enum { IN_TEXT, AFTER_ESCAPE, IN_SEQUENCE } place;
     size_t held;  // bytes of an unfinished character
     char bytes[READ_BYTES + 1];
@@ -86,8 +87,9 @@ static void print_news(struct log_reader *r)
         const int next = output_log_open_segment(r->folder, &segment);
         print_segment(r);
         if (next < 0) return;
+        r->has_gap |= segment > r->next_segment;
         if (segment > r->next_segment)
-            fprintf(stderr, "\nmycel: about %s are left out here: a record keeps its output's beginning and end\n",
+            fprintf(stderr, "\nmycel: about %s are left out here\n",
                     text_bytes(size, (double)(segment - r->next_segment) * OUTPUT_SEGMENT_BYTES));
         if (r->file >= 0) close(r->file);
         r->file = next;
@@ -95,12 +97,30 @@ static void print_news(struct log_reader *r)
     }
 }
 
+// Returns the exit status.
+static int judge_log(const struct log_reader *r, const json_t *row)
+{
+    char size[TEXT_SIZE];
+    const double lost = field_number(row, "lost_bytes", 0);
+    const char *state = field_text(row, "state", "");
+    const bool has_run = strcmp(state, "done") == 0 || strcmp(state, "failed") == 0;
+    if (lost > 0)
+        output_error(r->out, "IO", "the disk has refused %s of this output", text_bytes(size, lost));
+    else if (r->has_gap)
+        output_error(r->out, "IO", "the output is incomplete: all of it is kept only with --detach, if the disk has room");
+    else if (has_run && access(r->folder, F_OK))
+        output_error(r->out, "IO", "this job's output isn't kept, for want of room in its sweep's record");
+    else
+        return ferror(stdout) ? core_error_exit(CORE_ERR_IO) : 0;
+    return core_error_exit(CORE_ERR_IO);
+}
+
 int command_job_logs(struct call *call)
 {
-    char id[JOB_ID_SIZE], size[TEXT_SIZE];
+    char id[JOB_ID_SIZE];
     struct job_watch watch;
     struct log_reader r = {.out = &call->out, .file = -1};
-    const int status = job_find_record(call, call->args.words[0], id);
+    int status = job_find_record(call, call->args.words[0], id);
     if (status) return status;
     job_record_path(r.folder, call->home, id, "");
     job_watch_open(&watch, call->home, id);
@@ -112,10 +132,8 @@ int command_job_logs(struct call *call)
     if (r.file >= 0) close(r.file);
     json_t *row = job_watch_row(&watch);
     job_watch_close(&watch);
-    if (r.file < 0 && job_number_in_sweep(id))
-        output_note(&call->out, "This job hasn't started, or has lost its output to later ones of its sweep.");
-    const double lost = field_number(row, "lost_bytes", 0);
-    if (lost > 0) fprintf(stderr, "mycel: warning: the disk has refused %s of this output\n", text_bytes(size, lost));
+    status = judge_log(&r, row);
+    if (!status && r.file < 0 && job_number_in_sweep(id)) output_note(&call->out, "This job has no output so far.");
     json_decref(row);
-    return ferror(stdout) ? core_error_exit(CORE_ERR_IO) : 0;
+    return status;
 }

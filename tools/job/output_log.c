@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
+#include "node/job/records.h"
 
 enum { NAME_SIZE = 32, NOTE_SIZE = 128 };
 
@@ -19,16 +20,29 @@ static const char *name_segment(char out[NAME_SIZE], uint32_t segment)
     return out;
 }
 
+void output_log_sync(struct output_log *log)
+{
+    if (log->is_only_copy && log->file >= 0 && fdatasync(log->file)) log->lost_bytes += log->size;
+}
+
+static void begin_segment(struct output_log *log)
+{
+    char name[NAME_SIZE];
+    if (log->file >= 0) close(log->file);
+    log->file = -1;
+    log->size = 0;
+    if (++log->segment <= OUTPUT_LAST_SEGMENTS || (log->is_only_copy && !job_records_lack_room(log->folder))) return;
+    (void)unlinkat(log->folder, name_segment(name, log->segment - OUTPUT_LAST_SEGMENTS), 0);
+    log->has_gap = true;
+}
+
 // False: the disk has refused the bytes, and the segment is as before.
 static bool append(struct output_log *log, struct slice data)
 {
     char name[NAME_SIZE];
     if (log->size && log->size + data.size > OUTPUT_SEGMENT_BYTES) {
-        if (log->file >= 0) close(log->file);
-        log->file = -1;
-        log->size = 0;
-        if (++log->segment > OUTPUT_LAST_SEGMENTS)
-            (void)unlinkat(log->folder, name_segment(name, log->segment - OUTPUT_LAST_SEGMENTS), 0);
+        output_log_sync(log);
+        begin_segment(log);
     }
     if (log->file < 0)
         log->file = openat(log->folder, name_segment(name, log->segment), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);

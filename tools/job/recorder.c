@@ -39,9 +39,11 @@ static bool save(const struct recorder *r, const json_t *value, const char *draf
     char *text = json_dumps(value, JSON_COMPACT);
     const size_t size = text ? strlen(text) : 0;
     bool is_written = text && !file_write(file, (struct slice){(uint8_t *)text, size}) && !ftruncate(file, (off_t)size);
+    const bool is_last = strcmp(draft, RESERVE) == 0;
+    if (is_last && is_written) is_written = fsync(file) == 0;
     is_written &= close(file) == 0;
     free(text);
-    return is_written && renameat(folder, draft, folder, name) == 0;
+    return is_written && renameat(folder, draft, folder, name) == 0 && (!is_last || fsync(folder) == 0);
 }
 
 static void save_figures(struct recorder *r)
@@ -114,12 +116,11 @@ void recorder_add_output(struct recorder *r, struct slice data)
         text_buffer_add(&r->early, (struct slice){data.data, MIN(data.size, EARLY_BYTES - r->early.size)});
 }
 
-void recorder_add_event(struct recorder *r, const char *event, json_t *fields)
+bool recorder_add_event(struct recorder *r, const char *event, json_t *fields)
 {
-    if (recorder_is_open(r))
-        job_events_append(r->log.folder, event, fields);
-    else
-        json_decref(fields);
+    if (recorder_is_open(r)) return job_events_append(r->log.folder, event, fields);
+    json_decref(fields);
+    return true;
 }
 
 void recorder_update(struct recorder *r, json_t *fields)
@@ -148,6 +149,12 @@ void recorder_note_figures(struct recorder *r, json_t *figures, const json_t *cu
     json_object_set(r->row, "progress", json_object_get(r->figures, "progress"));
     curves_add_json(&r->curves, curves);
     if (node_clock_ms() >= r->save_ms) save_figures(r);
+}
+
+bool recorder_has_lost_output(struct recorder *r)
+{
+    output_log_sync(&r->log);
+    return r->log.is_only_copy && (r->log.lost_bytes || r->log.has_gap);
 }
 
 void recorder_end(struct recorder *r, const char *state, int status, const char *cause)

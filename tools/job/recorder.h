@@ -23,11 +23,13 @@ void recorder_init(struct recorder *r);
 bool recorder_open(struct recorder *r, const char *home, json_t *row);
 bool recorder_is_open(const struct recorder *r);
 void recorder_add_output(struct recorder *r, struct slice data);
-void recorder_add_event(struct recorder *r, const char *event, json_t *fields);  // It takes `fields`, or NULL.
+bool recorder_add_event(struct recorder *r, const char *event, json_t *fields);  // as job_events_append
 void recorder_update(struct recorder *r, json_t *fields);                        // of the row; it takes them
 void recorder_note_start(struct recorder *r, json_t *start);  // an attempt's hosts, GPUs and restarts
 void recorder_note_figures(struct recorder *r, json_t *figures, const json_t *curves);
-// Records the end, and frees the recorder. Without a `cause`, the last note's stays.
+// True if output is missing that no console has got. It puts the rest on the disk.
+bool recorder_has_lost_output(struct recorder *r);
+// Records the end on the disk, and frees the recorder. Without a `cause`, the last note's stays.
 void recorder_end(struct recorder *r, const char *state, int status, const char *cause);
 
 #endif

@@ -168,17 +168,27 @@ static void print_sweep(void)
     free(is_done);
 }
 
+static int report_done_jobs(struct call *call, bool detaches)
+{
+    const uint32_t others = sweep.ledger.count - sweep.ledger.counts[SWEEP_DONE];
+    if (others && !detaches) {
+        output_error(&call->out, "FAILED",
+                     "these jobs are done, but not %u more of their sweep; 'mycel job ls %.8s' lists them", others,
+                     sweep.resumed);
+        return core_error_exit(CORE_ERR_FAILED);
+    }
+    output_note(&call->out, "All these jobs of the sweep %.8s are done.", sweep.resumed);
+    if (call->out.json) output_json(json_pack("{s:s}", "id", sweep.resumed));
+    if (detaches && !call->out.json) puts(sweep.resumed);
+    return 0;
+}
+
 static int run_sweep(struct call *call)
 {
     const int status = sweep_open(&sweep, call, &supervisor.submission);
     const bool detaches = args_has(&call->args, "detach");
     if (status) return status;
-    if (sweep.next == sweep.parts.count) {
-        output_note(&call->out, "All these jobs of the sweep %.8s are done.", sweep.resumed);
-        if (call->out.json) output_json(json_pack("{s:s}", "id", sweep.resumed));
-        if (detaches && !call->out.json) puts(sweep.resumed);
-        return 0;
-    }
+    if (sweep.next == sweep.parts.count) return report_done_jobs(call, detaches);
     if (args_has(&call->args, "dry-run")) print_sweep();
     supervisor.sweep = &sweep;
     return supervise(call, sweep_next_words(&sweep), detaches);

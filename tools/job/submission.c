@@ -97,7 +97,15 @@ void submission_detach(struct submission *s)
         puts(submission_id(s));
     fflush(stdout);
     console_leave(&s->console);
+    s->record.log.is_only_copy = true;
     (void)job_process_leave_front();
+}
+
+int submission_finish_output(struct submission *s)
+{
+    console_flush(&s->console, true);
+    if (!s->console.write_error && recorder_has_lost_output(&s->record)) s->console.write_error = ENOSPC;
+    return s->console.write_error;
 }
 
 void submission_write(struct submission *s, enum console_side side, struct slice data)

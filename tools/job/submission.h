@@ -40,6 +40,8 @@ const char *submission_id(const struct submission *s);  // "": it has none
 json_t *submission_register(struct submission *s, const json_t *note);
 // Prints the ID, and leaves the terminal. The job's output has been read.
 void submission_detach(struct submission *s);
+// Waits until all output is written. Returns 0, or the number of the error by which some of it is lost.
+int submission_finish_output(struct submission *s);
 void submission_write(struct submission *s, enum console_side side, struct slice data);  // also to the record
 __attribute__((format(printf, 2, 3))) void submission_say(struct submission *s, const char *format, ...);
 

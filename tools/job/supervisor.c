@@ -127,7 +127,7 @@ static void advance_sweep(struct supervisor *s)
         for (struct supervised_job *j = s->jobs; j; j = j->next)
             if (j->number == number) job_cancel(j, "the job was cancelled");
     for (struct supervised_job *j = s->jobs; j && sweep_is_halted(s->sweep); j = j->next)
-        if (!j->has_started) job_cancel(j, "the sweep has halted (--halt)");
+        if (!j->has_started) job_cancel(j, "the sweep has halted");
     struct supervised_job *j = has_room_for_job(s) && !s->after_count ? sweep_next_job(s->sweep) : NULL;
     if (!j) return;
     j->next = s->jobs;

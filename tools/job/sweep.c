@@ -14,9 +14,11 @@
 #include "node/task/shell_script.h"
 #include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
+#include "tools/job/events.h"
 #include "tools/task/task_resume.h"
 
 enum { NAME_SIZE = 120, COMMAND_SIZE = 20000 };
+enum { EVENTS_OF_JOB = 2, SPARE_EVENTS = 16 };  // its start and its end; for restarts, and the sweep's end
 
 // ---- its jobs ----
 
@@ -209,7 +211,7 @@ static bool save_list(const struct sweep *w)
     if (!stream) return false;
     bool is_written = json_dumpf(w->ledger.list, stream, JSON_COMPACT) == 0 && fflush(stream) == 0 && fsync(file) == 0;
     is_written &= fclose(stream) == 0;
-    return is_written && renameat(folder, SWEEP_LIST ".draft", folder, SWEEP_LIST) == 0;
+    return is_written && renameat(folder, SWEEP_LIST ".draft", folder, SWEEP_LIST) == 0 && fsync(folder) == 0;
 }
 
 bool sweep_begin(struct sweep *w)
@@ -236,7 +238,7 @@ static const char *name_job(const struct sweep *w, uint32_t number, char id[JOB_
 
 bool sweep_is_halted(const struct sweep *w)
 {
-    return w->halt && w->failures >= w->halt;
+    return w->ledger_error || (w->halt && w->failures >= w->halt);
 }
 
 // Its planner adds the command.
@@ -256,6 +258,11 @@ struct supervised_job *sweep_next_job(struct sweep *w)
     char id[JOB_ID_SIZE];
     skip_ended(w);
     if (w->next == w->parts.count || sweep_is_halted(w)) return NULL;
+    const uint32_t events = EVENTS_OF_JOB * (w->submission->placed + 1);
+    if (!job_events_reserve(w->submission->record.log.folder, events + SPARE_EVENTS)) {
+        w->ledger_error = errno;
+        return NULL;
+    }
     const uint32_t number = w->numbers[w->next];
     struct supervised_job *j = job_new(w->submission, number, make_words(w, w->next));
     if (!j) return NULL;
@@ -281,7 +288,10 @@ static void note_state(struct sweep *w, uint32_t number, enum sweep_state state,
     json_t *event = json_pack("{s:i, s:s}", "job", (int)number, "state", sweep_state_names[state]);
     if (state >= SWEEP_DONE) json_object_set_new(event, "status", json_integer(status));
     sweep_ledger_set(&w->ledger, number, state, status);
-    recorder_add_event(&s->record, "job", event);
+    if (!recorder_add_event(&s->record, "job", event) && state == SWEEP_DONE) {
+        w->ledger_error = errno;
+        submission_say(s, "job %u is done, but its record can't be written, so --resume would run it again", number);
+    }
     if (state == SWEEP_RUNNING && !json_is_string(json_object_get(s->record.row, "started")))
         json_object_set_new(s->record.row, "started", json_time(node_wall_s()));
     json_t *counts = sweep_ledger_counts(&w->ledger);
@@ -297,7 +307,8 @@ void sweep_note_job(struct sweep *w, const struct supervised_job *j)
     const bool has_ended = j->machine.state == JOB_ENDED;
     const enum sweep_state state = sweep_state_of(job_machine_state_name(&j->machine));
     if (has_ended) w->records_bytes += job_record_measure(w->submission->home, name_job(w, j->number, id));
-    if (w->records_bytes > SWEEP_RECORDS_BYTES)
+    const struct output_log *log = &w->submission->record.log;
+    if (w->records_bytes > SWEEP_RECORDS_BYTES && (!log->is_only_copy || job_records_lack_room(log->folder)))
         for (enum sweep_state ended = SWEEP_DONE; ended < SWEEP_STATES; ended++) remove_records(w, ended);
     w->failures += state == SWEEP_FAILED;
     if (state != w->ledger.entries[j->number - 1].state) note_state(w, j->number, state, j->machine.status);
@@ -322,24 +333,38 @@ uint32_t sweep_next_cancellation(struct sweep *w)
     return 0;
 }
 
+static int explain_failure(struct sweep *w, int status, const char *cause, char text[2 * SUBMISSION_CAUSE_SIZE])
+{
+    const uint32_t *counts = w->ledger.counts;
+    if (!cause[0] && sweep_is_halted(w)) cause = "the sweep has halted (--halt)";
+    snprintf(text, 2 * SUBMISSION_CAUSE_SIZE, "%s%snot all %u jobs have succeeded: %u done, %u failed, %u cancelled",
+             cause, cause[0] ? "; " : "", w->ledger.count, counts[SWEEP_DONE], counts[SWEEP_FAILED],
+             counts[SWEEP_CANCELLED]);
+    const bool names_all = w->parts.count == w->ledger.count;
+    submission_say(w->submission, "%s. 'mycel job ls %.8s' lists them, and %s runs the rest", text,
+                   submission_id(w->submission),
+                   names_all ? "the same command with --resume" : "--resume with all their settings");
+    if (status) return status;
+    return counts[SWEEP_FAILED] || w->ledger_error ? 1 : JOB_CANCELLED_STATUS;
+}
+
 int sweep_end(struct sweep *w, int status, const char *cause)
 {
     struct submission *s = w->submission;
-    uint32_t counts[SWEEP_STATES] = {0};
-    char text[2 * SUBMISSION_CAUSE_SIZE];
+    char text[2 * SUBMISSION_CAUSE_SIZE], unrecorded[SUBMISSION_CAUSE_SIZE];
     sweep_ledger_cancel_open(&w->ledger);
-    for (uint64_t part = 0; part < w->parts.count; part++) counts[w->ledger.entries[w->numbers[part] - 1].state]++;
-    if (counts[SWEEP_DONE] == w->parts.count)
+    snprintf(unrecorded, sizeof unrecorded, "the sweep's record can't be written: %s", strerror(w->ledger_error));
+    if (w->ledger.counts[SWEEP_DONE] < w->ledger.count) {
+        status = explain_failure(w, status, w->ledger_error ? unrecorded : cause, text);
+    } else if (submission_finish_output(s)) {
+        snprintf(text, sizeof text, "all jobs are done, but their output couldn't be written: %s",
+                 strerror(s->console.write_error));
+        submission_say(s, "%s", text);
+        status = 1;
+    } else {
         status = 0;
-    else if (!status)
-        status = counts[SWEEP_FAILED] ? 1 : JOB_CANCELLED_STATUS;
-    if (!cause[0] && sweep_is_halted(w)) cause = "the sweep has halted (--halt)";
-    snprintf(text, sizeof text, "%s%snot all %llu jobs have succeeded: %u done, %u failed, %u cancelled", cause,
-             cause[0] ? "; " : "", (unsigned long long)w->parts.count, counts[SWEEP_DONE], counts[SWEEP_FAILED],
-             counts[SWEEP_CANCELLED]);
-    if (status)
-        submission_say(s, "%s. 'mycel job ls %.8s' lists them, and the same command with --resume runs the rest", text,
-                       submission_id(s));
+    }
+    (void)job_events_reserve(s->record.log.folder, 0);
     json_object_set_new(s->record.row, "sweep", sweep_ledger_counts(&w->ledger));
     const char *state = status == JOB_CANCELLED_STATUS ? "cancelled" : "failed";
     recorder_end(&s->record, status ? state : "done", status, status ? text : NULL);

@@ -5,8 +5,10 @@
 // waits at a time: the next begins when that one has its places. In the mesh, all are attempts of one job, so they have
 // one ID and one row. Each has a record inside of the sweep's, whose ledger (sweep_ledger.h) has their states.
 //
+// A job begins only while the ledger holds disk space for its end, which is synced. So no done job runs again.
+//
 // --resume goes on in the record of the latest sweep that has the same command, folder and variables, and one of the
-// jobs.
+// jobs. The sweep's state is that of all its jobs, also of those that this command doesn't name.
 #ifndef TOOLS_JOB_SWEEP_H
 #define TOOLS_JOB_SWEEP_H
 
@@ -16,7 +18,7 @@
 
 enum {
     SWEEP_LIVE_MAX = 256,             // jobs at a time; the peer has room for about 320
-    SWEEP_RECORDS_BYTES = 500000000,  // Beyond these, its oldest jobs lose their records, the successful ones first.
+    SWEEP_RECORDS_BYTES = 500000000,  // Beyond these, its oldest jobs may lose their records, successful ones first.
 };
 
 struct sweep {
@@ -32,6 +34,7 @@ struct sweep {
     uint32_t failures;          // since this command began
     uint64_t records_bytes;
     FILE *cancellations;
+    int ledger_error;  // the errno of a job's end that the ledger lacks, or couldn't hold; no further job begins then
 };
 
 bool sweep_is_asked(const struct args *args);
@@ -39,7 +42,7 @@ bool sweep_is_asked(const struct args *args);
 int sweep_open(struct sweep *w, struct call *call, struct submission *s);
 const char *const *sweep_next_words(struct sweep *w);  // They are valid until the next call.
 bool sweep_begin(struct sweep *w);                     // after its submission. False with errno
-bool sweep_is_halted(const struct sweep *w);
+bool sweep_is_halted(const struct sweep *w);           // by --halt, or by its `ledger_error`
 // Returns the next job, which hasn't begun. NULL: there is none, or no room for one.
 struct supervised_job *sweep_next_job(struct sweep *w);
 void sweep_note_job(struct sweep *w, const struct supervised_job *j);  // after it has started, and after its job_finish

@@ -5,7 +5,7 @@
 Invariants
   1. No rank starts before all hosts are prepared. A loss until then uses up no restart.
   2. The first cause ends the attempt, and only it is shown.
-  3. The status is 0 only if all ranks have ended with 0, and all their files are here.
+  3. The status is 0 only if all ranks have ended with 0, and all their files are on this machine's disks.
   4. However the attempt ends, its ranks have --shutdown-timeout between their signal and SIGKILL, for a last save.
 """
 import asyncio
@@ -21,7 +21,7 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
-from mycel._ranks import _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
+from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -591,4 +591,6 @@ class Attempt:
             if self._mount_server:
                 await self._mount_server.stop()
         self._judge_files(outcome)
+        if outcome.has_run and not outcome.status:
+            _disks.sync(self._options, has_run_here=any(node.host.is_local for node in self._nodes))
         return outcome

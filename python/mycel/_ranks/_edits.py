@@ -124,8 +124,6 @@ def note_submission(options: Options) -> dict[str, object]:
         raise Refused(f"frozen code needs a record of the job; {REMEDY}")
     if options.freeze and not project:
         raise Refused(f"your home and the system's folders can't be frozen. Start in a project's folder, or {REMEDY}")
-    if options.snapshot:
-        pathlib.Path(options.snapshot, THAWED).unlink(missing_ok=True)  # A resumed sweep may take new code.
     code: list[str] = []
     facts: dict[str, object] = {"commit": None, "dirty": None}
     if project:
@@ -141,6 +139,8 @@ def note_submission(options: Options) -> dict[str, object]:
         if options.snapshot:
             with contextlib.suppress(OSError):
                 _snapshot.save(options.snapshot, options.noted)
+    if options.snapshot:
+        pathlib.Path(options.snapshot, THAWED).unlink(missing_ok=True)  # A resumed sweep has taken new code.
     return facts | {"frozen": options.freeze}
 
 

@@ -187,16 +187,21 @@ def killed_jobs_are_recorded(world: World) -> None:
 
 @case
 def records_stay_within_their_limits(world: World) -> None:
-    """Long output loses its middle, old and surplus records are deleted, and a full disk costs only output."""
+    """Long output is whole, or `job logs` fails. Old and surplus records are deleted."""
     python = stand_in(world)
     anna, = mesh(world, 1, python)
     job = detach(anna, python, "--", "seq", "12000000", verb="job run")
-    anna.run("job", "wait", job)
-    logs = anna.run("job", "logs", job)
+    has_room = shutil.disk_usage(anna.home).free > 3 << 30
+    anna.run("job", "wait", job, status=0 if has_room else None)
+    logs = anna.run("job", "logs", job, status=0 if has_room else None)
+    expect(logs.out.count("\n") > 12_000_000 or (logs.status and "incomplete" in logs.err), logs.err)
+    Job(world, anna, python, "--name=shown", "--", "seq", "12000000", verb="job run").ends()
+    shown = next(key for key, row in listed(anna).items() if row["title"] == "shown")
+    logs = anna.run("job", "logs", shown, status=1)
     expect("\n1\n2\n" in logs.out and "\n11999999\n12000000\n" in logs.out and "left out" in logs.err, logs.err)
     expect(47e6 < len(logs.out) <= 64e6, f"{len(logs.out)} bytes are kept")
     records = pathlib.Path(anna.home, "job-logs")
-    for ages, size in (((29, 31), 1), ((1, 2), 600_000_000)):
+    for ages, size in (((29, 31), 1), (range(1, 17), 64_000_000)):
         folders = [records / f"{days:016}" for days in ages]
         for folder, days in zip(folders, ages, strict=True):
             folder.mkdir()
@@ -204,11 +209,14 @@ def records_stay_within_their_limits(world: World) -> None:
             os.utime(folder, (0, time.time() - days * 86400))
         hand_over(world, str(records))
         Job(world, anna, python, "--", "true", verb="job run").ends()
-        equal([folder.exists() for folder in folders], [True, False], f"the records that are {ages} days old")
+        equal([folders[0].exists(), folders[-1].exists()], [True, False], f"the records that are {ages} days old")
     disk = before_libc(world, "full-disk", FULL_DISK)
     job = detach(anna, python, "--", "sh", "-c", "touch full; seq 100000 && exit 7", verb="job run", **disk)
     anna.run("job", "wait", job, status=7)
-    expect("disk has refused" in anna.run("job", "logs", job).err, "a warning about the lost output")
+    expect("disk has refused" in anna.run("job", "logs", job, status=1).err, "the error about the lost output")
+    os.remove(world.path("project", "full"))
+    job = detach(anna, python, "--", "sh", "-c", "touch full; seq 100000", verb="job run", **disk)
+    expect("output couldn't be written" in anna.run("job", "wait", job, status=1).err, "a job that has lost output")
     Job(world, anna, python, "--", "true", verb="job run", **disk).ends(0, "gets no record")
     from_login(anna, python, "job", "run", "--detach", "--", "true", **disk).good(4)
 

@@ -1,0 +1,121 @@
+"""A job or a sweep is done only if that is true: after power cuts, on full disks, and with all of its output."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+from harness import GUARD, Peer, World, case, equal, expect, until
+from support.doctor import fill, small_disk
+from support.mounts import allow_mounts
+from support.rank_jobs import hand_over, lends, stand_in
+
+COVERS = ("tools/job", "node/job/records.c", "python/mycel/_ranks/_disks.py")
+MAIN_CASES = ()
+GATE_CASES = ("a_sweep_has_the_state_of_all_its_jobs",)
+
+
+def start_peer(world: World, home: str) -> Peer:
+    anna = world.peer(home)
+    anna.run("init", "test", "--name", "anna", "--listen", "127.0.0.1:0")
+    anna.up("--cpus", "1")
+    return anna
+
+
+def start_job(world: World, anna: Peer, folder: str, *words: str, stdout: int = subprocess.PIPE) -> subprocess.Popen:
+    job = subprocess.Popen([world.binary, "--home", anna.home, "job", "run", "--no-freeze", *words], cwd=folder,
+                           env=world.env | {"TORCH_ELASTIC_SHUTDOWN_TIMEOUT": "2"}, text=True,
+                           stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.PIPE)
+    world.processes.append(job)
+    return job
+
+
+def ends(job: subprocess.Popen, status: int = 0) -> str:
+    """Its stdout and its stderr."""
+    text = "".join(filter(None, job.communicate(timeout=2 * GUARD)))
+    equal(job.returncode, status, f"the exit status after:\n{text[-2000:]}\n")
+    return text
+
+
+@case
+def a_sweep_has_the_state_of_all_its_jobs(world: World) -> None:
+    """Also if --resume names only some of them. Its output counts, too."""
+    anna = world.founder("anna")
+
+    def sweep(*flags: str, stdout: int = subprocess.PIPE) -> subprocess.Popen:
+        command = "sh", "-c", "echo $0; [ $0 != 2 ] || [ -e mended ]", "{}"
+        return start_job(world, anna, world.folder, *flags, "--", *command, stdout=stdout)
+
+    first = re.findall(r"job ls (\w+)", ends(sweep("--list", "1,2"), 1))[0]
+    expect("2 done, 1 failed" in ends(sweep("--list", "1,3", "--resume"), 1), "the counts of all jobs")
+    expect("not 1 more" in ends(sweep("--list", "1,3", "--resume"), 1), "a command that has nothing to run")
+    anna.run("job", "run", "--after", first, "--", "true", status=4)
+    world.file("mended", "")
+    ends(sweep("--list", "2", "--resume"))
+    anna.run("job", "wait", first)
+    with open("/dev/full", "wb") as full:
+        expect("output couldn't be written" in ends(sweep("--list", "4", stdout=full.fileno()), 1), "lost output")
+    ends(sweep("--list", "4", "--resume"))
+
+
+@case
+def a_full_disk_makes_no_job_run_again(world: World) -> None:
+    disk = small_disk(world, "small", 16 << 20, "ext4")
+    anna = start_peer(world, "small/anna")
+    script = "echo $0 >>rows; touch began; until [ -e go ]; do sleep 0.1; done; [ $0 != 60 ] || [ -e mended ]"
+    words = "--each", "1-60", "--jobs", "1", "--", "sh", "-c", script, "{}"
+    first = start_job(world, anna, world.folder, *words)
+    until(lambda: os.path.exists(world.path("began")), "the first job runs")
+    filler = fill(disk, 0)
+    world.file("go", "")
+    first.communicate(timeout=10 * GUARD)
+    equal(first.returncode, 1, "the status of the first command")
+    os.remove(filler)
+    world.file("mended", "")
+    ends(start_job(world, anna, world.folder, "--resume", *words))
+    equal(pathlib.Path(world.path("rows")).read_text().split(), [*map(str, range(1, 61)), "60"], "the jobs that ran")
+
+
+@case
+def done_jobs_outlast_a_power_cut(world: World) -> None:
+    """A copy of the disk's image stands for the cut. It has the done jobs' files, and their ends."""
+    disk = small_disk(world, "disk", 64 << 20, "ext4")
+    anna = start_peer(world, "disk/anna")
+    project = world.path("disk", "project")
+    os.mkdir(project)
+    script = 'echo $0 >>"$1/rows"; [ $0 != 3 ] || [ -e "$1/cut" ] || { touch "$1/cut"; sleep 300; }; seq 1000 >result$0'
+    words = "--each", "1-3", "--jobs", "1", "--", "sh", "-c", script, "{}", world.folder
+    first = start_job(world, anna, project, *words)
+    until(lambda: os.path.exists(world.path("cut")), "the last job runs")
+    shutil.copy(world.path("disk.img"), world.path("cut.img"))
+    first.terminate()
+    first.communicate(timeout=GUARD)
+    anna.run("down")
+    until(lambda: subprocess.run(["umount", disk], capture_output=True, check=False).returncode == 0, "it is unused")
+    subprocess.run(["mount", "-o", "loop", world.path("cut.img"), disk], check=True)
+    anna.up("--cpus", "1")
+    ends(start_job(world, anna, project, "--resume", *words))
+    equal([len(pathlib.Path(project, f"result{n}").read_text().split()) for n in (1, 2, 3)], [1000] * 3, "the results")
+    equal(pathlib.Path(world.path("rows")).read_text().split(), ["1", "2", "3", "3"], "the jobs that ran")
+
+
+@case
+def a_lenders_job_ends_although_nobody_reads(world: World) -> None:
+    """At its time limit, and at its cancellation. Its record has the end before the reader has gone on."""
+    python = stand_in(world)
+    allow_mounts(world, for_jobs=True)
+    anna = world.founder("anna")
+    world.member("ben", anna, *lends(python))
+    os.mkdir(world.path("project"))
+    hand_over(world, world.path("project"))
+    world.env["PATH"] = f"{python}/bin:{os.environ['PATH']}"
+    for name, flags, status in (("limited", ("--timeout=3s",), 124), ("cancelled", (), 130)):
+        job = start_job(world, anna, world.path("project"), "--trust=ben", "--host=ben", "--name", name, *flags, "--",
+                        "sh", "-c", "seq 3000000 & sleep 1; touch $0; sleep 1000", name)
+        until(lambda name=name: os.path.exists(world.path("project", name)), "the job runs")
+        its = next(row["id"] for row in anna.json("job", "ls")["jobs"] if row["title"] == name)
+        if not flags:
+            anna.run("job", "cancel", its)
+        anna.run("job", "wait", its, status=status)
+        lines = job.communicate(timeout=GUARD)[0].split("\n")[:-1]
+        equal((job.returncode, lines), (status, [str(n) for n in range(1, len(lines) + 1)]), "its end")
