@@ -40,6 +40,8 @@ check_totals(mycel)
 GPU_FAULTS = COMMON + """
 u = mycel.zeros(1000, "u4")
 raises(mycel.KernelError, "launch 1 of kernel mix has a race: block", lambda: (mix.launch({"from": None}, over=1000, to=u, n=1000, fault=6), u.wait()))
+u[...] = 0
+mix.launch({"from": None}, over=1000, to=u, n=1000)  # the cores try each launch until one has passed
 check_faults(mycel, [(1, "on amd:0: the kernel accessed memory outside its buffers: past the end of 'to'"), (2, "before 'to'")])
 u[...] = 0
 raises(mycel.KernelError, "through the null pointer 'to'", lambda: (mix.launch({"from": u}, over=9, to=None, n=9), u.wait()))
