@@ -223,7 +223,7 @@ def group_with_ranks_waits_for_living_programs(world):
 
 @case
 def group_waits_for_late_programs(world):
-    """Only a timeout leaves a living program out, and not below min_ranks. Each group has a late program on one peer."""
+    """Only a timeout leaves a living program out, and not below min_ranks. Each group has one late program."""
     peers = mesh_of(world, 2)
     groups = {"apart": (1, 0, 0), "beside": (0, 0, 0), "few-apart": (1, 2, 0.1), "few-beside": (0, 2, 0.1)}
     pairs = [(Program(peers[0]), Program(peers[place])) for place, _, _ in groups.values()]

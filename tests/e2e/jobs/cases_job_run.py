@@ -169,8 +169,8 @@ def commands_that_stay_apart_fail(world: World) -> None:
         torch.utils.data.DistributedSampler(range(8), num_replicas=2, rank=int(os.environ["LOCAL_RANK"]))""")
     job = start("--nnodes", "2", "--", "sh", "-c", "torchrun --nproc-per-node 2 sample.py; true")
     job.ends(2, "DistributedSampler")
-    inner = "torchrun --standalone --local-addr 127.0.0.1 --no-python true".split()
-    Job(world, world.peer("anna"), python, "--trust", "ben", "--no-python", *inner).ends(2, "mycel job run --gpus N")
+    inner = "-m torch.distributed.run --standalone --local-addr 127.0.0.1 --no-python true".split()
+    Job(world, world.peer("anna"), python, "--trust", "ben", *inner).ends(2, "mycel job run --gpus N")
 
 
 @case
