@@ -313,7 +313,7 @@ def homes_answer_together(world):
         until(lambda: sorted(way for way, _ in ways(homes[0]).values()) == ["direct", "direct", "relayed"], lambda: f"all are linked: {ways(homes[0])}")
         add_model(world, homes[0], layers=6)
         said, layers = [], []
-        for more in ((), ("--spread", "3")):
+        for more in ((), ("--spread", "3", "--only", "b1", "--only", "c1")):
             served = homes[0].json("serve", "tiny", "--listen", "127.0.0.1:0", *more)
             body = {"model": "tiny", "messages": [{"role": "user", "content": "Question? a b c"}], "max_tokens": 32, "seed": 3}
             answer = json.loads(net.run("a1", sys.executable, "-c", asks, served["url"] + "/v1/chat/completions", json.dumps(body)))
