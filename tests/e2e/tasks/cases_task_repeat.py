@@ -42,7 +42,7 @@ def an_edited_job_runs_again(world: World) -> None:
         world.file("shared/module", "echo old")
         old = finish(first, *command)
         world.file("shared/module", "echo new")
-        equal(first.run("task", "run", *command).out, "new\n", f"the output of {command}")
+        equal(first.run("task", "run", "--retries", "0", *command).out, "new\n", f"the output of {command}")
         equal(first.run("task", "get", old).out, "old\n", "the first task's output")
     command = ("--send", "shared", "--", "sh", "shared/job")
     sent, anew = finish(first, *command), finish(first, "--anew", *command)
