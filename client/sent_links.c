@@ -8,14 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HEX "[0-9a-f]"
-
 // These tools keep a data set's files in a cache, which may lie anywhere, and give it links to them.
 static bool is_cached_data(const char *target)
 {
     static const char *const patterns[] = {
-        "*/models--*/blobs/*",      "*/models--*/snapshots/*",   "*/datasets--*/blobs/*", "*/datasets--*/snapshots/*",
-        "*/huggingface/datasets/*", "*/files/md5/" HEX HEX "/*", "*/.dvc/cache/*",        "*/annex/objects/*",
+        "*/models--*/blobs/*",      "*/models--*/snapshots/*", "*/datasets--*/blobs/*", "*/datasets--*/snapshots/*",
+        "*/huggingface/datasets/*", "*/files/md5/??/*",        "*/.dvc/cache/*",        "*/annex/objects/*",
     };
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (fnmatch(patterns[i], target, 0) == 0) return true;

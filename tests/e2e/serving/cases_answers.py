@@ -5,7 +5,6 @@ import subprocess
 from typing import Any
 
 from harness import GUARD, Peer, Result, World, case, equal, expect
-from support.llm.serving import spread, spread_mesh
 from support.llm.steered_model import steered_gguf
 from support.views.keyboard import write
 from support.views.live_page import look

@@ -1,7 +1,6 @@
 """The tiny model, served by one peer or spread over several."""
 import http.client
 import json
-import os
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import GUARD, equal, until
