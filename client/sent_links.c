@@ -12,8 +12,10 @@
 static bool is_cached_data(const char *target)
 {
     static const char *const patterns[] = {
-        "*/models--*/blobs/*",      "*/models--*/snapshots/*", "*/datasets--*/blobs/*", "*/datasets--*/snapshots/*",
-        "*/huggingface/datasets/*", "*/files/md5/??/*",        "*/.dvc/cache/*",        "*/annex/objects/*",
+        "*/models--*/blobs/*",      "*/models--*/snapshots/*",
+        "*/datasets--*/blobs/*",    "*/datasets--*/snapshots/*",
+        "*/huggingface/datasets/*", "*/files/md5/[0-9a-f][0-9a-f]/*",
+        "*/.dvc/cache/*",           "*/annex/objects/*",
     };
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (fnmatch(patterns[i], target, 0) == 0) return true;
