@@ -9,7 +9,7 @@ from mycel._base import _secret_files
 from mycel._base._errors import LimitReached, UsageError
 from mycel._ranks import _caches, _tool_folder
 from mycel._ranks._paths import shorten
-from mycel._scripts import _launch_hub, _launch_secrets
+from mycel._scripts import _launch_hub
 from mycel._workers._world import is_within
 
 MAX_MOUNTS = 32  # without the user's environment and tools
@@ -34,7 +34,7 @@ def _check_folder(named: str, is_writable: bool) -> None:
         raise UsageError(f"{real!r} can't be mounted, since its path has a control character, or isn't UTF-8")
     name = os.path.basename(real)
     secret = _secret_files.describe(real)
-    has_secret_name = name.startswith(".") and _launch_secrets.FILE.fullmatch(name)
+    has_secret_name = name.startswith(".") and _secret_files.is_name(name)
     shows_repository = name == ".git" and not is_writable
     if secret or (has_secret_name and not shows_repository):
         raise UsageError(f"{named} can't be mounted, since it holds {secret or 'secrets'}")

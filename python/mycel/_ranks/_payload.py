@@ -125,7 +125,7 @@ class Payload:
         self._search = _imports.Search(imported)
         self._import_folders: list[str] = []  # for the ranks' PYTHONPATH
         code, texts = self._find_code()
-        named = _launch._named_paths(options.send, _check_readable)
+        named = _launch._named_paths(options.send, _check_readable, is_job=True)
 
         searched = []
         for path in itertools.chain(*code.values(), *named.values()):
@@ -295,7 +295,7 @@ class CommandPayload(Payload):
 
     def __init__(self, options: Options, findings: Findings) -> None:
         self._options, self.mounts, self.arguments = options, options.mounts, options.arguments
-        self.groups = _launch._named_paths(options.send, _check_readable)
+        self.groups = _launch._named_paths(options.send, _check_readable, is_job=True)
         self._import_folders = []
         self.warnings = []
         if options.nnodes[1] > 1:

@@ -16,7 +16,6 @@ from typing import NamedTuple
 
 from mycel._base import _secret_files
 from mycel._base._errors import LimitReached
-from mycel._scripts import _launch_secrets
 from mycel._scripts._launch import amount
 
 MAGIC, MANIFEST, COPIES, LOCK = "mycel-snapshot-1", "manifest", "copies", "lock"
@@ -84,7 +83,7 @@ def note_live(project: str, paths: list[str]) -> list[File]:
             continue
         file = File(TIMED, found.st_mode, found.st_size, found.st_mtime_ns, NO_HASH, path)
         has_room = len(files) < MAX_HASHED_FILES and found.st_size <= room
-        is_secret = _launch_secrets.FILE.fullmatch(os.path.basename(path))  # A hash would let others guess it.
+        is_secret = _secret_files.is_name(os.path.basename(path))  # A hash would let others guess it.
         content = read_small(whole) if has_room and not is_secret else None
         if content is not None:
             room -= len(content)
@@ -144,7 +143,7 @@ class Copies:
             return True
         above, name = os.path.split(inside)
         whole = f"{self._project}/{inside}"
-        has_secret_name = name.startswith(".") and _launch_secrets.FILE.fullmatch(name)
+        has_secret_name = name.startswith(".") and _secret_files.is_name(name)
         if has_secret_name or not self._may_enter(above):
             return False
         return not os.path.islink(whole) and not _secret_files.describe(whole)
@@ -152,7 +151,7 @@ class Copies:
     def _find_candidates(self, paths: list[str]) -> Iterator[tuple[str, os.stat_result]]:
         for path in paths:
             folder, name = os.path.split(path)
-            if _launch_secrets.FILE.fullmatch(name) or not self._may_enter(folder):
+            if _secret_files.is_name(name) or not self._may_enter(folder):
                 continue
             with contextlib.suppress(OSError):
                 found = os.lstat(f"{self._project}/{path}")

@@ -24,7 +24,6 @@ from mycel._ranks._findings import Findings
 from mycel._ranks._mounts import is_system
 from mycel._ranks._paths import shorten
 from mycel._ranks._wording import list_some
-from mycel._scripts import _launch_secrets
 from mycel._scripts._launch import say
 from mycel._workers._world import is_within
 
@@ -65,7 +64,7 @@ def _is_secret(path: str) -> bool:
     """Tells whether a real path is a secret, or lies in one. The mounts' server can't see that in the tool folder."""
     if path == "/":
         return False
-    has_secret_name = _launch_secrets.FILE.fullmatch(os.path.basename(path)) and os.path.basename(path).startswith(".")
+    has_secret_name = _secret_files.is_name(os.path.basename(path)) and os.path.basename(path).startswith(".")
     if has_secret_name and not _pythons.is_environment(path):
         return True
     return bool(_secret_files.describe(path)) or _is_secret(os.path.dirname(path))

@@ -18,7 +18,7 @@ from mycel._ranks._console import plain
 from mycel._ranks._mounts import is_system
 from mycel._ranks._payload import Payload
 from mycel._ranks._wording import list_some
-from mycel._scripts import _launch_hub, _launch_secrets
+from mycel._scripts import _launch_hub
 from mycel._scripts._launch import say
 from mycel._workers._world import is_within
 
@@ -30,7 +30,7 @@ def is_login_file(path: str) -> bool:
     """Tells whether a path has the name of a file or folder with credentials, such as .netrc."""
     name = os.path.basename(path)
     is_hubs = os.path.dirname(path) == _launch_hub.variables()["HF_HOME"]
-    return bool(_launch_secrets.FILE.fullmatch(name) and (name.startswith(".") or is_hubs))
+    return _secret_files.is_name(name) and (name.startswith(".") or is_hubs)
 
 
 def _is_empty_folder(path: str) -> bool:

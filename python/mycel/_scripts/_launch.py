@@ -48,13 +48,14 @@ def _absolute(path: Place) -> pathlib.Path:
 
 
 def _is_secret(path: pathlib.Path) -> bool:
-    is_secret = bool(_launch_secrets.FILE.fullmatch(path.name)) and (path.name.startswith(".") or path.is_file())
+    is_secret = _secret_files.is_name(path.name) and (path.name.startswith(".") or path.is_file())
     if is_secret:
         say(f"{path} isn't sent, since it may hold a token")
     return is_secret
 
 
-def _walk(path: pathlib.Path, is_wanted: PathFilter, above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
+def _walk(path: pathlib.Path, is_wanted: PathFilter, check_link: Callable[[pathlib.Path], None],
+          above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
     """Follows links, except those that lead in a circle. It yields files and folders."""
     if path.name == "__pycache__" or _is_secret(path):
         return
@@ -62,27 +63,33 @@ def _walk(path: pathlib.Path, is_wanted: PathFilter, above: tuple[pathlib.Path, 
         _secret_files.warn_of_named(path, say)
     elif _secret_files.leave_out(path, say):
         return
+    elif path.is_symlink():
+        check_link(path)
     if path.is_file():
         yield path
     elif path.is_dir() and (real := path.resolve()) not in above:
         yield path
         for inner in filter(is_wanted, sorted(path.iterdir())):
-            yield from _walk(inner, is_wanted, (*above, real))
+            yield from _walk(inner, is_wanted, check_link, (*above, real))
 
 
-def _named_paths(send: Place | Iterable[Place], is_wanted: PathFilter = lambda _: True) -> Groups:
-    """`is_wanted` judges the paths inside of named folders."""
+def _named_paths(send: Place | Iterable[Place], is_wanted: PathFilter = lambda _: True, is_job: bool = False) -> Groups:
+    """`is_wanted` judges the paths inside of named folders. A job's trusted hosts get the target of any link."""
     places = [send] if isinstance(send, str | os.PathLike) else list(send)
     for place in places:
         if not _absolute(place).exists():
             raise UsageError(f"send names {os.fspath(place)}, which doesn't exist")
-    return {os.fspath(place): list(_walk(_absolute(place), is_wanted)) for place in places}
+
+    def check_link(place: Place, link: pathlib.Path) -> None:
+        if not is_job:
+            _secret_files.check_link(link, _absolute(place), map(_absolute, places))
+
+    return {os.fspath(place): list(_walk(_absolute(place), is_wanted, functools.partial(check_link, place)))
+            for place in places}
 
 
 def _module_files(tops: list[pathlib.Path]) -> list[pathlib.Path]:
-    files = _packages.files_of(tops)
-    return [_absolute(path) for place, path in files.items()
-            if path.suffix != ".pyc" and not any(map(_launch_secrets.FILE.fullmatch, [place.name, *(part for part in place.parts if part[0] == ".")]))]
+    return [_absolute(path) for path in _packages.files_of(tops).values() if path.suffix != ".pyc"]
 
 
 def _tree(groups: Groups) -> Folder:

@@ -15,8 +15,6 @@ VARIABLE = re.compile(f"(.*_)?({'|'.join(ENDINGS)})")
 # --eos_token and the like are a tokenizer's.
 OPTION = re.compile(r"-*(token|(.*[-_.])?((hf|hub|huggingface|auth|access|api|wandb|secret)[-_.]?(token|key)|secret|password"
                     r"|(github|gitlab|openai|neptune|comet|mlflow|kaggle|slack|telegram)[-_.]?(token|key)))", re.IGNORECASE)
-FILE = re.compile(r"\.env(\.(?!(example|sample|template)\Z).*)?|\.netrc|\.git|\.git-credentials|\.ssh|\.aws|token"
-                  r"|stored_tokens|kaggle\.json")
 MIN_IN_FILES = 8  # characters of a secret; shorter values occur by chance
 MIN_IN_ARGUMENTS = 4  # likewise, as a whole word
 TOKENIZERS_VARIABLE = re.compile(r"(.*_)?(BOS|EOS|PAD|UNK|SEP|CLS|MASK)_TOKEN")

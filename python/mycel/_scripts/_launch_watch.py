@@ -7,8 +7,9 @@ import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
+from mycel._base import _secret_files
 from mycel._base._errors import Error
-from mycel._scripts import _launch_member, _launch_missed, _launch_modules, _launch_secrets
+from mycel._scripts import _launch_member, _launch_missed, _launch_modules
 from mycel._scripts._launch import amount, say
 from mycel._scripts._launch_pipes import MISSES, WARNS
 
@@ -43,7 +44,7 @@ def _find_missed_files(member: dict[str, Any], revision: str) -> Iterator[str]:
     for line in member.get("notes", "").splitlines():
         path = pathlib.Path(line.removeprefix(MISSES + revision))
         if line.startswith(f"{MISSES}{revision}/") and _launch_missed.was_read(path):
-            is_withheld = any(map(_launch_secrets.FILE.fullmatch, path.parts))
+            is_withheld = any(map(_secret_files.is_name, path.parts))
             remedy = "send= leaves it out, so pass its settings as arguments" if is_withheld else "add it to send="
             yield f"{member['peer']} has looked in vain for {path}, which was read here: {remedy}"
 

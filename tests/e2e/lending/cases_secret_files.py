@@ -267,6 +267,10 @@ def a_started_script_keeps_no_secret(world: World) -> None:
     equal(sent - {""}, {"script.py", "named", *(f"project/{name}" for name in INNOCENT)}, "the sent files")
     expect_notices(said, "isn't sent", [*SECRET, *links])
     expect_notices(said, "warning", ["named"])
+    make_tree(world, {"repo/.git/HEAD": "", "outside": ""}, {"repo/link": "../outside"})
+    catching = f"try:\n{textwrap.indent(SCRIPT, '    ')}except mycel.UsageError as error:\n    print(error)"
+    expect("repo/link is a link" in run_script(world, anna, catching, "repo").stdout, "a link that leads out")
+    equal(run_script(world, anna, catching, "repo,outside").stdout, "", "the error with its target")
 
 
 @case

@@ -469,8 +469,6 @@ def models_of_two_machines_answer_at_the_same_time(world: World) -> None:
         shown.value("Object.assign(talk.now.turns.at(-1).documents[0], { text: 'Behind the oak.' })")  # as a model of this machine reads it
         equal(shown.value("messagesOf(talk.now.turns, 0).at(-1).content"), "Where is the shed?", "what anna would get")
         shown.value("delete talk.now.turns.at(-1).documents[0].text")
-        spread = "[undefined, {named: true}, {named: false}].map((readers) => staysHere({model: 'first', readers}))"
-        equal(shown.value(spread), [True, True, False], "whether a document may be read by a model whose parts others compute")
         say_to(shown, "Name a planet")
         shown.wait(f"!talk.asking && talk.now.turns.length === 4 && /No passage has the words/.test({last}[0].text)")
         quiet(shown, "with another machine's model")

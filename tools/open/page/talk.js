@@ -103,7 +103,7 @@ function drawTurn(turn, index, turns) {
   tools.append(copy);
   if (index === turns.length - 1) {
     const [d] = turn.documents, whole = turn.documents.length === 1 && !d.text && talk.texts.get(d.id);
-    if (whole && turn.answers.every(staysHere)) tools.append(button("Read the whole document", () => answerAgain(turn, { documents: [{ ...d, ...whole }] }), "book"));
+    if (whole && turn.answers.every(({ model }) => !placeOf(model))) tools.append(button("Read the whole document", () => answerAgain(turn, { documents: [{ ...d, ...whole }] }), "book"));
     if (d && talk.missing.length) tools.append(button("Find better answers", fetchSearchModels, "search"));
     tools.append(button("Ask again", () => answerAgain(turn), "again"));
   }
@@ -145,9 +145,6 @@ function editTurn(index) {
 // Documents stay on this machine: only its own models read one as a whole.
 const readsWhole = (d, model) => !!(d && d.text) && !placeOf(model);
 
-// Members that compute a part of the model would read it, too, and may not all do so (`serve --only`).
-const staysHere = ({ model, readers }) => !placeOf(model) && (!readers || readers.named);
-
 // A document is searched for the answer, or, where its text comes along, read by the model: as much as it can.
 function messagesOf(turns, which) {
   const { model } = turns.at(-1).answers[which];
@@ -171,7 +168,7 @@ function originOf(turn, search) {
 const wordsAlone = ({ by, way }) => by === "words" && [undefined, "passages", "written"].includes(way) && "Only words were compared, not their meaning.";
 
 // Other members that compute a part of the model.
-const readersOf = (r) => `${r.names.join(", ")} can read this chat${r.named ? "" : ", but no answers from your documents"}: the model is spread over several machines.`;
+const readersOf = (r) => `${r.names.join(", ")} can read this chat: the model is spread over several machines.`;
 
 // What it didn't read, and why it ended.
 function endOf(turn, answer, told) {
