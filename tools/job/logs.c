@@ -107,7 +107,8 @@ static int judge_log(const struct log_reader *r, const json_t *row)
     if (lost > 0)
         output_error(r->out, "IO", "the disk has refused %s of this output", text_bytes(size, lost));
     else if (r->has_gap)
-        output_error(r->out, "IO", "the output is incomplete: all of it is kept only with --detach, if the disk has room");
+        output_error(r->out, "IO",
+                     "the output is incomplete: all of it is kept only with --detach, if the disk has room");
     else if (has_run && access(r->folder, F_OK))
         output_error(r->out, "IO", "this job's output isn't kept, for want of room in its sweep's record");
     else

@@ -26,7 +26,7 @@ struct output_log {
 
 void output_log_resume(struct output_log *log);  // goes on behind the output that its folder has
 void output_log_add(struct output_log *log, struct slice data);
-void output_log_sync(struct output_log *log);    // Bytes that the disk refuses then count as lost.
+void output_log_sync(struct output_log *log);  // Bytes that the disk refuses then count as lost.
 // For readers. Opens the first kept segment from `*segment` on, and sets its number. -1: there is none.
 int output_log_open_segment(const char *folder, uint32_t *segment);
 

@@ -60,6 +60,7 @@ def a_sweep_has_the_state_of_all_its_jobs(world: World) -> None:
 
 @case
 def a_full_disk_makes_no_job_run_again(world: World) -> None:
+    """The peer's disk fills up during the first job. The sweep's record still gets the end of each one."""
     disk = small_disk(world, "small", 16 << 20, "ext4")
     anna = start_peer(world, "small/anna")
     script = "echo $0 >>rows; touch began; until [ -e go ]; do sleep 0.1; done; [ $0 != 60 ] || [ -e mended ]"
