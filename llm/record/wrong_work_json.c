@@ -22,7 +22,9 @@ static json_t *remedy_of(const char *run, const struct wrong_work *w, const char
     char first[WRONG_WORK_TEXT_SIZE];
     if (w->cause == WRONG_WORK_DISPUTED)
         snprintf(first, sizeof first,
-                 "find the faulty machine by 'mycel runs verify' on a third one, and stop its peer");
+                 "train with a third member, so that audits can tell, or check that update by 'mycel runs verify %.8s' "
+                 "on a third machine",
+                 run);
     else
         snprintf(first, sizeof first, "stop the peer %s until its machine is repaired", trainer);
     if (clean_round == WRONG_WORK_NO_ROUND)

@@ -47,7 +47,7 @@ static const struct flag round_flags[] = {
 };
 
 static const struct flag verify_flags[] = {
-    {"round", 0, FLAG_NUMBER, "R", "the round (the last finished one)", false},
+    {"round", 0, FLAG_NUMBER, "R", "the round (the first with wrong work, or the last)", false},
     {"slot", 0, FLAG_NUMBER, "S", "the trainer to check, by slot (one of the others)", false},
 };
 

@@ -539,6 +539,11 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
                      "this peer only relays for others");
         return;
     }
+    if (p->self->settings.ephemeral && session_flag(s, "propose")) {
+        session_fail(s, CORE_ERR_REFUSED, "propose it on a lasting member",
+                     "this peer is ephemeral, and has no seat in the council");
+        return;
+    }
     struct train_state *t = calloc(1, sizeof *t);
     if (!t) return;
     t->follower.runs = p->runs;

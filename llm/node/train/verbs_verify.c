@@ -116,16 +116,16 @@ static void closed(struct session *s)
     free(v);
 }
 
-// The commit of the requested slot; without one, preferably another peer's, or this peer's own if only it can check
-// that (`own`).
-static bool choose(const struct core_id *self, struct session *s, const struct cut *cut, bool own, struct commit *out)
+// The commit of the requested slot. Without one, preferably that of `member` if it `is_wanted`, and else another's.
+static bool choose(const struct core_id *member, struct session *s, const struct cut *cut, bool is_wanted,
+                   struct commit *out)
 {
     double slot = session_number(s, "slot", -1);
     bool found = false;
     for (uint32_t i = 0; i < cut->count; i++) {
         struct commit c;
         if (commit_read(cut->commits[i], &c) || commit_is_audit(&c)) continue;
-        if (slot >= 0 ? c.slot != (uint32_t)slot : found && id_equal(&out->trainer, self) == own) continue;
+        if (slot >= 0 ? c.slot != (uint32_t)slot : found && id_equal(&out->trainer, member) == is_wanted) continue;
         *out = c;
         found = true;
     }
@@ -195,7 +195,9 @@ void verb_runs_verify(struct work_parts *p, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the replay cannot start");
         return;
     }
-    double head = status.head ? (double)status.head->round : 0, asked = session_number(s, "round", head);
+    const struct wrong_work *wrong = &status.wrong_work;
+    const double head = status.head ? (double)status.head->round : 0;
+    const double asked = session_number(s, "round", wrong->round ? (double)wrong->round : head);
     uint64_t round = asked > 0 ? (uint64_t)asked : 0, cut_height = 0;
     struct manifest after;
     struct slice value, certificate;
@@ -204,7 +206,10 @@ void verb_runs_verify(struct work_parts *p, struct session *s)
     bool known = round > 0 && peer_run_manifest(peer, &run->id, round - 1, &task.manifest, &cut_height) &&
                  peer_run_manifest(peer, &run->id, round, &after, &cut_height) && cut_height &&
                  peer_run_decision(peer, &run->id, cut_height, &value, &certificate) && !cut_decode(value, cut);
-    bool chosen = known && choose(&p->self->key.id, s, cut, run->spec.own_text[0], &task.commit);
+    // Only its trainer can check a part with a private text.
+    const bool is_suspect = round == wrong->round;
+    const bool chosen = known && choose(is_suspect ? &wrong->trainer : &p->self->key.id, s, cut,
+                                        is_suspect || run->spec.own_text[0], &task.commit);
     const bool breaks = chosen && state_breaks(peer, &run->id, &task.commit, cut);
     free(cut);
     if (!chosen) {

@@ -91,6 +91,7 @@ enum warm_state {
 struct warm_task {
     struct core_hash order;       // hash of all three
     struct core_hash connection;  // of its order
+    bool is_job;                  // Its worker has a place, and places are limited by themselves.
     struct task_spec spec;
     uint8_t program[];
 };

@@ -107,7 +107,7 @@ static bool keep_reach(struct task *t, const struct reach_order *order)
 }
 
 // NULL: no memory, or the member has too many.
-static struct task *task_for(struct tasks *all, const struct warm_order *o)
+static struct task *task_for(struct tasks *all, const struct warm_order *o, bool is_job)
 {
     struct warm_reach reach;
     check(!warm_reach_read(&reach, o->program, &all->self->key));  // warm_worker_count has read it
@@ -117,9 +117,9 @@ static struct task *task_for(struct tasks *all, const struct warm_order *o)
     uint32_t count = 0;
     for (struct task *t = all->first; t; t = t->next) {
         if (t->warm && t->state != TASK_NEW && hash_equal(&t->warm->order, &order)) return t;
-        count += t->warm && id_equal(&t->owner, &spec.creator);
+        count += t->warm && !t->warm->is_job && id_equal(&t->owner, &spec.creator);
     }
-    if (count >= MEMBER_ORDERS_MAX) {
+    if (count >= MEMBER_ORDERS_MAX && !is_job) {
         runtime_refused(all->rt, MEMBER_ORDERS_MAX, "Python connections of one member with warm workers",
                         "let it share one mycel.connect()");
         return NULL;
@@ -131,7 +131,7 @@ static struct task *task_for(struct tasks *all, const struct warm_order *o)
         free(warm);
         return NULL;
     }
-    *warm = (struct warm_task){.order = order, .connection = o->connection, .spec = spec};
+    *warm = (struct warm_task){.order = order, .connection = o->connection, .is_job = is_job, .spec = spec};
     warm->spec.program.data = memcpy(warm->program, spec.program.data, spec.program.size);
     t->warm = warm;
     t->offered = offered_files_hold(o->offered);
@@ -164,20 +164,20 @@ uint32_t warm_worker_count(struct tasks *all, const struct warm_order *order, ch
 }
 
 // The task for one more worker of the member. NULL: `why` it gets none.
-static struct task *admit(struct tasks *all, const struct warm_order *order, char why[TASK_WHY_SIZE])
+static struct task *admit(struct tasks *all, const struct warm_order *order, bool is_job, char why[TASK_WHY_SIZE])
 {
     uint32_t count = 0;
     for (const struct warm_channel *c = all->warm.first; c; c = c->next)
-        count += c->task && c->task->warm && id_equal(&c->peer, &order->member);
+        count += c->task && c->task->warm && !c->task->warm->is_job && id_equal(&c->peer, &order->member);
     const uint32_t most = MAX(2 * tasks_slots(all), MEMBER_WORKERS_LEAST);
-    if (count >= most) {
+    if (count >= most && !is_job) {
         runtime_refused(all->rt, most, "warm workers of one member", "let it run fewer Python programs");
         snprintf(why, TASK_WHY_SIZE, "has too many workers of this peer");
         return NULL;
     }
     if (!warm_worker_count(all, order, why)) return NULL;
     snprintf(why, TASK_WHY_SIZE, "has too many workers");  // if there is no task, or the caller gets no channel
-    return task_for(all, order);
+    return task_for(all, order, is_job);
 }
 
 static struct warm_channel *add_worker(struct task *t, uint64_t number, uint32_t idle_s, const struct warm_role *role)
@@ -197,7 +197,7 @@ struct warm_channel *warm_lender_open_worker(struct tasks *all, const struct war
     uint8_t bytes[TASK_PROGRAM_MAX];
     struct writer words = writer_over(bytes, sizeof bytes);
     if (role->admit && !all->stopping) role->admit(all, order, &words, why);
-    struct task *t = why[0] ? NULL : admit(all, order, why);
+    struct task *t = why[0] ? NULL : admit(all, order, role->runs_ranks, why);
     struct warm_channel *c = t ? add_worker(t, sent->number, (uint32_t)MIN(sent->idle_s, WARM_IDLE_S), role) : NULL;
     if (!c) return NULL;
     c->seconds = (uint32_t)sent->seconds;
@@ -259,7 +259,7 @@ struct warm_channel *warm_worker_take(struct tasks *all, const struct warm_order
 {
     const struct core_hash content = is_valid(order) ? hash_order(order) : (struct core_hash){{0}};
     struct warm_channel *c = warm_worker_find(all, &order->member, &content, index);
-    struct task *t = c ? NULL : admit(all, order, why);
+    struct task *t = c ? NULL : admit(all, order, false, why);
     if (t && (c = warm_worker_add(t, &content, user, order->idle_s ? order->idle_s : UINT32_MAX))) {
         c->index = index;
         c->is_script = order->is_script;

@@ -147,6 +147,24 @@ def results_thaw_their_files(world: World) -> None:
 
 
 @case
+def a_frozen_job_removes_a_folder_with_bytecode(world: World) -> None:
+    """Its thawed files then stay live, also after a --freeze that is refused."""
+    _, start = begin(world)
+    make_project(world)
+    shell(world, """
+        mkdir -p build/lib; echo 'x = 1' >build/lib/part.py; python3 -m compileall -q build
+        echo old >best; git add best; git commit -qm more""")
+    script = "if [ $0 = build ]; then rm -r build; echo new >best; else test -e mended; cp best report; fi"
+    words = "--host", "anna", "--list", "build,report", "--jobs", "1", "--", "sh", "-ec", script, "{}"
+    start(*words).ends(1, "1 done, 1 failed")
+    shell(world, "test ! -e build; mv .git/index index; echo torn >.git/index")
+    start("--resume", "--freeze", *words).ends(4, "can't be frozen")
+    shell(world, "mv index .git/index; touch mended")
+    start("--resume", *words).ends()
+    equal(read(world, "report"), "new\n", "what the second job has read")
+
+
+@case
 def other_jobs_name_their_edits(world: World) -> None:
     """While they wait, at their start, and after their end."""
     anna, start = begin(world)

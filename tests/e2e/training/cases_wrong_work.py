@@ -98,6 +98,8 @@ def a_dispute_between_two_is_no_result(world: World) -> None:
     last = json.loads(anna.run("train", *words, "--name", "kalo", "--json", status=6).out.splitlines()[-1])
     equal((last["state"], last["wrong_work"]["cause"]), ("done", "disputed"), "the end")
     equal(anna.closed(last["run"])["liars"], None, "the convicted")
+    checked, wrong = anna.json("runs", "verify", "kalo", status=6), last["wrong_work"]
+    equal((checked["round"], checked["id"]), (wrong["round"], wrong["id"]), "the part that is replayed by default")
     anna.run("record", "export", "kalo", "-o", "record")
     equal(audit_status(build_audit(world), world.path("record")), 6, "exit of audit.c")
     chat = ("chat", "kalo", "--prompt", "Kalo?", "--max-tokens", "1")
@@ -144,6 +146,7 @@ def an_ephemeral_member_commands_only_its_own_runs(world: World) -> None:
     words = ("train", "--data", data, "--model", model,
              "--rounds", "100000", "--inner-steps", "1", "--audits", "5", "--detach")
     run, own = anna.json(*words)["run"], guest.json(*words)["run"]
+    expect("no seat" in guest.run(*words[:-1], "--propose", status=4).err, "a proposal that nobody would hear")
     wait_for_round([anna, guest], run, 1)
     for verb in ("pause", "cancel"):
         expect("ephemeral" in guest.run("runs", verb, run, status=4).err, f"the cause of the refused {verb}")

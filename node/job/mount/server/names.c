@@ -1,6 +1,8 @@
 // Requests that change names and attributes on the server.
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
@@ -107,13 +109,34 @@ static int check_removal(struct folder_server *s, const struct folder_spot *at)
     return !error && folder_access_has_rule_within(s, at->path) ? EBUSY : error;
 }
 
+// A host can't remove the bytecode that a frozen folder hides, and Python makes it again.
+static void remove_bytecode(const struct folder_spot *at)
+{
+    const int folder = openat(at->folder, at->name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (folder < 0) return;
+    const int cache = openat(folder, BYTECODE_FOLDER, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *entries = cache < 0 ? NULL : fdopendir(cache);
+    for (const struct dirent *entry; entries && (entry = readdir(entries));)
+        if (fnmatch("*.pyc", entry->d_name, 0) == 0) (void)unlinkat(cache, entry->d_name, 0);
+    if (entries)
+        closedir(entries);
+    else if (cache >= 0)
+        close(cache);
+    (void)unlinkat(folder, BYTECODE_FOLDER, AT_REMOVEDIR);
+    close(folder);
+}
+
 static int remove_name(struct folder_server *s, struct folder_request *r)
 {
+    char bytecode[JOINED_SIZE];
+    snprintf(bytecode, sizeof bytecode, "%s/" BYTECODE_FOLDER, r->path);
+    const bool hides_bytecode = S_ISDIR(r->message->mode) && folder_is_hidden(s, bytecode);
     int error = folder_thaw(s, r->path, THAW_TO_REMOVE);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = check_removal(s, &r->spot);
     if (error) return error;
     if (r->handle) return folder_draft_remove(s, r);
+    if (hides_bytecode) remove_bytecode(&r->spot);
     if (unlinkat(r->spot.folder, r->spot.name, S_ISDIR(r->message->mode) ? AT_REMOVEDIR : 0)) return errno;
     r->events = IN_DELETE;
     return 0;
