@@ -28,15 +28,6 @@ static bool has_entry(const char *folder, const char *name)
     return snprintf(path, sizeof path, "%s/%s", folder, name) < (int)sizeof path && access(path, F_OK) == 0;
 }
 
-// A copy in the link's place is what `python -m venv --copies` makes.
-static bool is_interpreter(const char *link, const char *target)
-{
-    char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(link, '/') - link), link);
-    const bool is_python = strncmp(strrchr(target, '/'), "/python", strlen("/python")) == 0;
-    return is_python && !has_entry(target, ".") && access(target, X_OK) == 0 && has_entry(folder, "../pyvenv.cfg");
-}
-
 // Both are real paths.
 static bool is_within(const char *path, const char *folder)
 {
@@ -87,6 +78,6 @@ const char *mycel_link_refuse(const char *link, const char *folder, const char *
     if (is_cached_data(target) || holds(folder, target)) return NULL;
     for (; also_sent && *also_sent; also_sent++)
         if (holds(*also_sent, target)) return NULL;
-    if (is_in_project(folder, target) || is_interpreter(link, target)) return NULL;
-    return "is a link that leads out of your project; name its target, too, or replace the link by a copy";
+    if (is_in_project(folder, target)) return NULL;
+    return "is a link that leads out of your project; replace it by a copy, remove it, or send its target, too";
 }

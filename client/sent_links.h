@@ -1,9 +1,9 @@
 // Symbolic links in a folder that is sent or stored. A receiver gets no links, so a sender copies a link's target in
 // its place, or fails. The command line and the Python package both ask here (docs/files.md). Any thread.
 //
-// A link is followed if its target is in the project, in a path that the user sends, among the data of Hugging Face,
-// DVC or git-annex, or the interpreter of the link's virtual environment. The project is the Git repository that holds
-// the folder, or else the current folder if that holds it; never the user's home, or a folder above it.
+// A link is followed if its target is in the project, in a path that the user sends, or among the data of Hugging Face,
+// DVC or git-annex. The project is the Git repository that holds the folder, or else the current folder if that holds
+// it; never the user's home, or a folder above it.
 //
 // libmycel exports the function for the Python package; it may change with each release.
 #ifndef CLIENT_SENT_LINKS_H

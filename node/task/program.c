@@ -113,8 +113,8 @@ static void fail_for_withheld(const char *folder, const char *read, struct sandb
     FILE *err = fopen(path, "ae");
     if (!err) return;
     fprintf(err,
-            "mycel: the program has read '%s', which is withheld; pass each of its variables by --env NAME=VALUE, "
-            "or name the file by --send\n",
+            "mycel: the program has read '%s', which is withheld; name it by --send, with --host to bound its readers, "
+            "or move it out of the folder and pass its variables by --env\n",
             read);
     fclose(err);
 }

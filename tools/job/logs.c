@@ -111,8 +111,10 @@ static int judge_log(const struct log_reader *r, const json_t *row)
                      "the output is incomplete: all of it is kept only with --detach, if the disk has room");
     else if (has_run && access(r->folder, F_OK))
         output_error(r->out, "IO", "this job's output isn't kept, for want of room in its sweep's record");
+    else if (ferror(stdout))
+        output_error(r->out, "IO", "cannot write to standard output");
     else
-        return ferror(stdout) ? core_error_exit(CORE_ERR_IO) : 0;
+        return 0;
     return core_error_exit(CORE_ERR_IO);
 }
 

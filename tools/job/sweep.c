@@ -238,7 +238,7 @@ static const char *name_job(const struct sweep *w, uint32_t number, char id[JOB_
 
 bool sweep_is_halted(const struct sweep *w)
 {
-    return w->ledger_error || (w->halt && w->failures >= w->halt);
+    return w->ledger_error || w->submission->console.write_error || (w->halt && w->failures >= w->halt);
 }
 
 // Its planner adds the command.
@@ -345,17 +345,19 @@ static int explain_failure(struct sweep *w, int status, const char *cause, char 
                    submission_id(w->submission),
                    names_all ? "the same command with --resume" : "--resume with all their settings");
     if (status) return status;
-    return counts[SWEEP_FAILED] || w->ledger_error ? 1 : JOB_CANCELLED_STATUS;
+    return counts[SWEEP_FAILED] || w->ledger_error || w->submission->console.write_error ? 1 : JOB_CANCELLED_STATUS;
 }
 
 int sweep_end(struct sweep *w, int status, const char *cause)
 {
     struct submission *s = w->submission;
-    char text[2 * SUBMISSION_CAUSE_SIZE], unrecorded[SUBMISSION_CAUSE_SIZE];
+    char text[2 * SUBMISSION_CAUSE_SIZE], unwritten[SUBMISSION_CAUSE_SIZE];
     sweep_ledger_cancel_open(&w->ledger);
-    snprintf(unrecorded, sizeof unrecorded, "the sweep's record can't be written: %s", strerror(w->ledger_error));
+    const int error = w->ledger_error ? w->ledger_error : s->console.write_error;
+    snprintf(unwritten, sizeof unwritten, "the sweep's %s can't be written: %s", w->ledger_error ? "record" : "output",
+             strerror(error));
     if (w->ledger.counts[SWEEP_DONE] < w->ledger.count) {
-        status = explain_failure(w, status, w->ledger_error ? unrecorded : cause, text);
+        status = explain_failure(w, status, error ? unwritten : cause, text);
     } else if (submission_finish_output(s)) {
         snprintf(text, sizeof text, "all jobs are done, but their output couldn't be written: %s",
                  strerror(s->console.write_error));

@@ -42,7 +42,7 @@ bool sweep_is_asked(const struct args *args);
 int sweep_open(struct sweep *w, struct call *call, struct submission *s);
 const char *const *sweep_next_words(struct sweep *w);  // They are valid until the next call.
 bool sweep_begin(struct sweep *w);                     // after its submission. False with errno
-bool sweep_is_halted(const struct sweep *w);           // by --halt, or by its `ledger_error`
+bool sweep_is_halted(const struct sweep *w);           // by --halt, its `ledger_error`, or lost output
 // Returns the next job, which hasn't begun. NULL: there is none, or no room for one.
 struct supervised_job *sweep_next_job(struct sweep *w);
 void sweep_note_job(struct sweep *w, const struct supervised_job *j);  // after it has started, and after its job_finish

@@ -17,53 +17,7 @@
 
 enum { HASHED_BYTES = 64 << 20, READ_SIZE = 1 << 16 };
 
-// Paths inside the folder, each followed by a zero byte.
-struct settings {
-    const struct args *args;
-    struct text_buffer passed, withheld;
-};
-
 // ---- .env files ----
-
-static bool is_passed(const struct args *args, const char *name, size_t size)
-{
-    const char *given;
-    for (size_t i = 0; (given = args_nth(args, "env", i)); i++)
-        if (strcspn(given, "=") == size && memcmp(given, name, size) == 0) return true;
-    return false;
-}
-
-// Follows a value's quotes through a line. Returns the quote that is open at its end, or 0.
-static char find_open_quote(const char *text, char quote)
-{
-    for (; *text && (quote || *text != '#'); text++) {
-        if (*text == '\\' && text[1] && quote != '\'')
-            text++;
-        else if (*text == quote)
-            quote = 0;
-        else if (!quote && strchr("'\"", *text))
-            quote = *text;
-    }
-    return quote;
-}
-
-// A line that is neither a comment nor an assignment may set anything, and counts as not passed.
-static bool are_all_passed(const struct args *args, const char *path)
-{
-    FILE *file = fopen(path, "re");
-    char *line = NULL, quote = 0;
-    size_t room = 0;
-    bool are_passed = file;
-    while (are_passed && getline(&line, &room, file) > 0) {
-        const char *name = line + strspn(line, " \t\r\n");
-        if (strncmp(name, "export ", strlen("export ")) == 0) name += strlen("export ");
-        if (!quote && *name && *name != '#') are_passed = is_passed(args, name, strcspn(name, " \t="));
-        quote = find_open_quote(name, quote);
-    }
-    free(line);
-    if (file) fclose(file);
-    return are_passed && !quote;
-}
 
 static bool has_settings_name(const char *path)
 {
@@ -71,32 +25,24 @@ static bool has_settings_name(const char *path)
     return strcmp(name, ".env") == 0 || strncmp(name, ".env.", strlen(".env.")) == 0;
 }
 
-// Other secrets are credentials, and a service refuses a program that lacks them.
-static void note_withheld(void *context, const char *path, const char *inside)
+// Other secrets are credentials, and a service refuses a program that lacks them. The text_buffer `withheld` gets the
+// paths inside the folder, each followed by a zero byte.
+static void note_withheld(void *withheld, const char *path, const char *inside)
 {
-    struct settings *s = context;
     struct stat st;
     char real[PATH_MAX];
     const bool has_settings = has_settings_name(path) || (realpath(path, real) && has_settings_name(real));
     if (!has_settings || stat(path, &st) || !S_ISREG(st.st_mode)) return;
-    struct text_buffer *list = are_all_passed(s->args, path) ? &s->passed : &s->withheld;
-    text_buffer_add(list, (struct slice){(const uint8_t *)inside, strlen(inside) + 1});
+    text_buffer_add(withheld, (struct slice){(const uint8_t *)inside, strlen(inside) + 1});
 }
 
-static enum core_err add_each(struct pack *pack, const struct text_buffer *paths, const char *text)
+static enum core_err add_stand_ins(struct pack *pack, const struct text_buffer *withheld)
 {
-    enum core_err err = CORE_ERR_OK;
-    for (size_t at = 0; !err && at < paths->size; at += strlen((const char *)paths->data + at) + 1)
-        err = pack_add(pack, (const char *)paths->data + at, text_slice(text));
-    return err;
-}
-
-static enum core_err add_stand_ins(struct pack *pack, const struct settings *s)
-{
-    if (s->withheld.size > WITHHELD_LIST_BYTES) return CORE_ERR_TOO_LARGE;
-    enum core_err err = add_each(pack, &s->passed, "");
-    if (!err) err = add_each(pack, &s->withheld, WITHHELD_TEXT);
-    if (!err && s->withheld.size) err = pack_add(pack, WITHHELD_LIST, text_buffer_from(&s->withheld, 0));
+    if (!withheld->size) return CORE_ERR_OK;
+    if (withheld->size > WITHHELD_LIST_BYTES) return CORE_ERR_TOO_LARGE;
+    enum core_err err = pack_add(pack, WITHHELD_LIST, text_buffer_from(withheld, 0));
+    for (size_t at = 0; !err && at < withheld->size; at += strlen((const char *)withheld->data + at) + 1)
+        err = pack_add(pack, (const char *)withheld->data + at, text_slice(WITHHELD_TEXT));
     return err;
 }
 
@@ -122,11 +68,11 @@ static enum core_err find_version(const struct pack *pack, int fd, struct core_h
     return err;
 }
 
-static int write_pack(const struct call *call, const char *path, struct pack *pack, const struct settings *settings,
+static int write_pack(const struct call *call, const char *path, struct pack *pack, const struct text_buffer *withheld,
                       int *fd, struct core_hash *version)
 {
     char trouble[256] = "";
-    enum core_err err = add_stand_ins(pack, settings);
+    enum core_err err = add_stand_ins(pack, withheld);
     if (!err && (*fd = input_new_file()) < 0) err = core_error_from_errno(errno);
     if (!err) err = pack_write(pack, path, *fd, trouble);
     if (!err && version) err = find_version(pack, *fd, version);
@@ -143,13 +89,12 @@ int task_folder_pack(const struct call *call, const char *path, int *fd, struct 
 {
     const char *sent[INPUTS_SENT_MAX + 1] = {0};
     for (size_t i = 0; i < INPUTS_SENT_MAX; i++) sent[i] = args_nth(&call->args, "send", i);
-    struct settings settings = {.args = &call->args};
-    struct sent_folder folder = {call, path, sent, note_withheld, &settings};
+    struct text_buffer withheld = {0};
+    struct sent_folder folder = {call, path, sent, note_withheld, &withheld};
     struct pack pack;
     int status = sent_folder_list(&folder, &pack);
-    if (!status) status = write_pack(call, path, &pack, &settings, fd, version);
+    if (!status) status = write_pack(call, path, &pack, &withheld, fd, version);
     pack_free(&pack);
-    text_buffer_free(&settings.passed);
-    text_buffer_free(&settings.withheld);
+    text_buffer_free(&withheld);
     return status;
 }

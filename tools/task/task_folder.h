@@ -1,6 +1,5 @@
 // A folder of `task run --send`, packed for the task's parts (tools/store/sent_folder.h). A withheld .env file becomes
-// an empty one if --env passes all of its variables, and else a stand-in that fails a part which reads it
-// (node/sandbox/withheld.h). One thread.
+// a stand-in that fails a part which reads it (node/sandbox/withheld.h). One thread.
 #ifndef TOOLS_TASK_TASK_FOLDER_H
 #define TOOLS_TASK_TASK_FOLDER_H
 

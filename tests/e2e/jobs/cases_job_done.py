@@ -55,6 +55,8 @@ def a_sweep_has_the_state_of_all_its_jobs(world: World) -> None:
     anna.run("job", "wait", first)
     with open("/dev/full", "wb") as full:
         expect("output couldn't be written" in ends(sweep("--list", "4", stdout=full.fileno()), 1), "lost output")
+        said = ends(sweep("--list", "5,6", "--jobs", "1", stdout=full.fileno()), 1)
+        expect("output can't be written" in said and "1 done" in said, f"a sweep that halts for lost output: {said}")
     ends(sweep("--list", "4", "--resume"))
 
 

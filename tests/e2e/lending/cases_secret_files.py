@@ -114,16 +114,15 @@ def every_sender_knows_secrets_by_name(world: World) -> None:
 
 @case
 def a_part_that_reads_a_withheld_file_fails(world: World) -> None:
-    """It would go on with its defaults. Passing all variables, or naming the file, gives the result of home."""
+    """It would go on with its defaults, even with --env. Naming the file gives the result of home."""
     anna = world.founder("anna")
     add_lender(world, anna)
     make_tree(world, {"app/.env": "# ours\nexport RATE=7\nKEY='made\nup='\n"})
     script = ("--shell", "--", '[ -r app/.env ] && . app/.env; echo "${RATE:-1}"')
     run = ("task", "run", "--retries", "0", "--send", "app")
-    for flags in ((), ("--env", "KEY=")):
+    for flags in ((), ("--env", "RATE=7", "--env", "KEY=")):
         said = anna.run(*run, *flags, *script, status=7).err
         expect("has read 'app/.env'" in said and "--env" in said, said)
-    equal(anna.run(*run, "--env", "RATE=7", "--env", "KEY=", *script).out, "7\n", "with its variables")
     equal(anna.run(*run, "--send", "app/.env", *script).out, "7\n", "with the file")
     make_tree(world, {"app/__init__.py": "import os\ndef rate(_):\n    path = os.path.dirname(__file__) + '/.env'\n"
                                          "    return 7 if os.path.exists(path) else 1\n"})
@@ -156,7 +155,7 @@ def every_sender_follows_links(world: World) -> None:
     expect("(6 files" in anna.run("data", "offer", "rows", "repo/data", "--to", "ben").err, "offered files")
     expect(anna.run("data", "show", "repo/data").out.startswith("5 files"), "training data")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", world.path("tool/.venv")], check=True)
-    anna.run("task", "run", "--send", "tool", "--", "test", "-x", "tool/.venv/bin/python")
+    anna.run("task", "run", "--send", "tool", "--", "tool/.venv/bin/python", "-V", status=4)  # A copy is another Python.
     senders = (("task", "run", "--send", "repo/data", *count), ("store", "put", "repo/data"),
                ("store", "put", "repo/data", "--each"), ("data", "offer", "rows", "repo/data", "--to", "ben"),
                ("data", "show", "repo/data"))
