@@ -23,6 +23,7 @@ from mycel._scheduler._dask import tasks_at_a_time
 from mycel._scheduler._executor import HERE_SECONDS, Executor
 from mycel._shipping._packages import named
 from mycel._shipping._reach import Env, Folders, asked
+from mycel._shipping._settings import read_state
 
 ALL_LEAST = 64  # n_jobs=-1 counts as the members' processors, and at least as this
 
@@ -70,6 +71,11 @@ class MeshBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[misc]
         self.all_jobs = max(ALL_LEAST, _processors(self.mesh))
         self.executor = Executor(self.mesh, self.trust, self.needs, self.here, packages=self.packages, falls_back=self.here != 0, **self.initializer)
         return self.effective_n_jobs(n_jobs)
+
+    def start_call(self) -> None:
+        """joblib submits later batches from a callback, whose thread has another decimal context and NumPy state."""
+        if self.executor:
+            self.executor.state = read_state()
 
     def submit(self, func: Callable[[], Any], callback: Callable[[Any], None] | None = None) -> Any:
         if self.executor is None:

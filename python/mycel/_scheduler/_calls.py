@@ -22,6 +22,7 @@ from typing import Any, NamedTuple
 from mycel._base._advice import install_command
 from mycel._base._errors import UsageError
 from mycel._shipping import _memmaps, _reach
+from mycel._workers._worker import RECURSION_LIMIT, SETTINGS, with_settings
 from mycel._workers._world import World
 
 LARGE = 64 << 10  # bytes
@@ -220,9 +221,11 @@ def settle(future: Future, result: Any = None, error: BaseException | None = Non
 
 def run_here(original: Original, future: Future) -> None:
     function, arguments, named = original
+    if SETTINGS in named:  # All threads share the recursion limit, so this one mustn't set it.
+        named = {**named, SETTINGS: {name: value for name, value in named[SETTINGS].items() if name != RECURSION_LIMIT}}
     if future.running() or (not is_settled(future) and future.set_running_or_notify_cancel()):
         try:
-            settle(future, function(*arguments, **named))
+            settle(future, with_settings(function, arguments, named))
         except BaseException as error:  # whoever waits for the result gets it
             settle(future, error=error)
 

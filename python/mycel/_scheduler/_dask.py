@@ -121,6 +121,6 @@ def _unfuse(submit: Submit, key: Any, packed: Any, dumps: Any, loads: Any, *rest
 
 def run_in_caller(submit: Submit, original: Original, future: Future) -> None:
     """On a thread of its own; `tasks_at_a_time` limits their number."""
-    function, (tasks,), _ = original
-    unfused = function, ([_unfuse(submit, *task) for task in tasks],), dict[str, Any]()
+    function, (tasks,), named = original
+    unfused = function, ([_unfuse(submit, *task) for task in tasks],), named
     threading.Thread(target=run_here, args=(unfused, future), name="mycel-dask", daemon=True).start()

@@ -16,7 +16,7 @@ from mycel._scheduler._calls import FUNCTIONS_KEPT, Call, Future, Job, Needs, Or
 from mycel._scheduler._generators import Places
 from mycel._scheduler._tasks import log, truster
 from mycel._shipping import _memmaps, _reach
-from mycel._shipping._settings import Settings, Values, names_of
+from mycel._shipping._settings import FRESH_STATE, Settings, Values, names_of, read_state
 from mycel._workers._worker import SETTINGS
 
 if TYPE_CHECKING:
@@ -36,6 +36,11 @@ def _call_back(callback: Callable[[Future], object], future: Future) -> None:
         if isinstance(error, Exception) or not threading.current_thread().name.startswith("mycel-"):
             raise
         log.exception("a future's callback raised %r, which can't end your program from this thread", error)
+
+
+def _add_settings(original: Original, values: Values) -> Original:
+    function, arguments, named = original
+    return (function, arguments, {**named, SETTINGS: named.get(SETTINGS, {}) | values}) if values else original
 
 
 class GuardedFuture(concurrent.futures.Future[Any]):
@@ -93,6 +98,8 @@ class Executor(concurrent.futures.Executor):
                        self.places.hear, falls_back and fits_here)
         self._functions: dict[bytes, Shared] = {}
         self._settings: dict[frozenset[Any], Settings] = {}  # by the marks of calls
+        self.state: Values | None = None  # for its calls, instead of that of the thread which submits them
+        self._workers_state = FRESH_STATE
         self._trusts_all = trust is True
         self._lock = threading.Lock()
         self._closed = self._warned = False
@@ -108,6 +115,7 @@ class Executor(concurrent.futures.Executor):
             some[:] = [one if isinstance(one, Shared) else Shared(one) for one in some]
         self.job.initializer, self.job.needs, self.job.here = call, self.job.needs._replace(initializer=call.number), 0
         self.job.falls_back = False
+        self._workers_state = read_state()
 
     @property
     def _max_workers(self) -> int:
@@ -129,7 +137,8 @@ class Executor(concurrent.futures.Executor):
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future:
         """A future among the arguments, at any depth, stands for its result: the call waits for it, and fails or is cancelled with it."""
         if _dask.needs_caller((fn, args, kwargs)):
-            _dask.run_in_caller(self.submit, (fn, args, kwargs), future := self._new_future())
+            original = _add_settings((fn, args, kwargs), self._changed_state())
+            _dask.run_in_caller(self.submit, original, future := self._new_future())
             return future
         return self.submit_all([(fn, args, kwargs)])[0]
 
@@ -138,7 +147,9 @@ class Executor(concurrent.futures.Executor):
         futures: list[Future] = []
         packed: list[Call] = []
         last, function, due = None, None, time.thread_time() + POST_SECONDS
-        for original in itertools.chain(calls, originals):
+        state = self._changed_state()
+        for given in itertools.chain(calls, originals):
+            original = _add_settings(given, state)
             futures.append(future := self._new_future())
             try:
                 if function is None or original[0] is not last:
@@ -221,7 +232,7 @@ class Executor(concurrent.futures.Executor):
 
     def pack(self, future: Future, original: Original, function: tuple[Shared | None, set[Any], str]) -> Call:
         """A call that is ready to run: this waits for the futures among its arguments."""
-        call = self._pack(future, original, function)
+        call = self._pack(future, _add_settings(original, self._changed_state()), function)
         if call.awaited():
             self._fill(call)
         return call
@@ -245,7 +256,11 @@ class Executor(concurrent.futures.Executor):
             return call
         if not self._trusts_all:
             self.job.private = names_of(values)
-        return self.pool.packer.call(self.job, future, (*original[:2], {**original[2], SETTINGS: values}), function)
+        return self.pool.packer.call(self.job, future, _add_settings(original, values), function)
+
+    def _changed_state(self) -> Values:
+        state = self.state or read_state()
+        return {name: value for name, value in state.items() if value != self._workers_state[name]}
 
     def _changed_settings(self, marks: set[Any]) -> Values:
         key = frozenset(marks)

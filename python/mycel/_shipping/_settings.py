@@ -7,12 +7,16 @@ A variable counts as changed
   - if the script has a statement that assigns it or a part of it, such as `settings.Config.rate = 3`, and that value is plain.
 The first two leave out variables that an import or a call may write: caches, and values that differ with each import. Variables whose assignment
 reads a changed one go along, too, since their module may have been imported before the change or after it.
+
+The interpreter's *state* goes along in the same way: the decimal context, NumPy's handling of floating-point errors,
+and the recursion limit. It is no secret.
 """
 import ast
 import builtins
 import collections
 import contextlib
 import datetime
+import decimal
 import enum
 import functools
 import linecache
@@ -25,6 +29,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from mycel._shipping import _imports, _packages
+from mycel._workers._worker import DECIMAL_CONTEXT, NUMPY_ERRORS, RECURSION_LIMIT
 
 MUTATORS = {"add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "reverse", "setdefault", "sort", "update"}
 PURE = (int, float, str, bool, dict, list, tuple, set, frozenset, range, len, min, max, round, pathlib.Path, datetime.date, datetime.timedelta,
@@ -33,6 +38,13 @@ PLAIN = (type(None), int, float, complex, str, bytes, range, pathlib.PurePath, e
 BINDS_UNSEEN = {"globals", "vars", "locals", "exec", "setattr"}
 ABSENT = object()
 Values = dict[tuple[str, str], Any]  # by module and name, which may have dots
+# That of a new Python. Its objects don't tell, since the script may have changed decimal.DefaultContext, too.
+FRESH_STATE: Values = {
+    DECIMAL_CONTEXT: (28, decimal.ROUND_HALF_EVEN, -999999, 999999, 1, 0,
+                      {"DivisionByZero", "InvalidOperation", "Overflow"}),
+    NUMPY_ERRORS: {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"},
+    RECURSION_LIMIT: 1000,
+}
 
 
 class _Source(NamedTuple):
@@ -235,6 +247,19 @@ class Settings:
                 derived = {name for name, reads in source.reads.items() if reads & names} | (names if "*" in source.reads else set())
                 values |= {(module, name): variables[name] for name in derived & self._names & variables.keys()}
         return values
+
+
+def read_state() -> Values:
+    """The interpreter's state in this thread, as `enter_state` takes it (mycel/_workers/_worker.py)."""
+    context, numpy = decimal.getcontext(), sys.modules.get("numpy")
+    traps = {signal.__name__ for signal, is_trapped in context.traps.items() if is_trapped}
+    fields = context.prec, context.rounding, context.Emin, context.Emax, context.capitals, context.clamp, traps
+    errors = FRESH_STATE[NUMPY_ERRORS]
+    if numpy and hasattr(numpy, "geterr"):  # Another thread may still be importing it.
+        errors = numpy.geterr()
+        if not {"call", "log"}.isdisjoint(errors.values()):
+            errors["call"] = numpy.geterrcall()
+    return {DECIMAL_CONTEXT: fields, NUMPY_ERRORS: errors, RECURSION_LIMIT: sys.getrecursionlimit()}
 
 
 def names_of(values: Values) -> str:

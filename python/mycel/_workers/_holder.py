@@ -352,14 +352,17 @@ class Step:
         self.modules["watch"].see_arguments(function, arguments, named)
         first_draws, copies = None, contextlib.nullcontext()
         if self._streams:
-            first_draws = self._streams.begin_call(place, arguments[2:] if function is self.worker.with_settings else arguments)
+            first_draws = self._streams.begin_call(place, arguments)
         elif plan.call:
             copies = self.worker.take_stream(self.modules, call[0], function, arguments, named)
+
+        def run() -> object:
+            return self.worker.with_settings(function, arguments, named)
         with copies, self._reporting(first_draws), self._reporting(self._watch_modules(call[0])):
             if plan.mode == KEEP:
-                result = function(*arguments, **named)
+                result = run()
                 return [b"".join(_boxed(result)) if plan.rows is None else _as_rows(result, plan.rows)]
-            flat = self.worker.flat_value(self.modules, lambda: function(*arguments, **named), plan.op, place)
+            flat = self.worker.flat_value(self.modules, run, plan.op, place)
         pieces: Pieces = totals.write_or_carry(flat, place, plan.carried) if plan.mode == TOTAL else totals.write(flat, place, False)
         return pieces
 

@@ -123,7 +123,8 @@ def _numbers(numbers: Any, for_peers: bool) -> bytes:
         types = "".join("d" if type(one) is float else "q" for one in numbers)
         return b"m" + types.encode() + struct.pack("<" + types, *numbers)
     except (OverflowError, struct.error):
-        raise ValueError("the result has an integer of more than 64 bits") from None
+        raise ValueError("the result has an integer of more than 64 bits: return it as a Decimal, "
+                         "or merge the results of mesh.map yourself") from None
 
 
 def _block(key: str | None, leaf: Any, for_peers: bool) -> Pieces:

@@ -503,37 +503,39 @@ class Watch:
         watch = self
 
         class Environ(os._Environ):  # type: ignore[type-arg]
-            def __getitem__(self, name: str) -> Any:
+            def __getitem__(self, name: str | bytes) -> object:
                 watch._guard(watch._read_variable, name)
                 return super().__getitem__(name)
 
-            def __setitem__(self, name: str, value: str) -> None:
-                watch._set.add(name)
+            def __setitem__(self, name: str | bytes, value: str | bytes) -> None:
+                watch._set.add(os.fsdecode(name))
                 super().__setitem__(name, value)
 
-            def __iter__(self) -> Iterator[str]:
+            def __iter__(self) -> Iterator[Any]:
                 watch._guard(watch._copy_variables)
                 names = list(super().__iter__())
-                watch._iterated.update(names)
+                watch._iterated.update(map(os.fsdecode, names))
                 return iter(names)
 
-            def get(self, name: str, default: Any = None) -> Any:
+            def get(self, name: str | bytes, default: object = None) -> object:
                 watch._guard(watch._read_variable, name, default)
                 try:
                     return super().__getitem__(name)
                 except KeyError:
                     return default
 
-            def setdefault(self, name: str, value: Any = None) -> Any:
+            def setdefault(self, name: str | bytes, value: object = None) -> object:
                 watch._guard(watch._read_variable, name, value)
-                watch._set.add(name)
+                watch._set.add(os.fsdecode(name))
                 return super().setdefault(name, value)
 
             def __reduce__(self) -> Any:
                 return dict, (self.copy(),)
-        os.environ.__class__ = Environ
+        os.environ.__class__ = os.environb.__class__ = Environ
 
-    def _read_variable(self, name: str, default: Any = None) -> None:
+    def _read_variable(self, given: str | bytes, default: object = None) -> None:
+        name = os.fsdecode(given)
+        default = os.fsdecode(default) if isinstance(default, bytes) else default
         if name in self._iterated:
             self._iterated.remove(name)
         elif name not in self._set and (name in os.environ) != bool(self.sandbox) and not MACHINE.fullmatch(name):

@@ -28,6 +28,8 @@ PIECE_MOST = (64 << 10) - HEAD.size
 ANSWER = struct.Struct("<QBd")
 RAN, RETURNED, UNLOADABLE, UNSENDABLE = range(4)
 SETTINGS = "\0settings"  # among a call's named arguments
+# Among the settings: the interpreter's state. The first two belong to a thread.
+DECIMAL_CONTEXT, NUMPY_ERRORS, RECURSION_LIMIT = ("decimal", "context"), ("numpy", "errors"), ("sys", "recursion limit")
 REDUCTION = "\0reduction"  # likewise: the op and the call's place. The result becomes a value for the caller (mycel/_shards/_merger.py)
 STREAM = "\0stream"  # likewise: the call's place among those of a function that draws random numbers (mycel/_workers/_streams.py)
 COPIED = "\0copied"  # likewise: other calls get equal copies of its generators
@@ -105,13 +107,15 @@ class Initializer:
     error: BaseException | None = None
     variables: "list[dict[str, Any]]" = []  # the globals of its functions
     classes: "list[type]" = []
+    state = contextlib.ExitStack()  # The caller's state lasts, so that the initializer's changes to it do.
 
     @classmethod
     def run(cls, call: tuple[Any, ...]) -> None:
         if not cls.has_run:
             try:
                 function, arguments, named = load(call[0], call[1], call[2], unpickler=AfterInitializer)
-                function(*arguments, **named)
+                named[SETTINGS] = enter_state(cls.state, named.get(SETTINGS, {}))
+                with_settings(function, arguments, named)
             except BaseException as error:  # each call gets it
                 cls.error = error
             cls.has_run = True
@@ -159,15 +163,36 @@ def load(function: Blob | None, pickles: list[Blob], buffers: list[Blob], initia
     loader = unpickler(io.BytesIO(b"".join([one.data for one in pickles])), buffers=[bytearray(one.data) for one in buffers])
     for _ in pickles:
         arguments, named = loader.load()
-    loaded, arguments = (function.function, arguments) if function else (arguments[0], arguments[1:])
-    return (with_settings, (named.pop(SETTINGS), loaded, *arguments), named) if SETTINGS in named else (loaded, arguments, named)
+    return (function.function, arguments, named) if function else (arguments[0], arguments[1:], named)
 
 
-def with_settings(values: dict[tuple[str, str], Any], function: Any, /, *arguments: Any, **named: Any) -> Any:
-    """Calls it while modules have the caller's values (mycel/_shipping/_settings.py)."""
+def enter_state(undo: contextlib.ExitStack, settings: dict[tuple[str, str], Any]) -> dict[tuple[str, str], Any]:
+    """Gives the interpreter the caller's state until `undo` closes. Returns the other settings."""
+    values = dict(settings)
+    if context := values.pop(DECIMAL_CONTEXT, None):
+        import decimal
+        *fields, names = context
+        traps = [getattr(decimal, name) for name in names]
+        undo.enter_context(decimal.localcontext(decimal.Context(*fields, flags=[], traps=traps)))  # type: ignore[misc]
+    if errors := values.pop(NUMPY_ERRORS, None):
+        with contextlib.suppress(ImportError):  # NumPy goes along only with calls that use it.
+            import numpy  # type: ignore[import-not-found, unused-ignore]
+            undo.enter_context(numpy.errstate(**errors))
+    if limit := values.pop(RECURSION_LIMIT, None):
+        undo.callback(sys.setrecursionlimit, sys.getrecursionlimit())
+        sys.setrecursionlimit(limit)
+    return values
+
+
+def with_settings(function: "Callable[..., object]", arguments: tuple[Any, ...], named: dict[str, Any]) -> object:
+    """Calls it while the interpreter and modules have the caller's values (mycel/_shipping/_settings.py)."""
+    if SETTINGS not in named:
+        return function(*arguments, **named)
     import importlib
-    modules = {module: importlib.import_module(module) for module, _ in values}
+    named = dict(named)
     with contextlib.ExitStack() as undo:
+        values = enter_state(undo, named.pop(SETTINGS))
+        modules = {module: importlib.import_module(module) for module, _ in values}
         for (module, path), value in values.items():
             *above, name = path.split(".")
             owner = functools.reduce(getattr, above, modules[module])
@@ -247,9 +272,10 @@ def run(modules: dict[str, Any], *call: Any) -> tuple[int, bytes]:
         first_draws = call[0] and call[0].first_draws
         with copies, first_draws or contextlib.nullcontext():
             if op:
-                result = b"".join(modules["totals"].write(flat_value(modules, lambda: loaded(*arguments, **named), op, place), place, False))
+                flat = flat_value(modules, lambda: with_settings(loaded, arguments, named), op, place)
+                result: object = b"".join(modules["totals"].write(flat, place, False))
             else:
-                result = loaded(*arguments, **named)
+                result = with_settings(loaded, arguments, named)
         value: tuple[bool, Any, str] = True, result, first_draws.report() if first_draws else ""
     except BaseException as error:  # whoever waits for the result gets it
         value = failure(error)
@@ -478,7 +504,7 @@ def give_value(number: int, op: str) -> None:
 
     def call_and_check() -> Any:
         with copies:
-            result = function(*arguments, **named)
+            result = with_settings(function, arguments, named)
         watch.end(b"")
         watch.check(can_report=False)
         os.chdir(folder)

@@ -1,6 +1,7 @@
 """The functions that warm_program.py sends to workers."""
 import collections
 import ctypes
+import decimal
 import importlib
 import os
 import threading
@@ -84,3 +85,11 @@ def make_lock(_: Any) -> Any:
 
 def words(text: str) -> collections.Counter[str]:
     return collections.Counter(text.split())
+
+
+def cents(text: str, _unsendable: object = None) -> decimal.Decimal:
+    return decimal.Decimal(text).quantize(decimal.Decimal("0.01"))
+
+
+def depth(levels: int) -> int:
+    return 1 + depth(levels - 1) if levels else 0

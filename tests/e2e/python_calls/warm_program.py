@@ -2,6 +2,7 @@
 import collections
 import concurrent.futures
 import contextlib
+import decimal
 import glob
 import importlib
 import math
@@ -205,6 +206,33 @@ def settings(lender: str) -> None:
     importlib.reload(work).apply(0)  # fills its cache
     assert list(mesh.map(work.apply, [1, 2, 3], here=0)) == [1, 2, 3]
     assert "can't reach the mesh" in error_of(mesh.executor().submit(work.nested, 0))
+    interpreter_state()
+
+
+def interpreter_state() -> None:
+    """The decimal context and the recursion limit go to any member, and end with the call."""
+    up, even = decimal.Decimal("0.13"), decimal.Decimal("0.12")
+    executor = mesh.executor()
+    with decimal.localcontext() as context:
+        context.rounding = decimal.ROUND_HALF_UP
+        for here in (0, math.inf):
+            assert list(mesh.map(calls.cents, ["0.125"], here=here)) == [up]
+        assert list(mesh.map(calls.cents, ["0.125"], [threading.Lock()])) == [up], "in the caller's process"
+        assert mesh.map_reduce(calls.cents, ["0.125"] * 2) == 2 * up
+        assert executor.submit(calls.cents, "0.125").result(GUARD) == up
+        prepared = mesh.executor(initializer=sys.setrecursionlimit, initargs=(9000,))
+        context.prec = 3
+        assert executor.submit(decimal.Decimal(2).sqrt).result(GUARD) == decimal.Decimal("1.41")
+        context.traps[decimal.Inexact] = True
+        assert "Inexact" in error_of(executor.submit(calls.cents, "0.125"))
+    assert executor.submit(calls.cents, "0.125").result(GUARD) == even
+    assert prepared.submit(calls.cents, "0.125").result(GUARD) == even
+    sys.setrecursionlimit(3000)
+    assert list(mesh.map(calls.depth, [2000], here=0)) == [2000]
+    prepared = mesh.executor(initializer=sys.setrecursionlimit, initargs=(9000,))
+    assert prepared.submit(sys.getrecursionlimit).result(GUARD) == 9000, "the initializer has the last word"
+    sys.setrecursionlimit(1000)
+    assert "RecursionError" in error_of(executor.submit(calls.depth, 2000))
 
 
 def threads_and_callbacks() -> None:
@@ -270,6 +298,10 @@ def totals() -> None:
     """Steps give the bits of a reduced task."""
     numbers = [1e308, 1, 1e308, -1e308, 0.1, -0.0, 2**62, 5e-324, 2**62, -1e308, 1.0]
     assert mesh.map_reduce(calls.echo, numbers) == math.fsum([1, 0.1, 2**63, 5e-324, 1.0])
+    try:
+        raise AssertionError(f"no error, but {mesh.map_reduce(calls.echo, [10**30])}")
+    except mycel.TaskError as error:
+        assert "64 bits" in str(error) and "mesh.map" in str(error), error
     assert mesh.map_reduce(abs, range(-5000, 0)) == 5000 * 5001 // 2
     assert [mesh.map_reduce(calls.echo, [x] * 2, "mean") for x in (1e308, -sys.float_info.max)] == [1e308, -sys.float_info.max]
     texts = ["a rose is a rose", "", "is it"] * 50
@@ -336,6 +368,11 @@ def loops() -> None:
     array += 1
     sent = sent_by(loop)
     assert found == [[1] * 10, [3] * 10] and array.nbytes < sent < 1.5 * array.nbytes, (found, sent)
+    # joblib submits all but its first batches from another thread.
+    with numpy.errstate(divide="raise"), joblib.parallel_config("mycel", here=0):
+        modes = joblib.Parallel(2, batch_size=1)(joblib.delayed(numpy.geterr)() for _ in range(20))
+    assert [mode["divide"] for mode in modes] == ["raise"] * 20, modes
+    assert mesh.executor().submit(numpy.geterr).result(GUARD) == numpy.geterr()
 
 
 globals()[sys.argv[1]](*sys.argv[2:])

@@ -81,6 +81,14 @@ def variable(name: str) -> str:
     return os.environ.get(name, "unset")
 
 
+def bytes_variable(name: str) -> str:
+    return os.environb.get(name.encode(), b"unset").decode()
+
+
+def copied_bytes_variable(name: str) -> str:
+    return dict(os.environb).get(name.encode(), b"unset").decode()
+
+
 def copied_variable(name: str) -> str:
     return dict(os.environ).get(name, "unset")
 

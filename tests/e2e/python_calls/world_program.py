@@ -89,7 +89,7 @@ def unlent() -> None:
 
 
 def variables() -> None:
-    """Reads from a copy of os.environ, and by an installed package."""
+    """Reads from a copy of os.environ, from os.environb, and by an installed package."""
     site = pathlib.Path("site-packages")
     (site / "reader-1.dist-info").mkdir(parents=True)
     (site / "reader-1.dist-info/METADATA").write_text("Name: reader\nVersion: 1\n")
@@ -101,6 +101,7 @@ def variables() -> None:
     os.environ["https_proxy"] = "a machine's setting"
     reader = importlib.import_module("reader")
     for function, remedy in ((calls.copied_variable, "env=['NAME']"), (reader.copied, "env=['NAME']"),
+                             (calls.bytes_variable, "env=['PROJECT']"), (calls.copied_bytes_variable, "env=['NAME']"),
                              (reader.read, "env=['PROJECT']")):
         for here in (SOON, 60):  # a member's worker finds it, or a child
             assert list(mycel.connect().map(function, ["PROJECT"] * 4, here=here)) == ["rose"] * 4
