@@ -72,7 +72,7 @@ static const struct flag sim_flags[] = {
     {"apart", 0, FLAG_NUMBER, "MS", "minimum latency of a message (0)", false},
     {"byzantine", 0, FLAG_SWITCH, NULL, "the run's fault model (trusted)", false},
     {"liars", 0, FLAG_COUNT, "N", "number of members that lie together (0)", false},
-    {"cheats", 0, FLAG_SWITCH, NULL, "cheats outnumber the voters; the seed chooses the rest", false},
+    {"cheats", 0, FLAG_SWITCH, NULL, "cheats outnumber the voters, as the seed chooses", false},
     {"reach", 0, FLAG_TEXT, "all|star|some|homes", "which peers can connect to each other (all)", false},
 };
 

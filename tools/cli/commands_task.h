@@ -72,7 +72,7 @@ static const struct flag task_logs_flags[] = {
 
 static const struct flag task_cancel_flags[] = {
     {"all", 0, FLAG_SWITCH, NULL, "all your tasks that run or wait", false},
-    {"delete", 0, FLAG_SWITCH, NULL, "delete unfetched results, too; with --all those of all your tasks", false},
+    {"delete", 0, FLAG_SWITCH, NULL, "delete unfetched results, too; also with --all", false},
 };
 static const struct flag task_hold_flags[] = {
     {"socket", 0, FLAG_FILE, "SOCKET", "socket for the peer's requests", false},

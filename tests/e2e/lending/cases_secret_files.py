@@ -155,7 +155,7 @@ def every_sender_follows_links(world: World) -> None:
     expect("(6 files" in anna.run("data", "offer", "rows", "repo/data", "--to", "ben").err, "offered files")
     expect(anna.run("data", "show", "repo/data").out.startswith("5 files"), "training data")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", world.path("tool/.venv")], check=True)
-    anna.run("task", "run", "--send", "tool", "--", "tool/.venv/bin/python", "-V", status=4)  # A copy is another Python.
+    anna.run("task", "run", "--send", "tool", "--", "tool/.venv/bin/python", "-V", status=4)  # A copy would differ.
     senders = (("task", "run", "--send", "repo/data", *count), ("store", "put", "repo/data"),
                ("store", "put", "repo/data", "--each"), ("data", "offer", "rows", "repo/data", "--to", "ben"),
                ("data", "show", "repo/data"))

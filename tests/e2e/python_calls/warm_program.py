@@ -98,6 +98,7 @@ def shared(pool: concurrent.futures.Executor) -> None:
     table = {key: [key] for key in range(100_000)}
     size = len(pickle.dumps(table))
     found: list[Any] = []
+    pool.submit(calls.whoami).result(GUARD)  # A new worker's own program would count, too.
     sent = sent_by(lambda: found.extend(pool.submit(calls.look_up, table, key, table[key]).result(GUARD) for key in range(4)))
     assert found == [(key, True) for key in range(4)], found
     assert size < sent < 1.5 * size, f"{sent} bytes for four calls that share {size}"
