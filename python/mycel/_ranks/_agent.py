@@ -10,6 +10,7 @@
                   those of _access/_service.py         for shells, ports and the idle limit
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
+                  missed_variable                      from any Python that reads a withheld one (_site.py)
                   login                                from a login by ssh (_access/_ssh_login.py)
                   store, joined, gpu_use, report, stepped, missed, raised, collective_failed, warn, log
                                                        go on to the command
@@ -29,7 +30,7 @@ from typing import Any
 
 from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
-from mycel._ranks import _transfer
+from mycel._ranks import _site, _transfer, _withheld
 from mycel._ranks._access._service import Service
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
@@ -69,6 +70,7 @@ class Agent:
         self._python = sys.executable  # of the job's environment
         self._has_mounts = bool(os.environ.pop("MYCEL_RANKS_MOUNTED", ""))  # on a lender, or in a frozen job
         self._has_failure = False  # of a rank, in any launch
+        self._has_signalled = asyncio.Event()  # The job's end has reached its processes.
         self._publishing = asyncio.Lock()
         self._own_round = 0  # the latest round of --output that this agent has asked for
         self._settled_round = 0  # the latest one before a barrier that its ranks have passed
@@ -151,6 +153,7 @@ class Agent:
         os.environ.update(mirror.variables())
         if not around.runs_once:
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
+        _withheld.watch(self._scratch, [name for name in around.unsent_variables if name not in os.environ])
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
         self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
 
@@ -261,7 +264,7 @@ class Agent:
         return {"MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(_free_port()), "MYCEL_RANKS_HOME": self._home,
                 "MYCEL_RANKS_AGENT": self._address, "MYCEL_RANKS_PARENT": str(os.getpid()),
                 "MYCEL_RANKS_FOLDERS": json.dumps(real),
-                "PYTHONPATH": os.pathsep.join(filter(None, [self._scratch, os.environ.get("PYTHONPATH")]))}
+                "PYTHONPATH": _withheld.extend_path(self._scratch)}
 
     def _on_start(self, words: list[str], variables: dict[str, str], ranks: list[tuple[int, int]],
                   cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]],
@@ -377,12 +380,23 @@ class Agent:
             self._access.adopt_orphans()
         interrupt(number)
         self._end_halt()
+        if not spares_command:
+            self._has_signalled.set()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
         if not spares_command:
             await self._access.stop(number, seconds)
         for process in self._ranks + commands:
             await process.ended.wait()
         kill.cancel()
+
+    async def _refuse_variable(self, name: str, is_kernel: bool) -> None:
+        """Ends the job for a withheld variable, and returns once its reader has the signal.
+
+        In a notebook that somebody uses, only the cell fails, since the kernel's memory may be hours of work.
+        """
+        if not (is_kernel and self._access.is_interactive):
+            self._line.tell("raised", local_rank=0, text=_site.MESSAGE.format(name), is_refusal=True)
+            await self._has_signalled.wait()
 
     async def _answer_rank(self, verb: str, fields: dict[str, Any]) -> object:
         """Returns the answer to a rank's call. Most calls just go on to the command."""
@@ -393,6 +407,9 @@ class Agent:
             return max(self._own_round, self._settled_round)
         if verb == "login":
             return self._access.describe_login(**fields)
+        if verb == "missed_variable":
+            await self._refuse_variable(**fields)
+            return None
         if verb == "raised":
             self._distrust_drafts()
         if verb == "passed":

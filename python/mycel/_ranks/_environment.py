@@ -21,13 +21,17 @@ from collections.abc import Iterator
 
 from mycel._ranks import _probe
 from mycel._ranks._mounts import Mounts, holds_home, is_system
-from mycel._scripts import _launch_hub, _launch_secrets
+from mycel._scripts import _launch_hub, _launch_secrets, _launch_variables
+from mycel._workers import _watch
 
-# These describe the starter's machine or login. A host has its own.
+# These describe the starter's machine, whatever their values. A host has its own.
 MACHINE_VARIABLE = re.compile(
-    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SLURM|SYSTEMD|SUDO|MYCEL(?!_PACK$)|BASH_FUNC|HSA|WSL|OMPI|PMIX?)(_.*)?"
-    r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME|PROXY|proxy)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL"
-    r"|DISPLAY|XAUTHORITY|HOSTNAME|TMPDIR|TMP|TEMP|PWD|OLDPWD|SHLVL|MAIL|LS_COLORS|_")
+    r"(SLURM(?!_ARRAY_)|MYCEL(?!_PACK$)|BASH_FUNC|HSA|OMPI|PMIX?)(_.*)?|(?i:(HTTPS?|FTP|ALL|NO)_PROXY)"
+    r"|.*_(VISIBLE_DEVICES|SOCKET_IFNAME)|CUDA_DEVICE_ORDER|GPU_DEVICE_ORDINAL|TMPDIR")
+# These do so only with a path or an address as their value. Any other is a script's setting, as in TEMP=0.7.
+PLACE_VARIABLE = re.compile(
+    r"(SSH|XDG|DBUS|WAYLAND|GNOME|KDE|TMUX|SYSTEMD|SUDO|WSL)(_.*)?|.*_(PROXY|proxy)|DISPLAY|TMP|TEMP|MAIL")
+PLACE_VALUE = re.compile(r"[/:]")
 # A login, its desktop or mycel itself sets these, so the plan doesn't name them.
 LOGIN_VARIABLE = re.compile(
     r"SSH_(AUTH_SOCK|AGENT_\w+|CLIENT|CONNECTION|TTY|ASKPASS\w*)|TMUX(_PANE|_TMPDIR|_PLUGIN_MANAGER_PATH)?"
@@ -36,12 +40,16 @@ LOGIN_VARIABLE = re.compile(
     r"|KDE_(FULL_SESSION|SESSION_\w+|APPLICATIONS_AS_SCOPE)|SYSTEMD_EXEC_PID|SUDO_(USER|UID|GID|COMMAND|HOME|TTY)"
     r"|WSL_(DISTRO_NAME|INTEROP)|MYCEL_(PROGRAM|WORKER|JOB_\w+|HOME|CONF|LIBRARY)|BASH_FUNC_(_?module\w*|ml|which|scl)%%"
     r"|XAUTHORITY|HOSTNAME|PWD|OLDPWD|SHLVL|LS_COLORS|_")
-# A login sets these to a path or a display. Any other value is a script's setting.
-LOGIN_VALUES = {"TMPDIR": "/", "TMP": "/", "TEMP": "/", "MAIL": "/", "DISPLAY": ":"}
+USUAL_PLACES = ("TMPDIR", "TMP", "TEMP", "MAIL", "DISPLAY")  # Likewise.
 # These belong to the activated environment, so a host with its own doesn't get them.
 ENVIRONMENT_VARIABLE = re.compile(r"PATH|LD_.*|VIRTUAL_ENV.*|_?CONDA_.*|PYTHONHOME|CUDA_(HOME|PATH)|ROCM_(HOME|PATH)")
 ACTIVATION_VARIABLE = re.compile(r"PATH|VIRTUAL_ENV.*|_CONDA_.*|CONDA_(PREFIX.*|DEFAULT_ENV|SHLVL|.*EXE|PROMPT_.*)")
-SECRET_VARIABLE = re.compile(r"(.*_)?(KEY|APIKEY|PASS|PASSWD|PASSPHRASE|CREDENTIALS?|AUTH|PAT)|.*(PASSWORD|SECRET).*")
+# Secrets by their names. People choose passwords and logins, so these may be short, whereas keys are long.
+PASSWORD_VARIABLE = re.compile(r".*(PASSWORD|PASSWD|PASSPHRASE|SECRET).*", re.IGNORECASE)
+LOGIN_SECRET_VARIABLE = re.compile(r"(.*_)?(PASS|CREDENTIALS?|AUTH)|.+_PWD", re.IGNORECASE)
+KEY_VARIABLE = re.compile(r"(.*_)?(KEY|TOKEN|PAT)", re.IGNORECASE)
+SERVICE_KEY_VARIABLE = re.compile(r"(.*_)?(API_?KEY|(ACCESS|PRIVATE)_KEY|(HF|HUB|API|AUTH|ACCESS)_TOKEN)", re.IGNORECASE)
+SWITCH_VALUE = re.compile(r"|\d{1,3}|true|false|none|yes|no|on|off", re.IGNORECASE)
 SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
 # A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
 UNIT_TOOLS = re.compile(rb"MYU1.{8}(/[^\0]+)\0.{4}([^\0]*)\0", re.DOTALL)
@@ -162,21 +170,40 @@ def judge_libc(version: str) -> str:
 
 # ---- variables ----
 
-def _is_secret(name: str) -> bool:
-    has_secret_name = _launch_secrets.VARIABLE.fullmatch(name) or SECRET_VARIABLE.fullmatch(name)
-    return bool(has_secret_name or SECRET_VALUE.search(os.environ[name]))
+def _looks_secret(name: str, value: str) -> bool:
+    if PASSWORD_VARIABLE.fullmatch(name) or SERVICE_KEY_VARIABLE.fullmatch(name) or SECRET_VALUE.search(value):
+        return True
+    if LOGIN_SECRET_VARIABLE.fullmatch(name):
+        return not SWITCH_VALUE.fullmatch(value)
+    if KEY_VARIABLE.fullmatch(name) and not _launch_secrets.TOKENIZERS_VARIABLE.fullmatch(name.upper()):
+        return len(value) >= _launch_secrets.MIN_IN_FILES
+    return False
+
+
+def _describes_machine(name: str, value: str) -> bool:
+    if MACHINE_VARIABLE.fullmatch(name) or LOGIN_VARIABLE.fullmatch(name):
+        return True
+    return bool(PLACE_VARIABLE.fullmatch(name) and PLACE_VALUE.search(value)) and not _looks_secret(name, value)
 
 
 def list_secret_variables() -> list[str]:
-    return sorted(name for name in os.environ if _is_secret(name) and not MACHINE_VARIABLE.fullmatch(name))
+    """Returns those that stay on this machine as secrets. A job fails if the user's Python code misses one."""
+    return sorted(name for name, value in os.environ.items()
+                  if _looks_secret(name, value) and not _describes_machine(name, value))
 
 
 def list_machine_variables() -> list[str]:
     """Returns those that stay on this machine although the user may have set them for the command."""
+    return sorted(name for name, value in os.environ.items()
+                  if _describes_machine(name, value) and not LOGIN_VARIABLE.fullmatch(name) and name not in USUAL_PLACES)
+
+
+def list_users_variables() -> list[str]:
+    """Returns those of the user's shell that describe no machine. `mycel torchrun` sends few of them."""
     names = []
-    for name, value in sorted(os.environ.items()):
-        is_usual = LOGIN_VARIABLE.fullmatch(name) or (name in LOGIN_VALUES and LOGIN_VALUES[name] in value)
-        if MACHINE_VARIABLE.fullmatch(name) and not is_usual:
+    for name in _launch_variables.name_first():
+        is_hosts_own = _watch.MACHINE.fullmatch(name) or ENVIRONMENT_VARIABLE.fullmatch(name)
+        if not is_hosts_own and not _describes_machine(name, os.environ.get(name, "")):
             names.append(name)
     return names
 
@@ -188,13 +215,10 @@ def list_environment_variables() -> list[str]:
 
 
 def collect_variables(with_environment: bool) -> dict[str, str]:
-    """Returns the variables for a command on another host.
-
-    Nothing watches which variables a command reads, so it gets all but the secret ones and this machine's.
-    """
+    """Returns the variables for a command on another host: all but the secret ones and this machine's."""
     variables = {}
     for name, value in os.environ.items():
-        if MACHINE_VARIABLE.fullmatch(name) or _is_secret(name):
+        if _describes_machine(name, value) or _looks_secret(name, value):
             continue
         if with_environment or not ENVIRONMENT_VARIABLE.fullmatch(name):
             variables[name] = value

@@ -15,7 +15,7 @@ from typing import Any
 from mycel._ranks import _launchers, _rank
 from mycel._ranks._intercept import Call, Given, intercept, replace
 from mycel._ranks._steps import Steps
-from mycel._scripts import _launch_libraries, _launch_variables, _reports
+from mycel._scripts import _launch_libraries, _reports
 
 MAX_MISSED = 1000  # paths that a rank reports
 M_MMAP_THRESHOLD, MIN_MAPPED_BYTES = -3, 1 << 20  # for mallopt(3)
@@ -251,10 +251,6 @@ def _watch_missed_files() -> None:
             replace(owner, name, watched(getattr(owner, name)))
 
 
-def _refuse_variable(name: str) -> None:
-    _rank.refuse(f"the script reads the variable {name}, which only this machine has: add --env {name}")
-
-
 def _report_gpu_use() -> None:
     """Tells the command, at a launched rank's exit, whether its PyTorch has used a GPU."""
     cuda = sys.modules.get("torch.cuda")
@@ -295,6 +291,4 @@ def install() -> None:
         _watch_missed_files()
     if _rank.MIRROR:
         changes["torch.distributed.fsdp"] = changes["torch.distributed._composable.fsdp"] = _change_sharding
-        own_code = (_rank.MIRROR, *folders["mounted"])
-        _launch_variables.watch(os.environ["MYCEL_RANKS_UNSENT"].split(), own_code, _refuse_variable)
     _launch_libraries.change_on_import(changes)

@@ -6,11 +6,10 @@ import sys
 from collections.abc import Callable
 from typing import NoReturn
 
-from mycel._scripts import _launch_secrets
+from mycel._scripts import _launch_secrets, _variable_watch
 
 _OF_THE_MACHINE = ("_VISIBLE_DEVICES", "_NUM_THREADS", "_ALLOC_CONF")  # ends of names
 HASH_SEED = "PYTHONHASHSEED"
-_GO_BETWEENS = (os.getenv.__code__.co_filename, os.environ.get.__code__.co_filename)
 
 
 def _hash(name: str) -> str:
@@ -28,9 +27,13 @@ def list_sent() -> dict[str, str]:
     return {name: value for name, value in _read_first().items() if name == HASH_SEED}
 
 
+def name_first() -> list[str]:
+    """The variables with which this process began, except those that size a program to its machine."""
+    return [name for name in _read_first() if name and not name.endswith(_OF_THE_MACHINE)]
+
+
 def name_unsent() -> list[str]:
-    return [name for name in _read_first()
-            if not name.endswith(_OF_THE_MACHINE) and not _launch_secrets.VARIABLE.fullmatch(name)]
+    return [name for name in name_first() if not _launch_secrets.VARIABLE.fullmatch(name)]
 
 
 def list_unsent() -> list[str]:
@@ -38,7 +41,7 @@ def list_unsent() -> list[str]:
     return sorted(map(_hash, name_unsent()))
 
 
-def _lies_in(file: str, folder: str | tuple[str, ...]) -> bool:
+def _lies_in(file: str, folder: str) -> bool:
     """The starter's absolute paths are links into the folder."""
     return file.startswith(folder) or (os.path.isabs(file) and os.path.realpath(file).startswith(folder))
 
@@ -50,22 +53,5 @@ def guard(unsent: list[str], folder: str, leave: Callable[[int], NoReturn]) -> N
                          "\nPass its value as an argument, or unset it, and start a run with a new name.\n")
         leave(1)
 
-    watch(unsent, folder, explain)
-
-
-def watch(unsent: list[str], folder: str | tuple[str, ...], missed: Callable[[str], None]) -> None:
-    """Calls `missed` with each unsent variable that code in `folder` looks for."""
-    read = type(os.environ).__getitem__
-
-    def read_or_leave(variables: "os._Environ[str]", name: str) -> str:
-        try:
-            return read(variables, name)
-        except KeyError:
-            reader = sys._getframe(1)
-            while reader.f_back and reader.f_code.co_filename in _GO_BETWEENS:
-                reader = reader.f_back
-            if _hash(name) in unsent and _lies_in(reader.f_code.co_filename, folder):
-                missed(name)
-            raise
-
-    os.environ.__class__ = type("Environment", (type(os.environ),), {"__getitem__": read_or_leave})
+    _variable_watch.watch(lambda name: _hash(name) in unsent,
+                          lambda reader: _lies_in(reader.f_code.co_filename, folder), explain)

@@ -18,7 +18,7 @@ import socket
 import time
 from collections.abc import Callable, Collection
 
-from mycel._ranks import _process_tree, _processes
+from mycel._ranks import _process_tree, _processes, _site
 from mycel._ranks._access import _login, _sshd
 from mycel._ranks._access._activity import Activity
 from mycel._ranks._access._history import HistoryCopy
@@ -83,6 +83,11 @@ class Service:
         self.handlers: Handlers = {**self.streams.handlers, "stream_open": self._on_open,
                                    "watch_activity": self._on_watch_activity, "activity": self._on_activity,
                                    "announce": self._on_announce, "find_servers": self._on_find_servers}
+
+    @property
+    def is_interactive(self) -> bool:
+        """Tells whether the job was started with a terminal or a port."""
+        return self._activity is not None
 
     def adopt_orphans(self) -> None:
         """From now on, the job's end includes each process whose parent ends before it."""
@@ -166,6 +171,8 @@ class Service:
         """Only the job's own command has `variables`, and with them the hooks of its launchers."""
         self._take_login(label, history)
         own = dict(os.environ) if variables is None else self._complete_variables(variables)
+        if variables is None or not words:
+            own = own | {_site.IS_GUEST: "1"}
         modes = Terminal(**terminal) if terminal else None  # type: ignore[arg-type]
         login = self._prepare_login(words, own, modes.name if modes else None)
         return self._start(stream, login, modes, is_main=variables is not None)
@@ -182,7 +189,7 @@ class Service:
         """Answers _ssh_login.py. A command line goes to the user's shell, as under any sshd."""
         shell = _login.find_shell(dict(os.environ))
         words = [shell, "-c", command] if command else []
-        login = self._prepare_login(words, os.environ | {"SHELL": shell}, terminal)
+        login = self._prepare_login(words, os.environ | {"SHELL": shell, _site.IS_GUEST: "1"}, terminal)
         return {"words": login.words, "variables": login.variables, "folder": os.getcwd()}
 
     # ---- watches ----

@@ -112,8 +112,8 @@ class NetworkAttempt(CommandAttempt):
             node.line.tell("close_each", stream=stream)
 
     def _on_raised(self, node: Node, local_rank: int, text: str, is_refusal: bool = False) -> None:
-        """Without hooks, only a process that can't be started has this message."""
-        super()._on_raised(node, COMMAND, text)
+        """Without hooks, this message tells of a withheld variable, or of a process that can't be started."""
+        super()._on_raised(node, COMMAND, text, is_refusal)
 
     def _end_command(self, node: Node, status: int) -> None:
         """A launcher fails if any of its processes has, so each host's latest files may be torn."""
