@@ -36,8 +36,7 @@ class Surroundings:
     has_network: bool
     path_variables: dict[str, str]
     variables: dict[str, str]
-    stand_ins: dict[str, str]  # for tokens
-    unsent_variables: list[str]
+    unsent_variables: list[str]  # The user's Python code mustn't miss these.
     real_home: str
     caches: list[str]  # of _caches.py
     runs_once: bool = False
@@ -184,8 +183,7 @@ class Mirror:
         paths = dict(around.path_variables)
         if not _missed.is_logged():  # The overlay must see the lookups.
             paths = {name: self.locate(path) for name, path in paths.items()}
-        own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
-               "PWD": self.locate(around.working_folder), **self._temporary_variables}
+        own = {"MYCEL_RANKS_MIRROR": self.root, "PWD": self.locate(around.working_folder), **self._temporary_variables}
         if around.tool_folders:  # behind the lent environment, and before the system
             lent, *system = os.get_exec_path()
             own["PATH"] = os.pathsep.join([lent, *around.tool_folders, *system])
@@ -194,7 +192,7 @@ class Mirror:
         without_network = {}
         if not around.has_network:
             offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
-            without_network = offline | around.stand_ins | {"WANDB_MODE": "offline"}
+            without_network = offline | {"WANDB_MODE": "offline"}
         variables = without_network | paths | own | around.variables
         if around.uv_shim:
             variables["PATH"] = f"{self._scratch}/bin:{variables.get('PATH', os.environ['PATH'])}"

@@ -25,7 +25,7 @@ from mycel._ranks._paths import KEPT_PREFIX
 from mycel._ranks._tools import Tools
 from mycel._ranks._wording import Alert
 from mycel._scheduler import _tasks
-from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
+from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets
 from mycel._shipping import _imports, _packages
 from mycel._workers._world import is_within
 
@@ -263,8 +263,7 @@ class Payload:
         reach, points = self._options.reach, self.mounts.select_points(with_environment)
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
                 "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),
-                "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
-                "unsent_variables": _launch_variables.list_unsent(),
+                "variables": shared | dict(reach.env), "unsent_variables": _environment.list_users_variables(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
                 "caches": _caches.list_folders(_launch_hub.variables())}
 
@@ -323,7 +322,7 @@ class CommandPayload(Payload):
         variables = _environment.collect_variables(with_environment) | dict(self._options.reach.env)
         if self.tools.uv.skips_sync:
             variables["UV_NO_SYNC"] = "1"
-        own = {"variables": variables, "unsent_variables": [], "runs_once": True,
+        own = {"variables": variables, "unsent_variables": _environment.list_secret_variables(), "runs_once": True,
                "tool_folders": self.tools.path_folders, "uv_shim": self.tools.uv.shim}
         return super().surroundings(with_environment) | own
 
