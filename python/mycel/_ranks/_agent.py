@@ -8,6 +8,7 @@
                   last_fence, strays, fetch            at the end
                   join_network, start_each, close_each, traffic, distrust    for `job run --per` (_network)
                   those of _access/_service.py         for shells, ports and the idle limit
+                  those of _input_feed.py              for the standard input
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
                   missed_variable                      from any Python that reads a withheld one (_site.py)
@@ -32,6 +33,7 @@ from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
 from mycel._ranks import _site, _transfer, _withheld
 from mycel._ranks._access._service import Service
+from mycel._ranks._input_feed import Feed
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -76,8 +78,10 @@ class Agent:
         self._settled_round = 0  # the latest one before a barrier that its ranks have passed
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
         self._access = Service(home, scratch, self._list_leaders, self._complete_variables)
-        self._line = self._access.streams.line = Line(reader, writer, {
+        self._input = Feed()
+        self._line = self._access.streams.line = self._input.line = Line(reader, writer, {
             **self._access.handlers,
+            **self._input.handlers,
             "verbose": self._on_verbose,
             "name": self._on_name,
             "probe": self._on_probe,
@@ -182,7 +186,7 @@ class Agent:
         own = self._command_variables = {"PYTHONUNBUFFERED": "1"} | self._complete_variables(variables)  # for a pipe
         try:
             self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
-                                                   self._echo_prefix("job"))
+                                                   self._echo_prefix("job"), self._input.descriptor)
         except OSError as error:
             cause = _processes.explain_failed_start(words[0], own, error)
             self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {cause}")
@@ -243,7 +247,7 @@ class Agent:
         _network.join(self._scratch, [Place(*row) for row in places], index, has_ssh, given)
 
     def _on_start_each(self, words: list[str], variables: list[dict[str, str]], gpus: list[str]) -> None:
-        self._ranks += _network.start_each(self._line, self._home, words, variables, gpus)
+        self._ranks += _network.start_each(self._line, self._home, words, variables, gpus, self._input.descriptor)
 
     def _on_close_each(self, stream: int) -> None:
         for rank in self._ranks:
@@ -303,7 +307,8 @@ class Agent:
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
-                                                              self._echo_prefix(f"rank {rank}"), folder))
+                                                              self._echo_prefix(f"rank {rank}"), self._input.descriptor,
+                                                              folder))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
         if self._replicas:

@@ -3,7 +3,6 @@
 The job's command runs in that environment's Python (tools/job/python.c), so `sys` describes it.
 """
 import contextlib
-import fcntl
 import importlib.metadata
 import json
 import mmap
@@ -15,7 +14,6 @@ import shutil
 import site
 import subprocess
 import sys
-import termios
 import urllib.parse
 from collections.abc import Iterator
 
@@ -59,15 +57,6 @@ def is_activated() -> bool:
     """Tells whether this Python has packages of the user's, in an environment or by `pip install --user`."""
     has_user_packages = bool(site.ENABLE_USER_SITE) and site.USER_SITE in sys.path
     return has_user_packages or not is_system(os.path.realpath(sys.prefix))
-
-
-def has_input() -> bool:
-    """Tells whether a file or a pipe has bytes for this process. An empty pipe may just be ssh's."""
-    try:
-        unread = fcntl.ioctl(0, termios.FIONREAD, bytes(4))
-    except OSError:
-        return False
-    return not os.isatty(0) and int.from_bytes(unread, sys.byteorder) != 0
 
 
 def may_mount_unasked(folder: str) -> bool:

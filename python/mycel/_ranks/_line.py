@@ -72,12 +72,12 @@ class Line:
         """Sends a message that gets no answer. After the line's end, it does nothing."""
         self._write(verb, 0, fields, data)
 
-    async def ask(self, verb: str, **fields: object) -> dict[str, Any]:
+    async def ask(self, verb: str, data: bytes = b"", /, **fields: object) -> dict[str, Any]:
         """Sends a message, and returns the result of the other end's handler. Raises LineEnded."""
         self._check_open()
         number = next(self._numbers)
         self._open[number] = asyncio.get_running_loop().create_future()
-        self._write(verb, number, fields)
+        self._write(verb, number, fields, data)
         try:
             return await self._open[number]
         finally:

@@ -108,12 +108,12 @@ class RankProcess:
     """A running rank, or the command of `job run`.
 
     `relayed` has the streams that go to the command, and with a `prefix` also to this machine's owner. Like torchrun's
-    workers, it leads a session. With `is_command`, a rank is a command of `job run --per`: it has no input, and its
-    children may outlast its success.
+    workers, it leads a session. With `is_command`, a rank is a command of `job run --per`, whose children may
+    outlast its success.
     """
 
     def __init__(self, line: Line, local_rank: int, words: list[str], variables: dict[str, str], relayed: int,
-                 prefix: str, folder: str | None = None, is_command: bool = False) -> None:
+                 prefix: str, stdin: int | None, folder: str | None = None, is_command: bool = False) -> None:
         self._is_command = is_command or local_rank == COMMAND
         self._line, self._local_rank, self._prefix = line, local_rank, prefix
         self._rank, self._error_path = variables.get("RANK", "-"), variables.get(ERROR_FILE, "")
@@ -124,7 +124,7 @@ class RankProcess:
         if relayed & STDERR:
             errors = subprocess.PIPE
         self._process = subprocess.Popen(words, env=variables, stdout=output, stderr=errors, start_new_session=True,
-                                         stdin=subprocess.DEVNULL if self._is_command else None, cwd=folder,
+                                         stdin=stdin, cwd=folder,
                                          preexec_fn=functools.partial(_prepare_child, is_lent=bool(prefix)))
         log.debug("rank %s has started, as process %d", self._rank, self._process.pid)
         self.pid = self._process.pid

@@ -17,9 +17,10 @@ MESSAGE = "the script reads the variable {0}, which only the job's starter has: 
 def _report_variable(name: str) -> None:
     """Has the job ended, and keeps the reader from going on with a default. The agent answers after its signal."""
     if IS_GUEST not in os.environ:
+        import contextlib
         import json
         import socket
-        with socket.socket(socket.AF_UNIX) as line:
+        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as line:
             line.connect(FOLDER + "/agent")
             request = ["missed_variable", {"name": name, "is_kernel": "ipykernel" in sys.modules}]
             line.sendall(json.dumps(request).encode() + b"\n")

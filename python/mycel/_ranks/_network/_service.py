@@ -55,7 +55,7 @@ def join(scratch: str, places: list[Place], index: int, has_ssh: bool, given: di
 
 
 def start_each(line: Line, home: str, words: list[str], variables: list[dict[str, str]],
-               gpus: list[str]) -> list[_processes.RankProcess]:
+               gpus: list[str], stdin: int | None) -> list[_processes.RankProcess]:
     """Starts a process for each entry of `variables`, and with `gpus` near the GPU at that PCI address."""
     started = []
     for local_rank, own in enumerate(variables):
@@ -64,7 +64,7 @@ def start_each(line: Line, home: str, words: list[str], variables: list[dict[str
         with _processes.bound_near(home, gpus[local_rank]) if gpus else contextlib.nullcontext():
             try:
                 started.append(_processes.RankProcess(line, local_rank, words, whole, STDOUT | STDERR, prefix,
-                                                      is_command=True))
+                                                      stdin, is_command=True))
             except OSError as error:
                 cause = _processes.explain_failed_start(words[0], whole, error)
                 line.tell("raised", local_rank=local_rank, text=f"{words[0]}: {cause}")
