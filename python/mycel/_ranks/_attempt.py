@@ -66,7 +66,7 @@ class Attempt:
         self._warnings: set[str] = set()
         self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
         self._started = 0.0
-        self._has_joined = False
+        self._has_joined = self._has_missed = False
         self._signal = 0
         self._is_stopped = self._is_peer_stopping = self._has_lost_peer = False
         self._drops = _endings.Drops()
@@ -327,6 +327,13 @@ class Attempt:
             say(text)
         self._end(Outcome(text=text, is_final=True))
         self._outcome.result().status = self._outcome.result().status or 1
+
+    def _miss(self, text: str) -> None:
+        """Fails the job since it lacks something of the user's. Only the first such cause is shown."""
+        if not self._has_missed:
+            self._has_missed = True
+            self._fail_for_files(text)
+            self._outcome.result().is_final = True  # A restart would lack it, too.
 
     def _lose_mounts(self, text: str) -> None:
         """Fails the job and drops its lenders, whose ranks would wait for the mounts' server, even after SIGKILL."""
