@@ -24,7 +24,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from mycel._ranks import _input_source
-from mycel._ranks._input_feed import INHERITED, KEY_MODES, LOCAL_MODES, MAX_PIECE_BYTES, PIPE, TERMINAL
+from mycel._ranks._input_feed import INHERITED, KEY_MODES, LOCAL_MODES, MAX_PIECE_BYTES, PIPE, REMEDY, TERMINAL
 from mycel._ranks._input_source import STDIN, Source
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._node import Node
@@ -35,7 +35,6 @@ NOTHING, FILE, STREAM = "nothing", "file", "stream"  # the kinds of input, besid
 FIRST_PIECE_BYTES, PIECE_GROWTH = 4096, 4  # A job that never reads gets only the first piece.
 KEYS_SECONDS = 0.02  # between two looks at the user's terminal, while a process waits for it
 LINE_BYTES = 4096  # a terminal's longest line
-REMEDY = "Give it a file by '< FILE', or no input by '< /dev/null'"
 
 
 def _identify(state: os.stat_result) -> str:
@@ -96,7 +95,6 @@ class Input:
         self._readers: dict[Node, int] = {}  # the hosts that wait for the terminal, each with its KEY_MODES
         self._has_reader = asyncio.Event()
         self._users_modes: int | None = None  # the user's KEY_MODES, while the terminal has the job's
-        self._has_missed = False
 
     def _rewind(self, is_restart: bool) -> str:
         """Returns the reason why this attempt can't get the input from its beginning, or an empty text."""
@@ -114,9 +112,7 @@ class Input:
         return "an earlier attempt has emptied that pipe" if self._facts.get("is_used") else ""
 
     def _fail(self, node: Node, cause: str, remedy: str = REMEDY) -> None:
-        if not self._has_missed:
-            self._has_missed = True
-            self._miss(f"the job reads its standard input on {node.host.name}, but {cause}. {remedy}")
+        self._miss(f"the job reads its standard input on {node.host.name}, but {cause}. {remedy}")
 
     def handlers(self, node: Node) -> Handlers:
         return {"input_reader": functools.partial(self._on_reader, node)}

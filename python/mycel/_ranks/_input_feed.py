@@ -25,6 +25,8 @@ INHERITED, PIPE, TERMINAL = "inherited", "pipe", "terminal"
 USUAL_PIPE_BYTES, MAX_PIECE_BYTES = 1 << 16, 1 << 20  # a pipe's room by default, and its usual limit
 F_SETPIPE_SZ = 1031  # Some of conda's Pythons lack the name.
 FIRST_LOOK_SECONDS, LOOK_GROWTH, MAX_LOOK_SECONDS = 0.001, 1.5, 0.1  # Linux has no event for an emptied pipe.
+PASTE_SECONDS = 0.01  # until the next look after a line, since further lines may wait
+REMEDY = "Give it a file by '< FILE', or no input by '< /dev/null'"
 BAIT = b" "  # A withheld pipe has one byte, whose loss shows a reader. That reader then waits for the rest of its line.
 LOCAL_MODES, CONTROL_KEYS = 3, 6  # places in the list of `termios`
 KEY_MODES = termios.ICANON | termios.ECHO
@@ -62,9 +64,7 @@ class Feed:
             self.descriptor, inlet = os.pipe()
             self._inlet = Descriptor(inlet)
         else:
-            inlet, self.descriptor = os.openpty()
-            self._inlet = Descriptor(inlet)
-            self.line.spawn(self._watch_terminal(self.descriptor))
+            self._open_terminal()
 
     def _on_close(self) -> None:
         self._is_closed = True
@@ -105,6 +105,21 @@ class Feed:
 
     # ---- a terminal ----
 
+    def _open_terminal(self) -> None:
+        try:
+            inlet, self.descriptor = os.openpty()
+        except OSError as error:
+            self._on_open(PIPE)
+            self.line.spawn(self._refuse_reader(f"its host can't open a terminal: {error.strerror}"))
+            return
+        self._inlet = Descriptor(inlet)
+        self.line.spawn(self._watch_terminal(self.descriptor))
+
+    async def _refuse_reader(self, cause: str) -> None:
+        if (await self._on_withhold())["is_read"]:
+            self.line.tell("raised", local_rank=0, is_refusal=True,
+                           text=f"the job reads its standard input, but {cause}. {REMEDY}")
+
     def _on_keys(self, data: bytes = b"") -> None:
         """A line without its newline was sent by Ctrl-D, and needs that key here, too."""
         assert self._inlet
@@ -112,7 +127,7 @@ class Feed:
         if not data or (settings[LOCAL_MODES] & termios.ICANON and not data.endswith(b"\n")):
             data += settings[CONTROL_KEYS][termios.VEOF]
         self._inlet.try_write(data)
-        self._told = None
+        self._told, self._pause = None, PASTE_SECONDS
 
     async def _watch_terminal(self, terminal: int) -> None:
         """Linux lets one reader of a terminal wait at a time. So a read of no bytes fails just while another waits."""
@@ -124,7 +139,7 @@ class Feed:
                 os.read(probe, 0)
                 is_blocked = False
             except BlockingIOError:
-                is_blocked = True
+                is_blocked = not count_unread(terminal)  # Otherwise it is about to wake.
             state = is_blocked, termios.tcgetattr(terminal)[LOCAL_MODES] & KEY_MODES
             if state != self._told:
                 self._told = state
