@@ -26,6 +26,7 @@ The command runs an attempt
     _attempt, _run_once     an attempt of `torchrun`, and its subclass for `job run`
     _outcome, _gpu_plan     an attempt's end, and the GPUs that a plan may count on
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
+    _input, _input_source   the job's standard input, and the user's descriptor that it comes from
     _keys                   the keys of the ranks' torch.distributed.Store
     _mount_server           the server of the mounted folders; _mount_notices has the texts of its notices
     _own_mount              this machine's own mounts, in a frozen job
@@ -44,6 +45,7 @@ An agent
     _agent, _processes      its messages, and its child processes
     _mirror                 the sent files in a lender's sandbox
     _missed, _strays        the paths that the job misses there, and the files that it writes outside of the mounts
+    _input_feed, _withheld  the standard input of its processes, and their watch on withheld variables
     _exports                the variables that a launcher passes to its ranks
 
 Shells, ports and ssh

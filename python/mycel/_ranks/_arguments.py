@@ -319,8 +319,6 @@ def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[s
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
     options.nnodes = tuple(options.nnodes or (1, 1))
-    if is_first and not flags.get("has_session") and _environment.has_input():
-        say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     project = _environment.find_project()
     if project:
         options.mount = [project, *options.mount]

@@ -25,6 +25,7 @@ from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _plan, 
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
+from mycel._ranks._input import Input
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
@@ -72,6 +73,7 @@ class Attempt:
         self._drops = _endings.Drops()
         self._restored = Restored(job.findings.restored)
         self._access = Server(job.options, job.mesh)
+        self._input = Input(job, self._miss)
         self._has_restarted_ranks = False  # by a launcher in the command
 
     @property
@@ -192,7 +194,8 @@ class Attempt:
             "store": self._on_store, "publish": self._on_publish, "collective_failed": self._on_collective_failed,
             "raised": self._on_raised, "error_file": self._on_error_file, "exited": self._on_exited,
         }
-        return {verb: functools.partial(method, node) for verb, method in methods.items()} | self._access.handlers(node)
+        own = {verb: functools.partial(method, node) for verb, method in methods.items()}
+        return {**own, **self._access.handlers(node), **self._input.handlers(node)}
 
     def _on_output(self, node: Node, local_rank: int, stream: int, data: bytes) -> None:
         self._streams[node.ranks[local_rank], stream].write(data)
@@ -416,6 +419,7 @@ class Attempt:
         self._access.listen(self.id, self._nodes)
         self._record_start()
         self._begin_ranks()
+        self._input.begin(self._nodes)
         self._start_processes()
         watches = [node.watch_unmounted(self._own_start) for node in lenders]
         if not self._options.per:  # Its programs listen for each other.
@@ -521,6 +525,7 @@ class Attempt:
         number, seconds = outcome.stop_signal, self._options.shutdown_timeout
         stops = [node.line.ask("stop", number=number, seconds=seconds) for node in self._nodes]
         await asyncio.gather(*stops, return_exceptions=True)
+        await self._input.close()
         await self._access.close()
         sys.stdout.flush()
         if outcome.text:

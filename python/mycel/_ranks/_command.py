@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _briefing, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
+from mycel._ranks import _arguments, _briefing, _edits, _input, _log, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._figures import Figures
 from mycel._ranks._findings import Findings
@@ -203,6 +203,7 @@ def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
         log.debug("mycel %s, Python %s, %s", _version.read(), platform.python_version(), platform.platform())
     os.environ.update(options.reach.env)
     findings = order.findings or Findings()
+    findings.input = findings.input or _input.describe()
     try:
         return Command(options, order, findings).run()
     except _errors.NoPeer:
