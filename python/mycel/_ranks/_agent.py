@@ -31,7 +31,7 @@ from typing import Any
 
 from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
-from mycel._ranks import _site, _transfer, _withheld
+from mycel._ranks import _appends, _site, _transfer, _withheld
 from mycel._ranks._access._service import Service
 from mycel._ranks._input_feed import Feed
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
@@ -64,6 +64,7 @@ class Agent:
         self._mirror: Mirror | None = None
         self._strays: dict[str, _strays.Stray] = {}  # at the end
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
+        self._writes = _appends.Writes(scratch)
         self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
         self._command: _processes.RankProcess | None = None  # of `job run`
@@ -465,8 +466,9 @@ class Agent:
         sent = await _transfer.send(self._line, replica.root, changes)
         missed = list(replica.missed & sent.keys())
         replica.note(sent)
+        appended = self._writes.take_appended(replica.root, [name for name, entry in sent.items() if entry.size])
         log.debug("sent %d changes of --output", len(sent))
-        return {"rows": sent, "settled_round": self._settled_round, "missed": missed,
+        return {"rows": sent, "settled_round": self._settled_round, "missed": missed, "appended": appended,
                 "unreadable": list(replica.unreadable)}
 
     def _on_apply(self, folder: str, rows: _transfer.Rows) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from types import ModuleType, TracebackType
 from typing import Any
 
-from mycel._ranks import _launchers, _rank
+from mycel._ranks import _appends, _launchers, _rank
 from mycel._ranks._intercept import Call, Given, intercept, replace
 from mycel._ranks._steps import Steps
 from mycel._scripts import _launch_libraries, _reports
@@ -289,6 +289,8 @@ def install() -> None:
         _sort_listings()
     if _rank.MIRROR and not _is_mounted("."):
         _watch_missed_files()
+    if _rank.MIRROR and folders["output"]:
+        _appends.log_writes(os.path.dirname(_rank.AGENT), folders["output"])
     if _rank.MIRROR:
         changes["torch.distributed.fsdp"] = changes["torch.distributed._composable.fsdp"] = _change_sharding
     _launch_libraries.change_on_import(changes)

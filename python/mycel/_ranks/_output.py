@@ -9,6 +9,7 @@ Invariants
      For that, the ranks of a barrier tell each other the latest rounds that they have waited for.
   4. An empty file replaces no lower host's version that its host has never had.
   5. No other host's deletion destroys a file that predates the job (mycel/_ranks/_deleted.py).
+  6. An append to an outdated copy replaces nothing, and fails the job (mycel/_ranks/_appends.py).
 """
 import asyncio
 import contextlib
@@ -16,12 +17,13 @@ import dataclasses
 import functools
 import os
 import pathlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from mycel._base import _secret_files
 from mycel._ranks import _deleted, _transfer
 from mycel._ranks._console import plain
 from mycel._ranks._line import Line, LineEnded
+from mycel._ranks._paths import name_kept_folder, name_member_folder, shorten
 from mycel._ranks._replica import MISSING, Replica
 from mycel._scripts import _launch
 from mycel._workers._world import is_within
@@ -81,8 +83,8 @@ class Copy:
 class Folder:
     """One folder of --output. The callers of its coroutines hold the lock of `Output`."""
 
-    def __init__(self, path: str, job_id: str) -> None:
-        self.path = path
+    def __init__(self, path: str, job_id: str, fail: Callable[[str], None]) -> None:
+        self.path, self._kept, self._fail = path, name_kept_folder(job_id), fail
         self._deleted = _deleted.DeletedFiles(os.path.realpath(path), job_id)
         self.replica = Replica(path, _is_private, self._deleted.discard)
         self._deleted.protected = {os.path.join(self.replica.root, name) for name in self.replica.known}
@@ -115,8 +117,20 @@ class Folder:
         _launch.say(f"several hosts have written {plain(os.path.join(self.replica.root, name))}, with no barrier "
                     f"between them. Only {winner}'s version stays{advice}")
 
-    def _merge(self, host: int, changes: _transfer.Entries, settled_round: int, missed: set[str]) -> None:
-        """Applies those of a host's changes to the primary copy that invariants 3 and 4 allow.
+    def _refuse_append(self, name: str, entry: _transfer.Entry, copy: Copy) -> None:
+        """Keeps a host's version of a file beside the folder, and fails the job."""
+        shown = shorten(os.path.join(self.path, name))
+        kept = os.path.join(self._kept, name_member_folder(copy.member), shown.lstrip("/"))
+        if os.path.lexists(kept):
+            kept += f".{self._round}"
+        copy.inbox.place(name, entry, kept)
+        self._fail(f"{plain(shown)} lacks the lines that ranks on {copy.member} have added, since another host wrote "
+                   f"its own copy meanwhile; {plain(kept)} has them. Use --mount {plain(shorten(self.path))}, with "
+                   "which all hosts share that folder, or give each rank its own file")
+
+    def _merge(self, host: int, changes: _transfer.Entries, settled_round: int, missed: set[str],
+               appended: set[str]) -> None:
+        """Applies those of a host's changes to the primary copy that invariants 3, 4 and 6 allow.
 
         The host never got the latest version of the `missed` paths, since its ranks had these open.
         """
@@ -126,6 +140,9 @@ class Folder:
             written_round, writer = self._writes.get(name, (0, host))
             is_merely_opened = name in missed and entry.kind == _transfer.FILE and not entry.size
             is_concurrent = written_round > settled_round or is_merely_opened
+            if name in appended and host != writer and (is_concurrent or name in missed):
+                self._refuse_append(name, entry, copy)
+                continue
             if not is_concurrent or host <= writer:
                 accepted[name] = entry
             if host != writer and is_concurrent:
@@ -139,7 +156,10 @@ class Folder:
         for name in accepted.keys() - applied:
             if accepted[name].kind == _transfer.FILE and not self.replica.stays_inside(name, MISSING):
                 raise PermissionError(f"another host has written {plain(name)}, which lies behind a link here")
-            self._warn_of_conflict(name, accepted[name], copy)
+            if name in appended:
+                self._refuse_append(name, accepted[name], copy)
+            else:
+                self._warn_of_conflict(name, accepted[name], copy)
         copy.outdated |= changes.keys()
         self._record(applied, host)
 
@@ -155,7 +175,8 @@ class Folder:
         self._record(set(own), THIS_MACHINE)
         self._warn_of_unreadable(self.replica.unreadable)
         if copy:
-            self._merge(host, _transfer.read_entries(answer["rows"]), answer["settled_round"], set(answer["missed"]))
+            self._merge(host, _transfer.read_entries(answer["rows"]), answer["settled_round"], set(answer["missed"]),
+                        set(answer["appended"]))
             self._warn_of_unreadable(answer["unreadable"], copy.member)
             copy.inbox.clear()
 
@@ -172,10 +193,10 @@ class Folder:
 
 
 class Output:
-    """All folders of --output, and the count of their rounds."""
+    """All folders of --output, and the count of their rounds. `fail` fails the job with a cause."""
 
-    def __init__(self, paths: list[str], job_id: str = "") -> None:
-        self.folders = [Folder(path, job_id) for path in find_outermost(paths)]
+    def __init__(self, paths: list[str], job_id: str = "", fail: Callable[[str], None] = _launch.say) -> None:
+        self.folders = [Folder(path, job_id, fail) for path in find_outermost(paths)]
         self.lock = asyncio.Lock()
         self._round = 0
 
