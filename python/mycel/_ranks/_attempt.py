@@ -399,7 +399,7 @@ class Attempt:
             return
         lenders = [node for node in self._nodes if not node.host.is_local]
         if self._options.outputs and lenders:
-            self._output = Output(self._options.outputs, self.id)
+            self._output = Output(self._options.outputs, self.id, self._fail_for_files)
         await self._open_agents()
         if mounting := [node for node in self._nodes if node.has_mounts]:
             await self._serve_mounts(mounting)
