@@ -106,6 +106,22 @@ const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct
     return rival;
 }
 
+static bool is_in_the_way(const struct gang_host *h, const struct gang_claim *held, const struct gang_claim *waiting)
+{
+    const struct gang_request *holder = &held->request, *r = &waiting->request;
+    if (!goes_before(held, waiting)) return false;
+    if (holder->is_exclusive || r->is_exclusive || !gang_turns_has_load_room(h, waiting)) return true;
+    if (r->card_count) return held->cards & r->usable;
+    return !holder->card_count && !(holder->is_sized && r->is_sized);
+}
+
+bool gang_host_is_awaited(const struct gang_host *h, const struct gang_claim *held)
+{
+    for (const struct gang_claim *c = h->claims; c < h->claims + h->count; c++)
+        if (c->is_busy && is_in_the_way(h, held, c)) return true;
+    return false;
+}
+
 // The units that held and earlier claims leave to a waiting one (sched/gang_turns.h).
 static uint64_t find_left(const struct gang_host *h, const struct gang_claim *waiting, const struct sched_gpus *gpus,
                           uint64_t occupied)
@@ -172,9 +188,9 @@ enum gang_answer gang_host_answer(struct gang_host *h, const struct gang_request
     uint64_t cards;
     c = insert_claim(h, r, now_ms);
     c->waits_for_outsiders = sched_gpus_wait_for_outsiders(gpus, need_of(r, UINT64_MAX));
-    const bool is_busy = !find_cards(h, c, gpus, occupied, &cards);
-    c->has_waited = has_waited || is_busy;
-    if (is_busy) return GANG_BUSY;
+    c->is_busy = !find_cards(h, c, gpus, occupied, &cards);
+    c->has_waited = has_waited || c->is_busy;
+    if (c->is_busy) return GANG_BUSY;
     if (r->want == GANG_WAIT) return !r->takes_turns && sched_gpus_contended(gpus, cards) ? GANG_CONTENDED : GANG_FREE;
     c->is_held = true;
     c->cards = cards;

@@ -79,6 +79,7 @@ struct gang_claim {
     uint64_t until_ms;
     bool is_held;
     bool has_waited;           // It has been BUSY.
+    bool is_busy;              // at its latest request
     bool waits_for_outsiders;  // at its latest request
     uint64_t cards;
     struct gang_room room;  // at its latest request
@@ -105,6 +106,8 @@ void gang_host_remove(struct gang_host *h, const struct core_hash *job);
 const struct gang_claim *gang_host_find(const struct gang_host *h, const struct core_hash *job);  // NULL: none
 // A claim that the waiting one has to let go first, if possible a held one. NULL: there is none.
 const struct gang_claim *gang_host_rival(const struct gang_host *h, const struct gang_claim *waiting);
+// Does a job wait for the cards, the processors or the share that this claim holds?
+bool gang_host_is_awaited(const struct gang_host *h, const struct gang_claim *held);
 uint64_t gang_host_cards(const struct gang_host *h);  // that claims hold
 
 // ---- a leader ----

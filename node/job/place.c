@@ -211,6 +211,15 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
     return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
 }
 
+bool ranks_place_is_awaited(const struct ranks *all, const struct ranks_place *p, const struct gang_claim *held)
+{
+    struct sched_gpus view;
+    view_gpus(all, p, &view);
+    for (uint64_t cards = held->cards; cards; cards &= cards - 1)
+        if (view.gpu[__builtin_ctzll(cards)].other_turn_ms) return true;
+    return gang_host_is_awaited(&all->claims, held);
+}
+
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)

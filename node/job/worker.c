@@ -299,7 +299,8 @@ void verb_ranks_bind(void *own, struct session *s)
         return;
     }
     if (session_flag(s, "usage") && claim) {
-        session_end(s, 0, json_pack("{s:o}", "gpu_percent", find_gpu_percent(devices, claim->cards)));
+        session_end(s, 0, json_pack("{s:o, s:b}", "gpu_percent", find_gpu_percent(devices, claim->cards), "is_awaited",
+                                    ranks_place_is_awaited(all, p, claim)));
         return;
     }
     if (session_flag(s, "traffic")) {

@@ -80,12 +80,13 @@ class Activity:
         self._ticks = 0
         self._reads: dict[str, float] = {}  # by terminal
 
-    def _read_gpu_percent(self) -> int | None:
-        """Returns the utilisation of the job's busiest GPU. None: the peer has no reading."""
+    def _ask_peer(self) -> tuple[int | None, bool]:
+        """Returns the utilisation of the job's busiest GPU, if known, and whether another job waits for its place."""
         with contextlib.suppress(Error), Mesh(self._home) as mesh:
-            percent = mesh.command("ranks_bind", usage=True).get("gpu_percent")
-            return None if percent is None else int(percent)
-        return None
+            usage = mesh.command("ranks_bind", usage=True)
+            percent = usage.get("gpu_percent")
+            return None if percent is None else int(percent), bool(usage.get("is_awaited"))
+        return None, False
 
     def look(self, last_key: float, has_gpus: bool) -> dict[str, object]:
         """Reports whether the job was in use since the last look, and which signs this host can see. It may block."""
@@ -96,12 +97,14 @@ class Activity:
         ticks += round((own.children_user + own.children_system) * os.sysconf("SC_CLK_TCK"))
         has_written = self.files.look(sum(count_written_bytes(process.pid) for process in processes))
         reads = {path: _find_last_read(path) for path in _process_tree.find_terminals(processes)}
-        percent = self._read_gpu_percent() if has_gpus else 0
+        percent, is_awaited = self._ask_peer()
+        if not has_gpus:
+            percent = 0
 
         has_typed = last_key > before or not reads.items() <= self._reads.items()
         cores = (ticks - self._ticks) / os.sysconf("SC_CLK_TCK") / (self._looked - before)
         is_active = has_typed or cores > BUSY_CORES or has_written or (percent or 0) > BUSY_GPU_PERCENT
-        signs = f"keys: {has_typed}; processors: {cores:.2f}; files: {has_written}; GPU: {percent} %"
+        signs = f"keys: {has_typed}; processors: {cores:.2f}; files: {has_written}; GPU: {percent} %; awaited: {is_awaited}"
         self._ticks, self._reads = ticks, reads
-        return {"is_active": is_active, "signs": signs,
+        return {"is_active": is_active, "is_awaited": is_awaited, "signs": signs,
                 "sees_processes": _process_tree.is_visible(), "sees_gpus": percent is not None}

@@ -2,8 +2,11 @@
 
     in use --no sign for the limit, less the notice--> warned --no sign for the notice--> ended
        ^-------------------- any sign ----------------------'
+
+The limit of --idle or of a host's owner is *firm*. The default one holds only while another job waits for the place.
 """
 import enum
+import math
 
 NOTICE_SECONDS = 600
 MAX_LOOK_SECONDS, LOOKS = 10.0, 12  # A peer reads its GPUs as often. A short limit has at least so many looks.
@@ -23,21 +26,28 @@ def describe_seconds(seconds: float) -> str:
 
 
 class IdleClock:
-    """Pure. All times are seconds of one clock."""
+    """Pure. All times are seconds of one clock. `limit` is the one that holds now, which may be infinite."""
 
-    def __init__(self, limit: float, now: float) -> None:
-        self.limit, self.last_use = limit, now
-        self.notice = min(NOTICE_SECONDS, limit / 2)
-        self.look_seconds = min(MAX_LOOK_SECONDS, limit / LOOKS)
+    def __init__(self, firm_limit: float, now: float, awaited_limit: float = math.inf) -> None:
+        self.limit = self.firm_limit = firm_limit
+        self.least_limit, self.last_use = min(firm_limit, awaited_limit), now
+        self.look_seconds = min(MAX_LOOK_SECONDS, self.least_limit / LOOKS)
         self._warned: float | None = None
 
-    def step(self, is_active: bool, now: float) -> Step:
+    @property
+    def notice(self) -> float:
+        return min(NOTICE_SECONDS, self.limit / 2)
+
+    def step(self, is_active: bool, now: float, is_awaited: bool = False) -> Step:
         """Takes a look's result. The end comes a whole notice after the warning, even if a drop has delayed that."""
+        self.limit = self.least_limit if is_awaited else self.firm_limit
         if is_active:
             self.last_use, self._warned = now, None
+        elif now < self.last_use + self.limit - self.notice:
+            self._warned = None
         elif self._warned is not None:
             return Step.END if now >= self._warned + self.notice else Step.NONE
-        elif now >= self.last_use + self.limit - self.notice:
+        else:
             self._warned = now
             return Step.WARN
         return Step.NONE

@@ -1,6 +1,7 @@
 """The attempt's watches on its hosts: for a server that nobody can reach, and for an interactive job that lies idle."""
 import asyncio
 import contextlib
+import math
 import time
 
 from mycel._ranks import _recorder
@@ -54,12 +55,13 @@ class IdleWatch:
         self._written = 0
         self._told: set[str] = set()
         self._blind: set[str] = set()  # the hosts that had no reading of their GPUs at the last look
-        limit = options.idle
+        self._is_awaited = False  # Another job waited for one of its places at the last look.
+        limit = options.idle or math.inf
         strictest = min(nodes, key=lambda node: node.host.idle_seconds or float("inf")).host
         if 0 < strictest.idle_seconds < limit:
             limit = strictest.idle_seconds
             say(f"note: {strictest.name}'s owner ends such a job after {describe_seconds(limit)} without use")
-        self._clock = IdleClock(limit, time.monotonic())
+        self._clock = IdleClock(limit, time.monotonic(), options.awaited_idle or math.inf)
         for node in nodes:
             node.line.tell("watch_activity", folders={} if node.has_mounts else options.mounts.folders)
 
@@ -74,6 +76,7 @@ class IdleWatch:
         except LineEnded:
             return True  # The loss ends the attempt.
         log.debug("the job's use on %s: %s", node.host.name, plain(report["signs"]))
+        self._is_awaited |= bool(report["is_awaited"])
         if not report["sees_processes"]:
             self._say_once(f"note: the job has no idle limit, since its sandbox on {node.host.name} has no /proc")
             return True
@@ -86,10 +89,14 @@ class IdleWatch:
         log.debug("the job's use of its mounts: %d bytes", self._written - before)
         return self._written > before
 
+    def _describe_rival(self) -> str:
+        return "" if self._clock.limit == self._clock.firm_limit else " while another job waits for its place"
+
     def _warn(self) -> None:
         clock = self._clock
-        text = (f"warning: the job has been idle for {describe_seconds(clock.limit - clock.notice)}, and ends in "
-                f"{describe_seconds(clock.notice)}. A keystroke, a written file or a computation keeps it")
+        text = (f"warning: the job has been idle for {describe_seconds(clock.limit - clock.notice)}"
+                f"{self._describe_rival()}, and ends in {describe_seconds(clock.notice)}. A keystroke, a written file "
+                "or a computation keeps it")
         if self._blind:
             text += f". The use of a GPU doesn't, since {', '.join(sorted(self._blind))} has no reading of it"
         say(text)
@@ -99,7 +106,8 @@ class IdleWatch:
     async def await_limit(self) -> str:
         """Returns the cause of the job's end."""
         clock, step = self._clock, Step.NONE
-        _recorder.note_facts({"idle_limit_s": round(clock.limit)})
+        _recorder.note_facts({"idle_limit_s": round(clock.least_limit),
+                              "idle_needs_rival": clock.least_limit < clock.firm_limit})
         try:
             while step != Step.END:
                 _recorder.note_idle(int(time.monotonic() - clock.last_use))
@@ -107,8 +115,10 @@ class IdleWatch:
                     self._warn()
                 await asyncio.sleep(clock.look_seconds)
                 self._blind.clear()
+                self._is_awaited = False
                 signs = [*await asyncio.gather(*map(self._is_active, self._nodes)), self._has_written()]
-                step = clock.step(any(signs), time.monotonic())
+                step = clock.step(any(signs), time.monotonic(), self._is_awaited)
         finally:
             _recorder.note_idle(None)
-        return f"the job has ended, since it was idle for {describe_seconds(clock.limit)}; --idle TIME changes that"
+        return (f"the job has ended, since it was idle for {describe_seconds(clock.limit)}{self._describe_rival()}; "
+                "--idle TIME changes that")
