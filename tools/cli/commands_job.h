@@ -38,7 +38,7 @@ static const struct flag job_run_flags[] = {
     {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},
     {"tty", 0, FLAG_SWITCH, NULL, "give the command your terminal, as for pdb (no)", false},
     {"port", 0, FLAG_TEXT, "[LOCAL:]PORT", "port of the job that you reach here; repeatable", true},
-    {"idle", 0, FLAG_DURATION, "TIME", "end a shell, --tty or --port unused so long (" DEFAULT_OF(IDLE_HOURS) "h)",
+    {"idle", 0, FLAG_DURATION, "TIME", "end an unused shell or port (" DEFAULT_OF(IDLE_HOURS) "h if a job waits)",
      false},
     {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing (no)", false},
 };

@@ -58,7 +58,7 @@ enum core_err job_access_read_flags(struct job_access *a, struct args *args, jso
     if (a->has_session) json_object_set_new(flags, "has_session", json_true());
     if (a->has_session && !args->rest_count) take_shell_as_command(args, flags);
     if (!args_has(args, "idle"))
-        json_object_set_new(flags, "idle", json_integer((json_int_t)DEFAULT_IDLE_HOURS * 3600));
+        json_object_set_new(flags, "awaited_idle", json_integer((json_int_t)DEFAULT_IDLE_HOURS * 3600));
     return check_flags(a, args);
 }
 

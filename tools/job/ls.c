@@ -159,8 +159,9 @@ static void print_access(const json_t *row)
     const double idle_s = field_number(row, "idle_s", 0), limit_s = field_number(row, "idle_limit_s", 0);
     snprintf(idle, sizeof idle, "%.0fs", idle_s);
     if (idle_s >= 60) text_seconds(idle, idle_s);
-    snprintf(text, sizeof text, "%s%s%s", idle, limit_s ? "; it ends at " : "",
-             limit_s ? text_seconds(limit, limit_s) : "");
+    snprintf(text, sizeof text, "%s%s%s%s", idle, limit_s ? "; it ends at " : "",
+             limit_s ? text_seconds(limit, limit_s) : "",
+             json_is_true(json_object_get(row, "idle_needs_rival")) ? " if another job waits" : "");
     print_fact("idle", text);
 }
 

@@ -24,7 +24,7 @@ UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "d
                "print-completion")
 SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
 # Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
-ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0}
+ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0, "awaited_idle": 0}
 Options = argparse.Namespace
 
 
