@@ -1,12 +1,10 @@
 #include "tools/job/access.h"
 
 #include <errno.h>
-#include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -108,40 +106,4 @@ int job_access_end(struct job_access *a)
     if (WIFEXITED(ending)) return WEXITSTATUS(ending);
     raw_terminal_restore();
     return EINTR;
-}
-
-// ---- a missing terminal ----
-
-static bool is_bare_interpreter(const struct args *args)
-{
-    static const char *const names[] = {"sh",     "bash",        "dash",     "zsh",   "ksh",  "fish", "csh", "tcsh",
-                                        "python", "python[23]*", "ipython*", "julia", "node", "R",    "irb"};
-    for (size_t i = 1; i < args->rest_count; i++)
-        if (strcmp(args->rest[i], "-i") != 0 && strcmp(args->rest[i], "-l") != 0) return false;
-    for (size_t i = 0; args->rest_count && i < sizeof names / sizeof *names; i++)
-        if (fnmatch(names[i], basename(args->rest[0]), 0) == 0) return true;
-    return false;
-}
-
-const char *job_access_judge_command(const struct job_access *a, const struct args *args)
-{
-    if (a->has_session || !isatty(STDIN_FILENO) || !is_bare_interpreter(args)) return NULL;
-    return "warning: the command gets no terminal, so it will end at once. Add --tty, or use 'mycel job shell'";
-}
-
-void job_access_hear_output(struct job_access *a, struct slice output)
-{
-    const size_t size = MIN(output.size, sizeof a->tail);
-    memmove(a->tail, a->tail + size, sizeof a->tail - size);
-    memcpy(a->tail + sizeof a->tail - size, output.data + output.size - size, size);
-}
-
-// A cut-off pickle raises an EOFError, too, but with another text.
-const char *job_access_judge_failure(const struct job_access *a)
-{
-    static const char *const errors[] = {"EOF when reading a line", "EOFError\n", "EOFError\033[0m\n", "BdbQuit"};
-    for (size_t i = 0; !a->has_session && i < sizeof errors / sizeof *errors; i++)
-        if (memmem(a->tail, sizeof a->tail, errors[i], strlen(errors[i])))
-            return "note: the command has asked for input, but had no terminal. --tty gives it one";
-    return NULL;
 }

@@ -9,14 +9,11 @@
 #include "core/bytes.h"
 #include "tools/job/ports.h"
 
-enum { ACCESS_TAIL_BYTES = 2048 };
-
 // It starts zeroed, but for the ports' `say` and `context`.
 struct job_access {
     struct job_ports ports;
     bool has_session, has_terminal;
-    pid_t client;                  // 0: none
-    char tail[ACCESS_TAIL_BYTES];  // the latest output of a command without a session
+    pid_t client;  // 0: none
 };
 
 // Reads the flags of `job run` or `job shell`, and adds Python's to `flags`. Without a command, `args` gets the user's
@@ -26,10 +23,5 @@ CORE_MUST_USE enum core_err job_access_read_flags(struct job_access *a, struct a
 void job_access_begin(struct job_access *a, const char *record, bool is_local);
 // The attempt's Python has ended. It waits for the client. Returns the errno with which output was lost, or 0.
 int job_access_end(struct job_access *a);
-
-// ---- for a command that has no terminal, and misses one. Both return a line for the user, or NULL ----
-const char *job_access_judge_command(const struct job_access *a, const struct args *args);
-void job_access_hear_output(struct job_access *a, struct slice output);
-const char *job_access_judge_failure(const struct job_access *a);
 
 #endif

@@ -457,8 +457,7 @@ int job_finish(struct supervised_job *j)
     check(m->state == JOB_ENDED);
     job_output_flush(j);
     judge_output(j);
-    const char *cause = explain_end(j), *advice = job_access_judge_failure(&j->submission->access);
-    if (m->status && advice) job_say(j, "%s", advice);
+    const char *cause = explain_end(j);
     if (cause[0] && (!j->number || !j->own_row)) job_say(j, "%s", cause);
     if (!m->policy.only_plans || m->status)
         recorder_end(j->record, job_machine_state_name(m), m->status, cause[0] ? cause : NULL);

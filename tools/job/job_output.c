@@ -37,7 +37,6 @@ static void end_line(struct supervised_job *j, enum console_side side)
 static void take_output(struct supervised_job *j, enum console_side side, struct slice data)
 {
     if (!j->number) {
-        job_access_hear_output(&j->submission->access, data);
         submission_write(j->submission, side, data);
         return;
     }

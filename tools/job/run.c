@@ -206,8 +206,6 @@ static int read_access(struct call *call, json_t *flags)
     access->ports.say = say_line;
     access->ports.context = &supervisor.submission;
     if (job_access_read_flags(access, &call->args, flags)) return task_refuse(call, "%s", call->args.error);
-    const char *warning = job_access_judge_command(access, &call->args);
-    if (warning) fprintf(stderr, "mycel: %s\n", warning);
     return 0;
 }
 
