@@ -211,12 +211,11 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
     return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
 }
 
-bool ranks_place_is_awaited(const struct ranks *all, const struct ranks_place *p, const struct gang_claim *held)
+bool ranks_place_is_awaited(const struct ranks *all, const struct gang_claim *held)
 {
-    struct sched_gpus view;
-    view_gpus(all, p, &view);
-    for (uint64_t cards = held->cards; cards; cards &= cards - 1)
-        if (view.gpu[__builtin_ctzll(cards)].other_turn_ms) return true;
+    const struct sched_gpu_locks *locks = &all->parts->devices->bookings.locks;
+    for (uint32_t i = 0; i < locks->count; i++)
+        if ((held->cards >> i & 1) && sched_gpu_locks_other_turn(locks, i)) return true;
     return gang_host_is_awaited(&all->claims, held);
 }
 

@@ -183,8 +183,8 @@ void ranks_place_answer(struct ranks *all, const struct core_id *leader, const s
                         struct ranks_answer *out);
 struct ranks_place *ranks_place_find(const struct ranks *all, const struct core_hash *job);  // NULL: none
 const struct core_id *ranks_place_borrower(const struct ranks_place *p);  // its leader, or ranks_any_member
-// Does a job wait for what the place's claim holds, also at another peer of this machine?
-bool ranks_place_is_awaited(const struct ranks *all, const struct ranks_place *p, const struct gang_claim *held);
+// Does a job wait for what a claim holds, also at another peer of this machine?
+bool ranks_place_is_awaited(const struct ranks *all, const struct gang_claim *held);
 // Takes the listener over, for a place whose claim is held. False: the peer has too few open files.
 bool ranks_place_listen(struct ranks *all, struct ranks_place *p, int listener);
 void ranks_place_refuse(struct ranks *all, struct ranks_place *p, const char *why);  // ends its ranks

@@ -120,7 +120,18 @@ def test_settings_travel(name):
     assert _environment.collect_variables(with_environment=False)[name] == "1"
 
 
+@pytest.mark.parametrize("name, value", [
+    ("TEMP", "0.7"), ("SORT_KEY", "date"), ("EOS_TOKEN", "<|endoftext|>"), ("PASS", "2"), ("USE_AUTH", "false"),
+    ("USE_PROXY", "1"), ("KDE_BANDWIDTH", "0.3"), ("DISPLAY", "1"), ("SLURM_ARRAY_TASK_ID", "3")])
+def test_a_setting_travels_whatever_its_name(name, value):
+    os.environ[name] = value
+    assert _environment.collect_variables(with_environment=False)[name] == value
+    assert name not in _environment.list_secret_variables() + _environment.list_machine_variables()
+
+
 @pytest.mark.parametrize("name, value", [("HF_TOKEN", "1"), ("WANDB_API_KEY", "1"), ("PGPASSWORD", "1"),
+                                         ("DB_PASSWORD", ""), ("db_password", "true"), ("DB_PASS", "rose"),
+                                         ("MYSQL_PWD", "1234"), ("SHOP_KEY", "0123abcd"), ("SSH_KEY", "AAAA/BBBB"),
                                          ("AWS_SECRET_ACCESS_KEY", "1"), ("DATABASE", "postgres://anna:word@db/x")])
 def test_secrets_stay_and_are_named(name, value):
     os.environ[name] = value
@@ -132,6 +143,8 @@ def test_secrets_stay_and_are_named(name, value):
 def test_variables_of_the_machine_stay(name):
     os.environ[name] = "1"
     assert name not in _environment.collect_variables(with_environment=True)
+    os.environ[name] = "http://anna:word@proxy"
+    assert name not in _environment.list_secret_variables()
 
 
 @pytest.mark.parametrize("name", ["PATH", "LD_LIBRARY_PATH", "VIRTUAL_ENV", "CONDA_PREFIX"])

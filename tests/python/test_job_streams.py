@@ -1,5 +1,6 @@
 """The streams of a job's line, with a seeded fuzzer for a lender's messages; the idle limit; the shell's history."""
 import asyncio
+import math
 import json
 import random
 import socket
@@ -103,6 +104,17 @@ def test_an_idle_job_is_warned_ten_minutes_before_its_end():
     assert list_steps(IdleClock(7200, 0), range(0), 7200) == [(6600, Step.WARN), (7200, Step.END)]
     steps = list_steps(IdleClock(7200, 0), range(7000, 7001), 14200)
     assert steps == [(6600, Step.WARN), (13600, Step.WARN), (14200, Step.END)]
+
+
+def test_the_default_limit_needs_a_waiting_job():
+    clock = IdleClock(math.inf, 0, awaited_limit=7200)
+    looks = [(6600, False), (90000, False), (90010, True), (90300, False), (90700, True), (91299, True), (91300, True)]
+    assert [clock.step(False, now, is_awaited) for now, is_awaited in looks] == [
+        Step.NONE, Step.NONE, Step.WARN, Step.NONE, Step.WARN, Step.NONE, Step.END]
+
+
+def test_an_owners_limit_needs_none():
+    assert list_steps(IdleClock(28800, 0, 7200), range(0), 28800) == [(28200, Step.WARN), (28800, Step.END)]
 
 
 def test_a_late_warning_still_gives_its_whole_notice():

@@ -115,8 +115,8 @@ def test_uv_skips_its_sync_only_if_every_run_is_synced(script, skips):
 
 
 @pytest.mark.parametrize("name, value, is_named", [
-    ("TEMP", "0.7", True), ("TEMP", "/tmp", False), ("USE_PROXY", "1", True), ("KDE_BANDWIDTH", "0.3", True),
-    ("DISPLAY", "1", True), ("DISPLAY", ":0", False), ("CUDA_VISIBLE_DEVICES", "0", True), ("SSH_TTY", "/dev/0", False),
+    ("TEMP", "/tmp", False), ("PIP_PROXY", "gate:80", True), ("KDE_DATA", "/data", True),
+    ("DISPLAY", ":0", False), ("CUDA_VISIBLE_DEVICES", "0", True), ("SSH_TTY", "/dev/0", False),
     ("XDG_RUNTIME_DIR", "/run", False), ("RATE", "1", False)])
 def test_withheld_variables_are_named_unless_a_login_sets_them(name, value, is_named):
     os.environ[name] = value

@@ -24,7 +24,8 @@ class Hosts:
         self.run = loop.run_until_complete
         self.folders, self.agents = [pathlib.Path("out").absolute()], []
         self.folders[0].mkdir(exist_ok=True)
-        self.output = Output([str(self.folders[0])], "0123456789abcdef")
+        self.failures = []
+        self.output = Output([str(self.folders[0])], "0123456789abcdef", self.failures.append)
         for name in ("ben", "cleo"):
             self.run(self._add_lender(name))
         self.barrier()
@@ -110,6 +111,30 @@ def test_the_lowest_rank_wins_a_conflict_which_is_named(start, capsys, writers, 
     assert hosts.read() == [{"rows": str(writers[0]), "equal": "same"}] * 3
     warning, = capsys.readouterr().err.splitlines()
     assert f"several hosts have written {hosts.folders[0]}/rows," in warning
+
+
+@pytest.mark.parametrize("order", [(0, 1, 2), (2, 1, 0)])
+@pytest.mark.parametrize("line", ["step {}\n", "done\n"])
+def test_an_append_that_would_be_dropped_fails_and_is_kept(start, project, order, line):
+    write("out/log", "head\n")
+    hosts = start()
+    for host in (0, 1):
+        with open(hosts.folders[host] / "log", "a") as log:
+            log.write(line.format(host))
+    hosts.barrier(order)
+    failure, = hosts.failures
+    assert "ranks on ben" in failure and "--mount out" in failure
+    assert read_tree(project) == {"out/log": "head\n" + line.format(0),
+                                  "mycel-kept-01234567/ben/out/log": "head\n" + line.format(1)}
+
+
+def test_appends_between_barriers_fail_nothing(start):
+    hosts = start()
+    for host, folder in enumerate(hosts.folders):
+        with open(folder / "log", "a") as log:
+            print(host, file=log)
+        hosts.barrier()
+    assert (hosts.read(), hosts.failures) == ([{"log": "0\n1\n2\n"}] * 3, [])
 
 
 def test_a_write_after_a_barrier_is_no_conflict(start, capsys):

@@ -54,7 +54,7 @@ def commands_run_once_in_their_project(world: World) -> None:
     job.ends(7, "1 processor and", f"in your environment {own}", "MY_API_KEY")
     equal(json.loads(read(world, "seen")),
           {"prefix": own, "folder": world.path("project"), "data": "text", "words": ["--gpus", "a b", "", "--"],
-           "patches": [], "variables": ["ASKED_TOKEN", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")
+           "patches": [], "variables": ["ASKED_TOKEN", "PYTHONPATH", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")
     write(world, ".git/HEAD", "its commit")
     start("--host", "ben", "--", "cat", ".git/HEAD").ends(1, "No such file")
     start("--host", "ben", "--mount", ".git:ro", "--", "cat", ".git/HEAD").ends(0, "its commit")
@@ -71,9 +71,9 @@ def commands_keep_their_bytes_without_a_project(world: World) -> None:
     begin(world, stand_in(world))
     words = [world.binary, "--home", world.path("anna"), "job", "run", "--trust", "ben", "--host", "ben", "--"]
     done = subprocess.run([*words, "printf", r"\377\0\033[1m"], env=world.env | {"PATH": "/usr/bin:/bin"},
-                          cwd=world.env["HOME"], input=b"lost", capture_output=True, timeout=GUARD, check=False)
+                          cwd=world.env["HOME"], input=b"unread", capture_output=True, timeout=GUARD, check=False)
     equal((done.returncode, done.stdout), (0, b"\377\0\033[1m"), f"the result after {done.stderr}")
-    expect(b"gets no standard input" in done.stderr and b"--mount" in done.stderr, f"the warnings: {done.stderr}")
+    expect(b"--mount" in done.stderr, f"the warning: {done.stderr}")
     done = subprocess.run(["bash", "-o", "pipefail", "-c", '"$@" yes | head -1', "bash", *words], cwd=world.env["HOME"],
                           env=world.env | {"PATH": "/usr/bin:/bin"}, capture_output=True, timeout=GUARD, check=False)
     equal((done.returncode, done.stdout), (141, b"y\n"), f"the result behind `head`, after {done.stderr}")

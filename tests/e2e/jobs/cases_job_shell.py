@@ -125,19 +125,16 @@ def a_second_command_is_a_clean_pipe(world: World) -> None:
 
 @case
 def only_tty_gives_a_command_a_terminal(world: World) -> None:
-    """pdb works with it. Without it, a bare shell and a breakpoint name the flag, and a cut-off pickle doesn't."""
+    """pdb works with it, and reads the user's lines without it."""
     desk = Desk(world).start_on_loopback()
     desk.write("bug.py", "answer = 6 * 7\nbreakpoint()\nprint('after', answer)\n")
     terminal = desk.open_terminal(f"mycel job run {ON_BEN} --tty -- python3 bug.py")
     terminal.shows(r"\(Pdb\) ")
     terminal.type("answer += 1\r").shows(r"\(Pdb\) ")
     expect("after 43" in terminal.type("continue\r").ends(0), "the debugger has changed the variable")
-    commands = ("ben", "bash", 0), ("ben", "python3 bug.py", 1), ("anna", "python3 -c 'input()'", 1)
-    for host, command, status in commands:
-        text = desk.open_terminal(f"mycel job run --trust ben --host {host} -- {command}").ends(status)
-        expect(re.search("no terminal.*--tty", text), f"{command} gets its line:\n{text}")
-    text = desk.run("mycel job run --host anna -- python3 -c 'import pickle; pickle.loads(b\"\")'", 1)
-    expect("EOFError" in text and "--tty" not in text, f"another EOFError gets none:\n{text}")
+    terminal = desk.open_terminal("mycel job run --host anna -- python3 bug.py")
+    terminal.shows(r"\(Pdb\) ")
+    expect("after 42" in terminal.type("continue\r").ends(0), "the debugger reads lines without --tty")
     equal(desk.run(f"echo 'tty; exit 0' | mycel job shell {ON_BEN} 2>/dev/null"), "not a tty", "a new shell in a pipe")
     expect("42" in desk.run("echo '6 * 7' | mycel job run --tty --host anna -- python3 -q"), "--tty behind a pipe")
     writer, reader = "head -c 500000 /dev/zero; touch ended", "until [ -e ended ]; do sleep 0.1; done; wc -c"
@@ -240,6 +237,18 @@ def an_idle_job_ends_and_a_used_one_stays(world: World) -> None:
     expect("restart" not in terminal.ends(124), "it doesn't start again")
     equal((desk.project / "saved").read_text(), "state\n", "the last save")
     desk.await_log(job, "(?s)has been idle.*it was idle for 24 s")
+
+
+@case
+def an_idle_job_learns_of_a_waiting_one(world: World) -> None:
+    """Only then does the default limit hold, which is too long for a test."""
+    desk = Desk(world).start_on_loopback()
+    job = desk.detach("sleep 1000", f"--port {free_port()} -v")
+    desk.await_log(job, "awaited: False")
+    expect("if another job waits" in desk.run(f"mycel job ls {job}"), "the list names the condition")
+    waiting = desk.detach("true")
+    desk.await_log(job, "awaited: True")
+    desk.run(f"mycel job cancel {job} && mycel job wait {waiting}")
 
 
 @case

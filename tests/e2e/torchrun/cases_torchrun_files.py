@@ -278,3 +278,22 @@ def a_local_mesh_runs_ranks(world: World) -> None:
     done = subprocess.run([sys.executable, "local.py"], cwd=world.path("project"), env=variables, capture_output=True,
                           text=True, timeout=GUARD, check=False)
     equal((done.returncode, done.stdout.count(python)), (0, 2), f"the status, and ranks with PyTorch ({done.stderr})")
+
+
+@case
+def a_dropped_append_fails_the_job(world: World) -> None:
+    """Its lines are kept. A file that all ranks write anew fails nothing, and neither does a log of one rank."""
+    python = stand_in(world)
+    anna, _ = mesh(world, 2, python)
+    name = script(world, """
+        Path("out/settings").write_text(f"rank: {rank}\\n")
+        Path(f"out/new-{rank}").write_text(f"rank: {rank}\\n")
+        os.replace(f"out/new-{rank}", "out/state")
+        with open("out/log", "a") as log:
+            if rank == 0 or sys.argv[1] == "all":
+                log.write(f"{sys.argv[1]} {rank};")
+        barrier()""")
+    Job(world, anna, python, "--trust=ben", "--output=out", name, "one").ends(0, "lowest rank's version stays")
+    Job(world, anna, python, "--trust=ben", "--output=out", name, "all").ends(1, "out/log lacks", "--mount out")
+    kept, = pathlib.Path(world.path("project")).glob("mycel-kept-*/ben/out/log")
+    equal(kept.read_text(), "one 0;all 1;", "the lender's version")

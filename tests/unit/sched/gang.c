@@ -225,10 +225,43 @@ static void small_jobs_dont_overtake_a_large_one(void **state)
     assert_true(world.jobs[3].placed_ms < world.jobs[2].placed_ms + 10000);  // these share the hosts
 }
 
+// Jobs are numbered in their order. `usable` is 0 for one on processors.
+static enum gang_answer ask_host(struct gang_host *h, uint8_t job, enum gang_want want, uint64_t usable)
+{
+    const struct gang_request request = {.job = {{job}}, .created_ms = job, .want = want, .card_count = usable != 0,
+                                         .usable = usable, .takes_turns = true, .suffices = true};
+    return gang_host_answer(h, &request, &idle_gpus, 0, 0);
+}
+
+static bool is_awaited(const struct gang_host *h, uint8_t job)
+{
+    return gang_host_is_awaited(h, gang_host_find(h, &(struct core_hash){{job}}));
+}
+
+static void a_place_is_awaited_only_by_a_job_that_it_holds_up(void **state)
+{
+    static struct gang_host host;
+    assert_int_equal(ask_host(&host, 1, GANG_TAKE, 0x1), GANG_HELD);
+    assert_int_equal(ask_host(&host, 2, GANG_TAKE, 0x2), GANG_HELD);
+    assert_int_equal(ask_host(&host, 3, GANG_TAKE, 0), GANG_HELD);
+    assert_int_equal(ask_host(&host, 4, GANG_WAIT, 0x7), GANG_FREE);
+    assert_false(is_awaited(&host, 1) || is_awaited(&host, 2) || is_awaited(&host, 3));
+
+    assert_int_equal(ask_host(&host, 5, GANG_WAIT, 0x2), GANG_BUSY);
+    assert_true(is_awaited(&host, 2));
+    assert_false(is_awaited(&host, 1) || is_awaited(&host, 3));
+
+    assert_int_equal(ask_host(&host, 5, GANG_LEAVE, 0x2), GANG_UNANSWERED);
+    assert_int_equal(ask_host(&host, 6, GANG_WAIT, 0), GANG_BUSY);
+    assert_true(is_awaited(&host, 3));
+    assert_false(is_awaited(&host, 1) || is_awaited(&host, 2));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(competing_jobs_all_run),
                                        cmocka_unit_test(two_jobs_of_256_ranks_both_run),
-                                       cmocka_unit_test(small_jobs_dont_overtake_a_large_one)};
+                                       cmocka_unit_test(small_jobs_dont_overtake_a_large_one),
+                                       cmocka_unit_test(a_place_is_awaited_only_by_a_job_that_it_holds_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
