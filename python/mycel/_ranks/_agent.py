@@ -33,7 +33,7 @@ from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
 from mycel._ranks import _appends, _site, _transfer, _withheld
 from mycel._ranks._access._service import Service
-from mycel._ranks._input_feed import Feed
+from mycel._ranks._input_feed import JOBS_INPUT, Feed
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -203,6 +203,7 @@ class Agent:
         Each host's ranks take that host's Python, unless the command has activated another one.
         """
         del request["local_rank"]
+        request["stdin"] = self._input.judge_launcher(request["stdin"])
         request["exports"] = _exports.find(self._command_variables, request.pop("variables"))
         python_folder = os.path.dirname(request.pop("python"))
         if not os.path.samefile(python_folder, os.path.dirname(self._python)):
@@ -273,7 +274,7 @@ class Agent:
 
     def _on_start(self, words: list[str], variables: dict[str, str], ranks: list[tuple[int, int]],
                   cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]],
-                  folder: str | None = None, exports: _exports.Exports | None = None) -> None:
+                  folder: str | None = None, exports: _exports.Exports | None = None, stdin: str = JOBS_INPUT) -> None:
         """Starts this host's ranks.
 
         Args:
@@ -285,12 +286,14 @@ class Agent:
             folders: The starter's paths that all hosts have, by their kinds (`folders` in _rank.py).
             folder: The working folder of a launcher in `job run`.
             exports: The changes to the variables that were made before that launcher.
+            stdin: The kind of that launcher's input.
         """
         if self._mirror and not folder:
             words = list(map(self._mirror.locate, words))
         words[0] = words[0] or self._python
         self._shares_an_output = not set(folders["output"]).issubset(self._replicas)
         common = _exports.apply(exports or {}, os.environ | self._common_variables(folders)) | variables
+        descriptor = self._input.choose_descriptor(stdin)
         for local_rank, (rank, relayed) in enumerate(ranks):
             own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(local_rank),
                    "MYCEL_RANKS_LOCAL": str(local_rank),
@@ -308,8 +311,7 @@ class Agent:
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
-                                                              self._echo_prefix(f"rank {rank}"), self._input.descriptor,
-                                                              folder))
+                                                              self._echo_prefix(f"rank {rank}"), descriptor, folder))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
         if self._replicas:

@@ -34,6 +34,7 @@ from mycel._scripts._launch import say
 NOTHING, FILE, STREAM = "nothing", "file", "stream"  # the kinds of input, beside TERMINAL
 FIRST_PIECE_BYTES, PIECE_GROWTH = 4096, 4  # A job that never reads gets only the first piece.
 KEYS_SECONDS = 0.02  # between two looks at the user's terminal, while a process waits for it
+CONTROLLING_TERMINAL = os.makedev(5, 0)  # /dev/tty
 LINE_BYTES = 4096  # a terminal's longest line
 
 
@@ -73,7 +74,8 @@ def _is_in_foreground() -> bool:
     with contextlib.suppress(OSError):
         fields = pathlib.Path(f"/proc/{os.getppid()}/stat").read_bytes().rpartition(b")")[2].split()
         group, _, terminal, foreground = map(int, fields[2:6])
-        return terminal != os.fstat(STDIN).st_rdev or foreground == group
+        is_its_own = os.fstat(STDIN).st_rdev in (terminal, CONTROLLING_TERMINAL)
+        return not is_its_own or foreground == group
     return True
 
 

@@ -22,6 +22,7 @@ from mycel._ranks._access._streams import Descriptor
 from mycel._ranks._line import Handlers, Line
 
 INHERITED, PIPE, TERMINAL = "inherited", "pipe", "terminal"
+JOBS_INPUT, NO_INPUT, OTHER_INPUT = "job", "none", "other"  # a launcher's
 USUAL_PIPE_BYTES, MAX_PIECE_BYTES = 1 << 16, 1 << 20  # a pipe's room by default, and its usual limit
 F_SETPIPE_SZ = 1031  # Some of conda's Pythons lack the name.
 FIRST_LOOK_SECONDS, LOOK_GROWTH, MAX_LOOK_SECONDS = 0.001, 1.5, 0.1  # Linux has no event for an emptied pipe.
@@ -49,6 +50,7 @@ class Feed:
     def __init__(self) -> None:
         self.descriptor: int | None = subprocess.DEVNULL
         self._inlet: Descriptor | None = None  # the agent's end of the pipe or the terminal
+        self._stand_in: Feed | None = None  # for the ranks of a launcher whose input is redirected
         self._is_closed = False
         self._pause = FIRST_LOOK_SECONDS
         self._has_news = asyncio.Event()  # It ends a pause.
@@ -81,6 +83,28 @@ class Feed:
             await self._has_news.wait()
             timer.cancel()
 
+    # ---- the ranks of a launcher in the job's command ----
+
+    def judge_launcher(self, identity: list[int]) -> str:
+        """Returns the kind of a launcher's input, which has this device and inode."""
+        kinds = {NO_INPUT: os.stat(os.devnull)}
+        if self.descriptor != subprocess.DEVNULL:
+            kinds[JOBS_INPUT] = os.fstat(self.descriptor or 0)
+        return next((kind for kind, state in kinds.items() if [state.st_dev, state.st_ino] == identity), OTHER_INPUT)
+
+    def choose_descriptor(self, kind: str) -> int | None:
+        """Returns the `stdin` for ranks whose launcher has that kind of input."""
+        if kind == JOBS_INPUT:
+            return self.descriptor
+        if kind == NO_INPUT:
+            return subprocess.DEVNULL
+        if not self._stand_in:
+            self._stand_in = Feed()
+            self._stand_in.line = self.line
+            self._stand_in._refuse_readers("ranks on several hosts don't get their launcher's own input. Let them "
+                                           "open a file, or give the launcher '< /dev/null'")
+        return self._stand_in.descriptor
+
     # ---- a pipe ----
 
     async def _on_offer(self, data: bytes) -> dict[str, int]:
@@ -99,6 +123,16 @@ class Feed:
     async def _on_withhold(self) -> dict[str, bool]:
         return {"is_read": bool((await self._on_offer(BAIT))["taken"])}
 
+    def _refuse_readers(self, cause: str) -> None:
+        """Makes `descriptor` a pipe whose reader ends the job."""
+        async def await_reader() -> None:
+            if (await self._on_withhold())["is_read"]:
+                text = f"the job reads its standard input, but {cause}"
+                self.line.tell("raised", local_rank=0, text=text, is_refusal=True)
+
+        self._on_open(PIPE)
+        self.line.spawn(await_reader())
+
     def _on_end(self) -> None:
         assert self._inlet
         self._inlet.close()
@@ -109,16 +143,10 @@ class Feed:
         try:
             inlet, self.descriptor = os.openpty()
         except OSError as error:
-            self._on_open(PIPE)
-            self.line.spawn(self._refuse_reader(f"its host can't open a terminal: {error.strerror}"))
+            self._refuse_readers(f"its host can't open a terminal: {error.strerror}. {REMEDY}")
             return
         self._inlet = Descriptor(inlet)
         self.line.spawn(self._watch_terminal(self.descriptor))
-
-    async def _refuse_reader(self, cause: str) -> None:
-        if (await self._on_withhold())["is_read"]:
-            self.line.tell("raised", local_rank=0, is_refusal=True,
-                           text=f"the job reads its standard input, but {cause}. {REMEDY}")
 
     def _on_keys(self, data: bytes = b"") -> None:
         """A line without its newline was sent by Ctrl-D, and needs that key here, too."""

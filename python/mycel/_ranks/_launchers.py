@@ -16,13 +16,21 @@ SIZING_MODULES = ("torch.distributed.run", "accelerate.commands.launch", "trl.cl
 SIZE = int(os.environ.get("MYCEL_RANKS_LAUNCH_SIZE", 0))
 
 
+def _identify_input() -> list[int]:
+    try:
+        state = os.fstat(0)
+    except OSError:
+        state = os.stat(os.devnull)
+    return [state.st_dev, state.st_ino]
+
+
 def _launch(count: int, words: list[str], **options: object) -> int:
     """Has the job run `count` ranks with these words, and returns the launch's exit status.
 
     The ranks' output becomes this process's, which a script may have redirected.
     """
     request = {"count": count, "words": words, "folder": os.getcwd(), "variables": dict(os.environ),
-               "python": sys.executable, **options}
+               "python": sys.executable, "stdin": _identify_input(), **options}
     sys.stdout.flush()
     with _rank.call("launch", None, request) as line, line.makefile("rb") as answers:
         for answer in map(json.loads, answers):

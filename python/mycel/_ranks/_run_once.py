@@ -290,7 +290,7 @@ class CommandAttempt(Attempt):
         return working
 
     async def _on_launch(self, count: int, words: list[str], folder: str, exports: Exports, other_python: str,
-                         is_virtual: bool = False, restart: int = 0) -> dict[str, Any]:
+                         stdin: str, is_virtual: bool = False, restart: int = 0) -> dict[str, Any]:
         """Runs one launch of `count` ranks, and answers with its status once all have ended."""
         limits = [len(node.host.cards) or MAX_HOST_RANKS for node in self._nodes]
         obstacle = self._find_obstacle(count, limits, other_python)
@@ -309,7 +309,7 @@ class CommandAttempt(Attempt):
         await self._begin_epoch()
         if self._outcome.done():
             return {"status": 1}
-        launch = {"folder": folder, "exports": exports, "is_virtual": is_virtual}
+        launch = {"folder": folder, "exports": exports, "is_virtual": is_virtual, "stdin": stdin}
         for node in working:
             node.start_launched(self.id, working, words, restart, launch)
         status = await self._launch_status

@@ -61,7 +61,7 @@ def every_kind_of_input_reaches_a_job(world: World) -> None:
     equal(shell.run(f"{slow} | on ben -- sh -c 'touch began; wc -l'"), "3", "a slow pipe")
     equal(shell.run("yes | on ben -- sh -c 'head -c 3000000 | wc -c'"), "3000000", "an endless pipe")
     equal(shell.run("on ben -- wc -c <&-"), "0", "a closed descriptor")
-    expect("Is a directory" in shell.run("on ben -- cat < .", 1), "an input that can't be read is named")
+    expect("Bad file descriptor" in shell.run("on ben -- cat 0> written", 1), "an input that can't be read is named")
     ours, theirs = socket.socketpair()
     with ours, theirs:
         ours.sendall(b"a\nb\n")
@@ -75,6 +75,20 @@ def every_kind_of_input_reaches_a_job(world: World) -> None:
     equal(shell.run("cat list | mycel torchrun --trust ben count.py 0"), "3", "the lines of rank 0")
     text = shell.run("cat list | mycel torchrun --trust ben count.py 1", 1)
     expect(f"{CANNOT} on ben, but only its first host" in text, f"another host's rank fails:\n{text}")
+
+
+@case
+def launched_ranks_get_the_jobs_input(world: World) -> None:
+    """Their launcher's own input can't span hosts, so it fails its reader."""
+    shell = Shell(world)
+    write(world, "launch.py", """
+        import sys
+        from mycel._ranks import _launchers
+        sys.exit(_launchers._launch(2, ["sh", "-c", '[ $RANK = 1 ] || wc -l']))""")
+    run = "mycel job run --trust ben --nnodes 2 --"
+    equal(shell.run(f"{run} python launch.py < list"), "3", "the job's input")
+    equal(shell.run(f"{run} sh -c 'python launch.py < /dev/null' < list"), "0", "no input")
+    expect("launcher's own input" in shell.run(f"{run} sh -c 'python launch.py < list'", 2), "another input is named")
 
 
 @case
