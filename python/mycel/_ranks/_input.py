@@ -69,6 +69,14 @@ def _reopen(facts: dict[str, Any]) -> bool:
     return False
 
 
+def _measure_terminal() -> tuple[int, int] | None:
+    """Returns the columns and the rows of the user's terminal. None: a detached job has left it."""
+    with contextlib.suppress(OSError):
+        columns, rows = os.get_terminal_size(STDIN)
+        return columns, rows
+    return None
+
+
 def _is_in_foreground() -> bool:
     """Tells whether the supervisor may read its terminal. Linux can't tell for this process, which leads a session."""
     with contextlib.suppress(OSError):
@@ -131,8 +139,9 @@ class Input:
             way = TERMINAL
         elif len(nodes) == 1 and nodes[0].host.is_local and not (needs_relay or self._obstacle):
             way = INHERITED
+        size = _measure_terminal() if way == TERMINAL else None
         for node in nodes:
-            node.line.tell("input_open", way=way)
+            node.line.tell("input_open", way=way, size=size)
         if way == TERMINAL:
             self._task = asyncio.create_task(self._serve_terminal())
         elif way == PIPE:
@@ -213,14 +222,14 @@ class Input:
             self._has_reader.set()
 
     def _set_modes(self, modes: int | None) -> None:
-        """Gives the user's terminal the job's KEY_MODES, so that a password has no echo. None: the user's own."""
+        """Turns off the KEY_MODES that the job has turned off, so that a password has no echo. None restores them."""
         if modes is None and self._users_modes is None:
             return
         with contextlib.suppress(termios.error):
             settings = termios.tcgetattr(STDIN)
             present = settings[LOCAL_MODES] & KEY_MODES
             users = present if self._users_modes is None else self._users_modes
-            wanted = users if modes is None else modes
+            wanted = users if modes is None else users & modes
             self._users_modes = None if modes is None else users
             if wanted != present and _is_in_foreground():
                 settings[LOCAL_MODES] ^= present ^ wanted

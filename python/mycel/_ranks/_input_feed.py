@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import fcntl
 import os
+import struct
 import subprocess
 import sys
 import termios
@@ -59,14 +60,14 @@ class Feed:
                                    "input_withhold": self._on_withhold, "input_end": self._on_end,
                                    "input_keys": self._on_keys, "input_close": self._on_close}
 
-    def _on_open(self, way: str) -> None:
+    def _on_open(self, way: str, size: tuple[int, int] | None = None) -> None:
         if way == INHERITED:
             self.descriptor = None
         elif way == PIPE:
             self.descriptor, inlet = os.pipe()
             self._inlet = Descriptor(inlet)
         else:
-            self._open_terminal()
+            self._open_terminal(*size or (0, 0))
 
     def _on_close(self) -> None:
         self._is_closed = True
@@ -139,12 +140,13 @@ class Feed:
 
     # ---- a terminal ----
 
-    def _open_terminal(self) -> None:
+    def _open_terminal(self, columns: int, rows: int) -> None:
         try:
             inlet, self.descriptor = os.openpty()
         except OSError as error:
             self._refuse_readers(f"its host can't open a terminal: {error.strerror}. {REMEDY}")
             return
+        fcntl.ioctl(inlet, termios.TIOCSWINSZ, struct.pack("4H", rows, columns, 0, 0))
         self._inlet = Descriptor(inlet)
         self.line.spawn(self._watch_terminal(self.descriptor))
 

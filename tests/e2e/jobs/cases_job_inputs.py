@@ -125,8 +125,8 @@ def a_job_reads_a_terminal_only_when_it_waits_for_it(world: World) -> None:
     """The shell keeps what is typed ahead, and what is typed while the job is in the background."""
     desk = Desk(world).start_on_loopback()
     desk.write("ask.py", """
-        import getpass, sys
-        print("is", sys.stdin.isatty(), input("name? ").upper(), flush=True)
+        import getpass, os, sys
+        print("width", os.get_terminal_size(0).columns, input("name? ").upper(), flush=True)
         print(len(getpass.getpass("word? ")), "letters", flush=True)
         print("rest:", sys.stdin.read().split())""")
     desk.write("wait.sh", "echo began; until [ -e go ]; do sleep 0.1; done; rm go")
@@ -134,7 +134,7 @@ def a_job_reads_a_terminal_only_when_it_waits_for_it(world: World) -> None:
         run = f"mycel job run --trust ben --host {host}"
         terminal = desk.open_terminal(f"{run} -- python3 ask.py")
         terminal.shows("name\\? ")
-        terminal.type("rose\r").shows("is True ROSE")
+        terminal.type("rose\r").shows("width 100 ROSE")
         until(lambda: not terminal.is_restored, "the terminal has no echo")  # noqa: B023
         terminal.type("hidden\r").shows("6 letters")
         text = terminal.type("x\ry\x04\x04").ends(0)
