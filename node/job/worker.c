@@ -299,8 +299,9 @@ void verb_ranks_bind(void *own, struct session *s)
         return;
     }
     if (session_flag(s, "usage") && claim) {
-        session_end(s, 0, json_pack("{s:o, s:b}", "gpu_percent", find_gpu_percent(devices, claim->cards), "is_awaited",
-                                    ranks_place_is_awaited(all, claim)));
+        session_end(s, 0,
+                    json_pack("{s:o, s:b}", "gpu_percent", find_gpu_percent(devices, claim->cards), "is_awaited",
+                              ranks_place_is_awaited(all, claim)));
         return;
     }
     if (session_flag(s, "traffic")) {

@@ -46,7 +46,8 @@ ACTIVATION_VARIABLE = re.compile(r"PATH|VIRTUAL_ENV.*|_CONDA_.*|CONDA_(PREFIX.*|
 PASSWORD_VARIABLE = re.compile(r".*(PASSWORD|PASSWD|PASSPHRASE|SECRET).*", re.IGNORECASE)
 LOGIN_SECRET_VARIABLE = re.compile(r"(.*_)?(PASS|CREDENTIALS?|AUTH)|.+_PWD", re.IGNORECASE)
 KEY_VARIABLE = re.compile(r"(.*_)?(KEY|TOKEN|PAT)", re.IGNORECASE)
-SERVICE_KEY_VARIABLE = re.compile(r"(.*_)?(API_?KEY|(ACCESS|PRIVATE)_KEY|(HF|HUB|API|AUTH|ACCESS)_TOKEN)", re.IGNORECASE)
+SERVICE_KEY_VARIABLE = re.compile(r"(.*_)?(API_?KEY|(ACCESS|PRIVATE)_KEY|(HF|HUB|API|AUTH|ACCESS)_TOKEN)",
+                                  re.IGNORECASE)
 SWITCH_VALUE = re.compile(r"|\d{1,3}|true|false|none|yes|no|on|off", re.IGNORECASE)
 SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
 # A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
@@ -183,8 +184,8 @@ def list_secret_variables() -> list[str]:
 
 def list_machine_variables() -> list[str]:
     """Returns those that stay on this machine although the user may have set them for the command."""
-    return sorted(name for name, value in os.environ.items()
-                  if _describes_machine(name, value) and not LOGIN_VARIABLE.fullmatch(name) and name not in USUAL_PLACES)
+    names = [name for name, value in os.environ.items() if _describes_machine(name, value)]
+    return sorted(name for name in names if not LOGIN_VARIABLE.fullmatch(name) and name not in USUAL_PLACES)
 
 
 def list_users_variables() -> list[str]:

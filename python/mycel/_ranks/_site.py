@@ -1,7 +1,7 @@
 """A job's sitecustomize.py. So every Python of the job gets our changes, also one that a shell script starts.
 
 A rank gets the hooks. On a lender, each Python gets the watch on withheld variables, whose files the agent has put
-beside this one (_withheld.py). That Python may be of any environment, so this file suits Python 3.6, and imports little.
+beside this one (_withheld.py). That Python may be of any environment, so this file suits Python 3.6 and imports little.
 """
 import os
 import sys
@@ -46,7 +46,7 @@ def _install_hooks() -> None:
 
 
 def _leave_path() -> None:
-    """Takes FOLDER off the path. At home, PYTHONPATH=$PYTHONPATH:lib has an empty entry, which is the working folder."""
+    """Takes FOLDER off the path. At home, PYTHONPATH=$PYTHONPATH:lib has an empty entry: the working folder."""
     place = sys.path.index(FOLDER)
     del sys.path[place]
     if HAS_NO_PATH in os.environ and os.pathsep in os.environ.get("PYTHONPATH", ""):

@@ -170,7 +170,7 @@ def a_withheld_variable_fails_its_reader(world: World) -> None:
     write(world, "harmless.py", """
         import hub, os
         copy = dict(os.environ)
-        print(hub.token, copy.get("SHOP_API_KEY"), os.getenv("SSH_AUTH_SOCK"), os.getenv("TEMP"), os.getenv("SORT_KEY"))""")
+        print(hub.token, copy.get("SHOP_API_KEY"), *map(os.getenv, ["SSH_AUTH_SOCK", "TEMP", "SORT_KEY"]))""")
     write(world, "read.py", """
         import os
         try:

@@ -54,7 +54,8 @@ def commands_run_once_in_their_project(world: World) -> None:
     job.ends(7, "1 processor and", f"in your environment {own}", "MY_API_KEY")
     equal(json.loads(read(world, "seen")),
           {"prefix": own, "folder": world.path("project"), "data": "text", "words": ["--gpus", "a b", "", "--"],
-           "patches": [], "variables": ["ASKED_TOKEN", "PYTHONPATH", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")
+           "patches": [], "variables": ["ASKED_TOKEN", "PYTHONPATH", "RATE"], "shm": "tmpfs", "installs": False},
+          "what it saw")
     write(world, ".git/HEAD", "its commit")
     start("--host", "ben", "--", "cat", ".git/HEAD").ends(1, "No such file")
     start("--host", "ben", "--mount", ".git:ro", "--", "cat", ".git/HEAD").ends(0, "its commit")

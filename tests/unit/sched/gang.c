@@ -228,8 +228,13 @@ static void small_jobs_dont_overtake_a_large_one(void **state)
 // Jobs are numbered in their order. `usable` is 0 for one on processors.
 static enum gang_answer ask_host(struct gang_host *h, uint8_t job, enum gang_want want, uint64_t usable)
 {
-    const struct gang_request request = {.job = {{job}}, .created_ms = job, .want = want, .card_count = usable != 0,
-                                         .usable = usable, .takes_turns = true, .suffices = true};
+    const struct gang_request request = {.job = {{job}},
+                                         .created_ms = job,
+                                         .want = want,
+                                         .card_count = usable != 0,
+                                         .usable = usable,
+                                         .takes_turns = true,
+                                         .suffices = true};
     return gang_host_answer(h, &request, &idle_gpus, 0, 0);
 }
 

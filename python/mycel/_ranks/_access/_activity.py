@@ -104,7 +104,8 @@ class Activity:
         has_typed = last_key > before or not reads.items() <= self._reads.items()
         cores = (ticks - self._ticks) / os.sysconf("SC_CLK_TCK") / (self._looked - before)
         is_active = has_typed or cores > BUSY_CORES or has_written or (percent or 0) > BUSY_GPU_PERCENT
-        signs = f"keys: {has_typed}; processors: {cores:.2f}; files: {has_written}; GPU: {percent} %; awaited: {is_awaited}"
+        signs = (f"keys: {has_typed}; processors: {cores:.2f}; files: {has_written}; GPU: {percent} %; "
+                 f"awaited: {is_awaited}")
         self._ticks, self._reads = ticks, reads
         return {"is_active": is_active, "is_awaited": is_awaited, "signs": signs,
                 "sees_processes": _process_tree.is_visible(), "sees_gpus": percent is not None}
