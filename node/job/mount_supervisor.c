@@ -1,7 +1,7 @@
 // The supervisor: the first program in a sandbox with mounts (mounts.h).
 //
 //   supervisor --+-- client (node/job/mount/programs.h)
-//                +-- the server of the home's lower layer (node/sandbox/home_overlay.h)
+//                +-- a thread that serves the overlay's lower layer (mount_probes.h)
 //                +-- the carrier, in a job with a network (node/job/network/job_network.h)
 //                +-- reaper -- agent -- ranks
 //
@@ -24,6 +24,7 @@
 
 #include "core/file.h"
 #include "node/job/mount/programs.h"
+#include "node/job/mount_probes.h"
 #include "node/job/network/job_network.h"
 #include "node/job/mounts.h"
 #include "node/sandbox/fuse_mounts.h"
@@ -71,19 +72,13 @@ static int run_reaper(char **command)
     return exit_status_of(status);
 }
 
-// It returns only after a failure.
-static int serve_home(const struct fuse_devices *devices)
-{
-    (void)prctl(PR_SET_NAME, "mycel-home");
-    (void)signal(SIGXFSZ, SIG_IGN);
-    const int log = open(HOME_OVERLAY_LOG, O_WRONLY | O_CLOEXEC);
-    while (home_overlay_answer(&devices->home, devices->descriptors[devices->count], log)) continue;
-    return EXIT_FAILURE;
-}
-
 static bool open_descriptors(struct folder_mount_options *options, struct fuse_devices *devices)
 {
     if (!fuse_mounts_receive(devices)) return false;
+    if (devices->lower.size) {  // It comes first, since the overlay covers /tmp.
+        options->probes = mount_probes_start(&devices->lower, devices->descriptors[devices->count]);
+        if (options->probes < 0) return false;
+    }
     memcpy(options->devices, devices->descriptors, devices->count * sizeof *devices->descriptors);
     options->device_count = devices->count;
     options->user = devices->user;
@@ -127,7 +122,7 @@ int mount_supervisor_main(char **words)
         return core_error_exit(CORE_ERR_USAGE);
     }
     struct folder_mount_options options = {.cache = "/task/" MOUNT_CACHE, .cache_bytes = strtoull(words[0], NULL, 10)};
-    struct fuse_devices devices;
+    static struct fuse_devices devices;
     if (!open_descriptors(&options, &devices)) {
         warn("can't take over the mounted folders");
         return EXIT_FAILURE;
@@ -142,9 +137,7 @@ int mount_supervisor_main(char **words)
     unsetenv("LD_LIBRARY_PATH");      // it was only for this program
     mask_sigterm(SIG_BLOCK);
 
-    const pid_t home = devices.home.size ? fork() : getpid();
-    if (home == 0) _exit(serve_home(&devices));
-    const pid_t client = home > 0 ? fork() : -1;
+    const pid_t client = fork();
     if (client == 0) {
         (void)prctl(PR_SET_NAME, "mycel-folder");
         _exit(folder_mount_run(&options));

@@ -40,7 +40,7 @@ struct mount_trial {
     char outcome[SANDBOX_WHY_SIZE];    // the thread's
     char obstacle[SANDBOX_WHY_SIZE];   // the latest outcome; "": it has mounted
     bool has_had_overlay;              // the thread's
-    bool watches_homes;                // the latest trial has had a home overlay
+    bool watches_homes;                // the latest trial has had an overlay
     struct deferred_survey *deferred;  // these wait for the outcome
     bool is_answering;                 // they are being answered
 };

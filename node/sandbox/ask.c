@@ -10,6 +10,7 @@
 #include "node/sandbox/folder.h"
 #include "node/sandbox/fuse_mounts.h"
 #include "node/sandbox/holder.h"
+#include "node/sandbox/overlay.h"
 #include "node/sandbox/sandbox.h"
 #include "node/sandbox/unconfined.h"
 
@@ -71,15 +72,15 @@ enum core_err sandbox_ask(const char *folder, const char *const *words, bool gpu
 bool sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE])
 {
     static const char *const words[] = {"/bin/true", NULL};
-    static const char mounts[] = "/tmp/trial/mount\n" FUSE_MOUNTS_WATCHED "/tmp/trial";
+    static const char mounts[] = "/tmp/trial/mount\n" FUSE_MOUNTS_WATCHED "/tmp";
     const struct sandbox_order order = {
         .folder = folder, .words = words, .fuse_mounts = mounts, .cancelled = cancelled};
-    char cause[SANDBOX_WHY_SIZE], log[PATH_MAX];
+    char cause[SANDBOX_WHY_SIZE], mark[PATH_MAX];
     const bool mounts_itself = !holder_socket() && !unconfined_is_on();
     if (mounts_itself && !fuse_mounts_have_device(why)) return false;
     const enum core_err err = run_short(order, cause);
-    snprintf(log, sizeof log, "%s" HOME_OVERLAY_LOG, folder);
-    const bool has_overlay = !err && access(log, F_OK) == 0;
+    snprintf(mark, sizeof mark, "%s/files" OVERLAY_MARK, folder);
+    const bool has_overlay = !err && access(mark, F_OK) == 0;
     folder_remove(folder);
     if (!err)
         why[0] = 0;

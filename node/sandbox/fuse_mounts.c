@@ -17,21 +17,24 @@
 #include <unistd.h>
 
 #include "core/path.h"
+#include "node/sandbox/overlay.h"
 
 #define DEVICE "/dev/fuse"
 
 // ---- mount points ----
 
-static bool covers_sandbox(const char *path)
+static bool is_sandboxs_own(const char *path)
 {
-    static const char *const parents[] = {"/", "/tmp", "/opt"};  // folders inside these may be mounted
     static const char *const trees[] = {"/task", "/usr",  "/proc", "/dev",   "/sys",   "/etc",
                                         "/bin",  "/sbin", "/lib",  "/lib32", "/lib64", "/libx32"};
-    for (size_t i = 0; i < sizeof parents / sizeof *parents; i++)
-        if (strcmp(path, parents[i]) == 0) return true;
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++)
         if (path_is_within(path, trees[i])) return true;
-    return false;
+    return strcmp(path, "/") == 0;
+}
+
+static bool covers_sandbox(const char *path)
+{
+    return is_sandboxs_own(path) || strcmp(path, "/tmp") == 0 || strcmp(path, "/opt") == 0;
 }
 
 // NULL: the path may join the earlier ones.
@@ -52,7 +55,7 @@ static bool refuse_path(const char *path, const char *cause, char why[SANDBOX_WH
 
 static const char *add_point(struct fuse_mount_points *out, const char *path)
 {
-    if (out->home.size) return "it follows the home";
+    if (out->lower.size) return "it follows the overlay's folders";
     if (out->count == FUSE_MOUNTS_MAX) return "the job has too many mounts";
     const char *objection = find_objection(out, path);
     if (!objection) memcpy(out->paths[out->count++], path, strlen(path) + 1);
@@ -61,21 +64,14 @@ static const char *add_point(struct fuse_mount_points *out, const char *path)
 
 static const char *add_watched(struct fuse_mount_points *out, const char *path)
 {
-    static const char too_long[] = "the paths in the home are too long";
-    const bool is_home = !out->home.size;
-    if (is_home && covers_sandbox(path)) return "it would cover the sandbox's own files";
-    if (!home_overlay_add(&out->home, path)) return too_long;
-    for (uint32_t i = 0; is_home && i < out->count; i++) {
-        if (path_is_within(path, out->paths[i])) return "it overlaps another mount";
-        if (!home_overlay_add(&out->home, out->paths[i])) return too_long;
-    }
-    return NULL;
+    if (is_sandboxs_own(path)) return "it would cover the sandbox's own files";
+    return lower_layer_add(&out->lower, path) ? NULL : "the overlay's paths are too long";
 }
 
 bool fuse_mounts_read(struct fuse_mount_points *out, const char *list, char why[SANDBOX_WHY_SIZE])
 {
     out->count = 0;
-    out->home = (struct home_overlay){0};
+    out->lower = (struct lower_layer){0};
     for (;;) {
         char path[SANDBOX_FOLDER_SIZE];
         const bool is_watched = out->count && list[0] == FUSE_MOUNTS_WATCHED[0];
@@ -101,7 +97,7 @@ union descriptor_message {
 
 static size_t measure_descriptors(const struct fuse_devices *devices)
 {
-    return (devices->count + (devices->home.size != 0)) * sizeof(int);
+    return (devices->count + (devices->lower.size != 0)) * sizeof(int);
 }
 
 // The sandbox's shell waits for a line (bwrap.c). It would drop descriptors that came with that line.
@@ -121,11 +117,13 @@ static void send_devices(int socket, struct fuse_devices *devices)
 bool fuse_mounts_receive(struct fuse_devices *out)
 {
     union descriptor_message control = {.bytes = {0}};
-    struct iovec numbers = {out, offsetof(struct fuse_devices, descriptors)};
     struct msghdr message = {
-        .msg_iov = &numbers, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
-    const ssize_t size = recvmsg(FUSE_MOUNTS_FD, &message, MSG_CMSG_CLOEXEC | MSG_WAITALL);
-    if (size != (ssize_t)numbers.iov_len || control.head.cmsg_len != CMSG_LEN(measure_descriptors(out))) return false;
+        .msg_iov = &(struct iovec){out, 1}, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+    // A read ends with the bytes that carry descriptors, so the first takes only one.
+    const ssize_t rest = (ssize_t)offsetof(struct fuse_devices, descriptors) - 1;
+    if (recvmsg(FUSE_MOUNTS_FD, &message, MSG_CMSG_CLOEXEC) != 1) return false;
+    const ssize_t size = recv(FUSE_MOUNTS_FD, (char *)out + 1, (size_t)rest, MSG_WAITALL);
+    if (size != rest || control.head.cmsg_len != CMSG_LEN(measure_descriptors(out))) return false;
     memcpy(out->descriptors, control.bytes + CMSG_LEN(0), measure_descriptors(out));
     return true;
 }
@@ -175,50 +173,44 @@ static bool mount_devices(const struct fuse_devices *devices, struct fuse_mount_
     return true;
 }
 
-// Makes the home's folder, and mounts the overlay's lower layer. An existing folder may hold lent ones, which the
-// overlay would hide.
-static bool prepare_home(const struct home_overlay *home, int device)
-{
-    char path[SANDBOX_FOLDER_SIZE];
-    struct stat st;
-    memcpy(path, home->paths, strlen(home->paths) + 1);
-    const bool is_new = lstat(path, &st) != 0 && errno == ENOENT;
-    return is_new && enter_folder(path) && home_overlay_mount_lower(home, device);
-}
-
-// Answers for the home's lower layer until the other end of the pipe closes.
-static void answer_for_home(const struct home_overlay *home, int device, int pipe_end)
+// Answers for the lower layer from its mounting on, which a byte in the pipe tells, until the pipe's other end closes.
+static void answer_for_lower(struct lower_layer *lower, int device, int pipe_end)
 {
     struct pollfd polled[] = {{.fd = pipe_end}, {.fd = device, .events = POLLIN}};
+    if (read(pipe_end, &(char){0}, 1) != 1) return;
     (void)fcntl(device, F_SETFL, O_NONBLOCK);
     while (!polled[0].revents) {
         if (poll(polled, 2, -1) <= 0 || !polled[1].revents) continue;
-        if (!home_overlay_answer(home, device, -1)) break;
+        if (!lower_layer_answer(lower, device, NULL, NULL)) break;
     }
     (void)fcntl(device, F_SETFL, 0);
+}
+
+// False: as overlay_mount.
+static bool mount_overlay(const struct lower_layer *lower, int device, int pipe_end)
+{
+    const bool has_lower = overlay_mount_lower(lower, device) && write(pipe_end, "", 1) == 1;
+    close(device);  // invariant 1
+    return !has_lower || overlay_mount(lower);
 }
 
 // FUSE names callers as the mounting process sees them. That has our memory, so it ends before the program runs.
 static bool mount_inside(struct fuse_devices *devices, struct fuse_mount_points *points, struct progress *progress)
 {
-    struct home_overlay *home = &devices->home;
-    const int home_device = devices->descriptors[devices->count];
+    struct lower_layer *lower = &devices->lower;
+    const int lower_device = devices->descriptors[devices->count];
     int ends[2], status;
-    if (home->size && !prepare_home(home, home_device)) home->size = 0;
     if (pipe(ends)) return false;
     const pid_t inside = fork();
     if (inside < 0) return false;
     if (inside == 0) {
-        if (home->size) {
-            close(home_device);  // invariant 1
-            home_overlay_mount(home);
-        }
+        if (lower->size && !mount_overlay(lower, lower_device, ends[1])) _exit(errno);
         _exit(mount_devices(devices, points, progress) ? 0 : errno);
     }
     close(ends[1]);
-    if (home->size) answer_for_home(home, home_device, ends[0]);
+    answer_for_lower(lower, lower_device, ends[0]);
     if (waitpid(inside, &status, 0) < 0) return false;
-    if (access(HOME_OVERLAY_LOG, F_OK)) home->size = 0;
+    if (access("/task" OVERLAY_MARK, F_OK)) lower->size = 0;
     errno = WEXITSTATUS(status);
     return status == 0;
 }
@@ -233,9 +225,9 @@ static void mount_all(const char *namespaces, struct fuse_mount_points *points, 
 
     // Linux wants the device opened in the mount's user namespace, and the sandbox's /dev lacks it.
     struct fuse_devices devices = {.user = geteuid(), .group = getegid(), .count = points->count};
-    devices.home = points->home;
-    devices.home.user = devices.user;
-    devices.home.group = devices.group;
+    devices.lower = points->lower;
+    devices.lower.user = devices.user;
+    devices.lower.group = devices.group;
     progress->step = STEP_DEVICE;
     for (size_t i = 0; i < measure_descriptors(&devices) / sizeof(int); i++) {
         devices.descriptors[i] = open(DEVICE, O_RDWR);

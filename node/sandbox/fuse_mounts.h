@@ -6,7 +6,7 @@
 // Invariants
 //   1. Only the sandbox keeps the descriptors. A process that waits for an answer survives SIGKILL while one is open.
 //   2. No symbolic link leads to a mount point, and none lies inside another. So mounting waits for no answer of the
-//      program. The child itself answers for the home overlay (home_overlay.h), until it has mounted all.
+//      program. The child itself answers for the overlay (overlay.h), until it has mounted all.
 //   3. The child creates no user namespace, since Ubuntu's AppArmor would then take its capabilities.
 #ifndef NODE_SANDBOX_FUSE_MOUNTS_H
 #define NODE_SANDBOX_FUSE_MOUNTS_H
@@ -14,25 +14,25 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "node/sandbox/home_overlay.h"
+#include "node/sandbox/lower_layer.h"
 #include "node/sandbox/reach.h"
 
 enum { FUSE_MOUNTS_MAX = 96, FUSE_MOUNTS_FD = 5 };  // the program finds its descriptors in this socket
 
-// Marks a list's last lines: the home of the overlay, and then further folders of its lower layer.
+// Marks a list's last lines: the first folders of the overlay's lower layer. It covers their top-level folders.
 #define FUSE_MOUNTS_WATCHED "?"
 
 struct fuse_mount_points {
     char paths[FUSE_MOUNTS_MAX][SANDBOX_FOLDER_SIZE];
     uint32_t count;
-    struct home_overlay home;
+    struct lower_layer lower;
 };
 
 struct fuse_devices {
     uint32_t user, group;  // the program's, as the user namespace of the mounts knows them
     uint32_t count;
-    struct home_overlay home;
-    int descriptors[FUSE_MOUNTS_MAX + 1];  // in the order of the mount points, and then the home's, if it has a size
+    struct lower_layer lower;
+    int descriptors[FUSE_MOUNTS_MAX + 1];  // in the order of the mount points, and then the lower layer's, if it has a size
 };
 
 // ---- False: `why` continues a sentence that begins with this machine's name ----

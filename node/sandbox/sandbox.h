@@ -106,7 +106,7 @@ CORE_MUST_USE enum core_err sandbox_run(const struct sandbox_order *order, struc
 // Can programs be sandboxed here? Runs one that does nothing, in `folder` (created and removed). `why` as above.
 CORE_MUST_USE enum core_err sandbox_try(const char *folder, char why[SANDBOX_WHY_SIZE]);
 // The same with a FUSE mount. `why` continues a sentence that begins with this machine's name; "": it has worked.
-// True: it has also had a home overlay (home_overlay.h).
+// True: it has also had an overlay (overlay.h).
 bool sandbox_try_mount(const char *folder, const _Atomic bool *cancelled, char why[SANDBOX_WHY_SIZE]);
 
 // Runs a short program and gets its output; `said` ends with a zero byte. The folder is created, and stays.

@@ -73,12 +73,12 @@ static void check_mount_points(const char *list)
         check(!path_is_within("/usr/bin/env", path) && !path_is_within("/tmp", path));
         for (uint32_t k = 0; k < points.count; k++) check(k == i || !path_is_within(path, points.paths[k]));
     }
-    const struct home_overlay *home = &points.home;
-    if (!home->size) check(size == strlen(list) + 1);
-    if (home->size) check(!path_is_within("/usr/bin/env", home->paths) && !path_is_within("/tmp", home->paths));
-    for (size_t at = 0; at < home->size; at += strlen(home->paths + at) + 1)
-        check(path_is_within(home->paths + at, home->paths) && !strstr(home->paths + at, "/../"));
-    for (uint32_t i = 0; home->size && i < points.count; i++) check(!path_is_within(home->paths, points.paths[i]));
+    const struct lower_layer *lower = &points.lower;
+    if (!lower->size) check(size == strlen(list) + 1);
+    for (size_t at = 0; at < lower->size; at += strlen(lower->folders + at) + 1) {
+        const char *path = lower->folders + at;
+        check(path_is_clean(path) && !path_is_within("/usr/bin/env", path) && !path_is_within(path, "/task"));
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -33,6 +33,7 @@ static const struct flag job_run_flags[] = {
     {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
+    {"without", 0, FLAG_TEXT, "PATH", "your file or folder that it may miss; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for the command (yours); repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},

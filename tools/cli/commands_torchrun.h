@@ -16,6 +16,7 @@ static const struct flag torchrun_flags[] = {
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "your folder, which all hosts then see; repeatable", true},
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},
+    {"without", 0, FLAG_TEXT, "PATH", "your file or folder that it may miss; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for all ranks; repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "ranks need their lenders' network (no)", false},

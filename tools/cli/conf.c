@@ -12,11 +12,18 @@
 
 static const char system_file[] = "/etc/mycel/mycel.conf";
 
-// The only key that isn't a flag of the peer. It gives away a person's files, so only that person may set it.
+// The keys that aren't flags of the peer. They decide about a person's files, so only that person may set them.
 const struct flag conf_mount = {
     "mount", 0, FLAG_TEXT, "DIR[:ro]", "folder that all your jobs mount; only in the home's own file", true};
+const struct flag conf_without = {
+    "without", 0, FLAG_TEXT, "PATH", "path that all your jobs may miss; only in the home's own file", true};
 
 // ---- keys ----
+
+static bool is_personal(const struct flag *key)
+{
+    return key == &conf_mount || key == &conf_without;
+}
 
 static const struct flag *find_key(const struct conf *conf, const char *name)
 {
@@ -54,6 +61,7 @@ void conf_open(struct conf *conf, const struct command_table *table)
         if (strcmp(table->common[i].name, "quiet") == 0 || strcmp(table->common[i].name, "verbose") == 0)
             add_key(conf, &table->common[i]);
     add_key(conf, &conf_mount);
+    add_key(conf, &conf_without);
 }
 
 void conf_close(struct conf *conf)
@@ -159,8 +167,8 @@ static enum core_err take_line(struct conf *conf, enum conf_from from, const cha
     }
     const struct flag *key = find_key(conf, name);
     if (!key) return unknown_key(conf, where, name, error);
-    if (key == &conf_mount && from != CONF_HOME)
-        return args_refuse(error, "%s'mount' is only valid in a person's own mycel.conf; remove the line", where);
+    if (is_personal(key) && from != CONF_HOME)
+        return args_refuse(error, "%s'%s' is only valid in a person's own mycel.conf; remove the line", where, name);
     struct conf_line taken = {.key = key, .value = unquoted(trimmed(value)), .from = from, .line = number};
     return add_line(conf, taken, where, error);
 }
@@ -240,7 +248,7 @@ static enum core_err read_environment(struct conf *conf, char error[ARGS_ERROR_S
         char name[64], where[80];
         const char *value = getenv(conf_variable(name, conf->keys[i]));
         size_t size = value ? strlen(value) + 1 : 0;
-        if (size <= 1 || conf->keys[i] == &conf_mount) continue;
+        if (size <= 1 || is_personal(conf->keys[i])) continue;
         if (size > CONF_TEXT_MAX - used) return args_refuse(error, "%s is too long; unset it", name);
         char *rest = memcpy(text + used, value, size), *part;
         used += size;

@@ -42,8 +42,9 @@ struct conf {
 };
 
 extern const struct flag conf_mount;  // folders that all of a person's jobs mount
+extern const struct flag conf_without;  // paths that they may miss
 
-// The keys: flags of up, join and init, the flags of all commands that control the amount of output, and conf_mount.
+// The keys: flags of up, join and init, the flags of all commands that control the amount of output, and those two.
 void conf_open(struct conf *conf, const struct command_table *table);
 void conf_close(struct conf *conf);
 

@@ -14,19 +14,23 @@
 
 enum { ORDER_VERSION = 2 };  // of the package that the supervisor needs (python/mycel/_ranks/_order.py)
 
-// The lines of the key `mount` in mycel.conf.
-static json_t *list_usual_mounts(const char *home)
+static json_t *list_values(const struct conf *conf, const struct flag *key)
+{
+    json_t *values = json_array();
+    const struct conf_line *line;
+    for (size_t i = 0; (line = conf_of(conf, key, i)); i++) json_array_append_new(values, output_text(line->value));
+    return values;
+}
+
+static void add_conf_lines(json_t *order, const char *home)
 {
     static struct conf conf;
     char error[ARGS_ERROR_SIZE];
-    json_t *mounts = json_array();
     conf_open(&conf, &command_table);
     if (conf_read(&conf, home, error)) fprintf(stderr, "mycel: warning: %s\n", error);
-    const struct conf_line *line;
-    for (size_t i = 0; (line = conf_of(&conf, &conf_mount, i)); i++)
-        json_array_append_new(mounts, output_text(line->value));
+    json_object_set_new(order, "usual_mounts", list_values(&conf, &conf_mount));
+    json_object_set_new(order, "usual_without", list_values(&conf, &conf_without));
     conf_close(&conf);
-    return mounts;
 }
 
 void submission_init(struct submission *s, const struct job_system *system, const char *home, const char *verb,
@@ -40,8 +44,8 @@ void submission_init(struct submission *s, const struct job_system *system, cons
     recorder_init(&s->record);
     job_interpreter_find(&s->interpreter, verb);
     s->interpreter.home = home;
-    s->order = json_pack("{s:i, s:o?, s:o}", "version", ORDER_VERSION, "flags", flags, "usual_mounts",
-                         list_usual_mounts(home));
+    s->order = json_pack("{s:i, s:o?}", "version", ORDER_VERSION, "flags", flags);
+    add_conf_lines(s->order, home);
 }
 
 const char *submission_id(const struct submission *s)

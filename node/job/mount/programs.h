@@ -13,6 +13,7 @@ struct folder_mount_options {
     uint32_t user, group;  // the files' owner, as the user namespace of the mounts knows it
     int in, out;           // the stream of frames from and to the server (core/warm_frames.h); may be one socket
     int listener;          // a listening SOCK_SEQPACKET, for the ranks' fences
+    int probes;            // a SOCK_SEQPACKET with the overlay's probes (node/job/mount_probes.h); 0: none
     const char *cache;     // a folder that outlasts the job; it is created if it is missing
     uint64_t cache_bytes;
     bool is_quiet;  // It doesn't report the end of its stream.

@@ -50,6 +50,7 @@ enum folder_type {
     // ---- further requests ----
     FOLDER_LINK,    // the new name's path; target and id: the existing file; the reply has an entry
     FOLDER_SETTLE,  // in a job with a network; id: the handle whose provisional save is final; or flags
+    FOLDER_PROBE,   // a path outside of the mounts, flags; the reply has ENOENT unless it is a folder
     FOLDER_TYPE_COUNT,
 };
 
@@ -75,6 +76,12 @@ enum {
 enum { SETTLE_FAILED = 1 };              // All provisional saves of the host give their paths back.
 enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
+enum {
+    PROBE_LISTING = 1,  // The job lists that folder.
+    PROBE_WRITER = 2,   // It is about to make a file there, and needs no earlier one.
+    PROBE_VISITOR = 4,  // The caller belongs to a shell that the user has opened in the running job.
+    PROBE_PARTIAL = 8,  // The path lies in a partial mount, which lacks it.
+};
 enum { HELLO_ALONE = 1 };                // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
 
@@ -84,6 +91,7 @@ enum folder_notice {
     NOTICE_STILL_OPEN,    // A draft stayed private at a fence.
     NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
     NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
+    NOTICE_MISSED,        // A host has probed a file that exists, or listed a folder. The error has the flags.
     NOTICE_STAGING,       // The path is a new staging folder.
     NOTICE_MOVED,         // The user has moved a mount to the second path.
     NOTICE_THAWED,        // A host has changed a frozen file, which is live from now on.
@@ -125,6 +133,7 @@ enum {
     ENTRY_SETTLED = 4,   // Its last change is so old that any further one gives another version.
     ENTRY_DENIED = 8,
     ENTRY_READ_ONLY = 16,    // by a mount's `:ro`
+    ENTRY_PARTIAL = 32,      // This mount has single files of the starter's, each below it at its own absolute path.
     ENTRY_LINKS_SHIFT = 16,  // The upper half counts a regular file's other names.
 };
 

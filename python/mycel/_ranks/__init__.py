@@ -16,6 +16,7 @@ The command plans the job
     _probe, _torch_version  a host's PyTorch and GPUs, and the supported versions
     _payload, _mounts       the files that other hosts get, and the folders that they mount
     _environment            the user's project, Python and variables, for `job run`
+    _caches, _settings      the table of libraries' files, and the copies of their settings; _patterns matches its rows
     _tools, _tool_folder    the user's tools that come along, and the folder through which single files are mounted
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
     _edits, _project        the code at the submission, and the warning of later edits; a project's code
@@ -37,13 +38,13 @@ The command reports
     _console, _log          the ranks' output, and the log of -v
     _recorder, _figures     the line to the supervisor, and the job's figures for `mycel top`
     _progress, _remedies    advice on slow jobs, and on failures
-    _unmounted, _caches     the paths that lenders miss or write outside of the mounts, and those that don't count
+    _misses, _unmounted     the paths that lenders miss outside of the mounts, and those that they write there
     _wording, _paths        counts, lists and paths in messages
 
 An agent
     _agent, _processes      its messages, and its child processes
     _mirror                 the sent files in a lender's sandbox
-    _missed, _strays        the paths that the job misses there, and the files that it writes outside of the mounts
+    _overlay, _strays       the overlay that shows the job's misses, and the files that it writes outside of the mounts
     _exports                the variables that a launcher passes to its ranks
 
 Shells, ports and ssh

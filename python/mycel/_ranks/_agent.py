@@ -28,7 +28,7 @@ import sys
 from typing import Any
 
 from mycel._base import _version
-from mycel._ranks import _exports, _fences, _halt, _log, _missed, _probe, _processes, _pythons, _rank, _strays
+from mycel._ranks import _exports, _fences, _halt, _log, _overlay, _probe, _processes, _pythons, _rank, _strays
 from mycel._ranks import _transfer
 from mycel._ranks._access._service import Service
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
@@ -138,13 +138,13 @@ class Agent:
         self._mirror = Mirror(Surroundings(**surroundings), _transfer.read_entries(rows), self._scratch)
         return {"names": self._mirror.reuse_kept()}
 
-    def _on_settle(self, names: list[str]) -> None:
+    def _on_settle(self, names: list[str]) -> dict[str, bool]:
         """Puts the received files in place, and takes on the starter's working folder and variables."""
         assert self._mirror
         mirror, around = self._mirror, self._mirror.surroundings
         mirror.settle(names, self._inbox)
         self._inbox.clear()
-        os.chdir(mirror.root + around.working_folder)
+        os.chdir(mirror.working_folder)
         folders = [mirror.root + folder for folder in around.import_folders] + [os.environ.pop("PYTHONPATH", "")]
         if around.runs_once:  # This agent may run in any of the mounted Pythons.
             self._python = shutil.which("python3") or self._python
@@ -153,6 +153,7 @@ class Agent:
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
         self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
+        return {"has_overlay": _overlay.is_mounted()}
 
     def _on_try_environment(self, needs: dict[str, Any]) -> dict[str, str]:
         """Adopts the starter's mounted Python, and reports whether it runs on this host."""
@@ -459,12 +460,12 @@ class Agent:
         kind = _fences.END if has_failed else _fences.SUCCESS
         await asyncio.to_thread(_fences.pass_fence, self._home, kind)
 
-    async def _on_unmounted(self, offset: int) -> dict[str, object]:
-        """Reports the missed paths from that offset in their log on, and a stray of each folder."""
+    async def _on_unmounted(self) -> dict[str, object]:
+        """Reports a stray of each folder."""
         assert self._mirror
         await self._access.await_prompt()
         strays = await asyncio.to_thread(self._mirror.strays.find, has_ended=False)
-        return _missed.read(offset) | {"rows": _strays.sample(strays)}
+        return {"rows": _strays.sample(strays)}
 
     def _on_strays(self) -> dict[str, _transfer.Entries]:
         """Lists the files that ranks have written outside of the shared folders."""

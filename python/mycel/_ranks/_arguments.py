@@ -22,7 +22,7 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
-SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
+SINCE_1_7 = ("without", "mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
 # Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
 ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0}
 Options = argparse.Namespace
@@ -133,7 +133,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
         flag(name, default=False)
     for name in ("rdzv-id", "log-dir", *UNNEEDED, *UNSUPPORTED):
         flag(name)
-    for name in ("--trust", "--send", "--mount", "--folder", "--env"):
+    for name in ("--trust", "--send", "--mount", "--folder", "--env", "--without"):
         parser.add_argument(name, action="append", default=[])
     parser.add_argument("--output", action="append", default=[], dest="outputs",
                         type=lambda path: os.path.abspath(os.path.expanduser(path)))

@@ -21,7 +21,8 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
-from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
+from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _misses, _own_gpus, _plan, _recorder, _remedies
+from mycel._ranks import _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -44,7 +45,7 @@ from mycel._scripts._launch import say
 
 TICK_SECONDS = 2
 SLOW_START_SECONDS, UNJOINED_SECONDS = 5, 300
-MAX_MISSED = 5  # files that are named
+MAX_MISSED = 20  # paths that a job names while it goes on
 NOT_AT_PATH = "not all of its files are at their paths"
 APPENDED = "a restart has appended to a file that lacked the job's earlier bytes"
 
@@ -63,6 +64,7 @@ class Attempt:
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
         self._missed: set[str] = set()
+        self._late_failure = ""  # a miss that forbids the status 0
         self._warnings: set[str] = set()
         self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
         self._started = 0.0
@@ -273,14 +275,29 @@ class Attempt:
         return "warning: " + _remedies.NOT_JOINED.format(verb, self._world_size, len(self._nodes))
 
     def _on_missed(self, node: Node, local_rank: int, path: str) -> None:
-        """Warns if a lender's rank has looked in vain for a file that this machine had before the start."""
-        if path in self._missed or len(self._missed) >= MAX_MISSED:
-            return
-        if self._job.payload and self._job.payload.lacks(path) and os.stat(path).st_ctime < self._started:
-            self._missed.add(path)
+        """Ends the job if a lender's rank has looked in vain for a file that this machine had before the start."""
+        payload = self._job.payload
+        if payload and payload.lacks(path) and path not in payload.unwatched and os.stat(path).st_ctime < self._started:
             shown = plain(shorten(path))
-            say(f"warning: rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
-                f"machine has, so the ranks may differ. Add {_remedies.name_flags(shown)}")
+            self._miss(f"rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
+                       f"machine has: add {_remedies.name_flags(shown)}. --without {shown} lets the rank go on")
+
+    def _judge_miss(self, host: str, path: str, is_visitor: bool) -> None:
+        """Ends the job for a path that a lender lacks. A shell or a notebook has its user, and a state to lose."""
+        text = _misses.describe(host, path, self._job.payload) if self._job.payload and self._started else ""
+        if not text:
+            return
+        with contextlib.suppress(OSError):  # This machine's ranks may have made a library's file meanwhile.
+            if self._own_start and _misses.is_hidden(path) and os.stat(path).st_ctime >= self._own_start:
+                return
+        is_attended = is_visitor or self._options.is_shell
+        if not is_attended and not self._options.port:
+            self._miss(text)
+        elif len(self._missed) < MAX_MISSED and path not in self._missed:
+            self._missed.add(path)
+            say(f"warning: {text}")
+        if not is_attended:
+            self._late_failure = self._late_failure or text
 
     def _on_report(self, node: Node, local_rank: int, totals: list[float], groups: dict[str, list[Any]]) -> None:
         """Takes a rank's report of its waits in collectives (mycel/torch/_backend/waits.py)."""
@@ -369,9 +386,9 @@ class Attempt:
             node.line.ended.add_done_callback(functools.partial(self._lose, node))
 
     async def _serve_mounts(self, nodes: list[Node]) -> None:
-        clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local)
-                   for node in nodes]
-        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts)
+        clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local,
+                          node.host.watches_homes) for node in nodes]
+        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts, self._judge_miss)
         await server.start(self._options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 
@@ -563,6 +580,10 @@ class Attempt:
             outcome.status = 1
             cause = APPENDED if self._job.findings.has_wrong_append else NOT_AT_PATH
             outcome.text = f"the job has failed, since {cause}"
+            say(outcome.text)
+        cause = self._late_failure or self._job.findings.stray_results
+        if cause and not outcome.status and not self._options.is_shell:
+            outcome.status, outcome.text = 1, f"the job has failed, since {cause}"
             say(outcome.text)
 
     async def run(self, held_lines: list[str]) -> Outcome:

@@ -10,7 +10,7 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _briefing, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
+from mycel._ranks import _arguments, _briefing, _edits, _log, _patterns, _payload, _plan, _recorder, _remedies, _survey
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._figures import Figures
 from mycel._ranks._findings import Findings
@@ -117,7 +117,7 @@ class Command:
                                      "name the folder that the script writes to, with --output DIR or --mount DIR")
         kind = _payload.CommandPayload if plan.runs_once else _payload.Payload
         payload = self._job.payload = kind(options, findings)
-        self._job.unmounted = Unmounted(payload, findings.missed)
+        self._job.unmounted = Unmounted(payload, findings)
         shortage = _plan.fit_tools(plan, payload, options)
         if not findings.has_told_payload:
             findings.has_told_payload = True
@@ -197,6 +197,7 @@ def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
     else:
         options = _arguments.parse(["--home", home, *words], order.usual_mounts, is_first)
     options.home = os.path.abspath(options.home or home)
+    options.without = _patterns.read_without(options.without, order.usual_without)
     _locate_record(options, order)
     if options.verbose:
         _log.print_steps()

@@ -21,7 +21,7 @@ from collections.abc import Iterator
 
 from mycel._ranks import _probe
 from mycel._ranks._mounts import Mounts, holds_home, is_system
-from mycel._scripts import _launch_hub, _launch_secrets
+from mycel._scripts import _launch_secrets
 
 # These describe the starter's machine or login. A host has its own.
 MACHINE_VARIABLE = re.compile(
@@ -128,8 +128,6 @@ def add_mounts(mounts: Mounts, command: str) -> None:
     further = [*sys.path, *find_editable_packages(sys.path)]
     for path in filter(os.path.exists, [program, *_find_kernel_tools(program)]):
         further += [*_find_installations(path), *_find_libraries(path)]
-    # Without the answers to `accelerate config`, its launcher would train with other settings, and end well.
-    further.append(os.path.join(_launch_hub.variables()["HF_HOME"], "accelerate"))
     for folder in filter(may_mount_unasked, further):
         mounts.add_needed(folder)
 

@@ -11,9 +11,10 @@ import os
 import pathlib
 import stat
 
-from mycel._ranks import _missed, _transfer
+from mycel._ranks import _overlay, _transfer
 from mycel._ranks._access._sshd import ACCOUNTS
 from mycel._ranks._network._layout import HOSTS_FILE
+from mycel._ranks._patterns import Patterns
 from mycel._ranks._replica import Replica
 from mycel._ranks._strays import Strays
 from mycel._ranks._transfer import FILE, Entries, Entry
@@ -39,7 +40,9 @@ class Surroundings:
     stand_ins: dict[str, str]  # for tokens
     unsent_variables: list[str]
     real_home: str
-    caches: list[str]  # of _caches.py
+    caches: list[str]  # patterns of the paths whose files don't come back (_caches.py)
+    settings: dict[str, str]  # of _settings.py
+    root_files: list[str]  # the files in the starter's /
     runs_once: bool = False
     tool_folders: list[str] = dataclasses.field(default_factory=list)  # for a PATH that isn't the starter's
     uv_shim: str = ""  # of _uv.py
@@ -119,12 +122,13 @@ class Mirror:
             for name in os.listdir(path):
                 self._link_lent(f"{path}/{name}")
 
-    def _link_mount(self, path: str, real: str) -> None:
-        """Links a mount into the mirror, unless an earlier link already leads that path out of the mirror."""
+    def _prepare_place(self, path: str) -> pathlib.Path | None:
+        """Returns a free place in the mirror. None: it is taken, or an earlier link leads it out of the mirror."""
         place = pathlib.Path(self.root + path)
-        if not os.path.lexists(place) and place.parent.resolve().is_relative_to(self.root):
-            place.parent.mkdir(parents=True, exist_ok=True)
-            place.symlink_to(real)
+        if os.path.lexists(place) or not place.parent.resolve().is_relative_to(self.root):
+            return None
+        place.parent.mkdir(parents=True, exist_ok=True)
+        return place
 
     def settle(self, names: list[str], inbox: _transfer.Inbox) -> None:
         """Places the received entries, and completes the mirror."""
@@ -140,7 +144,11 @@ class Mirror:
         for folder in sorted(around.lent_folders):
             self._link_lent(folder)
         for path, real in sorted(around.mounts.items()):
-            self._link_mount(path, real)
+            if place := self._prepare_place(path):
+                place.symlink_to(real)
+        for path, text in around.settings.items():
+            if place := self._prepare_place(path):
+                place.write_bytes(text.encode("latin-1"))
         for folder in (around.working_folder, around.real_home, around.path_variables["HOME"]):
             if not os.path.islink(self.root + folder):
                 os.makedirs(self.root + folder, exist_ok=True)
@@ -150,11 +158,18 @@ class Mirror:
             shim.parent.mkdir()
             shim.write_bytes(os.fsencode(around.uv_shim))
             shim.chmod(0o755)
-        overlays = [around.real_home] if _missed.is_logged() else []
-        _launch_paths.link_into_root(self.root, overlays)
-        caches = [cache for cache in around.caches if not is_within(around.working_folder, cache)]
-        skipped = [self._scratch, _missed.LOG, ACCOUNTS, HOSTS_FILE, *around.outputs, *caches]
-        self.strays = Strays(self.root, ["/tmp", *overlays], skipped)
+        _launch_paths.link_into_root(self.root, _overlay.list_tops())
+        _overlay.begin_probes(around.root_files)
+        caches = [cache for cache in around.caches if around.working_folder not in Patterns([cache])]
+        self.strays = Strays(self.root, [self._scratch, ACCOUNTS, HOSTS_FILE, *around.outputs], Patterns(caches))
+
+    @property
+    def working_folder(self) -> str:
+        """The folder in which the job's processes start. Only outside of the mirror does the overlay see misses."""
+        folder = self.surroundings.working_folder
+        if self.surroundings.runs_once and _overlay.is_mounted() and os.path.isdir(folder):
+            return folder
+        return self.root + folder
 
     def make_replicas(self) -> dict[str, Replica]:
         """Returns a replica for each folder of --output.
@@ -174,16 +189,14 @@ class Mirror:
         It stays as it is if it leads there already, since ranks compare their arguments and save them.
         """
         located = _launch_member._locate_argument(self.root, word)
-        if _resolve_argument(word) == _resolve_argument(located):
+        if _overlay.is_mounted() or _resolve_argument(word) == _resolve_argument(located):
             return word
         return located
 
     def variables(self) -> dict[str, str]:
         """Returns the variables for this host's processes. Those from the starter win."""
         around = self.surroundings
-        paths = dict(around.path_variables)
-        if not _missed.is_logged():  # The overlay must see the lookups.
-            paths = {name: self.locate(path) for name, path in paths.items()}
+        paths = {name: self.locate(path) for name, path in around.path_variables.items()}
         own = {"MYCEL_RANKS_MIRROR": self.root, "MYCEL_RANKS_UNSENT": " ".join(around.unsent_variables),
                "PWD": self.locate(around.working_folder), **self._temporary_variables}
         if around.tool_folders:  # behind the lent environment, and before the system

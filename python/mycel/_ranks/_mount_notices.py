@@ -17,20 +17,21 @@ class Kind(enum.IntEnum):
     STILL_OPEN = 1
     REFUSED = 2
     SECRET = 3
-    STAGING = 4
-    MOVED = 5
-    THAWED = 6
-    NOT_THAWED = 7
-    CONFLICT = 8
-    DISPLACED = 9
-    UNFINISHED = 10
-    UNPUBLISHED = 11
-    APPENDED = 12
-    SUPPLANTED = 13
-    NOT_SAVED = 14
-    NOT_LISTED = 15
-    BAD_COPY = 16
-    BAD_REQUEST = 17
+    MISSED = 4
+    STAGING = 5
+    MOVED = 6
+    THAWED = 7
+    NOT_THAWED = 8
+    CONFLICT = 9
+    DISPLACED = 10
+    UNFINISHED = 11
+    UNPUBLISHED = 12
+    APPENDED = 13
+    SUPPLANTED = 14
+    NOT_SAVED = 15
+    NOT_LISTED = 16
+    BAD_COPY = 17
+    BAD_REQUEST = 18
 
 
 # In the order of enum folder_refusal. Each follows the member's name.
@@ -109,7 +110,7 @@ def _describe_failure(notice: Notice, path: str) -> str:
 
 
 def describe(notice: Notice) -> str:
-    """Returns the text for any notice but STAGING and APPENDED. It may have a member's control characters."""
+    """Returns the text for any notice but MISSED, STAGING and APPENDED. It may have a member's control characters."""
     member, path = notice.member, shorten(notice.path or ".")
     match notice.kind:
         case Kind.OUTWARD_LINK:

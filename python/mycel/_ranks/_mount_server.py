@@ -30,6 +30,7 @@ class Client(NamedTuple):
     ranks: int
     channel: socket.socket
     is_local: bool = False
+    is_watched: bool = False  # It reports its misses.
 
 
 def _decode_path(digits: str) -> str:
@@ -39,14 +40,16 @@ def _decode_path(digits: str) -> str:
 class MountServer:
     """The server's process.
 
-    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job.
+    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job. `miss` gets
+    a host, a path that it has looked for outside of the mounts, and whether a visiting shell has done so.
     """
 
     def __init__(self, clients: list[Client], restored: Restored, payload: Payload | None,
-                 fail: Callable[[str], None]) -> None:
+                 fail: Callable[[str], None], miss: Callable[[str, str, bool], None]) -> None:
         self.faults: dict[Kind, str] = {}  # the first text of each kind that forbids the status 0
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
+        self._miss = miss
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
         self._forbids_conflicts = False
@@ -70,7 +73,9 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
-                        "has_own_host": has_own_host}
+                        "has_own_host": has_own_host, "partial": options.mounts.partial, "caches": options.mounts.caches,
+                        "unwatched": [os.fsencode(text).hex() for text in self._payload.unwatched.texts]
+                        if self._payload else []}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])
@@ -101,8 +106,8 @@ class MountServer:
             say(text)
 
     def _is_missed(self, member: str, link: str) -> bool:
-        """Tells whether a host lacks the target of a link."""
-        if not self._payload or any(client.is_local and client.member == member for client in self._clients):
+        """Tells whether a host without an overlay lacks the target of a link, which it may merely have listed."""
+        if not self._payload or any((one.is_local or one.is_watched) and one.member == member for one in self._clients):
             return False
         return self._payload.lacks(os.path.realpath(link))
 
@@ -110,6 +115,9 @@ class MountServer:
         if notice.kind == Kind.STAGING:  # It needn't lie beside a mount.
             self._staging_parents.add(os.path.dirname(notice.path))
             _staging.recover_in(os.path.dirname(notice.path))
+            return
+        if notice.kind == Kind.MISSED:
+            self._miss(notice.member, notice.path, bool(notice.error))
             return
         if notice.kind == Kind.OUTWARD_LINK and not self._is_missed(notice.member, notice.path):
             return

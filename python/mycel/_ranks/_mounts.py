@@ -1,4 +1,4 @@
-"""The folders that a job's hosts mount (docs/files.md): those of --mount, and Hugging Face's caches."""
+"""The folders that a job's hosts mount (docs/files.md): those of --mount, and libraries' caches."""
 import contextlib
 import importlib.util
 import os
@@ -15,12 +15,17 @@ from mycel._workers._world import is_within
 MAX_MOUNTS = 32  # without the user's environment and tools
 MAX_POINTS = 96  # with them, as in node/job/mount/programs.h
 # A sandbox has its own files there (node/sandbox/fuse_mounts.c).
-SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64")
-SYSTEM_PARENTS = ("/", "/tmp", "/opt")
+SYSTEM_FOLDERS = ("/task", "/usr", "/proc", "/dev", "/sys", "/etc", "/bin", "/sbin", "/lib", "/lib32", "/lib64",
+                  "/libx32")
+SYSTEM_PARENTS = ("/tmp", "/opt")
+
+
+def is_sandboxs_own(path: str) -> bool:
+    return path == "/" or any(is_within(path, folder) for folder in SYSTEM_FOLDERS)
 
 
 def is_system(path: str) -> bool:
-    return path in SYSTEM_PARENTS or any(is_within(path, folder) for folder in SYSTEM_FOLDERS)
+    return path in SYSTEM_PARENTS or is_sandboxs_own(path)
 
 
 def _check_folder(named: str, is_writable: bool) -> None:
@@ -87,6 +92,8 @@ class Mounts:
         self._has_hub = False
         self._environment: set[str] = set()  # those that a host with its own Python doesn't need
         self.tools: list[str] = []  # those that only the user's tools need, the most needed first (_tools.py)
+        self.caches: list[str] = []  # those among them that are writable but for their present files (_caches.py)
+        self.partial = ""  # the tool folder, in which lenders report the names that they miss
         if flags:
             self._add_hub_caches()
         if self.is_writable(_tool_folder.name_parent()):  # Its hard links lead to files that no mount may hold.
@@ -138,8 +145,24 @@ class Mounts:
             self.folders[real] = False
             self.tools.insert(0 if is_first else len(self.tools), real)
 
+    def add_known_caches(self) -> None:
+        """Adds the user's caches as tools. One that holds a writable mount, such as the project, is left out."""
+        for path in _caches.find_present(_caches.SHARED):
+            real = os.path.realpath(path)
+            if not os.path.isdir(real) or is_system(real) or holds_home(real) or not real.isprintable():
+                continue
+            inner = [folder for folder in self.folders if is_within(folder, real)]
+            if self.holds(path):
+                self._add_aliases(path)
+            elif not any(self.folders[folder] for folder in inner):
+                self.add_tool(path)
+                self.folders[real] = True
+                self.caches.append(real)
+
     def drop_tool(self, folder: str) -> None:
         self.tools.remove(folder)
+        if folder in self.caches:
+            self.caches.remove(folder)
         del self.folders[folder]
 
     def fit_tools(self, most: int, most_bytes: int) -> list[str]:
@@ -213,8 +236,10 @@ class Mounts:
         read = [path for path, is_writable in self._named.items() if not is_writable] + sent
         if self._has_hub:
             changed.append("Hugging Face's cache")
-        if self.tools:
+        if len(self.tools) > len(self.caches):
             read.append("your tools")
+        if self.caches:
+            read.append("your libraries' caches")
         rights = []
         if changed:
             rights.append(f"read and change {', '.join(changed)}")
@@ -237,6 +262,8 @@ class Mounts:
                 change = ", and change your shell's start files, such as .bashrc"
             yield ("warning: your whole home is mounted. These hosts can read the credentials that mycel doesn't know, "
                    f"such as .kube/config{change}. Mount only the folders that the job needs")
+        if self.caches:
+            yield f"mounted: the caches {', '.join(self.caches)}. Hosts can read their present files, and add others"
         if self._has_hub:
             cache = shorten(os.path.dirname(_launch_hub.variables()["HF_HUB_CACHE"]))
             yield (f"mounted: Hugging Face's cache {cache}, without tokens. Its present models are read-only, "

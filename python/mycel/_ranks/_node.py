@@ -11,8 +11,8 @@ import time
 from typing import Any
 
 from mycel._base._errors import Error
-from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer, _unmounted
-from mycel._ranks import _own_mount
+from mycel._ranks import _console, _environment, _figures, _output, _own_gpus, _start, _survey, _transfer
+from mycel._ranks import _misses, _own_mount
 from mycel._ranks._console import STDERR, STDOUT, plain
 from mycel._ranks._line import Handlers, Line, LineEnded
 from mycel._ranks._log import log
@@ -57,7 +57,7 @@ class Node:
             self._inbox.parent = _output.inbox_parent(job.options.outputs[0])
         self.has_mounts = job.options.freeze if host.is_local else bool(job.options.mounts)
         self._own_channel: socket.socket | None = None  # from this machine's mounts to their server
-        self._missed_offset = 0  # in the lender's log of missed paths
+        self.has_overlay = False  # It reports missed paths. `prepare` finds that out.
         self._cleanup = contextlib.ExitStack()
 
     @property
@@ -187,7 +187,9 @@ class Node:
             if not any(is_within(f"/{name}", path) for path in copied):  # a later round brings those
                 raise Error(f"/{name} has changed while it was being sent")
             del wanted[name]
-        await self.line.ask("settle", names=list(wanted))
+        self.has_overlay = bool((await self.line.ask("settle", names=list(wanted)))["has_overlay"])
+        if self._list_watched() and not self.has_overlay:
+            say(f"note: files that the job misses on {self.host.name} go unnoticed, since it can't mount an overlay")
         if self._options.runs_once and not self.host.lent_cause and _environment.is_activated():
             await self._try_environment()
         await self._protect_environments()
@@ -294,27 +296,17 @@ class Node:
                        cards=[(index, card.pci) for index, card in enumerate(self._cards)],
                        folders=self._common_folders(nodes), **launch)
 
-    # ---- a lender's paths outside of the mounts ----
-
-    async def _report_unmounted(self) -> _transfer.Entries:
-        """Names the paths that the lender has missed since the last call, and returns a sample of its strays."""
-        assert self._job.unmounted
-        report = await self.line.ask("unmounted", offset=self._missed_offset)
-        self._missed_offset = int(report["offset"])
-        self._job.unmounted.tell_missed(self.host.name, [str(path) for path in report["missed"]])
-        if not report["is_complete"] and self._list_watched():
-            self._job.unmounted.tell_unwatched(self.host.name)
-        return _transfer.read_entries(report["rows"])
+    # ---- a lender's strays ----
 
     async def watch_unmounted(self, since: float | None) -> None:
-        """Names missed paths and strays until it is cancelled. `since` is as for `fetch_strays`."""
+        """Names strays until it is cancelled. `since` is as for `fetch_strays`."""
         assert self._job.unmounted
         pause = float(LOOK_SECONDS)
         while True:
             await asyncio.sleep(pause)
             began = time.monotonic()
             try:
-                paths = [f"/{name}" for name in await self._report_unmounted()]
+                paths = [f"/{name}" for name in _transfer.read_entries((await self.line.ask("unmounted"))["rows"])]
             except LineEnded:
                 return
             pause = max(LOOK_SECONDS, min((time.monotonic() - began) / LOOK_SHARE, MAX_LOOK_SECONDS))
@@ -329,7 +321,7 @@ class Node:
                 left["links aren't kept"].append(name)
             elif _is_written(f"/{name}", since):
                 left["this machine's ranks have written the same paths"].append(name)
-            elif _unmounted.is_login_file(f"/{name}"):
+            elif _misses.is_login_file(f"/{name}"):
                 left["such files hold secrets"].append(name)
             else:
                 wanted[name] = entry
@@ -344,8 +336,9 @@ class Node:
         `since` is the start of this machine's ranks, or None if it has none.
         """
         assert self._job.unmounted
-        await self._report_unmounted()
-        wanted = self._choose_strays(_transfer.read_entries((await self.line.ask("strays"))["rows"]), since)
+        listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
+        self._job.unmounted.settle(self.host.name, [f"/{name}" for name in listed if not _is_written(f"/{name}", since)])
+        wanted = self._choose_strays(listed, since)
         await self.line.ask("fetch", rows=wanted)
         for name in sorted(wanted.keys() - self._inbox.paths.keys()):
             _output.warn_of_unreadable(f"/{name}", self.host.name)
@@ -354,7 +347,6 @@ class Node:
         names = {name: shorten(f"/{name}") for name in wanted}
         for name, entry in wanted.items():
             self._inbox.place(name, entry, os.path.join(top, names[name].lstrip("/")))
-        self._job.unmounted.settle(self.host.name)
         if not wanted:
             return
         shown = ", ".join(sorted(names.values())[:MAX_NAMED])
@@ -362,5 +354,4 @@ class Node:
             shown += ", ..."
         shared = "the mounted folders" if self._options.mounts else "--output"
         say(f"only ranks on {self.host.name} wrote {plain(shown)}, outside of {shared}. "
-            f"{top} has {counted(len(names), 'file')}. To get such files at their paths, "
-            + self._job.unmounted.advise(f"/{name}" for name in wanted))
+            f"{top} has {counted(len(names), 'file')}")

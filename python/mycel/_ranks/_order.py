@@ -34,6 +34,7 @@ class Order:
     run_id: str = ""
     flags: dict[str, Any] = dataclasses.field(default_factory=dict)  # of `job run`, as they were given
     usual_mounts: list[str] = dataclasses.field(default_factory=list)  # the lines of the key `mount` in mycel.conf
+    usual_without: list[str] = dataclasses.field(default_factory=list)  # and those of its key `without`
     findings: Findings | None = None  # None: this is the job's first Python
     id: str = ""  # empty before the submission, or if the peer couldn't register the job
     has_record: bool = False

@@ -16,12 +16,13 @@ from py_compile import PycInvalidationMode
 from mycel._base import _version
 from mycel._base._library import library
 from mycel._mesh import Mesh
-from mycel._ranks import _caches, _environment, _transfer
+from mycel._ranks import _caches, _environment, _settings, _transfer
 from mycel._ranks._arguments import Options
 from mycel._ranks._findings import Findings
-from mycel._ranks._mounts import is_system
+from mycel._ranks._mounts import is_sandboxs_own
 from mycel._ranks._output import is_secret, warn_of_unreadable
 from mycel._ranks._paths import KEPT_PREFIX
+from mycel._ranks._patterns import Patterns
 from mycel._ranks._tools import Tools
 from mycel._ranks._wording import Alert
 from mycel._scheduler import _tasks
@@ -42,8 +43,6 @@ TORCH_SETTINGS = frozenset({
     "TORCH_LOGS", "TORCH_CPP_LOG_LEVEL", "TORCH_SHOW_CPP_STACKTRACES", "TORCH_DISABLE_ADDR2LINE",
 })
 ENVIRONMENT_MARKS = ("pyvenv.cfg", "conda-meta")
-# A lender reports only the first missing name of a path, so it has these folders of the home from the start.
-WATCHED_FOLDERS = (".cache", ".config", ".local/share", ".local/state", ".conda", ".mamba")
 MAX_WATCHED_LENGTH = 255  # A lender refuses paths of 1024 bytes.
 
 
@@ -65,6 +64,10 @@ def _check_readable(path: pathlib.Path) -> bool:
     if not is_readable and os.path.exists(path):
         warn_of_unreadable(str(path))
     return is_readable
+
+
+def _list_root() -> list[str]:
+    return [f"/{name}" for name in sorted(os.listdir("/")) if not name.startswith(".")]
 
 
 def _python_files(top: str) -> Iterator[pathlib.Path]:
@@ -124,6 +127,8 @@ class Payload:
             imported.add(options.script)
         self._search = _imports.Search(imported)
         self._import_folders: list[str] = []  # for the ranks' PYTHONPATH
+        if self.mounts:
+            self.mounts.add_known_caches()
         code, texts = self._find_code()
         named = _launch._named_paths(options.send, _check_readable, is_job=True)
 
@@ -226,57 +231,82 @@ class Payload:
                 entries[name] = _transfer.file_entry(path.stat())
         return entries
 
-    def list_watched(self) -> list[str]:
-        """Returns the home and those of its folders in which a lender reports missed names, beside the mounts' parents.
+    @functools.cached_property
+    def settings(self) -> dict[str, str]:
+        """The copies of libraries' settings, by their paths."""
+        texts = _settings.collect()
+        return {path: text for path, text in texts.items() if self.lacks(path) and not self.mounts.holds(path)}
 
-        It is empty if no lender can or need do so. The folders don't depend on what this machine has.
+    @functools.cached_property
+    def unwatched(self) -> Patterns:
+        """The paths that a job may miss, and that lenders don't see at all."""
+        return Patterns([*_caches.list_dropped(), *_caches.list_patterns(_caches.PROBED), *self._options.without])
+
+    def _links_home(self) -> bool:
+        """Tells whether the home is a link that lenders get, too. The mirror has sent files below its other path."""
+        home = os.path.expanduser("~")
+        return bool(self.mounts) and home != os.path.realpath(home) and not (self.groups or self._options.outputs)
+
+    def _relocate(self, path: str) -> str:
+        """Returns the place on a lender for a path in the home."""
+        home = os.path.expanduser("~")
+        if self._links_home() and is_within(path, home):
+            return os.path.realpath(home) + path.removeprefix(home)
+        return path
+
+    def list_watched(self) -> list[str]:
+        """Returns the folders that a lender's overlay has from the start; none if the job mounts nothing.
+
+        These are this machine's top-level folders, and those into which the lender puts links.
         """
-        home = os.path.realpath(os.path.expanduser("~"))
-        is_common = any(is_within(home, os.path.realpath(folder)) for folder in self.common_folders)
-        is_copied = any(is_within(home, str(path)) for path in itertools.chain(*self.groups.values()))
-        if not self.mounts or is_common or is_copied or is_system(home) or not home.isprintable():
+        if not self.mounts:
             return []
-        if home != os.path.expanduser("~") and (self.groups or self._options.outputs):
-            return []  # The mirror has these below the home's other path.
-        folders = [f"{home}/{name}" for name in WATCHED_FOLDERS] + self._list_partial_folders()
+        home = os.path.expanduser("~")
+        tops = [path for path in _list_root() if os.path.isdir(path) and path not in self.unwatched]
+        folders = [*tops, os.path.dirname(home), *map(self._relocate, [home, *self._list_partial_folders()])]
         # A lender links each of these as a whole, so it mustn't have them already.
-        linked = [*self._list_sent(), *self.common_folders]
-        if not is_within(home, os.getcwd()):
-            linked.append(os.getcwd())
-        watched = [home]
+        linked = [*self._list_linked(), *self.common_folders]
+        linked += map(self._relocate, list(linked))
+        watched = []
         for folder in dict.fromkeys(folders):
-            is_linked = any(is_within(folder, path) for path in linked)
-            if is_within(folder, home) and folder.isprintable() and len(folder) < MAX_WATCHED_LENGTH and not is_linked:
+            is_usable = folder.isprintable() and len(folder) < MAX_WATCHED_LENGTH and not is_sandboxs_own(folder)
+            if is_usable and not any(is_within(folder, path) for path in linked):
                 watched.append(folder)
-        return list(dict.fromkeys(watched))
+        return watched
+
+    def _list_linked(self) -> list[str]:
+        """Returns the paths that lead into a lender's mirror as a whole."""
+        is_above_home = is_within(os.path.realpath(os.path.expanduser("~")), os.getcwd())
+        return self._list_sent() if is_above_home else [*self._list_sent(), os.getcwd()]
 
     def _list_sent(self) -> list[str]:
         return [os.path.abspath(os.path.expanduser(path)) for path in self._options.send]
 
     def _list_partial_folders(self) -> list[str]:
         """Returns the folders of which the other hosts get single entries."""
-        return [os.path.dirname(path) for path in [*self._options.outputs, *self.mounts.aliases]]
+        return [os.path.dirname(path) for path in [*self._options.outputs, *self.mounts.aliases, *self.settings]]
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
         """Returns fields of `Surroundings` in _mirror.py, for a host that does or doesn't mount the environment."""
         shared = {name: value for name, value in os.environ.items() if _is_shared(name)}
         reach, points = self._options.reach, self.mounts.select_points(with_environment)
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
-                "lent_folders": [folder for folder, _ in reach.folders], "path_variables": _launch_hub.variables(),
+                "lent_folders": [folder for folder, _ in reach.folders],
+                "path_variables": _launch_hub.variables() | _caches.collect_variables(),
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
                 "unsent_variables": _launch_variables.list_unsent(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
-                "caches": _caches.list_folders(_launch_hub.variables())}
+                "caches": _caches.list_dropped(), "root_files": list(filter(os.path.isfile, _list_root())),
+                "settings": {self._relocate(path): text for path, text in self.settings.items()}}
 
     def _list_links(self, points: list[str]) -> dict[str, str]:
         """Returns the links of a host's mirror, each with its target."""
         links: dict[str, str] = self.mounts.aliases | {point: point for point in points}
-        home = os.path.expanduser("~")
-        real = os.path.realpath(home)
-        if home == real or not self.list_watched():
+        if not self._links_home():
             return links
-        moved = {real + path.removeprefix(home): target for path, target in links.items() if is_within(path, home)}
-        return {path: target for path, target in moved.items() if path != target} | links | {home: real}
+        home = os.path.expanduser("~")
+        moved = {self._relocate(path): target for path, target in links.items() if self._relocate(path) != target}
+        return moved | links | {home: os.path.realpath(home)}
 
     @functools.cached_property
     def packages(self) -> _launch_modules.Packages:
@@ -313,10 +343,14 @@ class CommandPayload(Payload):
             self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "
                                        "a machine; --env NAME passes one"))
         self.tools = Tools(options)
+        self.mounts.add_known_caches()
         self.tools.apply_findings(findings)
 
     def _list_partial_folders(self) -> list[str]:
-        return [*map(os.path.dirname, self._list_sent()), *super()._list_partial_folders()]
+        return [os.getcwd(), *map(os.path.dirname, self._list_sent()), *super()._list_partial_folders()]
+
+    def _list_linked(self) -> list[str]:
+        return self._list_sent()
 
     def surroundings(self, with_environment: bool) -> dict[str, object]:
         assert self.tools

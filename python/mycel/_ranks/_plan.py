@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from mycel._base._errors import LimitReached
 from mycel._ranks import _environment, _gpu_plan, _sizes, _torch_version
 from mycel._ranks._arguments import MAX_HOST_RANKS, MAX_HOSTS, Options
+from mycel._ranks._console import plain
 from mycel._ranks._mounts import MAX_POINTS
 from mycel._ranks._payload import Payload
 from mycel._ranks._survey import MAX_WORD_BYTES, Host, judge_torch, reach_of
@@ -17,7 +18,7 @@ from mycel._ranks._wording import MAX_NAMED, Alert, counted, list_some
 from mycel._scripts._launch import amount
 
 MAX_CANDIDATES = 96  # as in sched/gang.h
-WATCHED_BYTES = 500  # of a worker's words, which the tools leave for the watched folders
+WATCHED_BYTES = 1000  # of a worker's words, which the tools leave for the watched folders
 
 
 def names_of(hosts: list[Host]) -> str:
@@ -203,9 +204,8 @@ def fit_tools(plan: Plan, payload: Payload, options: Options) -> str:
     dropped = payload.mounts.fit_tools(most, room)
     if len(payload.mounts.points) > most:
         raise LimitReached(f"the job needs {len(payload.mounts.points)} mounts with its environment, but {cause}")
-    if not dropped or not payload.tools:
-        return ""
-    return f"warning: other hosts don't get {list_some(list(map(payload.tools.name, dropped)))}, since {cause}"
+    names = list(filter(None, map(payload.tools.name if payload.tools else plain, dropped)))
+    return f"warning: other hosts don't get {list_some(names)}, since {cause}" if names else ""
 
 
 # ---- the plan's text ----
@@ -318,16 +318,12 @@ def describe_surroundings(plan: Plan, payload: Payload, options: Options) -> Ite
     if not options.reach.network and "WANDB_MODE" not in os.environ:
         yield Alert("note: without --network, other hosts run wandb and Hugging Face's libraries offline "
                     "(WANDB_MODE=offline)")
-    if not (options.runs_once or payload.mounts) or payload.mounts.holds(os.path.expanduser("~")):
-        return
-    causes = collections.defaultdict(list)
-    for host in lenders:
-        if not payload.list_watched():
-            causes["the job mounts no folder" if not payload.mounts else "the home is copied or lent"].append(host)
-        elif not host.watches_homes:
-            causes["that needs Linux 5.11, and a disk that can hold an overlay"].append(host)
-    for cause, hosts in causes.items():
-        yield f"note: paths in your home that the job misses on {names_of(hosts)} go unnoticed, since {cause}"
+    if payload.settings:
+        yield plain(f"settings: they get {', '.join(payload.settings)}, without tokens")
+    unwatched = [host for host in lenders if not (host.watches_homes and payload.mounts)]
+    if unwatched and (options.runs_once or payload.mounts):
+        cause = "that needs FUSE, Linux 5.11, and a disk that can hold an overlay"
+        yield Alert(f"note: files that the job misses on {names_of(unwatched)} go unnoticed, since {cause}")
 
 
 def describe_others(plan: Plan) -> Iterator[str]:

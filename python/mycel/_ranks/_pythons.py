@@ -2,12 +2,15 @@
 import contextlib
 import heapq
 import itertools
+import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
 
+from mycel._ranks import _caches
 from mycel._ranks._mounts import is_system
 from mycel._ranks._paths import KEPT_PREFIX
 from mycel._ranks._shell import Command
@@ -18,6 +21,7 @@ CONDAS = ("conda", "mamba", "micromamba")
 # These tools keep a project's environment elsewhere, and print its path.
 MANAGERS = {"poetry": ("env", "info", "--path"), "pipenv": ("--venv",), "hatch": ("env", "find")}
 ASK_SECONDS = 20
+NOTEBOOK_WORD = re.compile(r"jupyter|papermill|\.(ipynb|qmd)$")
 
 
 def is_environment(folder: str) -> bool:
@@ -127,6 +131,17 @@ def find_named(commands: list[Command]) -> list[str]:
     if uvs and is_environment(uvs):
         found.append(os.path.abspath(uvs))
     return [folder for folder in found if folder and folder not in created]
+
+
+def find_kernels(commands: list[Command], is_shell: bool) -> list[str]:
+    """Returns the environments of the user's Jupyter kernels, if the job may start one."""
+    if not is_shell and not any(NOTEBOOK_WORD.search(word) for command in commands for word in command.words):
+        return []
+    programs = []
+    for path in _caches.find_present([f"{_caches.KERNELS}/*/kernel.json"]):
+        with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+            programs.append(str(json.loads(pathlib.Path(path).read_bytes())["argv"][0]))
+    return list(filter(None, map(_find_around, filter(os.path.isabs, programs))))
 
 
 def describe_interpreter(environment: str) -> str:

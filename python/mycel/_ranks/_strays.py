@@ -4,14 +4,16 @@ import os
 import pathlib
 import re
 import stat
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from mycel._ranks import _caches, _transfer
+from mycel._ranks import _caches, _overlay, _transfer
+from mycel._ranks._patterns import Patterns
 from mycel._ranks._transfer import LINK, Entries, Entry
 from mycel._scripts import _launch_paths
 
 MAX_SAMPLED = 1000
+OWN_FOLDER = "/task"
 # Without mounts, a sandbox's /dev/shm is its /tmp. These are PyTorch's, NCCL's, OpenMP's and Python's shared memory,
 # and the topology that MPICH's launcher shares with its ranks.
 SHARED_MEMORY = re.compile(r"/tmp/(torch_\d+_\d+\w*|nccl-\w+|cuda\.shm\..*|__KMP_\w+|psm_\w+|sem\.[^/]*|pym-[^/]*"
@@ -31,13 +33,13 @@ def _list_mount_points() -> set[str]:
     return points
 
 
-def _walk(top: str, skipped: set[str], unlocks: bool) -> Iterator[tuple[str, os.stat_result]]:
+def _walk(top: str, is_skipped: Callable[[str], bool], unlocks: bool) -> Iterator[tuple[str, os.stat_result]]:
     """Yields all but folders, while the job may be changing them. With `unlocks`, it also opens closed folders."""
     folders = [top]
     while folders:
         paths = []
         with contextlib.suppress(OSError), os.scandir(folders.pop()) as listed:
-            paths = [one.path for one in listed if one.name != _caches.BYTECODE and one.path not in skipped]
+            paths = [one.path for one in listed if one.name != _caches.BYTECODE and not is_skipped(one.path)]
         for path in paths:
             try:
                 state = os.lstat(path)
@@ -68,28 +70,38 @@ def _identify(state: os.stat_result) -> tuple[int, int]:
 class Strays:
     """A search for strays, which compares with the files at its creation. A stray's name is its path at the starter.
 
-    They lie in the `mirror`, on the sandbox's writable root, or in its `own_mounts`, such as /tmp. The folders in
-    `skipped` don't count in any of these.
+    They lie in the `mirror`, on the sandbox's writable root with /tmp and /task, or in its overlay. The paths in
+    `skipped` and `caches` don't count in any of these.
     """
 
-    def __init__(self, mirror: str, own_mounts: list[str], skipped: list[str]) -> None:
-        self._skipped = {mirror: {mirror + path for path in skipped}}  # by the roots to search
+    def __init__(self, mirror: str, skipped: list[str], caches: Patterns) -> None:
+        self._roots, self._skipped, self._caches = [mirror], set(skipped), caches
+        self._foreign: set[str] = set()  # the mounts, and the agent's own folders
         if _launch_paths.PRIVATE_ROOT in os.environ and os.path.exists("/proc/self/mounts"):
-            self._skipped["/"] = _list_mount_points().difference(own_mounts).union(skipped)
-        self._before: dict[str, tuple[int, int]] = {}
-        for root, skipped_there in self._skipped.items():
-            self._before |= {path: _identify(state) for path, state in _walk(root, skipped_there, unlocks=False)}
+            self._roots.append("/")
+            self._foreign = _list_mount_points().union(f"{OWN_FOLDER}/{name}" for name in os.listdir(OWN_FOLDER))
+            self._foreign -= {OWN_FOLDER} if _overlay.is_mounted() else {OWN_FOLDER, "/tmp"}
+        if _overlay.is_mounted():  # A listing of the overlay itself would count as the job's.
+            self._roots.append(_overlay.UPPER)
+        self._before = {path: _identify(state) for root in self._roots for path, state in self._walk(root, False)}
+
+    def _walk(self, root: str, unlocks: bool) -> Iterator[tuple[str, os.stat_result]]:
+        def is_skipped(path: str) -> bool:
+            name = path.removeprefix(root.rstrip("/"))
+            is_inbox = name.startswith(f"{OWN_FOLDER}/{_transfer.INBOX_PREFIX}")
+            return is_inbox or path in self._foreign or name in self._skipped or name in self._caches
+        return _walk(root, is_skipped, unlocks)
 
     def find(self, has_ended: bool) -> dict[str, Stray]:
         """Returns the new and changed files and links. Pipes, sockets and empty lock files hold nothing to keep."""
         found = {}
-        for root, skipped in self._skipped.items():
-            for path, state in _walk(root, skipped, unlocks=has_ended):
+        for root in self._roots:
+            for path, state in self._walk(root, unlocks=has_ended):
                 if self._before.get(path) == _identify(state) or (path.endswith(".lock") and not state.st_size):
                     continue
-                if SHARED_MEMORY.fullmatch(path):
-                    continue
                 name = path.removeprefix(root).lstrip("/")
+                if SHARED_MEMORY.fullmatch(f"/{name}"):
+                    continue
                 if stat.S_ISREG(state.st_mode):
                     found[name] = Stray(root, _transfer.file_entry(_unlock(path, state) if has_ended else state))
                 elif stat.S_ISLNK(state.st_mode):

@@ -40,6 +40,10 @@ def _fill(draft: str, folder: str, files: set[str], links: dict[str, str]) -> No
     for path, target in links.items():  # A program finds its libraries from its own real path.
         with contextlib.suppress(FileExistsError):
             os.symlink(folder + target if target in files else target, draft + path)
+    # A lender reports only the first missing name in this folder, and the loader looks into ../lib for any library.
+    for path in {f"{os.path.dirname(os.path.dirname(file))}/{name}" for file in files for name in ("lib", "lib64")}:
+        with contextlib.suppress(FileExistsError):
+            os.symlink(path, draft + path)
 
 
 def _remove_unused() -> None:

@@ -97,6 +97,7 @@ class Tools:
         project = filter(None, [_environment.find_project()])
         for folder in dict.fromkeys([*map(os.path.realpath, project), *self._mounts.list_writable()]):
             environments += _pythons.find_below(folder)
+        environments += _pythons.find_kernels(commands, options.is_shell)
         for folder in dict.fromkeys(environments):
             self._add_environment(folder)
         for folder in list_home_folders():
@@ -201,8 +202,8 @@ class Tools:
 
     def _mount_files(self, is_dry_run: bool) -> None:
         self._mounts.aliases |= {path: target for path, target in self._links.items() if path != target}
-        if not self._files:
-            return
+        if not self._files and self._mounts.select_points(with_environment=False):
+            return  # Otherwise an empty folder is the one mount that the overlay needs.
         try:
             folder = _tool_folder.name(self._files, self._links)
             if is_system(folder) or not folder.isprintable():
@@ -215,6 +216,7 @@ class Tools:
             return
         self._folder = folder
         self._mounts.add_tool(folder, is_first=True)
+        self._mounts.partial = folder
         self._mounts.aliases |= {path: folder + path for path in self._files}
 
     def apply_findings(self, findings: Findings) -> None:
@@ -245,7 +247,7 @@ class Tools:
         parts = [f"{list_some(names)} in {folder}" for folder, names in self._names.items()]
         if parts and (not self._folder or self._mounts.holds(self._folder)):
             yield plain(f"tools: they can run {'; '.join(parts)}, and see no other file there")
-        folders = [shorten(folder) for folder in self._mounts.tools if folder != self._folder]
+        folders = [shorten(folder) for folder in self._mounts.tools if folder not in (self._folder, *self._mounts.caches)]
         if folders:
             yield plain(f"tools: they can read the Pythons, environments and editable packages {', '.join(folders)}")
         yield from self._warnings
@@ -253,5 +255,7 @@ class Tools:
             yield self.uv.note
 
     def name(self, folder: str) -> str:
-        """Returns the words for one of the mounts' `tools` in a message."""
-        return PROGRAMS if folder == self._folder else shorten(folder)
+        """Returns the words for one of the mounts' `tools` in a message; none for an empty tool folder."""
+        if folder != self._folder:
+            return shorten(folder)
+        return PROGRAMS if self._files else ""

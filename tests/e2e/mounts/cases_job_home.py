@@ -7,38 +7,108 @@ from support.home_jobs import Home
 from support.rank_jobs import Job
 
 COVERS = ("python/mycel/_ranks", "node/sandbox", "node/job", "tools/job")
-MAIN_CASES = ("missed_paths_in_the_home_are_named",)
+MAIN_CASES = ("a_missed_file_ends_the_job",)
 GATE_CASES = ("files_outside_of_the_mounts_are_named_and_come_back",)
 
 
-@case
-def missed_paths_in_the_home_are_named(world: World) -> None:
-    """Also if the job succeeds, and never for secrets, caches, or names that the starter lacks, too."""
-    home = Home(world)
-    named = ("runs/a/model.pt", ".cache/trainer/step", ".config/my tool/settings", ".local/share/data/rows",
-             "vocabulary")
-    silent = (".ssh/config", ".netrc", ".cache/pip/wheel", ".cache/huggingface/token", "unasked/file")
-    for name in named + silent:
-        home.write(name, "here")
-    looks = "; ".join(f"cat ~/'{name}' 2>/dev/null || true" for name in (*named, *silent[:-1], "nowhere"))
-    text = home.shell(f"{looks}; mkfifo ~/pipe; echo started at step 0").ends(0, "started at step 0")
-    equal(sorted(line.partition("has: add ")[2] for line in text.splitlines() if "has looked for" in line),
-          sorted([f"--mount {home.path}/runs", f"--mount {home.path}/.cache/trainer",
-                  f"--mount '{home.path}/.config/my tool'", f"--mount {home.path}/.local/share/data",
-                  f"--send {home.path}/vocabulary, or --mount {home.path}"]), f"the advice in {text}")
-    expect("unnoticed" not in text, text)
+SAVES = "trap 'echo saved >last; exit 0' TERM"  # Even a last save that ends well mustn't give the status 0.
 
-    home.write("runs/b/model.pt")
-    job = home.shell("cat ~/runs/a/model.pt ~/vocabulary; test ! -e ~/runs/b; until [ -e go ]; do sleep 0.1; done",
-                     "--mount", "~/runs/a", "--send", "~/vocabulary")
-    job.says(f"add --mount {home.path}/runs/b")  # while it runs
+
+@case
+def a_missed_file_ends_the_job(world: World) -> None:
+    """In the home or outside, by its name, a pattern or a link. The job has its last save, and the flag helps."""
+    home = Home(world)
+    scratch = pathlib.Path(world.path("scratch"))
+    home.write("runs/a/model.pt", "5000")
+    home.write(".cache/trainer/step", "5000")
+    home.write("vocabulary", "words")
+    scratch.mkdir()
+    (scratch / "model.pt").write_text("5000")
+    (home.project / "runs").symlink_to(home.path / "runs")
+    for look, flag in (("[ -e ~/runs/a/model.pt ]", f"--mount {home.path}/runs"),
+                       ("echo runs/a/*.pt", f"--mount {home.path}/runs"),
+                       ("cat ~/.cache/trainer/step", f"--mount {home.path}/.cache/trainer"),
+                       ("cat ../vocabulary", f"--send {home.path}/vocabulary"),
+                       (f"cat {scratch}/model.pt", f"--mount {scratch}")):
+        home.shell(f"{SAVES}; {look} || true; sleep 1000 & wait", "--max-restarts", "1").ends(1, f"add {flag},")
+        equal((home.project / "last").read_text(), "saved\n", f"the last save after {look}")
+        (home.project / "last").unlink()
+    home.shell("cat ~/runs/a/model.pt || echo step 0").ends(1, f"add --mount {home.path}/runs")
+    home.shell("cat runs/a/*.pt ~/vocabulary", "--mount", "~/runs", "--send", "~/vocabulary").ends(0, "5000words")
+
+
+@case
+def harmless_probes_end_no_job(world: World) -> None:
+    """Folders as such, files that the starter lacks, too, credentials, search paths, and the user's exceptions."""
+    home = Home(world)
+    for name in (".ssh/config", ".netrc", ".config/gcloud/credentials.db", ".cache/pip/wheel", ".bashrc", "lib/libz.so",
+                 ".cache/huggingface/token", ".config/tool/other", ".tool/run.log", ".tool/state", "notes", "my [data]/x"):
+        home.write(name, "here")
+    (home.project / "link").symlink_to(home.path / "notes")
+    script = """
+        for name in .ssh/config .netrc .config/gcloud/credentials.db .cache/pip/wheel .bashrc lib/libz.so nowhere \\
+            .cache/huggingface/token .config/tool/settings .tool/run.log; do [ ! -e ~/$name ]; done
+        [ -d ~/.config/tool ] && [ ! -d ~/.ssh ] && [ ! -d ~/.cache/pip ]
+        ls ~ .. /tmp; readlink link; echo 1 >~/.tool/state; echo 1 >>~/.tool/run.log; mkfifo ~/pipe"""
+    text = home.shell(script, LD_LIBRARY_PATH=f"{home.path}/lib").ends()
+    expect("unnoticed" not in text and "notes\n" not in text.replace("/notes", ""), text)
+
+    script = "[ ! -e ~/notes ] && [ ! -e ~/'my [data]/x' ]"
+    home.shell(script, "--without", "../notes", "--without", "~/my [data]").ends()
+    conf = pathlib.Path(home.anna.home, "mycel.conf")
+    conf.write_text("without = ~/note?\nwithout = ~/my*\n")
+    home.shell(script).ends()
+    conf.write_text("without = notes\n")
+    home.shell(script).ends(2, "invalid 'without = notes' in mycel.conf")
+
+
+@case
+def a_tool_that_misses_its_neighbour_ends_the_job(world: World) -> None:
+    """Beside its link in PATH, or beside the link's target."""
+    home = Home(world)
+    home.write("source/settings.sh", "RATE=3")
+    home.write(".local/bin/settings.sh", "RATE=3")
+    tool = home.write("source/tool", '#!/bin/sh\nf=$(dirname $($1 $0))/settings.sh; [ ! -e $f ] || . $f; echo rate $RATE',
+                      0o755)
+    (home.path / ".local/bin/tool").symlink_to(tool)
+    home.start("--", "env", "tool", "realpath").ends(1, f"add --mount {home.path}/source")
+    home.start("--", "env", "tool", "echo").ends(1, f"looked for {home.path}/.local/bin/settings.sh")
+    home.start("--mount", "~/source:ro", "--", "env", "tool", "realpath").ends(0, "rate 3")
+
+
+@case
+def a_visiting_shell_ends_no_job(world: World) -> None:
+    """Its user is told of the miss, and the training goes on."""
+    home = Home(world)
+    home.write("notes", "here")
+    job = home.shell("echo job $MYCEL_JOB_ID began; until [ -e go ]; do sleep 0.1; done").says(" began")
+    name = job.text.partition(" began")[0].rpartition(" ")[2]
+    home.anna.run("job", "shell", name, "--", "test", "!", "-e", f"{home.path}/notes")
+    job.says(f"warning: ben has looked for {home.path}/notes")
     home.write("project/go")
-    equal(job.ends(0, "herehere").count("has looked for"), 1, "the misses with the advised flags")
+    job.ends()
+
+
+@case
+def known_caches_and_settings_come_along(world: World) -> None:
+    """A job can add to a cache, but not change it. Settings lack their tokens."""
+    home = Home(world)
+    weights = home.write(".cache/torch/hub/checkpoints/resnet.pth", "weights")
+    home.write("R/x86_64-pc-linux-gnu-library/4.2/rlang/DESCRIPTION", "package")
+    settings = home.write(".config/Ultralytics/settings.json", '{"runs_dir": "runs", "api_key": "0123abcd"}')
+    text = home.shell("""
+        cd ~/.cache/torch/hub/checkpoints; cat resnet.pth ~/R/x86_64-pc-linux-gnu-library/4.2/rlang/DESCRIPTION ~/.config/Ultralytics/*
+        for change in 'rm resnet.pth' 'cp /etc/passwd resnet.pth' 'mv resnet.pth old'; do $change && exit 9; done
+        echo half >new.partial; echo whole >new.partial; mv new.partial new.pth; echo >~/.config/Ultralytics/settings.json
+        """).ends()
+    expect('weightspackage{"runs_dir": "runs", "api_key": ""}' in text, text)
+    equal((weights.read_text(), weights.with_name("new.pth").read_text()), ("weights", "whole\n"), "the cache's files")
+    expect("0123abcd" in settings.read_text() and not home.read_kept(), "the settings have come back")
 
 
 @case
 def files_outside_of_the_mounts_are_named_and_come_back(world: World) -> None:
-    """From hidden folders, too, and never into the home itself. Only caches are dropped in silence."""
+    """They never reach the home itself. Results fail the job, libraries' hidden files don't, and caches are dropped."""
     home = Home(world)
     kept = (".cache/trainer/model.pt", ".hidden/state", ".cache/torch/hub/weights", "runs/uv.lock", "runs/closed/best",
             ".ssh/known_hosts")
@@ -46,12 +116,16 @@ def files_outside_of_the_mounts_are_named_and_come_back(world: World) -> None:
     saves = "; ".join(f"mkdir -p ~/{os.path.dirname(name)}; echo {name} >~/{name}" for name in kept + dropped)
     job = home.shell(f"""{saves}; ln -s closed/best ~/runs/latest; touch ~/runs/empty.lock; mktemp
         until [ -e go ]; do sleep 0.1; done; chmod 200 ~/.hidden/state; chmod 0 ~/runs/closed""")
-    job.says(f"add --mount {home.path}/.cache/trainer").says(f"add --mount {home.path}/runs")
+    job.says(f"add --mount {home.path}/runs")
     home.write("project/go")
-    text = job.ends(0, "runs/latest won't come back", ".netrc won't come back")
+    text = job.ends(1, "outside of the job's folders", "runs/latest won't come back", ".netrc won't come back")
     equal(home.read_kept(), {f"~/{name}": f"{name}\n" for name in kept}, "the kept files")
     expect(not any((home.path / name).exists() for name in kept), "a file has come into the home")
     expect("pip" not in text and "triton" not in text and f"--mount {home.path}/.ssh" not in text, text)
+
+    home.shell("mkdir ~/.tool; echo 1 >~/.tool/settings; echo 1 >/tmp/scratch", "--without", "/tmp/scratch").ends()
+    home.shell("echo 1 >/task/result").ends(1, "has written /task/result")
+    equal(home.read_kept()["/task/result"], "1\n", "the file in the sandbox's own folder")
 
     job = home.shell("mkdir ~/runs; echo 1 >~/runs/best; sleep 1000").says("runs/best is only on ben")
     home.ben.run("lend", "pause")
@@ -64,10 +138,10 @@ def ranks_of_torchrun_name_their_paths_too(world: World) -> None:
     home = Home(world, lends_python=True)
     home.write("runs/model.pt")
     result = f"/tmp/result-of-{os.path.basename(world.folder)}"
-    home.write("project/train.sh", f'#!/bin/sh\n[ $RANK = 0 ] || [ -e ~/runs ] || echo 1 >{result}', 0o755)
+    home.write("project/train.sh", f'#!/bin/sh\n[ $RANK = 0 ] || (echo 1 >{result}; ls ~/runs)', 0o755)
     home.run("true")
     Job(world, home.anna, home.python, "--trust=ben", "--mount=.", "--no-python", "./train.sh").ends(
-        0, f"add --mount {home.path}/runs", "WANDB_MODE=offline")
+        1, f"add --mount {home.path}/runs", "WANDB_MODE=offline")
     equal(home.read_kept(), {result: "1\n"}, "the kept files")
 
 
@@ -80,9 +154,9 @@ def a_linked_home_is_watched(world: World) -> None:
     link = world.path("homes/anna")
     os.makedirs(os.path.dirname(link))
     os.symlink(home.path, link)
-    job = home.shell("tool; test ! -e ~/runs; echo 1 >~/project/made; echo 2 >~/stray", HOME=link,
+    job = home.shell("tool; echo 1 >~/project/made; echo 2 >~/stray; ls ~/runs", HOME=link,
                      PATH=f"{link}/.local/bin:/usr/bin:/bin", PWD=f"{link}/project")
-    job.ends(0, "the tool runs", f"add --mount {home.path}/runs")
+    job.ends(1, "the tool runs", f"add --mount {home.path}/runs")
     equal(((home.project / "made").read_text(), home.read_kept()), ("1\n", {"~/stray": "2\n"}), "the files")
 
 

@@ -13,6 +13,7 @@ static bool changes_server(const struct folder_message *m)
     switch (m->type) {
     case FOLDER_OPEN: return m->flags & OPEN_EXCLUSIVE || (m->flags && !(m->flags & OPEN_DRAFT));
     case FOLDER_WRITE: return !(m->flags & WRITE_PRIVATE);
+    case FOLDER_PROBE: return m->flags & PROBE_PARTIAL;  // No call waits for it, so the last fence must.
     case FOLDER_SETTLE: return m->flags & SETTLE_FAILED;
     case FOLDER_FSYNC:
     case FOLDER_LINK:
@@ -81,6 +82,13 @@ bool folder_reply_entry(struct folder_client *c, const struct folder_message *re
 
 // ---- calls ----
 
+static int call_probe(struct folder_client *c, struct folder_call *call)
+{
+    const struct folder_message m = {.type = FOLDER_PROBE, .flags = call->flags, .path = (const char *)call->data.data};
+    (void)folder_ask(c, (struct folder_question){.call = call, .request = m});
+    return CALL_WAITS;
+}
+
 static int (*const operations[CALL_COUNT])(struct folder_client *c, struct folder_call *call) = {
     [CALL_LOOKUP] = folder_call_lookup,
     [CALL_GETATTR] = folder_call_getattr,
@@ -102,6 +110,7 @@ static int (*const operations[CALL_COUNT])(struct folder_client *c, struct folde
     [CALL_FENCE] = folder_call_fence,
     [CALL_OPEN_FOLDER] = folder_call_open_folder,
     [CALL_LINK] = folder_call_link,
+    [CALL_PROBE] = call_probe,
 };
 
 // True: the call has ended, and is freed.
@@ -165,6 +174,7 @@ static bool take_hello(struct folder_client *c, const struct folder_message *m)
         if (!S_ISDIR(entry.mode) || entry.name[0] != '/') return false;
         c->mounts[c->mount_count] = folder_node_add(c, NULL, &entry);
         c->mounts[c->mount_count]->mount = (uint8_t)c->mount_count;
+        c->mounts[c->mount_count]->is_partial = entry.flags & ENTRY_PARTIAL;
     }
     return true;
 }

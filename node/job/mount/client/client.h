@@ -41,6 +41,7 @@ struct folder_node {
     bool is_busy;                    // A request that changes its state is under way, so its calls wait.
     bool has_stale_pages;            // in the kernel, perhaps
     bool is_seen;                    // in the listing that is arriving
+    bool is_partial;                 // of a mount, as ENTRY_PARTIAL
     bool was_noted;                  // to the user
     struct folder_listing *listing;  // of a folder
     struct folder_file *file;        // of a file that is open or a draft; else NULL
@@ -78,6 +79,7 @@ enum folder_operation {
     CALL_LOCK,         // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
     CALL_SPACE,        //                                   size, and the free bytes as offset
     CALL_FENCE,        // no node; mode as enum folder_fence, owner as the local rank
+    CALL_PROBE,        // no node; flags of PROBE, and a path with its zero as data    ENOENT: it is no folder
     CALL_COUNT,
 };
 

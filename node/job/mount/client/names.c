@@ -63,7 +63,10 @@ int folder_call_lookup(struct folder_client *c, struct folder_call *call)
     if (is_hidden_repository) return ENOENT;
     const int result = folder_need_child(c, call, call->node, call->name, &call->found);
     if (result) return result;
-    return call->found ? folder_need_attributes(c, call, call->found) : ENOENT;
+    if (call->found) return folder_need_attributes(c, call, call->found);
+    const struct folder_question probe = {.request = {.type = FOLDER_PROBE, .flags = PROBE_PARTIAL}};
+    if (c->mounts[call->node->mount]->is_partial) (void)folder_ask_about(c, call->node, call->name, probe);
+    return ENOENT;
 }
 
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name)

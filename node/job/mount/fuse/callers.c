@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -42,4 +43,36 @@ int folder_end_signal_of(pid_t thread)
     for (int i = NAME_FIELD; field && i < EXIT_CODE_FIELD; i++) field = strchr(field + 1, ' ');
     const int status = field ? (int)strtol(field, NULL, 10) : 0;
     return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+}
+
+static bool opens_to_create(unsigned long flags)
+{
+    const bool reads = (flags & O_ACCMODE) != O_WRONLY && !(flags & O_TRUNC);
+    return (flags & (O_CREAT | O_EXCL)) == O_CREAT && !reads;
+}
+
+// proc_pid_syscall(5) has the call's number and its arguments, once the thread has gone to sleep.
+bool folder_caller_creates(pid_t thread)
+{
+    enum { TRIES = 10000, PAUSE_US = 100 };
+    char text[TEXT_SIZE], *rest;
+    read_thread_file(thread, "syscall", text);
+    for (int i = 0; i < TRIES && text[0] == 'r'; i++) {  // "running"
+        (void)usleep(PAUSE_US);
+        read_thread_file(thread, "syscall", text);
+    }
+    const long number = strtol(text, &rest, 10);
+    unsigned long arguments[3];
+    for (size_t i = 0; i < sizeof arguments / sizeof *arguments; i++) arguments[i] = strtoul(rest, &rest, 16);
+    switch (number) {
+    case SYS_openat: return opens_to_create(arguments[2]);
+#ifdef SYS_open
+    case SYS_open: return opens_to_create(arguments[1]);
+    case SYS_creat:
+    case SYS_rename:
+#endif
+    case SYS_renameat:
+    case SYS_renameat2: return true;
+    default: return false;
+    }
 }

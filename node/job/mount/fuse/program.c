@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/socket.h>
 
 #include "core/sign.h"
 #include "node/job/mount/fuse/operations.h"
@@ -15,7 +16,7 @@
 #include "node/job/mount/programs.h"
 #include "node/job/mount/sockets.h"
 
-enum { POLL_STREAM_IN, POLL_STREAM_OUT, POLL_REVOKER, POLL_FENCES, POLL_DEVICES };
+enum { POLL_STREAM_IN, POLL_STREAM_OUT, POLL_REVOKER, POLL_FENCES, POLL_PROBES, POLL_DEVICES };
 enum {
     SPIN_US = 100,          // after a call
     TURN_CALLS = 16,        // of one device, before the stream has its turn
@@ -48,6 +49,8 @@ static void answer(void *context, const struct folder_call *call, int error)
     share_need_of_fence(p);
     if (call->operation == CALL_FENCE)
         folder_fences_pass(&p->fences, (int)call->opening);
+    else if (call->operation == CALL_PROBE)
+        (void)send(p->options->probes, &(bool){!error}, 1, MSG_NOSIGNAL);
     else
         folder_operation_answer(call, error);
 }
@@ -138,6 +141,15 @@ static void take_fence(struct program *p)
                                                         .opening = (uint64_t)request.connection});
 }
 
+static void take_probe(struct program *p)
+{
+    uint8_t packet[1 + PATH_MAX] = {0};
+    const ssize_t size = recv(p->options->probes, packet, sizeof packet - 1, MSG_DONTWAIT);
+    if (size <= 0) return;
+    const struct slice path = {packet + 1, (size_t)size};
+    folder_client_call(p->client, &(struct folder_call){.operation = CALL_PROBE, .flags = packet[0], .data = path});
+}
+
 // Python reads a small file by four calls, and waking this process for each takes longer than answering it.
 // True: an event has come.
 static bool spin_after_call(struct program *p)
@@ -175,6 +187,7 @@ static const char *serve(struct program *p)
             if (p->polled[POLL_DEVICES + i].revents && !take_calls(&p->mounts[i], TURN_CALLS))
                 return "it was unmounted";
         if (p->polled[POLL_FENCES].revents) take_fence(p);
+        if (p->polled[POLL_PROBES].revents) take_probe(p);
         if (!folder_stream_write(stream, p->options->out)) return lost;
     }
 }
@@ -199,6 +212,7 @@ static const char *run(struct program *p)
     p->polled[POLL_STREAM_OUT] = (struct pollfd){.events = POLLOUT};
     p->polled[POLL_REVOKER] = (struct pollfd){.fd = folder_revoker_descriptor(p->revoker), .events = POLLIN};
     p->polled[POLL_FENCES] = (struct pollfd){.fd = p->fences.ready};
+    p->polled[POLL_PROBES] = (struct pollfd){.fd = o->probes ? o->probes : -1, .events = POLLIN};
     return serve(p);
 }
 

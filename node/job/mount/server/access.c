@@ -135,7 +135,7 @@ static uint32_t find_lenders_flags(struct folder_server *s, const struct folder_
         return ENTRY_DENIED;
     }
     if (has_id(&s->secret_ids, entry->id)) return ENTRY_DENIED;
-    return access == RULE_READ ? ENTRY_READ_ONLY : 0;
+    return access == RULE_READ || folder_is_present_in_cache(s, at->path, entry) ? ENTRY_READ_ONLY : 0;
 }
 
 // No secret folder may be watched, since lenders could then reach its files. A repository would name the wrong commit.

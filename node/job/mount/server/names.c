@@ -187,6 +187,7 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot to = {.folder = -1};
     const bool takes_path = r->handle && r->handle->draft.is_wanted && r->handle->draft.is_synced;
+    if (folder_find_cache(s, r->path) != folder_find_cache(s, r->message->target)) return EXDEV;
     int error = folder_thaw_for_rename(s, r->path, r->message->target);
     if (!error && takes_path) error = folder_draft_sync_renamed(s, r->handle, r->message->target);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);

@@ -2,7 +2,8 @@
 //
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
-//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean}
+//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean,
+//             "unwatched": [pattern in hex..], "partial": path, "caches": [path..]}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -96,6 +97,24 @@ static bool guard_restored(struct program *p, const json_t *rows)
     return true;
 }
 
+static bool add_surroundings(struct program *p, const json_t *settings)
+{
+    const json_t *patterns = json_object_get(settings, "unwatched"), *caches = json_object_get(settings, "caches");
+    const char *partial = json_string_value(json_object_get(settings, "partial"));
+    if (partial && partial[0]) folder_server_mark_partial(p->server, partial);
+    for (size_t i = 0; i < json_array_size(patterns); i++) {
+        char pattern[PATH_MAX];
+        if (!decode_path(json_string_value(json_array_get(patterns, i)), pattern)) return false;
+        folder_server_unwatch(p->server, pattern);
+    }
+    for (size_t i = 0; i < json_array_size(caches); i++) {
+        const char *path = json_string_value(json_array_get(caches, i));
+        if (!path) return false;
+        folder_server_guard_cache(p->server, path);
+    }
+    return true;
+}
+
 static bool add_hosts(struct program *p, json_t *rows)
 {
     for (; p->host_count < json_array_size(rows); p->host_count++) {
@@ -158,6 +177,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
+    if (!add_surroundings(p, settings)) return invalid;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/inotify.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -164,6 +165,7 @@ static const struct {
     [FOLDER_NOTE] = {serve_note, NEEDS_SPOT},
     [FOLDER_LINK] = {folder_serve_link, NEEDS_SPOT | GIVES_ENTRY},
     [FOLDER_SETTLE] = {folder_serve_settle, 0},
+    [FOLDER_PROBE] = {folder_serve_probe, 0},
 };
 
 static void send_reply(struct folder_server *s, struct folder_request *r, unsigned traits)
@@ -279,6 +281,7 @@ struct folder_stream *folder_server_add_host(struct folder_server *s, const char
         if (folder_entry_stat(-1, rule->path, &entry) || !S_ISDIR(entry.mode))
             folder_server_fail(s, host, NOTICE_NOT_LISTED, rule->path, ENOTDIR);
         if (rule->access != RULE_WRITE && !folder_host_is_own(s, host)) entry.flags |= ENTRY_READ_ONLY;
+        if (s->partial_mount && strcmp(rule->path, s->partial_mount) == 0) entry.flags |= ENTRY_PARTIAL;
         folder_entry_write(&mounts, &entry);
     }
     folder_stream_send(&host->stream,
@@ -312,6 +315,8 @@ void folder_server_close(struct folder_server *s)
     folder_watches_drop(s, "/");
     folder_access_close(s);
     folder_restored_free(s);
+    folder_probes_free(s);
+    free(s->caches.data);
     folder_frozen_close(s);
     if (s->base >= 0) close(s->base);
     close(s->events);

@@ -3,7 +3,7 @@
 //
 // Invariants
 //   1. A request reaches only names in *watched* folders. A folder is watched only if it is a mount, or a real folder
-//      and no secret in a watched one. No link is followed.
+//      and no secret in a watched one. No link is followed. Only a probe looks further (probes.c).
 //   2. A folder is watched before it is listed, and inotify's events are taken before each request and each fence.
 //      So a host's stream has every change that precedes a reply, unless that file is already revoked there.
 //   3. A fence passes once each host has acknowledged all earlier updates, or is dropped.
@@ -52,6 +52,12 @@ void folder_server_share(struct folder_server *s, const char *path, bool is_writ
 int folder_server_freeze(struct folder_server *s, const char *snapshot);
 // An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
 void folder_server_guard_restored(struct folder_server *s, const char *path);
+// Hosts may add files to this mount, but not change those that it has by now (caches.c).
+void folder_server_guard_cache(struct folder_server *s, const char *mount);
+// Probes find nothing at or below the paths that match this pattern of fnmatch(3), whose * also matches slashes.
+void folder_server_unwatch(struct folder_server *s, const char *pattern);
+// Hosts report the names that they miss in this mount (ENTRY_PARTIAL). Before all hosts.
+void folder_server_mark_partial(struct folder_server *s, const char *mount);
 // After all folders, in the order of the hosts' ranks. The name is that of its folder for unpublished files.
 struct folder_stream *folder_server_add_host(struct folder_server *s, const char *name, uint32_t ranks);
 void folder_server_drop_host(struct folder_server *s, uint32_t host);  // keeps its drafts, and frees its locks

@@ -218,6 +218,10 @@ struct folder_server {
     void *restored;                                // by path
     struct folder_removal removals[REMOVALS_MAX];  // a ring of the latest ones
     uint64_t removal_count;
+    struct writer unwatched;  // patterns, each with its zero
+    struct writer caches;     // mounts, each with its zero
+    int64_t caches_ns;        // Their files from before this time are read-only.
+    char *partial_mount;      // NULL: none
     LIST_HEAD(, folder_handle) drafts;  // the wanted ones
     SLIST_HEAD(, folder_stage) stages;
     uint64_t numbered_names;        // so far
@@ -346,6 +350,14 @@ int folder_serve_link(struct folder_server *s, struct folder_request *r);
 void folder_removal_add(struct folder_server *s, const char *path, int host);
 // True if a rank on another of the job's hosts was the last to remove the path, or a folder above it.
 bool folder_removal_is_by_rank(const struct folder_server *s, const struct folder_host *asker, const char *path);
+
+// ---- caches.c ----
+const char *folder_find_cache(const struct folder_server *s, const char *path);  // NULL: the path lies in none
+bool folder_is_present_in_cache(const struct folder_server *s, const char *path, const struct folder_entry *entry);
+
+// ---- probes.c ----
+int folder_serve_probe(struct folder_server *s, struct folder_request *r);
+void folder_probes_free(struct folder_server *s);
 
 // ---- restored.c ----
 bool folder_is_restored(const struct folder_server *s, const char *path, const struct folder_entry *found);

@@ -136,7 +136,7 @@ class Service:
                is_main: bool = False) -> dict[str, object]:
         self.adopt_orphans()
         try:
-            session = Session(login.words, login.variables, terminal)
+            session = Session(login.words, login.variables, terminal, is_visitor=not is_main)
         except OSError as error:
             cause = _processes.explain_failed_start(login.words[0], login.variables, error)
             status = NOT_FOUND if cause == os.strerror(errno.ENOENT) else NOT_EXECUTABLE

@@ -15,6 +15,7 @@ import termios
 import time
 from typing import NamedTuple
 
+from mycel._ranks import _overlay
 from mycel._ranks._access._login import is_interactive_shell
 from mycel._ranks._access._streams import ByteStream, Descriptor
 from mycel._ranks._line import LineEnded
@@ -37,13 +38,15 @@ class Terminal(NamedTuple):
     is_utf8: bool
 
 
-def _prepare_child(has_terminal: bool) -> None:
+def _prepare_child(has_terminal: bool, is_visitor: bool) -> None:
     """Runs in the child before its program, which starts with the signals of a login."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU):
         signal.signal(number, signal.SIG_DFL)
     if has_terminal:
         fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+    if is_visitor:
+        _overlay.mark_visitor()
 
 
 def _open_terminal(terminal: Terminal) -> tuple[int, int]:
@@ -60,7 +63,8 @@ def _open_terminal(terminal: Terminal) -> tuple[int, int]:
 class Session:
     """Starts the process, which leads a session of the system's, or raises OSError. Then await `run`."""
 
-    def __init__(self, words: list[str], variables: dict[str, str], terminal: Terminal | None) -> None:
+    def __init__(self, words: list[str], variables: dict[str, str], terminal: Terminal | None,
+                 is_visitor: bool = False) -> None:
         self.last_key = 0.0  # on the monotonic clock
         self.terminal_path = ""
         self.is_shell = bool(terminal) and is_interactive_shell(words)
@@ -84,7 +88,7 @@ class Session:
                 self._outputs = {OUTPUT: output, ERRORS: errors}
             self._process = subprocess.Popen(words, env=variables, stdin=stdin, stdout=stdout, stderr=stderr,
                                              start_new_session=True,
-                                             preexec_fn=functools.partial(_prepare_child, bool(terminal)))
+                                             preexec_fn=functools.partial(_prepare_child, bool(terminal), is_visitor))
             self._our_ends = our_ends.pop_all()
         self.pid = self._process.pid
 

@@ -1,0 +1,58 @@
+// Probes on the server: a host's questions about paths outside of the mounts (node/job/mount_probes.h).
+//
+// A folder of the starter's appears empty on the host, so that a job misses only the files that it really looks for.
+// The host learns nothing else: no file's existence, and no name that it hasn't guessed. The job's command judges the
+// notices (python/mycel/_ranks/_misses.py).
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "client/secret_files.h"
+#include "core/path.h"
+#include "node/job/mount/server/state.h"
+
+void folder_server_unwatch(struct folder_server *s, const char *pattern)
+{
+    folder_append(&s->unwatched, pattern, strlen(pattern) + 1);
+}
+
+void folder_server_mark_partial(struct folder_server *s, const char *mount)
+{
+    folder_replace_text(&s->partial_mount, mount);
+}
+
+void folder_probes_free(struct folder_server *s)
+{
+    free(s->unwatched.data);
+    free(s->partial_mount);
+}
+
+static bool is_unwatched(const struct folder_server *s, const char *path)
+{
+    for (size_t at = 0; at < s->unwatched.size;) {
+        const char *pattern = (const char *)s->unwatched.data + at;
+        if (fnmatch(pattern, path, FNM_LEADING_DIR | FNM_NOESCAPE) == 0) return true;
+        at += strlen(pattern) + 1;
+    }
+    return false;
+}
+
+int folder_serve_probe(struct folder_server *s, struct folder_request *r)
+{
+    const uint32_t flags = r->message->flags;
+    const char *path = r->path;
+    struct stat st;
+    if (flags & PROBE_PARTIAL) {
+        if (!s->partial_mount || !path_is_within(path, s->partial_mount)) return EINVAL;
+        path += strlen(s->partial_mount);
+    }
+    if (!path_is_clean(path) || is_unwatched(s, path) || stat(path, &st)) return ENOENT;
+    const char *name = strrchr(path, '/') + 1;
+    if (S_ISDIR(st.st_mode) && name[0] == '.' && mycel_secret_is_name(name)) return ENOENT;
+    if (S_ISDIR(st.st_mode) && !(flags & (PROBE_LISTING | PROBE_PARTIAL))) return 0;
+    if (!(flags & PROBE_WRITER))
+        folder_server_tell(s, r->host, NOTICE_MISSED, path, NULL, (int)(flags & PROBE_VISITOR));
+    return ENOENT;
+}

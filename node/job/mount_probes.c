@@ -1,0 +1,67 @@
+#include "node/job/mount_probes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "node/job/mount/fuse/callers.h"
+#include "node/job/mount/wire.h"
+#include "node/sandbox/overlay.h"
+
+// Linux ignores RLIMIT_LOCKS, but all descendants inherit it (python/mycel/_ranks/_overlay.py).
+enum { VISITORS_LOCK_LIMIT = 1000000007 };
+
+struct probes {
+    struct lower_layer *lower;
+    int device, mark, client;
+};
+
+static bool is_visitor(pid_t thread)
+{
+    struct rlimit limit;
+    return thread && prlimit(thread, RLIMIT_LOCKS, NULL, &limit) == 0 && limit.rlim_cur == VISITORS_LOCK_LIMIT;
+}
+
+static bool ask_starter(void *context, const struct lower_question *question)
+{
+    const struct probes *p = context;
+    struct stat mark;
+    if (fstat(p->mark, &mark) || !mark.st_size) return false;
+    uint8_t flags = question->is_listing ? PROBE_LISTING : 0, is_folder = 0;
+    if (is_visitor(question->thread)) flags |= PROBE_VISITOR;
+    if (!question->is_listing && folder_caller_creates(question->thread)) flags |= PROBE_WRITER;
+    const struct iovec packet[] = {{&flags, 1}, {(char *)question->path, strlen(question->path)}};
+    // Without the client, the supervisor is about to kill the caller, which mustn't take the path for missing meanwhile.
+    while (writev(p->client, packet, 2) < 0 || read(p->client, &is_folder, 1) != 1) (void)pause();
+    return is_folder;
+}
+
+static void *serve(void *context)
+{
+    struct probes *p = context;
+    while (lower_layer_answer(p->lower, p->device, ask_starter, p)) continue;
+    _exit(1);
+}
+
+int mount_probes_start(struct lower_layer *lower, int device)
+{
+    static struct probes probes;
+    int ends[2];
+    sigset_t all, before;
+    pthread_t thread;
+    const int mark = open("/task" OVERLAY_MARK, O_RDONLY | O_CLOEXEC);
+    if (mark < 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends)) return -1;
+    probes = (struct probes){.lower = lower, .device = device, .mark = mark, .client = ends[0]};
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    errno = pthread_create(&thread, NULL, serve, &probes);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return errno ? -1 : ends[1];
+}

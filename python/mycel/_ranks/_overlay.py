@@ -1,0 +1,34 @@
+"""The agent's side of a job's overlay, through which the starter learns of missed paths (node/sandbox/overlay.h)."""
+import os
+import pathlib
+import resource
+
+FOLDER = "/task/.overlay"
+MARK, UPPER, MERGED = f"{FOLDER}/mark", f"{FOLDER}/upper", f"{FOLDER}/merged"
+RLIMIT_LOCKS, VISITORS_LOCK_LIMIT = 10, 1000000007  # as in node/job/mount_probes.c
+
+
+def is_mounted() -> bool:
+    return os.path.exists(MARK)
+
+
+def list_tops() -> list[str]:
+    """Returns the top-level folders that it covers."""
+    return [f"/{name}" for name in os.listdir(UPPER)] if is_mounted() else []
+
+
+def begin_probes(root_files: list[str]) -> None:
+    """Lets the job's lookups reach the starter. No overlay covers / itself, so the starter's files there get links."""
+    if not is_mounted():
+        return
+    for path in root_files:
+        if not os.path.lexists(path):
+            os.symlink(MERGED + path, path)
+    pathlib.Path(MARK).write_text("1")
+
+
+def mark_visitor() -> None:
+    """Marks this process and its descendants as a shell in a running job, whose misses don't end that job."""
+    _, most = resource.getrlimit(RLIMIT_LOCKS)
+    if most == resource.RLIM_INFINITY:
+        resource.setrlimit(RLIMIT_LOCKS, (VISITORS_LOCK_LIMIT, most))
