@@ -106,8 +106,8 @@ static void ask(struct folder_server *s, struct folder_stream *const hosts[2], s
     char path[PATH_SIZE], target[PATH_SIZE];
     uint64_t id = 0;
     for (uint64_t i = 0; i < REQUESTS_MAX && folder_server_run(s, i) && in->at < in->size && !in->failed; i++) {
-        const uint8_t type = read_u8(in), small = read_u8(in), kind = type % (FOLDER_ACK + 3);
-        struct folder_message m = {.type = kind > FOLDER_ACK ? FOLDER_LINK + kind % 2 : kind,
+        const uint8_t type = read_u8(in), small = read_u8(in), kind = type % (FOLDER_ACK + 4);
+        struct folder_message m = {.type = kind > FOLDER_ACK ? FOLDER_LINK + kind % 3 : kind,
                                    .path = path,
                                    .target = target,
                                    .handle = small & 3};
@@ -140,6 +140,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check(s);
     folder_server_share(s, project, true);
     folder_server_share(s, inside("project/fixed"), false);
+    folder_server_mark_partial(s, project);
+    folder_server_unwatch(s, "*/fixed");
     struct folder_stream *const hosts[] = {folder_server_add_host(s, "a", 1), folder_server_add_host(s, "b", 1)};
     send_request(hosts[0], &(struct folder_message){.type = FOLDER_LIST, .path = project});
     ask(s, hosts, &in, secret);

@@ -9,7 +9,7 @@ from files import write
 from job_flags import parse_job
 
 from mycel import LimitReached, UsageError
-from mycel._ranks import _environment
+from mycel._ranks import _environment, _settings
 from mycel._ranks._mounts import Mounts
 
 
@@ -76,7 +76,8 @@ def test_the_hubs_cache_and_settings_come_without_its_token(packages):
     token, settings, model = (write(f"~/.cache/huggingface/{name}")
                               for name in ("token", "accelerate/default_config.yaml", "hub/models--a--b/blob"))
     mounts = mounts_of()
-    assert [mounts.holds(path) for path in (token, settings, model)] == [False, True, True]
+    assert [mounts.holds(path) for path in (token, model)] == [False, True]
+    assert list(_settings.collect()) == [str(settings)]
     assert not mounts.is_writable(model) and mounts.is_writable(token.parent / "hub/models--new--one")
 
 

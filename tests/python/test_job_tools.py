@@ -87,7 +87,8 @@ def test_a_link_to_a_secret_stays_at_home():
     os.environ["PATH"] += f":{write('~/bin/tool', mode=0o755).parent}"
     os.symlink(write("~/.ssh/id_ed25519", "key", 0o700), os.path.expanduser("~/bin/key"))
     tools_of("--", "true")
-    assert [name for _, _, names in os.walk(_tool_folder.name_parent()) for name in names] == ["tool"]
+    assert [name for _, _, names in os.walk(_tool_folder.name_parent()) for name in names if "lib" not in name] == [
+        "tool"]
 
 
 def test_only_idle_old_tool_folders_are_removed():

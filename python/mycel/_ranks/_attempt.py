@@ -63,7 +63,6 @@ class Attempt:
         self._keys, self._progress = Keys(), Progress([])
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
-        self._missed: set[str] = set()
         self._late_failure = ""  # a miss that forbids the status 0
         self._warnings: set[str] = set()
         self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
@@ -293,8 +292,8 @@ class Attempt:
         is_attended = is_visitor or self._options.is_shell
         if not is_attended and not self._options.port:
             self._miss(text)
-        elif len(self._missed) < MAX_MISSED and path not in self._missed:
-            self._missed.add(path)
+        elif len(missed := self._job.findings.missed) < MAX_MISSED and path not in missed:
+            missed.append(path)
             say(f"warning: {text}")
         if not is_attended:
             self._late_failure = self._late_failure or text

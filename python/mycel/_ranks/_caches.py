@@ -38,7 +38,7 @@ SHARED = f"""
 """.split()
 
 COPIED = """
-    {hub}/accelerate/*.yaml {keras}/keras.json {config}/matplotlib/matplotlibrc {config}/matplotlib/stylelib/*.mplstyle
+    {hub}/accelerate/* {keras}/keras.json {config}/matplotlib/matplotlibrc {config}/matplotlib/stylelib/*.mplstyle
     {config}/Ultralytics/settings.* {config}/dask/*.yaml {config}/wandb/settings {config}/dvc/config
     {home}/.theanorc {home}/.pytensorrc {home}/.fastai/config.ini {home}/.guild/config.yml
     {home}/.ipython/profile_default/ipython*config.py {home}/.ipython/profile_default/startup/*py

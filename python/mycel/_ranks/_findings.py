@@ -24,6 +24,7 @@ class Findings:
     # Files
     restored: str = ""  # the paths that failed attempts have put back, as _restored.py encodes them
     has_wrong_append: bool = False  # An attempt has continued one of those.
+    missed: list[str] = dataclasses.field(default_factory=list)  # paths that the job has warned of, and gone on
     stray_results: str = ""  # the cause of failure, if an attempt has left results outside of the mounts
 
     # Progress and size
