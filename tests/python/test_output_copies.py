@@ -128,12 +128,12 @@ def test_an_append_that_would_be_dropped_fails_and_is_kept(start, project, order
                                   "mycel-kept-01234567/ben/out/log": "head\n" + line.format(1)}
 
 
-def test_appends_between_barriers_fail_nothing(start):
+def test_appends_to_the_latest_version_need_no_barrier(start):
     hosts = start()
     for host, folder in enumerate(hosts.folders):
         with open(folder / "log", "a") as log:
             print(host, file=log)
-        hosts.barrier()
+        hosts.run(hosts.output.publish(host))
     assert (hosts.read(), hosts.failures) == ([{"log": "0\n1\n2\n"}] * 3, [])
 
 

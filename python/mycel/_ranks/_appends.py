@@ -11,7 +11,7 @@ from mycel._workers._world import is_within
 
 LOG = "output-writes"  # in the agent's folder: a letter, a real path and a NUL for each write
 APPENDED, REPLACED = b"a", b"w"
-TAIL_BYTES = 4096
+TAIL_BYTES, COMPARED_BYTES = 4096, 1 << 20
 
 
 def log_writes(scratch: str, folders: list[str]) -> None:
@@ -39,6 +39,16 @@ def _ends_with_line(path: str) -> bool:
         file.seek(max(os.fstat(file.fileno()).st_size - TAIL_BYTES, 0))
         tail = file.read()
         return tail.endswith(b"\n") and b"\0" not in tail
+    return False
+
+
+def extends(new: str, old: str) -> bool:
+    """Tells whether the file `new` begins with all of the file `old`."""
+    with contextlib.suppress(OSError), open(new, "rb") as longer, open(old, "rb") as shorter:
+        while piece := shorter.read(COMPARED_BYTES):
+            if longer.read(len(piece)) != piece:
+                return False
+        return True
     return False
 
 

@@ -9,7 +9,7 @@ Invariants
      For that, the ranks of a barrier tell each other the latest rounds that they have waited for.
   4. An empty file replaces no lower host's version that its host has never had.
   5. No other host's deletion destroys a file that predates the job (mycel/_ranks/_deleted.py).
-  6. An append to an outdated copy replaces nothing, and fails the job (mycel/_ranks/_appends.py).
+  6. An append to the latest version needs no barrier. One to an outdated copy fails the job (_appends.py).
 """
 import asyncio
 import contextlib
@@ -20,7 +20,7 @@ import pathlib
 from collections.abc import Callable, Iterable
 
 from mycel._base import _secret_files
-from mycel._ranks import _deleted, _transfer
+from mycel._ranks import _appends, _deleted, _transfer
 from mycel._ranks._console import plain
 from mycel._ranks._line import Line, LineEnded
 from mycel._ranks._paths import name_kept_folder, name_member_folder, shorten
@@ -140,9 +140,12 @@ class Folder:
             written_round, writer = self._writes.get(name, (0, host))
             is_merely_opened = name in missed and entry.kind == _transfer.FILE and not entry.size
             is_concurrent = written_round > settled_round or is_merely_opened
-            if name in appended and host != writer and (is_concurrent or name in missed):
-                self._refuse_append(name, entry, copy)
-                continue
+            if name in appended and host != writer:
+                if name in copy.outdated or name in missed:
+                    self._refuse_append(name, entry, copy)
+                    continue
+                if _appends.extends(copy.inbox.paths[name], os.path.join(self.replica.root, name)):
+                    is_concurrent = False
             if not is_concurrent or host <= writer:
                 accepted[name] = entry
             if host != writer and is_concurrent:

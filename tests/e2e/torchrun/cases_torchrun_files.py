@@ -286,10 +286,13 @@ def a_dropped_append_fails_the_job(world: World) -> None:
     python = stand_in(world)
     anna, _ = mesh(world, 2, python)
     name = script(world, """
-        Path("out/settings").write_text(f"rank: {rank}\\n")
-        Path(f"out/new-{rank}").write_text(f"rank: {rank}\\n")
-        os.replace(f"out/new-{rank}", "out/state")
         with open("out/log", "a") as log:
+            for turn in (0, 1):
+                team().all_gather(b"")  # It spreads no files.
+                if turn == rank:
+                    Path("out/settings").write_text(f"rank: {rank}\\n")
+                    Path(f"out/new-{rank}").write_text(f"rank: {rank}\\n")
+                    os.replace(f"out/new-{rank}", "out/state")
             if rank == 0 or sys.argv[1] == "all":
                 log.write(f"{sys.argv[1]} {rank};")
         barrier()""")
