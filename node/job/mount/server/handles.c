@@ -25,7 +25,7 @@ void folder_handle_close(struct folder_server *s, struct folder_handle *h)
         next = LIST_NEXT(lock, link);
         close_lock(lock);
     }
-    if (h->draft.is_wanted) folder_draft_abandon(s, h);
+    if (folder_draft_is_wanted(h)) folder_draft_abandon(s, h);
     (void)tdelete(h, &h->host->handles_by_number, folder_compare_numbers);
     LIST_REMOVE(h, link);
     close(h->fd);
@@ -137,7 +137,7 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     struct folder_entry found;
     struct folder_handle *h = r->handle;
     int fd = -1;
-    if (!r->message->handle || (h && h->draft.is_private)) return EINVAL;
+    if (!r->message->handle || (h && folder_handle_is_private(h))) return EINVAL;
     if (is_git_marker(s, r)) return open_git_marker(r);
     int error = check_opening(s, r, &found);
     if (error) return error;
@@ -147,7 +147,7 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
 
     struct folder_change *change = folder_change_find(&r->spot);
     if (change && !wanted) change->readers |= folder_host_bit(r->host);
-    if (!found.mode || draft.is_wanted) folder_access_add_result(s, r->spot.name, folder_id_of(fd, "", 0));
+    if (!found.mode || wanted & OPEN_DRAFT) folder_access_add_result(s, r->spot.name, folder_id_of(fd, "", 0));
     if (is_shared_memory(r)) folder_server_note(s, r->host, NOTICE_REFUSED, r->path, REFUSED_SHARED_MEMORY);
     if (h) {
         r->events |= h->is_writable ? IN_CLOSE_WRITE : 0;
@@ -163,7 +163,7 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     const bool starts_anew = wanted & (OPEN_TRUNCATE | OPEN_EXCLUSIVE | OPEN_DRAFT);
     h->extends_restored = h->is_writable && !starts_anew && folder_is_restored(s, r->path, &found);
     h->draft = draft;
-    if (draft.is_wanted) LIST_INSERT_HEAD(&s->drafts, h, draft_link);
+    if (folder_draft_is_wanted(h)) LIST_INSERT_HEAD(&s->drafts, h, draft_link);
     folder_replace_text(&h->path, r->path);
     return 0;
 }
@@ -173,7 +173,7 @@ int folder_serve_close(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     const bool has_written = h->is_writable && folder_handle_is_visible(h);
     if (has_written || !LIST_EMPTY(&h->locks)) r->events = IN_CLOSE_WRITE;
-    if (h->draft.is_wanted) folder_draft_discard(h);
+    if (folder_draft_is_wanted(h)) folder_draft_discard(h);
     folder_handle_close(s, h);
     r->handle = NULL;
     return 0;
@@ -211,7 +211,7 @@ int folder_serve_read(struct folder_server *s, struct folder_request *r)
     struct folder_entry found;
     int fd = -1;
     if (r->message->size > sizeof s->data) return EINVAL;
-    if (r->handle && r->handle->draft.is_overtaken) return ESTALE;
+    if (r->handle && folder_draft_is_overtaken(r->handle)) return ESTALE;
     if (r->handle) return r->handle->draft.error ? r->handle->draft.error : read_range(s, r, r->handle->fd);
     int error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
@@ -261,7 +261,7 @@ int folder_serve_write(struct folder_server *s, struct folder_request *r)
     const int refusal = h->frozen ? thaw_handle(s, r) : 0;
     if (refusal) return refusal;
     const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
-    if (h->draft.is_private) h->draft.error = error;
+    if (folder_handle_is_private(h)) h->draft.error = error;
     h->draft.has_unsynced_bytes = true;
     if (folder_handle_is_visible(h)) r->events = IN_MODIFY;
     if (error) return error;
@@ -277,8 +277,8 @@ int folder_serve_fsync(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     if (!h) return r->message->handle ? EBADF : folder_serve_folder_sync(s, r);
     int error = fsync(h->fd) ? errno : h->draft.error;
-    if (h->draft.is_private) h->draft.error = error;
-    if (!error && h->draft.is_wanted) error = folder_draft_sync(s, r);
+    if (folder_handle_is_private(h)) h->draft.error = error;
+    if (!error && folder_draft_is_wanted(h)) error = folder_draft_sync(s, r);
     if (error || h->is_name_synced || !folder_handle_is_visible(h)) return error;
     if (folder_spot_open(s, r->path, &r->spot)) return 0;  // Its folder has gone.
     error = folder_sync_names(r->spot.folder);

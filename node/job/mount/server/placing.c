@@ -52,14 +52,8 @@ int folder_target_inspect(struct folder_server *s, struct folder_handle *h, cons
         out->has_others_bytes = is_outsiders && change->serial > h->draft.truncated.serial && out->found.size;
     }
     const bool is_deleted = fstat(h->fd, &st) == 0 && !st.st_nlink;
-    if (is_deleted && out->rival) h->draft.is_placed = false;
+    if (is_deleted && out->rival && folder_draft_is_placed(h)) folder_draft_enter(&h->draft, DRAFT_STAGED);
     return 0;
-}
-
-bool folder_target_beats(const struct folder_target *t, const struct folder_handle *h)
-{
-    if (h->draft.is_overtaken) return true;
-    return t->rival && S_ISREG(t->found.mode) && t->rival->host < h->host->number;
 }
 
 static bool are_equal(struct folder_server *s, int a, int b)
@@ -84,19 +78,77 @@ bool folder_target_equals(struct folder_server *s, const struct folder_target *t
     return is_equal;
 }
 
-bool folder_target_can_be_joined(const struct folder_target *t, const struct folder_handle *h)
+// The draft that has taken the target's path; NULL: its file is none.
+static struct folder_handle *find_holder(const struct folder_server *s, const struct folder_target *t)
 {
-    const bool is_writable = S_ISREG(t->found.mode) && t->found.mode & S_IWUSR;
-    return (!t->found.mode || is_writable) && !h->draft.was_renamed && !h->draft.is_overtaken;
+    for (struct folder_handle *h = LIST_FIRST(&s->drafts); h; h = LIST_NEXT(h, draft_link))
+        if (folder_draft_is_placed(h) && h->draft.id == t->found.id && strcmp(h->path, t->at->path) == 0) return h;
+    return NULL;
 }
 
-// A process that has opened an empty file may be about to lock it.
-bool folder_target_is_lock_file(const struct folder_target *t, const struct folder_handle *h)
+// ---- the facts for its fate ----
+
+static enum folder_size classify_size(uint64_t size)
 {
-    const bool are_small = t->found.size <= LOCK_FILE_MAX && folder_size_of(h->fd) <= LOCK_FILE_MAX;
-    if (!t->found.mode || !are_small || !folder_target_can_be_joined(t, h)) return false;
-    if (t->rival || t->has_others_bytes) return !t->found.size;
-    return !t->found.size || folder_target_is_locked(t);
+    if (!size) return SIZE_EMPTY;
+    if (size <= LOCK_FILE_MAX) return SIZE_OF_LOCK_FILE;
+    return size <= FOLDER_DATA_MAX ? SIZE_COPYABLE : SIZE_LARGE;
+}
+
+static enum folder_occupant classify_occupant(const struct folder_handle *h, const struct folder_target *t)
+{
+    if (!t->found.mode) return OCCUPANT_NONE;
+    if (folder_draft_is_placed(h) && t->found.id == h->draft.id) return OCCUPANT_SELF;
+    if (!S_ISREG(t->found.mode)) return OCCUPANT_NO_FILE;
+    return t->found.mode & S_IWUSR ? OCCUPANT_FILE : OCCUPANT_READ_ONLY_FILE;
+}
+
+static enum folder_author classify_author(const struct folder_handle *h, const struct folder_target *t)
+{
+    if (t->rival) return t->rival->host < h->host->number ? AUTHOR_LOWER_RANK : AUTHOR_HIGHER_RANK;
+    return t->has_others_bytes ? AUTHOR_OTHER_PROGRAM : AUTHOR_EARLIER;
+}
+
+// The test for a lock takes that lock for a moment, so it is made only where the answer matters.
+static bool needs_lock_test(const struct folder_facts *f)
+{
+    if (f->occupant == OCCUPANT_SELF) return f->occasion == OCCASION_ABANDONED && !f->has_former;
+    if (folder_state_is_placed(f->state) || f->occasion == OCCASION_RENAMED) return false;
+    return f->occasion == OCCASION_LOCKED || (f->occupant_size == SIZE_OF_LOCK_FILE && f->size <= SIZE_OF_LOCK_FILE);
+}
+
+static struct folder_fate decide_from_disk(struct folder_server *s, const struct folder_handle *h,
+                                           const struct folder_target *t, enum folder_occasion occasion)
+{
+    const struct folder_message *m = s->request ? s->request->message : NULL;
+    struct folder_facts f = {.occasion = occasion,
+                             .stays_open = m && m->type == FOLDER_PUBLISH && m->flags & PUBLISH_OPEN,
+                             .state = h->draft.state,
+                             .history = h->draft.history,
+                             .size = classify_size(folder_size_of(h->fd)),
+                             .has_error = h->draft.error,
+                             .has_former = folder_former_at_path(&h->draft),
+                             .occupant = classify_occupant(h, t),
+                             .occupant_size = classify_size(t->found.size),
+                             .author = classify_author(h, t)};
+    if (!S_ISREG(t->found.mode)) return folder_fate_decide(&f);
+    f.is_locked = needs_lock_test(&f) && folder_target_is_locked(t);
+    if (f.occupant == OCCUPANT_SELF) return folder_fate_decide(&f);
+    f.is_other_draft = find_holder(s, t);
+    f.is_equal = f.author == AUTHOR_HIGHER_RANK && !f.is_other_draft && folder_target_equals(s, t, h->fd);
+    f.has_writer = !f.history.was_renamed && folder_target_has_writer(s, t);
+    return folder_fate_decide(&f);
+}
+
+int folder_draft_decide(struct folder_server *s, struct folder_handle *h, struct folder_target *t,
+                        enum folder_occasion occasion, struct folder_fate *out)
+{
+    *out = decide_from_disk(s, h, t, occasion);
+    const bool replaces = out->move == MOVE_PLACE || out->move == MOVE_OVERWRITE;
+    if (!replaces || !t->has_others_bytes || occasion == OCCASION_LOCKED) return 0;
+    const int error = folder_target_take_appends(s, h, t);
+    if (!error && !t->has_others_bytes) *out = decide_from_disk(s, h, t, occasion);
+    return error;
 }
 
 // ---- replaced files ----
@@ -117,20 +169,13 @@ struct folder_former *folder_former_at_path(const struct folder_draft *draft)
     return former;
 }
 
-// The draft that has taken the target's path; NULL: its file is none.
-static struct folder_handle *find_holder(const struct folder_server *s, const struct folder_target *t)
-{
-    for (struct folder_handle *h = LIST_FIRST(&s->drafts); h; h = LIST_NEXT(h, draft_link))
-        if (h->draft.is_placed && h->draft.id == t->found.id && strcmp(h->path, t->at->path) == 0) return h;
-    return NULL;
-}
-
 // The holder waits in the staging folder again, and the file that it has replaced becomes the successor's former.
 static void displace(struct folder_handle *holder, const struct folder_staged *staged, struct folder_draft *successor)
 {
     struct folder_former *former = folder_former_at_path(&holder->draft);
     holder->draft.own = *staged;
-    holder->draft.is_placed = holder->is_name_synced = false;
+    holder->is_name_synced = false;
+    folder_draft_enter(&holder->draft, DRAFT_STAGED);
     if (!former) return;
     SLIST_REMOVE(&holder->draft.formers, former, folder_former, link);
     SLIST_INSERT_HEAD(&successor->formers, former, link);
@@ -187,7 +232,7 @@ static int restage(struct folder_server *s, struct folder_handle *h, const struc
                    : folder_stage_create_near(s, h->path, S_IRUSR | S_IWUSR, &copy, &fd);
     if (error) return error;
     error = copy_file(h->fd, fd);
-    if (!error && (h->draft.is_synced || h->draft.was_renamed) && fsync(fd)) error = errno;
+    if (!error && (h->draft.history.was_synced || h->draft.history.was_renamed) && fsync(fd)) error = errno;
     if (error) {
         close(fd);
         folder_staged_delete(&copy);
@@ -201,7 +246,7 @@ static int restage(struct folder_server *s, struct folder_handle *h, const struc
 int folder_draft_rescue(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at)
 {
     struct folder_staged *own = &h->draft.own;
-    check(!h->draft.is_placed);
+    check(folder_state_is_staged(h->draft.state));
     if (own->stage && folder_id_of(folder_staged_folder(own), own->name, AT_SYMLINK_NOFOLLOW) == h->draft.id) return 0;
     own->stage = NULL;
     return restage(s, h, at);
@@ -212,36 +257,29 @@ int folder_draft_rescue(struct folder_server *s, struct folder_handle *h, const 
 static int rename_to_target(struct folder_server *s, struct folder_handle *h, const struct folder_spot *from,
                             const struct folder_target *t, struct folder_staged *old)
 {
-    const bool is_placed = h->draft.is_placed;
+    const bool is_placed = folder_draft_is_placed(h);
     const int folder = is_placed ? from->folder : folder_staged_folder(&h->draft.own);
     const char *name = is_placed ? from->name : h->draft.own.name;
     // Another job may be creating a lock file of that name.
-    if (!t->found.mode && !h->draft.was_renamed)
+    if (!t->found.mode && !h->draft.history.was_renamed)
         return folder_rename_exclusively(folder, name, t->at->folder, t->at->name);
-    const bool must_sync = t->found.mode && h->draft.was_renamed && h->draft.has_unsynced_bytes;
+    const bool must_sync = t->found.mode && h->draft.history.was_renamed && h->draft.has_unsynced_bytes;
     if (must_sync && fsync(h->fd)) return errno;
     if (old) return replace_and_stage(s, folder, name, t->at, old);
     return renameat(folder, name, t->at->folder, t->at->name) ? errno : 0;
 }
 
 int folder_draft_place(struct folder_server *s, struct folder_handle *h, const struct folder_spot *from,
-                       const struct folder_target *t, bool spares_old)
+                       const struct folder_target *t, const struct folder_fate *fate)
 {
     struct folder_draft *draft = &h->draft;
     struct folder_staged old = {0};
-    check(draft->is_wanted && !folder_target_beats(t, h) && (from || !draft->is_placed));
-    struct folder_handle *holder = find_holder(s, t);
-    const bool is_file = S_ISREG(t->found.mode);
-    const bool has_loser = !holder && t->rival && is_file && !folder_target_equals(s, t, h->fd);
-    // A rename replaces a file at home, too. A truncation would have left it to its other writers.
-    const bool may_be_others = is_file && !draft->was_renamed && !holder && !t->rival;
-    const bool is_others = may_be_others && (t->has_others_bytes || folder_target_has_writer(s, t));
-    const bool has_former = is_others || (spares_old && is_file && t->found.size);
-    const bool stages_old = holder || has_loser || has_former;
+    const bool was_placed = folder_draft_is_placed(h), stages_old = fate->old != OLD_DELETED;
+    check(fate->move == MOVE_PLACE && (from || !was_placed));
 
-    int error = draft->is_placed ? 0 : folder_draft_rescue(s, h, t->at);
+    int error = was_placed ? 0 : folder_draft_rescue(s, h, t->at);
     if (!error) error = rename_to_target(s, h, from, t, stages_old ? &old : NULL);
-    if (error == EXDEV && !draft->is_placed) {  // Its host has renamed it to another file system.
+    if (error == EXDEV && !was_placed) {  // Its host has renamed it to another file system.
         error = restage(s, h, t->at);
         if (!error) error = rename_to_target(s, h, from, t, stages_old ? &old : NULL);
     }
@@ -249,36 +287,36 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
 
     claim_events(s, IN_MOVE);
     draft->own.stage = NULL;
-    draft->is_placed = true;
-    draft->had_empty_file = is_file && !stages_old && spares_old;
     h->is_name_synced = false;
-    if (holder) {
-        displace(holder, &old, draft);
-    } else if (has_loser) {
+    if (fate->old == OLD_RESTAGED) {
+        displace(find_holder(s, t), &old, draft);
+    } else if (fate->old == OLD_LOSES) {
         check(t->rival->host > h->host->number);
         folder_staged_keep(s, &s->hosts[t->rival->host], NOTICE_CONFLICT, t->at->path, &old, 0);
-    } else if (has_former) {
-        folder_former_add(draft, &old, NULL)->is_others = is_others;
+    } else if (stages_old) {
+        folder_former_add(draft, &old, NULL)->is_others = fate->old == OLD_OTHERS;
     }
+    const bool had_empty_file = S_ISREG(t->found.mode) && !stages_old && fate->is_undoable;
+    folder_draft_enter(draft, had_empty_file ? DRAFT_PLACED_OVER_EMPTY : DRAFT_PLACED);
     return 0;
 }
 
 int folder_draft_join(struct folder_server *s, struct folder_handle *h, const struct folder_target *t, bool overwrites)
 {
     struct stat st;
-    check(!h->draft.is_placed && folder_target_can_be_joined(t, h));
+    check(folder_state_is_staged(h->draft.state));
     if (fstat(h->fd, &st)) return errno;
     const int fd = folder_open_regular(t->at, O_RDWR | O_CREAT, st.st_mode & ACCESSPERMS);
     if (fd < 0) return errno;
     if (overwrites) claim_events(s, IN_CREATE | IN_MODIFY);
     int error = overwrites ? copy_file(h->fd, fd) : 0;
-    if (!error && h->draft.is_synced && fsync(fd)) error = errno;
+    if (!error && h->draft.history.was_synced && fsync(fd)) error = errno;
     if (error) {
         close(fd);
         return error;
     }
     go_on_in(s, h, fd);
-    h->draft.is_placed = h->draft.had_empty_file = true;
+    folder_draft_enter(&h->draft, DRAFT_PLACED_OVER_EMPTY);
     return 0;
 }
 
@@ -300,7 +338,7 @@ int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, cons
 {
     struct folder_draft *draft = &h->draft;
     struct folder_former *former = restores_former ? folder_former_at_path(draft) : NULL;
-    check(draft->is_placed && !draft->own.stage);
+    check(folder_draft_is_placed(h));
     const int error =
         former ? folder_staged_restore(s, &former->file, at, &draft->own) : folder_stage_move(s, at, &draft->own);
     if (error) {
@@ -308,7 +346,8 @@ int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, cons
         return error;
     }
     claim_events(s, IN_MOVE);
-    draft->is_placed = draft->had_empty_file = h->is_name_synced = false;
+    h->is_name_synced = false;
+    folder_draft_enter(draft, DRAFT_STAGED);
     if (former) SLIST_REMOVE(&draft->formers, former, folder_former, link);
     free(former);
     return 0;

@@ -27,23 +27,22 @@ static struct folder_provisional *find_provisional(struct folder_host *host, uin
     return folder_tree_find(&host->provisionals_by_handle, &handle, folder_compare_numbers);
 }
 
-void folder_provisional_add(struct folder_request *r)
+void folder_provisional_add(struct folder_handle *h)
 {
-    struct folder_draft *draft = &r->handle->draft;
-    struct folder_former *former = folder_former_at_path(draft);
+    struct folder_former *former = folder_former_at_path(&h->draft);
     struct folder_entry saved;
-    check(draft->is_wanted && draft->is_placed);
+    check(folder_draft_is_placed(h));
     const bool is_others = former && former->is_others;  // Such a file is kept in any case.
-    if (is_others || folder_entry_stat(r->handle->fd, "", &saved) || (!former && !saved.size)) return;
-    if (find_provisional(r->host, r->handle->number)) return;  // A handle that holds locks may save again.
+    if (is_others || folder_entry_stat(h->fd, "", &saved) || (!former && !saved.size)) return;
+    if (find_provisional(h->host, h->number)) return;  // A handle that holds locks may save again.
     struct folder_provisional *p = folder_allocate(sizeof *p);
-    *p = (struct folder_provisional){.handle = r->handle->number, .path = folder_copy_text(r->path), .saved = saved};
+    *p = (struct folder_provisional){.handle = h->number, .path = folder_copy_text(h->path), .saved = saved};
     if (former) {
         p->former = former->file;
         former->file.stage = NULL;
     }
-    TAILQ_INSERT_TAIL(&r->host->provisionals, p, link);
-    folder_tree_add(&r->host->provisionals_by_handle, p, folder_compare_numbers);
+    TAILQ_INSERT_TAIL(&h->host->provisionals, p, link);
+    folder_tree_add(&h->host->provisionals_by_handle, p, folder_compare_numbers);
 }
 
 // A later save or an append shows that the file was closed in good order.

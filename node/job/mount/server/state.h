@@ -7,6 +7,7 @@
 
 #include "node/job/mount/memory.h"
 #include "node/job/mount/programs.h"
+#include "node/job/mount/server/fate.h"
 #include "node/job/mount/server/server.h"
 #include "node/job/mount/snapshot.h"
 
@@ -120,18 +121,11 @@ struct folder_truncation {
     uint64_t end_hash;  // of its last bytes
 };
 
-// drafts.c has its states.
+// drafts.c has its states and invariants.
 struct folder_draft {
-    bool is_private;  // Its writer doesn't wait for replies, so its first `error` stays.
-    int error;
-    bool is_wanted;       // It waits to be published.
-    bool is_placed;       // It has taken its path already.
-    bool had_empty_file;  // Its path had one, or a lock file. That needs no former.
-    bool is_synced;       // by its program, at least once
-    bool is_overtaken;    // The starter's rank has overwritten its inode, so it has only its later bytes.
-    bool waits_to_show;   // until it has a byte
-    bool is_shared;       // Another program has written to it at its path, so it stays there.
-    bool was_renamed;
+    enum folder_draft_state state;  // Only folder_draft_enter changes it.
+    struct folder_history history;
+    int error;  // Its writer doesn't wait for replies, so the first error stays.
     bool has_unsynced_bytes;
     struct folder_truncation truncated;
     uint64_t id;
@@ -234,10 +228,32 @@ static inline bool folder_host_is_own(const struct folder_server *s, const struc
     return s->options.has_own_host && host == s->hosts;
 }
 
+// True from a draft's opening on, unless it has been published. Its host alone knows its attributes.
+static inline bool folder_handle_is_private(const struct folder_handle *h)
+{
+    return h->draft.state != DRAFT_NONE;
+}
+
+static inline bool folder_draft_is_placed(const struct folder_handle *h)
+{
+    return folder_state_is_placed(h->draft.state);
+}
+
+// True while the draft waits for its end.
+static inline bool folder_draft_is_wanted(const struct folder_handle *h)
+{
+    return folder_state_is_staged(h->draft.state) || folder_draft_is_placed(h);
+}
+
+static inline bool folder_draft_is_overtaken(const struct folder_handle *h)
+{
+    return h->draft.state == DRAFT_OVERTAKEN || h->draft.state == DRAFT_ENDED_OVERTAKEN;
+}
+
 // True if the handle's writes reach a file that has its path, and so cause events.
 static inline bool folder_handle_is_visible(const struct folder_handle *h)
 {
-    return !h->draft.is_private || h->draft.is_placed;
+    return !folder_handle_is_private(h) || folder_draft_is_placed(h);
 }
 
 // ---- server.c ----
@@ -371,6 +387,7 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r);
 int folder_serve_space(struct folder_server *s, struct folder_request *r);
 
 // ---- drafts.c ----
+void folder_draft_enter(struct folder_draft *draft, enum folder_draft_state state);
 int folder_draft_begin(struct folder_server *s, struct folder_request *r, const struct folder_entry *found,
                        struct folder_draft *draft, int *fd);
 int folder_draft_sync(struct folder_server *s, struct folder_request *r);
@@ -389,7 +406,7 @@ void folder_draft_abandon(struct folder_server *s, struct folder_handle *h);
 int folder_serve_publish(struct folder_server *s, struct folder_request *r);
 
 // ---- provisional.c ----
-void folder_provisional_add(struct folder_request *r);  // Its draft has just taken its path.
+void folder_provisional_add(struct folder_handle *h);  // Its draft has just taken its path.
 // With `has_failed`, they give their paths back. Otherwise they become final.
 void folder_provisionals_end(struct folder_server *s, struct folder_host *host, bool has_failed);
 int folder_serve_settle(struct folder_server *s, struct folder_request *r);
@@ -398,14 +415,13 @@ int folder_serve_settle(struct folder_server *s, struct folder_request *r);
 // Checks the right to write. If the draft was placed there, and a rival has deleted it, it is no longer placed.
 int folder_target_inspect(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                           struct folder_target *out);
-bool folder_target_beats(const struct folder_target *t, const struct folder_handle *h);  // by a lower rank
+// Decides the draft's fate (fate.h). Before the draft replaces the target, it takes what others have appended to that.
+int folder_draft_decide(struct folder_server *s, struct folder_handle *h, struct folder_target *t,
+                        enum folder_occasion occasion, struct folder_fate *out);
 bool folder_target_equals(struct folder_server *s, const struct folder_target *t, int fd);
-bool folder_target_can_be_joined(const struct folder_target *t, const struct folder_handle *h);
-// True if the file may serve as a lock, so that it must keep its inode.
-bool folder_target_is_lock_file(const struct folder_target *t, const struct folder_handle *h);
-// Renames the draft to the target, from `from` if it is placed. With `spares_old`, the old file becomes a former.
+// Renames the draft to the target, from `from` if it is placed.
 int folder_draft_place(struct folder_server *s, struct folder_handle *h, const struct folder_spot *from,
-                       const struct folder_target *t, bool spares_old);
+                       const struct folder_target *t, const struct folder_fate *fate);
 // Lets the handle go on in the target's inode. With `overwrites`, that gets the draft's bytes.
 int folder_draft_join(struct folder_server *s, struct folder_handle *h, const struct folder_target *t, bool overwrites);
 int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
