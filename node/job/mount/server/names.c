@@ -33,7 +33,7 @@ static int set_by_handle(struct folder_server *s, struct folder_request *r)
         folder_server_note(s, r->host, NOTICE_NOT_THAWED, r->path, 0);
         return EPERM;
     }
-    if (h->draft.is_overtaken && h->draft.error) return h->draft.error;  // Its descriptor is still the winner's file.
+    if (folder_draft_is_overtaken(h) && h->draft.error) return h->draft.error;  // It still has the winner's file open.
     if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
     if (r->message->flags & SET_SIZE) h->draft.has_unsynced_bytes = true;
     const int error = set_attributes(h->fd, true, r->message);
@@ -176,7 +176,7 @@ static int rename_published(struct folder_server *s, struct folder_request *r, c
     folder_watches_move(s, r->path, to->path);
     for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         for (struct folder_handle *h = LIST_FIRST(&host->handles); h; h = LIST_NEXT(h, link)) {
-            const bool is_other_file = h->draft.is_private && strcmp(h->path, r->path) == 0;
+            const bool is_other_file = folder_handle_is_private(h) && strcmp(h->path, r->path) == 0;
             if (!is_other_file) folder_path_move(&h->path, r->path, to->path);
         }
     }
@@ -186,7 +186,7 @@ static int rename_published(struct folder_server *s, struct folder_request *r, c
 int folder_serve_rename(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot to = {.folder = -1};
-    const bool takes_path = r->handle && r->handle->draft.is_wanted && r->handle->draft.is_synced;
+    const bool takes_path = r->handle && folder_draft_is_wanted(r->handle) && r->handle->draft.history.was_synced;
     int error = folder_thaw_for_rename(s, r->path, r->message->target);
     if (!error && takes_path) error = folder_draft_sync_renamed(s, r->handle, r->message->target);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);
