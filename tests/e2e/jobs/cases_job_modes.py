@@ -42,7 +42,7 @@ FAILS = """
 SHARES_A_FILE = """
     [ "$NODE_RANK" = 0 ] && exec 3> shared && echo first >&3 && touch opened
     until [ -e opened ]; do sleep 0.1; done
-    [ "$NODE_RANK" = 1 ] && echo second > shared && sync shared && touch written
+    [ "$NODE_RANK" = 1 ] && echo second | dd bs=1 seek="$0" status=none conv=fsync > shared && touch written
     until [ -e written ]; do sleep 0.1; done
 """
 SAVES = """
@@ -119,7 +119,11 @@ def the_first_failure_ends_all(world: World) -> None:
     lines = re.findall(r"^\[.*", text, re.M)  # Either host may be the first.
     for words in (slice(1), slice(1, None)):
         equal(*(sorted(line.split()[words] for line in some) for some in (lines, printed.splitlines())), text)
-    start("--per host", "sh", "-c", SHARES_A_FILE).ends(1, "different versions of shared", "at their paths")
+    start("--per host", "sh", "-c", SHARES_A_FILE, "0").ends(0, "different versions of shared")
+    equal((project / "shared").read_text(), "first\n", "the lowest rank's save")
+    for name in ("opened", "written"):
+        (project / name).unlink()
+    start("--per host", "sh", "-c", SHARES_A_FILE, "6").ends(1, "have written parts of shared", "at their paths")
     start("--per host", "no-such-program").ends(127, "no-such-program: No such file")
     start("--per gpu", "true").ends(2, "--per gpu needs --gpus")
     start("--per host --tty", "true").ends(2, "can't share a terminal")

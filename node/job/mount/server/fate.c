@@ -54,7 +54,7 @@ static enum folder_old_fate decide_old_fate(const struct folder_facts *f, bool i
     if (f->is_other_draft) return OLD_RESTAGED;
     if (has_rival(f) && !f->is_equal) return OLD_LOSES;
     // A rename replaces a file at home, too. A truncation would have left it to its other writers.
-    const bool is_used_by_others = f->author == AUTHOR_OTHER_PROGRAM || (f->has_writer && !has_rival(f));
+    const bool is_used_by_others = f->author == AUTHOR_OTHER_PROGRAM || f->has_writer;
     if (is_used_by_others && !f->history.was_renamed) return OLD_OTHERS;
     return is_undoable && f->occupant_size != SIZE_EMPTY ? OLD_SPARED : OLD_DELETED;
 }
@@ -152,6 +152,14 @@ static bool must_keep_inode(const struct folder_facts *f)
     return f->has_writer && f->size <= SIZE_COPYABLE;
 }
 
+// All ranks may write a log's header, and then append to it. The faster rank must go on in the file at the path.
+static bool is_rivals_log(const struct folder_facts *f)
+{
+    const bool are_small = f->size <= SIZE_COPYABLE && f->occupant_size <= SIZE_COPYABLE;
+    if (f->author != AUTHOR_HIGHER_RANK || !f->has_writer || f->is_other_draft) return false;
+    return are_small && can_share_inode(f) && !is_unfinished(f);
+}
+
 static struct folder_fate decide_published(const struct folder_facts *f)
 {
     if (would_tear(f)) return decide_abandoned(f);
@@ -161,6 +169,7 @@ static struct folder_fate decide_published(const struct folder_facts *f)
     if (shares_lock_file && can_share_inode(f)) return move(MOVE_JOIN);
     if (is_beaten(f)) return move(MOVE_LOSE);
     if (must_keep_inode(f)) return move(MOVE_OVERWRITE);
+    if (is_rivals_log(f)) return (struct folder_fate){MOVE_OVERWRITE, .old = f->is_equal ? OLD_DELETED : OLD_LOSES};
     struct folder_fate fate = place(f, is_unfinished(f) || is_provisional(f));
     // The user may write the file, but not replace it, as another user's in a sticky folder.
     const bool has_loser = f->author != AUTHOR_EARLIER && f->occupant_size != SIZE_EMPTY && !f->is_equal;

@@ -82,7 +82,7 @@ struct folder_facts {
     bool is_other_draft;  // The occupant is another handle's placed draft.
     bool is_equal;        // The occupant has the draft's bytes. It matters only for a higher rank's.
     bool is_locked;       // It matters only for a lock file, for OCCUPANT_SELF, and for OCCASION_LOCKED.
-    bool has_writer;      // Some process has the occupant open for writing.
+    bool has_writer;      // Somebody has the occupant open for writing. A rank's own save doesn't count.
 };
 
 enum folder_move {
@@ -96,7 +96,7 @@ enum folder_move {
     MOVE_SET_ASIDE,  // It is kept as unfinished. If it is placed, the earlier version returns.
 };
 
-// The occupant's fate under MOVE_PLACE.
+// The occupant's fate under MOVE_PLACE. MOVE_OVERWRITE knows OLD_DELETED, and OLD_LOSES by a copy.
 enum folder_old_fate {
     OLD_DELETED,
     OLD_SPARED,    // It becomes a former of the draft.

@@ -162,6 +162,8 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     h->is_name_synced = false;
     const bool starts_anew = wanted & (OPEN_TRUNCATE | OPEN_EXCLUSIVE | OPEN_DRAFT);
     h->extends_restored = h->is_writable && !starts_anew && folder_is_restored(s, r->path, &found);
+    h->writes_parts = !starts_anew;
+    h->written_end = 0;
     h->draft = draft;
     if (folder_draft_is_wanted(h)) LIST_INSERT_HEAD(&s->drafts, h, draft_link);
     folder_replace_text(&h->path, r->path);
@@ -262,7 +264,7 @@ int folder_serve_write(struct folder_server *s, struct folder_request *r)
     if (refusal) return refusal;
     const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
     if (folder_handle_is_private(h)) h->draft.error = error;
-    h->draft.has_unsynced_bytes = true;
+    folder_handle_note_write(h, r->message->offset, r->message->data.size);
     if (folder_handle_is_visible(h)) r->events = IN_MODIFY;
     if (error) return error;
     if (h->extends_restored) folder_server_tell(s, r->host, NOTICE_APPENDED, r->path, NULL, 0);

@@ -50,6 +50,7 @@ int folder_target_inspect(struct folder_server *s, struct folder_handle *h, cons
         const bool is_outsiders = change && change->host == STARTER && !s->options.own_ranks;
         out->rival = find_rival(s, h, at);
         out->has_others_bytes = is_outsiders && change->serial > h->draft.truncated.serial && out->found.size;
+        folder_target_find_ranks(s, h, out);
     }
     const bool is_deleted = fstat(h->fd, &st) == 0 && !st.st_nlink;
     if (is_deleted && out->rival && folder_draft_is_placed(h)) folder_draft_enter(&h->draft, DRAFT_STAGED);
@@ -136,7 +137,7 @@ static struct folder_fate decide_from_disk(struct folder_server *s, const struct
     if (f.occupant == OCCUPANT_SELF) return folder_fate_decide(&f);
     f.is_other_draft = find_holder(s, t);
     f.is_equal = f.author == AUTHOR_HIGHER_RANK && !f.is_other_draft && folder_target_equals(s, t, h->fd);
-    f.has_writer = !f.history.was_renamed && folder_target_has_writer(s, t);
+    f.has_writer = t->has_ranks_writer || (!t->rival && folder_target_has_writer(s, t));
     return folder_fate_decide(&f);
 }
 
@@ -252,6 +253,23 @@ int folder_draft_rescue(struct folder_server *s, struct folder_handle *h, const 
     return restage(s, h, at);
 }
 
+int folder_target_keep_copy(struct folder_server *s, const struct folder_target *t)
+{
+    struct folder_staged copy = {0};
+    int to = -1;
+    const int from = folder_open_regular(t->at, O_RDONLY, 0);
+    if (from < 0) return errno;
+    int error = folder_stage_create(s, t->at, S_IRUSR | S_IWUSR, &copy, &to);
+    if (!error) error = copy_file(from, to);
+    close(from);
+    if (to >= 0) close(to);
+    if (error)
+        folder_staged_delete(&copy);
+    else
+        folder_staged_keep(s, &s->hosts[t->rival->host], NOTICE_CONFLICT, t->at->path, &copy, 0);
+    return error;
+}
+
 // ---- to its path ----
 
 static int rename_to_target(struct folder_server *s, struct folder_handle *h, const struct folder_spot *from,
@@ -298,6 +316,8 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
     }
     const bool had_empty_file = S_ISREG(t->found.mode) && !stages_old && fate->is_undoable;
     folder_draft_enter(draft, had_empty_file ? DRAFT_PLACED_OVER_EMPTY : DRAFT_PLACED);
+    const bool was_used_by_ranks = fate->old == OLD_OTHERS && (t->has_ranks_appends || t->has_ranks_writer);
+    if (fate->old == OLD_LOSES || was_used_by_ranks) folder_target_name_lost_parts(s, h, t);
     return 0;
 }
 

@@ -56,10 +56,12 @@ static void keep_draft(struct folder_server *s, struct folder_handle *h, const s
 static void keep_loser(struct folder_server *s, struct folder_handle *h, const struct folder_target *t)
 {
     const bool has_nothing_left = folder_draft_is_overtaken(h) && (h->draft.error || !folder_size_of(h->fd));
+    if (!has_nothing_left && folder_target_equals(s, t, h->fd)) return;
     if (has_nothing_left)
         folder_server_tell(s, h->host, NOTICE_CONFLICT, h->path, NULL, ESTALE);
-    else if (!folder_target_equals(s, t, h->fd))
+    else
         keep_draft(s, h, t->at, NOTICE_CONFLICT);
+    folder_target_name_lost_parts(s, h, t);
 }
 
 // A placed draft has shared its folder's fate, as at home. Only the deletion of a whole mount is taken for an accident.
@@ -107,6 +109,17 @@ static int place_at_end(struct folder_server *s, struct folder_handle *h, const 
     return is_forbidden && fate->may_overwrite ? folder_draft_join(s, h, t, true) : error;
 }
 
+static int overwrite_at_end(struct folder_server *s, struct folder_handle *h, const struct folder_target *t,
+                            const struct folder_fate *fate)
+{
+    if (fate->old == OLD_LOSES) {
+        const int error = folder_target_keep_copy(s, t);
+        if (error) return error;
+        folder_target_name_lost_parts(s, h, t);
+    }
+    return folder_draft_join(s, h, t, true);
+}
+
 // Decides the fate of a draft that ends, and moves it. `fate` then tells what becomes of its formers.
 static int move_at_end(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                        enum folder_occasion occasion, struct folder_fate *fate)
@@ -117,7 +130,7 @@ static int move_at_end(struct folder_server *s, struct folder_handle *h, const s
     if (error) return error;
     switch (fate->move) {
     case MOVE_PLACE: return place_at_end(s, h, &t, fate);
-    case MOVE_OVERWRITE: return folder_draft_join(s, h, &t, true);
+    case MOVE_OVERWRITE: return overwrite_at_end(s, h, &t, fate);
     case MOVE_JOIN: return folder_draft_join(s, h, &t, false);
     case MOVE_LOSE: keep_loser(s, h, &t); return 0;
     case MOVE_SET_ASIDE: set_aside(s, h, &t); return 0;
@@ -166,7 +179,8 @@ int folder_serve_publish(struct folder_server *s, struct folder_request *r)
     struct folder_fate fate = {0};
     if (!folder_draft_is_wanted(h)) return EINVAL;
     int error = h->draft.error;
-    if (!error && !folder_draft_is_placed(h)) error = folder_thaw(s, r->path, THAW_TO_WRITE);  // Its folder may be gone.
+    // Its folder may have gone.
+    if (!error && !folder_draft_is_placed(h)) error = folder_thaw(s, r->path, THAW_TO_WRITE);
     if (!error && h->draft.history.was_renamed && !folder_draft_is_placed(h))
         error = folder_draft_sync_renamed(s, h, r->path);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);

@@ -108,12 +108,13 @@ static int copy_to_end(struct folder_server *s, int from, uint64_t start, uint64
 int folder_target_take_appends(struct folder_server *s, struct folder_handle *h, struct folder_target *t)
 {
     struct folder_truncation *old = &h->draft.truncated;
-    if (!t->has_others_bytes || h->draft.history.was_renamed || t->found.id != old->id) return 0;
+    if (!t->has_others_bytes || h->draft.history.was_renamed) return 0;
+    if (!t->has_ranks_appends && t->found.id != old->id) return 0;
     const bool has_grown_a_little = t->found.size >= old->size && t->found.size - old->size <= sizeof s->data;
     const int fd = has_grown_a_little ? folder_open_regular(t->at, O_RDONLY, 0) : -1;
     if (fd < 0) return 0;
     int error = 0;
-    if (old->end_hash && hash_bytes_before(s, fd, old->size) == old->end_hash) {
+    if (!old->size || (old->end_hash && hash_bytes_before(s, fd, old->size) == old->end_hash)) {
         error = copy_to_end(s, fd, old->size, t->found.size, h->fd);
         if (!error && t->found.size > old->size && fsync(h->fd)) error = errno;  // Their writer may have synced them.
         if (!error) folder_truncation_note(s, t->at, &t->found, old);

@@ -48,6 +48,8 @@ struct folder_change {
     char *name;
     int host;
     uint64_t epoch, serial;  // serial 0: only its attributes have changed
+    uint64_t rewritten;      // the serial of its last change that was no append
+    bool has_parts;          // That change has written a part of it (parts.c).
     bool is_open;            // its writer hasn't closed it
     uint64_t revoked;        // a bit for each host that needs no further update
     uint64_t readers;        // a bit for each host that has opened this version, and so knows it
@@ -142,6 +144,8 @@ struct folder_handle {
     bool may_write;                      // by the rules, even if it is open only for reading
     bool is_name_synced;                 // Its folder has been synced since it has got its path.
     bool extends_restored;               // Its next write causes NOTICE_APPENDED.
+    bool writes_parts;                   // It hasn't written its file from the beginning, and without a gap.
+    uint64_t written_end;                // the highest so far
     const struct folder_frozen *frozen;  // `fd` is its copy, and if it is writable, it takes only an append
     char *path;
     struct folder_draft draft;
@@ -154,7 +158,9 @@ struct folder_target {
     const struct folder_spot *at;
     struct folder_entry found;
     const struct folder_change *rival;  // another host's, of which the draft's writer can't have known; NULL: none
-    bool has_others_bytes;              // A program outside of the job has written to it since the draft's opening.
+    bool has_others_bytes;              // A program outside of the job has written to it since the draft's opening, ..
+    bool has_ranks_appends;             // .. or other hosts have only appended to it.
+    bool has_ranks_writer;              // Another host has it open to append, or to write a part.
 };
 
 struct folder_removal {
@@ -424,6 +430,7 @@ int folder_draft_place(struct folder_server *s, struct folder_handle *h, const s
                        const struct folder_target *t, const struct folder_fate *fate);
 // Lets the handle go on in the target's inode. With `overwrites`, that gets the draft's bytes.
 int folder_draft_join(struct folder_server *s, struct folder_handle *h, const struct folder_target *t, bool overwrites);
+int folder_target_keep_copy(struct folder_server *s, const struct folder_target *t);  // of a higher rank's version
 int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                           bool restores_former);
 // Renames the staged file to the spot. The spot's file becomes `displaced`.
@@ -443,6 +450,16 @@ void folder_truncation_note(struct folder_server *s, const struct folder_spot *a
                             struct folder_truncation *out);
 // Adds to the draft what other programs have appended to the target since its opening, and updates the target.
 int folder_target_take_appends(struct folder_server *s, struct folder_handle *h, struct folder_target *t);
+
+// ---- parts.c ----
+void folder_handle_note_write(struct folder_handle *h, uint64_t offset, uint64_t size);
+// For each change of a file's bytes. `r` NULL: it comes from the starter's machine.
+void folder_change_note_kind(struct folder_change *change, const struct folder_request *r);
+// Fills the target's fields about other hosts. A rival that has only appended counts as another program.
+void folder_target_find_ranks(const struct folder_server *s, const struct folder_handle *h, struct folder_target *t);
+// One of the two versions has just been kept. That forbids the status 0 if the file at home would have had both.
+void folder_target_name_lost_parts(struct folder_server *s, const struct folder_handle *h,
+                                   const struct folder_target *t);
 
 // ---- staging.c ----
 // Makes an empty file, with the group and the ACL that it would have at that spot.

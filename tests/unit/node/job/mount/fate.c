@@ -85,7 +85,7 @@ static struct result play(const struct folder_facts *f, const struct folder_fate
     case MOVE_LOSE: r.draft = KEPT; break;
     case MOVE_OVERWRITE:
         r.draft = AT_PATH;
-        r.occupant = GONE;
+        r.occupant = fate->old == OLD_LOSES ? KEPT : GONE;
         break;
     case MOVE_PLACE:
         r.draft = AT_PATH;
@@ -137,7 +137,8 @@ static bool is_possible(const struct folder_facts *f)
     if (f->is_equal && (f->size != f->occupant_size || f->author != AUTHOR_HIGHER_RANK)) return false;
     if (f->author == AUTHOR_OTHER_PROGRAM && f->occupant_size == SIZE_EMPTY) return false;
     if (f->occupant != OCCUPANT_SELF) return true;
-    return is_placed(f) && f->size == f->occupant_size && f->author == AUTHOR_EARLIER && f->occasion != OCCASION_RENAMED;
+    if (f->occasion == OCCASION_RENAMED) return false;
+    return is_placed(f) && f->size == f->occupant_size && f->author == AUTHOR_EARLIER;
 }
 
 enum verdict { UNCONCERNED, HOLDS, BROKEN };
@@ -274,6 +275,14 @@ PROMISE(a_lock_file_keeps_its_inode)
     return holds_if(r->has_same_inode);
 }
 
+PROMISE(a_small_save_leaves_others_open_file_at_its_path)
+{
+    const bool are_small = f->size != SIZE_LARGE && f->occupant_size != SIZE_LARGE;
+    const bool can_be_shared = f->occupant == OCCUPANT_FILE && !f->history.was_renamed && !f->is_other_draft;
+    if (f->occasion != OCCASION_FINISHED || f->author == AUTHOR_OTHER_PROGRAM) return UNCONCERNED;
+    return f->has_writer && are_small && can_be_shared ? holds_if(r->has_same_inode) : UNCONCERNED;
+}
+
 PROMISE(all_hosts_lock_one_inode)
 {
     const bool is_locking = ends(f) && !is_unfinished(f) && f->stays_open && f->size == SIZE_EMPTY;
@@ -294,6 +303,7 @@ PROMISE(each_move_suits_the_drafts_state)
 {
     const bool is_rename = f->occasion == OCCASION_RENAMED;
     const bool can_write_into = f->occupant == OCCUPANT_NONE || f->occupant == OCCUPANT_FILE;
+    if (fate->old == OLD_LOSES && f->author != AUTHOR_HIGHER_RANK) return BROKEN;
     switch (fate->move) {
     case MOVE_NONE: return UNCONCERNED;
     case MOVE_REFUSE: return holds_if(f->occasion == OCCASION_LOCKED);
@@ -301,7 +311,6 @@ PROMISE(each_move_suits_the_drafts_state)
     case MOVE_LOSE: return holds_if(ends(f) && !is_placed(f));
     case MOVE_SET_ASIDE: return holds_if(ends(f) && (!is_placed(f) || f->occupant == OCCUPANT_SELF));
     case MOVE_PLACE:
-        if (fate->old == OLD_LOSES && f->author != AUTHOR_HIGHER_RANK) return BROKEN;
         if ((fate->old == OLD_RESTAGED) != f->is_other_draft) return BROKEN;
         return holds_if((is_rename || !is_placed(f)) && folder_state_may_follow(f->state, DRAFT_PLACED));
     default:
@@ -333,6 +342,7 @@ static const struct {
     NAMED(an_interrupted_file_takes_its_path_as_does_a_killed_one_that_replaces_nothing),
     NAMED(a_provisional_save_can_be_taken_back),
     NAMED(a_lock_file_keeps_its_inode),
+    NAMED(a_small_save_leaves_others_open_file_at_its_path),
     NAMED(all_hosts_lock_one_inode),
     NAMED(a_save_under_its_writers_lock_stays_a_draft),
     NAMED(each_move_suits_the_drafts_state),

@@ -187,6 +187,107 @@ static void a_host_may_make_an_empty_git_marker_but_give_it_no_byte(void **state
     expect(disk_has(world.project, ".git", text("")));
 }
 
+// ---- several hosts that write one file ----
+
+static void whole_saves_of_one_file_lose_no_parts(void **state)
+{
+    struct opened first, second, beside;
+    job_begin(LENDERS, 1 << 30);
+    begin_save(ben, "metrics", text("loss 1"), &first);
+    begin_save(cleo, "metrics", text("loss "), &second);
+    begin_save(cleo, "metrics", text("lo"), &beside);  // a further rank of that host
+    expect(!write_at(&second, 5, text("22")) && !write_at(&beside, 2, text("ss 33")));
+    close_file(&first, false);
+    close_file(&second, false);
+    close_file(&beside, false);
+    expect(collective() && disk_has(world.project, "metrics", text("loss 1")));
+    expect(world.notices[NOTICE_CONFLICT] == 1 && !world.notices[NOTICE_PARTS_LOST]);
+}
+
+static void parts_of_one_new_file_forbid_success(void **state)
+{
+    struct opened files[LENDERS];
+    job_begin(LENDERS, 1 << 30);
+    for (uint32_t turn = 0; turn < 4; turn++) {
+        const uint32_t skipper = turn % 2, first = turn / 2;
+        for (uint32_t i = 0; i < LENDERS; i++) {
+            expect(!open_file(&world.lenders[i], "array", O_WRONLY | O_CREAT | O_TRUNC, &files[i]));
+            expect(!write_at(&files[i], i == skipper ? 4 : 0, text("part")));
+        }
+        close_file(&files[first], false);
+        pass_time(3000);
+        close_file(&files[!first], false);
+        expect(collective() && world.notices[NOTICE_PARTS_LOST] == turn + 1);
+    }
+}
+
+static void a_part_in_the_old_file_forbids_success(void **state)
+{
+    struct opened saved, patched;
+    disk_save("array", text("old bytes"));
+    job_begin(LENDERS, 1 << 30);
+    begin_save(ben, "array", text("head"), &saved);
+    expect(!open_file(cleo, "array", O_WRONLY, &patched) && !write_at(&patched, 4, text("second part")));
+    close_file(&patched, false);
+    close_file(&saved, false);
+    expect(collective() && world.notices[NOTICE_PARTS_LOST] == 1);
+}
+
+static void other_hosts_appends_during_a_save_stay(void **state)
+{
+    struct opened saved, appended;
+    disk_save("old log", text("an earlier run's rows;"));
+    job_begin(LENDERS, 1 << 30);
+    for (uint32_t turn = 0; turn < 4; turn++) {
+        const char *name = (const char *[]){"old log", "old log", "first log", "second log"}[turn];
+        begin_save(&world.lenders[turn % 2], name, text("head;"), &saved);
+        expect(collective() && !open_file(&world.lenders[!(turn % 2)], name, O_WRONLY | O_CREAT | O_APPEND, &appended));
+        expect(!write_at(&appended, 0, text("row;")));
+        close_file(&saved, false);
+        expect(collective() && !write_at(&appended, 0, text("late;")));
+        close_file(&appended, false);
+        expect(collective() && disk_has(world.project, name, text("head;row;late;")));
+        expect(lender_has(ben, name, text("head;row;late;")) && lender_has(cleo, name, text("head;row;late;")));
+    }
+    expect(!world.notices[NOTICE_CONFLICT] && !world.notices[NOTICE_DISPLACED] && !world.notices[NOTICE_PARTS_LOST]);
+}
+
+// Each rank writes the header, and then appends. The higher one is faster.
+static void a_header_leaves_a_faster_hosts_log_open(void **state)
+{
+    struct opened header, appended;
+    job_begin(LENDERS, 1 << 30);
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        begin_save(ben, "log", text("head;"), &header);
+        lender_save(cleo, "log", text("head;"));
+        expect(!open_file(cleo, "log", O_WRONLY | O_APPEND, &appended));
+        expect(!turn || !write_at(&appended, 0, text("early;")));
+        close_file(&header, false);
+        expect(collective() && !write_at(&appended, 0, text("row;")));
+        close_file(&appended, false);
+        expect(collective() && disk_has(world.project, "log", text("head;row;")));
+        expect(world.notices[NOTICE_CONFLICT] == turn && !world.notices[NOTICE_PARTS_LOST]);
+    }
+    expect(disk_has(world.top, "kept/cleo/project/log", text("head;early;")));
+}
+
+// With the first size they are too many to take. With the second, the save is too large for their open file.
+static void appends_that_a_save_displaces_forbid_success(void **state)
+{
+    struct opened saved, appended;
+    job_begin(LENDERS, 1 << 30);
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        begin_save(ben, "log", text("head;"), &saved);
+        expect(collective() && !open_file(cleo, "log", O_WRONLY | O_CREAT | O_APPEND, &appended));
+        expect(!write_at(&appended, 0, (struct slice){large, sizeof large}));
+        expect(turn || !write_at(&appended, 0, text("more")));
+        close_file(&saved, false);
+        expect(collective() && world.notices[NOTICE_PARTS_LOST] == turn + 1);
+        close_file(&appended, false);
+        expect(collective());
+    }
+}
+
 // ---- in a job with a network ----
 
 static const struct folder_call sending = {.operation = CALL_FENCE, .mode = FENCE_PACKETS};
@@ -269,6 +370,12 @@ int main(void)
         IN_WORLD(others_appends_during_a_save_stay),
         IN_WORLD(others_saves_are_neither_put_back_nor_deleted),
         IN_WORLD(a_host_may_make_an_empty_git_marker_but_give_it_no_byte),
+        IN_WORLD(whole_saves_of_one_file_lose_no_parts),
+        IN_WORLD(parts_of_one_new_file_forbid_success),
+        IN_WORLD(a_part_in_the_old_file_forbids_success),
+        IN_WORLD(other_hosts_appends_during_a_save_stay),
+        IN_WORLD(a_header_leaves_a_faster_hosts_log_open),
+        IN_WORLD(appends_that_a_save_displaces_forbid_success),
         IN_WORLD(a_failure_takes_back_only_the_latest_saves),
         IN_WORLD(a_writer_that_has_ended_gives_its_launcher_time_to_fail),
         IN_WORLD(so_does_one_whose_host_sends_nothing),
