@@ -91,10 +91,11 @@ enum folder_notice {
     NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
     NOTICE_DISPLACED,     // A host's save has replaced another program's bytes. The second path has those.
     NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
-    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0. ECANCELED: it had,
+    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These four forbid the status 0. ECANCELED: it had,
                           // provisionally, and the version before it is back.
     NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
     NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
+    NOTICE_PARTS_LOST,    // Hosts have written parts of a file in versions of their own, and only one has the path.
     NOTICE_NOT_SAVED,     // These four end the job.
     NOTICE_NOT_LISTED,
     NOTICE_BAD_COPY,  // of a frozen file

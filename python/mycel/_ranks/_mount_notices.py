@@ -27,10 +27,11 @@ class Kind(enum.IntEnum):
     UNPUBLISHED = 11
     APPENDED = 12
     SUPPLANTED = 13
-    NOT_SAVED = 14
-    NOT_LISTED = 15
-    BAD_COPY = 16
-    BAD_REQUEST = 17
+    PARTS_LOST = 14
+    NOT_SAVED = 15
+    NOT_LISTED = 16
+    BAD_COPY = 17
+    BAD_REQUEST = 18
 
 
 # In the order of enum folder_refusal. Each follows the member's name.
@@ -144,4 +145,7 @@ def describe(notice: Notice) -> str:
                     f"path. It {_describe_kept(notice)}")
         case Kind.SUPPLANTED:
             return f"another folder has taken the path {notice.path}, and the job's files are in {notice.second}"
+        case Kind.PARTS_LOST:
+            return (f"several hosts have written parts of {path} while one of them was creating it, so it lacks some. "
+                    "Let one rank create and close it before a barrier, and don't truncate it in the others")
     return _describe_failure(notice, path)

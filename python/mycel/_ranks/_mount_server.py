@@ -49,12 +49,9 @@ class MountServer:
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
-        self._forbids_conflicts = False
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
-        # Programs with a network, as under MPI, may each write their own part of a file. One version then isn't enough.
-        self._forbids_conflicts = bool(options.per)
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -120,7 +117,7 @@ class MountServer:
             text = plain(describe(notice))
         if notice.kind == Kind.UNPUBLISHED:
             self._restored.add(notice.path, notice.second)
-        if notice.kind >= Kind.UNPUBLISHED or (notice.kind == Kind.CONFLICT and self._forbids_conflicts):
+        if notice.kind >= Kind.UNPUBLISHED:
             self.faults.setdefault(notice.kind, text)
         if notice.kind < Kind.NOT_SAVED:
             self._tell(notice, text)

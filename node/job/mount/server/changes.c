@@ -101,6 +101,7 @@ static void record_change(struct folder_server *s, const struct folder_spot *at,
     change->epoch = author ? s->request->message->epoch : s->epoch.number;
     change->serial = s->serial;
     change->readers = 0;
+    folder_change_note_kind(change, author ? s->request : NULL);
 }
 
 static void tell_hosts(struct folder_server *s, struct folder_spot *at, const struct folder_host *author, uint32_t mask)

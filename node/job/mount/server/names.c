@@ -35,7 +35,7 @@ static int set_by_handle(struct folder_server *s, struct folder_request *r)
     }
     if (folder_draft_is_overtaken(h) && h->draft.error) return h->draft.error;  // It still has the winner's file open.
     if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
-    if (r->message->flags & SET_SIZE) h->draft.has_unsynced_bytes = true;
+    if (r->message->flags & SET_SIZE) folder_handle_note_write(h, r->message->size, 0);
     const int error = set_attributes(h->fd, true, r->message);
     return error ? error : folder_reply_size_and_time(r, h->fd);
 }
