@@ -34,13 +34,13 @@ struct folder_rule {
     STAILQ_ENTRY(folder_rule) link;
 };
 
-// A mounted folder. The job follows it when the user moves it, as a working folder does.
+// A mounted folder (roots.c).
 struct folder_root {
     const char *path;  // its rule's; requests keep using it
     int folder;        // a descriptor
     uint64_t id;
-    char *moved_to;    // NULL: it is at its path
-    bool was_changed;  // by a host, since it has moved
+    uint64_t shown_id;  // for the hosts: that of the first folder at its path
+    char *moved_to;     // NULL: it is at its path
 };
 
 // The last change of a file during the job. It is freed with its name.
@@ -62,7 +62,7 @@ struct folder_watch {
     char *path;
     int number;         // inotify's; -1: the disk lacks this frozen folder
     uint64_t id;        // on the disk
-    uint64_t shown_id;  // for the hosts; it differs for a frozen folder
+    uint64_t shown_id;  // for the hosts; it differs for a frozen folder, and for a replaced mount
     enum rule_access access;
     uint64_t hosts;  // a bit for each that has listed it
     void *changes;   // by name
@@ -209,6 +209,8 @@ struct folder_server {
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
+    STAILQ_HEAD(, folder_route) routes;
+    uint64_t routes_due_ms;  // for their next check
     struct folder_snapshot snapshot;
     int base;    // a descriptor of the working folder
     int events;  // inotify
@@ -297,7 +299,15 @@ bool folder_root_follow(struct folder_server *s, struct folder_root *root);     
 bool folder_root_is_deleted(const struct folder_root *root);
 // A request's path as it is on the disk now. Returns `path` or `out`.
 const char *folder_locate(struct folder_server *s, const char *path, char out[JOINED_SIZE]);
+// The mount goes on with the folder that has its path now. False: hosts mustn't see that one.
+bool folder_root_adopt(struct folder_server *s, struct folder_root *root);
 void folder_roots_close(struct folder_server *s);
+
+// ---- routes.c ---- these may drop watches, so call them between requests
+void folder_routes_check(struct folder_server *s);
+void folder_routes_check_if_due(struct folder_server *s);
+void folder_routes_check_request(struct folder_server *s, const struct folder_request *r);  // before it is served
+void folder_routes_free(struct folder_server *s);
 
 // ---- entries.c ----
 int64_t folder_disk_time_ns(void);
@@ -343,6 +353,9 @@ struct folder_watch *folder_watch_by_number(const struct folder_server *s, int n
 void folder_watches_drop(struct folder_server *s, const char *path);  // also those below
 void folder_watches_move(struct folder_server *s, const char *from, const char *to);
 void folder_watches_list_again(struct folder_server *s, const char *path);  // also those below
+// Hosts must ask again before they use any name at or below the path.
+void folder_watches_expire(struct folder_server *s, const char *path);
+void folder_watches_adopt(struct folder_server *s, const struct folder_root *root);  // Its folder is a new one.
 void folder_path_move(char **path, const char *from, const char *to);       // if it lies within `from`
 int folder_serve_list(struct folder_server *s, struct folder_request *r);
 int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r);

@@ -181,7 +181,8 @@ static int add_watch(struct folder_server *s, struct folder_watch wanted, struct
 {
     struct folder_watch *watch = memcpy(folder_allocate(sizeof wanted), &wanted, sizeof wanted);
     watch->number = -1;
-    watch->shown_id = wanted.id;
+    const struct folder_root *root = folder_root_find(s, wanted.path);
+    watch->shown_id = root && strcmp(root->path, wanted.path) == 0 ? root->shown_id : wanted.id;
     const int error = folder_is_frozen_folder(s, wanted.path) ? attach_again(s, watch) : attach(s, watch);
     if (error) {
         free(watch);
@@ -332,4 +333,46 @@ void folder_watches_list_again(struct folder_server *s, const char *path)
             host->told = s->serial;
         }
     }
+}
+
+// The listing comes first, since only it takes the files' attributes from the hosts' kernels.
+void folder_watches_expire(struct folder_server *s, const char *path)
+{
+    s->serial++;
+    for (struct folder_watch *watch = TAILQ_FIRST(&s->watches); watch; watch = TAILQ_NEXT(watch, link)) {
+        const struct folder_message expiry = {
+            .type = FOLDER_LISTING, .flags = LISTING_EXPIRED, .path = watch->path, .id = watch->shown_id};
+        if (!path_is_within(watch->path, path)) continue;
+        for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+            if (host->is_dropped || !(watch->hosts & folder_host_bit(host))) continue;
+            (void)judge_listing(s, host, watch->path, send_listing(s, host, watch, ENTRY_REVOKED));
+            folder_stream_send(&host->stream, &expiry);
+            host->told = s->serial;
+        }
+    }
+}
+
+// The new folder may come from inside a mount, whose event for that move hasn't been taken yet.
+static void drop_watch_of(struct folder_server *s, uint64_t id)
+{
+    char path[PATH_MAX];
+    const struct folder_watch *watch = TAILQ_FIRST(&s->watches);
+    while (watch && watch->id != id) watch = TAILQ_NEXT(watch, link);
+    if (!watch) return;
+    snprintf(path, sizeof path, "%s", watch->path);
+    folder_watches_drop(s, path);
+}
+
+// The hosts keep their node for the mount, and see in its listing that the names are other files.
+void folder_watches_adopt(struct folder_server *s, const struct folder_root *root)
+{
+    drop_watch_of(s, root->id);
+    struct folder_watch *watch = find_by_path(s, root->path);
+    if (!watch) return;
+    detach(s, watch);
+    folder_changes_free(watch);
+    watch->changes = NULL;
+    watch->id = root->id;
+    (void)judge_listing(s, s->hosts, watch->path, attach(s, watch));
+    folder_watches_list_again(s, root->path);
 }

@@ -63,6 +63,7 @@ static void drafts_outlast_the_deletion_of_their_project(void **state)
 {
     struct opened shown, staged;
     disk_save("model", text("old"));
+    world.works_in_project = true;
     job_begin(1, 1 << 30);
     begin_save(ben, "log", text("rows"), &shown);
     begin_save(ben, "model", text("weights"), &staged);
@@ -70,24 +71,8 @@ static void drafts_outlast_the_deletion_of_their_project(void **state)
     close_file(&shown, false);
     close_file(&staged, false);
     expect(!call_on(ben, success) && world.notices[NOTICE_UNPUBLISHED] == 2);
-    expect(disk_has(world.top, "kept/ben/project/log", text("rows")));
-    expect(disk_has(world.top, "kept/ben/project/model", text("weights")));
-}
-
-static void a_job_follows_its_project_and_names_a_new_one_at_that_path(void **state)
-{
-    char moved[TOP_SIZE + 16];
-    snprintf(moved, sizeof moved, "%s/paper", world.top);
-    make_folder("data");
-    disk_save("data/a", text("input"));
-    job_begin(1, 1 << 30);
-    expect(rename(world.project, moved) == 0 && mkdir(world.project, 0755) == 0);
-    lender_save(ben, "result", text("output"));
-    expect(lender_has(ben, "data/a", text("input")) && !call_on(ben, success));
-    expect(disk_has(moved, "result", text("output")) && world.notices[NOTICE_MOVED] == 1);
-    job_end();
-    assert_int_equal(world.notices[NOTICE_SUPPLANTED], 1);
-    job_begin(1, 1 << 30);
+    expect(disk_has(world.top, "kept/ben/log", text("rows")));
+    expect(disk_has(world.top, "kept/ben/model", text("weights")));
 }
 
 static void only_ranks_of_one_job_are_forgiven_a_second_removal(void **state)
@@ -364,7 +349,6 @@ int main(void)
         IN_WORLD(a_killed_save_spares_the_one_just_before_it),
         IN_WORLD(a_killed_child_tears_no_file_that_its_parent_has_closed),
         IN_WORLD(drafts_outlast_the_deletion_of_their_project),
-        IN_WORLD(a_job_follows_its_project_and_names_a_new_one_at_that_path),
         IN_WORLD(only_ranks_of_one_job_are_forgiven_a_second_removal),
         IN_WORLD(an_exception_after_the_stop_signal_spares_the_old_checkpoint),
         IN_WORLD(others_appends_during_a_save_stay),

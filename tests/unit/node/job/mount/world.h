@@ -54,6 +54,7 @@ static struct {
     char top[TOP_SIZE], project[TOP_SIZE + 16];
     char snapshot[TOP_SIZE + 16];  // empty: nothing is frozen
     bool has_own_host;             // It is the first lender.
+    bool works_in_project;         // Otherwise the job's working folder is `top`.
     struct folder_server *server;
     bool has_failed, is_interrupted;
     uint32_t ended_process;
@@ -402,7 +403,7 @@ static inline void world_begin(uint64_t seed)
 {
     world.seed = seed;
     world.snapshot[0] = 0;
-    world.has_own_host = false;
+    world.has_own_host = world.works_in_project = false;
     world.rng = rng_from(seed, 134);
     snprintf(world.top, sizeof world.top, "/dev/shm/mycel-folder-XXXXXX");
     if (seed % 8 == 1) snprintf(world.top, sizeof world.top, "/var/tmp/mycel-folder-XXXXXX");
@@ -415,10 +416,11 @@ static inline void world_begin(uint64_t seed)
 // With one lender, the starter has no rank. The project's folder `fixed` is read-only.
 static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
 {
+    const char *base = world.works_in_project ? world.project : world.top;
     world.server = folder_server_open(&(struct folder_server_options){.own_ranks = lenders > 1 && !world.has_own_host,
                                                                       .has_own_host = world.has_own_host,
                                                                       .is_alone = lenders == 1,
-                                                                      .base = world.top,
+                                                                      .base = base,
                                                                       .kept = "kept",
                                                                       .job = "job",
                                                                       .trace = on_request,
