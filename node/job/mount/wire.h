@@ -77,6 +77,7 @@ enum { PUBLISH_LOST = 1 };               // in the reply: another version stays
 enum { LOCK_RANGE = 1, LOCK_TEST = 2 };  // as fcntl in place of flock; as F_GETLK
 enum { HELLO_ALONE = 1 };                // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
+enum { LISTING_EXPIRED = 4 };  // without entries: the host must ask for the listing before its next use
 
 // Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).
 enum folder_notice {
@@ -85,7 +86,7 @@ enum folder_notice {
     NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
     NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
     NOTICE_STAGING,       // The path is a new staging folder.
-    NOTICE_MOVED,         // The user has moved a mount to the second path.
+    NOTICE_MOVED,         // The user has moved a mount to the second path. Without one: a new folder serves.
     NOTICE_THAWED,        // A host has changed a frozen file, which is live from now on.
     NOTICE_NOT_THAWED,    // It has tried that, but the live path differs from the snapshot.
     NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
@@ -94,7 +95,7 @@ enum folder_notice {
     NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These four forbid the status 0. ECANCELED: it had,
                           // provisionally, and the version before it is back.
     NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
-    NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
+    NOTICE_SUPPLANTED,    // A host has used a folder whose path leads to another. The second path has the old one.
     NOTICE_PARTS_LOST,    // Hosts have written parts of a file in versions of their own, and only one has the path.
     NOTICE_NOT_SAVED,     // These four end the job.
     NOTICE_NOT_LISTED,

@@ -123,6 +123,8 @@ def describe(notice: Notice) -> str:
             return f"note: {member} {REFUSALS[notice.error].format(path)}"
         case Kind.SECRET:
             return _describe_secret(member, path)
+        case Kind.MOVED if not notice.second:
+            return f"note: a new folder has taken the path {notice.path}, and the job goes on with it"
         case Kind.MOVED:
             return f"note: {notice.path} has moved to {notice.second}, and the job goes on there"
         case Kind.THAWED:
@@ -144,7 +146,9 @@ def describe(notice: Notice) -> str:
             return (f"{member}'s version of {path} may be incomplete, or has lost its place, so it hasn't taken that "
                     f"path. It {_describe_kept(notice)}")
         case Kind.SUPPLANTED:
-            return f"another folder has taken the path {notice.path}, and the job's files are in {notice.second}"
+            old = f"the one at {notice.second}" if notice.second else "the deleted one"
+            return (f"the path {notice.path} leads to another folder than at the job's start, and {member} has gone on "
+                    f"using {old}. Submit the job again, and leave that path alone while it runs")
         case Kind.PARTS_LOST:
             return (f"several hosts have written parts of {path} while one of them was creating it, so it lacks some. "
                     "Let one rank create and close it before a barrier, and don't truncate it in the others")

@@ -15,9 +15,11 @@ from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
 from mycel._ranks._mount_notices import Kind, Notice, describe
+from mycel._ranks._mounts import Mounts
 from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
 from mycel._scripts._launch import say
+from mycel._workers._world import is_within
 
 MAX_HINTS = 5  # of one kind; lost and kept files are all named
 SEND_BUFFER_BYTES = 4 << 20
@@ -34,6 +36,13 @@ class Client(NamedTuple):
 
 def _decode_path(digits: str) -> str:
     return os.fsdecode(bytes.fromhex(digits))
+
+
+def _list_routes(mounts: Mounts) -> list[list[str]]:
+    """Returns each path with links that leads to a mounted folder, and that folder. Hosts see links in a mount live."""
+    points = mounts.points
+    return [[os.fsencode(path).hex() for path in (alias, target)] for alias, target in mounts.aliases.items()
+            if not os.path.isfile(target) and not any(is_within(alias, point) for point in points)]
 
 
 class MountServer:
@@ -67,7 +76,7 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
-                        "has_own_host": has_own_host}
+                        "has_own_host": has_own_host, "routes": _list_routes(options.mounts)}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])

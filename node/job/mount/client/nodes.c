@@ -263,7 +263,8 @@ bool folder_nodes_take(struct folder_client *c, const struct folder_message *m)
     struct folder_listing *listing = folder->listing;
     const bool is_listing = m->type == FOLDER_LISTING;
     bool has_moved_draft = false, has_changed_name = false;
-    if (!is_listing && !listing->is_complete) return true;
+    if (m->flags & LISTING_EXPIRED) listing->is_complete = listing->is_ordered = false;
+    if (m->flags & LISTING_EXPIRED || (!is_listing && !listing->is_complete)) return true;
     if (m->flags & LISTING_FIRST) {
         listing->is_ordered = false;
         for (struct folder_node *n = TAILQ_FIRST(&listing->children); n; n = TAILQ_NEXT(n, sibling)) n->is_seen = false;

@@ -179,8 +179,6 @@ static void take_event(struct folder_server *s, const struct inotify_event *even
     record_change(s, &at, author, mask);
     tell_hosts(s, &at, author, mask);
     folder_links_update_others(s, folder_change_find(&at), mask);
-    struct folder_root *root = author ? folder_root_find(s, path) : NULL;
-    if (root && root->moved_to) root->was_changed = true;
 }
 
 void folder_changes_take(struct folder_server *s)
@@ -188,6 +186,7 @@ void folder_changes_take(struct folder_server *s)
     _Alignas(struct inotify_event) char bytes[64 << 10];
     for (int reads = 0; reads < READS_MAX; reads++) {
         const ssize_t size = read(s->events, bytes, sizeof bytes);
+        if (size > 0 && !s->request) folder_routes_check(s);
         folder_thaws_take(s);
         for (ssize_t at = 0; at < size;) {
             const struct inotify_event *event = (const void *)(bytes + at);

@@ -3,6 +3,7 @@
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
 //             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean}
+//            and "routes": [[a path with links, its folder]..], in hex
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -96,6 +97,18 @@ static bool guard_restored(struct program *p, const json_t *rows)
     return true;
 }
 
+static bool guard_routes(struct program *p, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char path[PATH_MAX], target[PATH_MAX];
+        const char *digits[2];
+        if (json_unpack(json_array_get(rows, i), "[ss]", &digits[0], &digits[1])) return false;
+        if (!decode_path(digits[0], path) || !decode_path(digits[1], target)) return false;
+        folder_server_guard_route(p->server, path, target);
+    }
+    return true;
+}
+
 static bool add_hosts(struct program *p, json_t *rows)
 {
     for (; p->host_count < json_array_size(rows); p->host_count++) {
@@ -159,6 +172,7 @@ static const char *open_program(struct program *p, json_t *settings)
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
+    if (!guard_routes(p, json_object_get(settings, "routes"))) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};
     p->polled[POLL_EVENTS] = (struct pollfd){.fd = folder_server_events(p->server)};

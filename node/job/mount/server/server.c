@@ -96,6 +96,7 @@ static void end_waits(struct folder_server *s)
 
 void folder_server_fence(struct folder_server *s, enum folder_fence fence, uint32_t local_rank, uint64_t tag)
 {
+    folder_routes_check(s);
     folder_changes_take(s);
     if (folder_epoch_count(&s->epoch, fence, local_rank)) {
         s->epoch_began_ns[1] = s->epoch_began_ns[0];
@@ -192,6 +193,7 @@ static void serve_request(struct folder_server *s, struct folder_host *host, con
     r.handle = folder_tree_find(&host->handles_by_number, &m->handle, folder_compare_numbers);
     snprintf(r.path, sizeof r.path, "%s", r.handle && m->type != FOLDER_OPEN ? r.handle->path : m->path);
     folder_changes_take(s);
+    folder_routes_check_request(s, &r);
     s->request = &r;
     int error = traits & NEEDS_HANDLE && !r.handle ? EBADF : 0;
     if (!error && traits & NEEDS_SPOT) error = folder_spot_open(s, r.path, &r.spot);
@@ -232,6 +234,7 @@ static void serve_host(struct folder_server *s, struct folder_host *host)
 bool folder_server_run(struct folder_server *s, uint64_t now_ms)
 {
     s->now_ms = now_ms;
+    folder_routes_check_if_due(s);
     folder_changes_take(s);
     for (struct folder_host *host = s->hosts; host < s->hosts + s->host_count; host++)
         if (!host->is_dropped) serve_host(s, host);
@@ -256,6 +259,7 @@ struct folder_server *folder_server_open(const struct folder_server_options *opt
     TAILQ_INIT(&s->waits);
     TAILQ_INIT(&s->watches);
     STAILQ_INIT(&s->rules);
+    STAILQ_INIT(&s->routes);
     folder_access_hide_places(s);
     return s;
 }
