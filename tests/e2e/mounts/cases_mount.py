@@ -163,8 +163,8 @@ def mounted_saves_never_tear(world: World) -> None:
 
 @case
 def mounted_full_disks_end_the_job(world: World) -> None:
-    """A write that the starter can't keep doesn't end with status 0."""
-    _, start = begin(world)
+    """A write that the starter can't keep doesn't end with status 0, and no host is blamed."""
+    peers, start = begin(world)
     small = world.path("project/small")
     os.makedirs(small)
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "none", small], check=True)
@@ -176,6 +176,10 @@ def mounted_full_disks_end_the_job(world: World) -> None:
                 Path("small/model" if rank else os.devnull).write_bytes(bytes(2 << 20))
             """)).ends(1, "ben's file small/model can't be saved on this machine: No space left")
         equal(read(world, "small/model"), "whole", "the old file")
+        # The rank fails first, and its host's last fence then finds the fault.
+        text = Job(world, peers[0], world.path("python"), "--trust=ben", "--host=ben", "--max-restarts=1", "--", "sh",
+                   "-c", "head -c 30M /dev/zero > small/model", verb="job run").ends(1, "small/model can't be saved")
+        expect(not re.search("lost a host|given up|restart 1", text), text)
     finally:
         subprocess.run(["umount", "--lazy", small], check=True)
 
