@@ -59,6 +59,7 @@ class Attempt:
         self._nodes: list[Node] = []
         self._output: Output | None = None
         self._mount_server: MountServer | None = None
+        self._mount_failure = ""  # the cause for which that server has ended the job
         self._keys, self._progress = Keys(), Progress([])
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
@@ -337,7 +338,9 @@ class Attempt:
 
     def _lose_mounts(self, text: str) -> None:
         """Fails the job and drops its lenders, whose ranks would wait for the mounts' server, even after SIGKILL."""
+        self._mount_failure = text
         self._fail_for_files(text)
+        self._outcome.result().is_final = True  # A rank may have failed first, of the same cause.
         for node in self._nodes:
             if node.has_mounts:
                 self._outcome.result().lost.append(node.host.id)
@@ -537,7 +540,8 @@ class Attempt:
                     await self._output.publish(node.number, pushes=False)
                 await node.fetch_strays(name_kept_folder(self.id), self._own_start)
             except (LineEnded, OSError) as error:
-                say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
+                if not self._mount_failure:
+                    say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1
         if self._job.unmounted:
             self._job.unmounted.tell_lost()
@@ -597,6 +601,7 @@ class Attempt:
                 node.close()
             if self._mount_server:
                 await self._mount_server.stop()
+        outcome.text = self._mount_failure or outcome.text
         self._judge_files(outcome)
         if outcome.has_run and not outcome.status:
             _disks.sync(self._options, has_run_here=any(node.host.is_local for node in self._nodes))
