@@ -78,6 +78,14 @@ void folder_routes_check_if_due(struct folder_server *s)
     if (s->now_ms >= s->routes_due_ms) folder_routes_check(s);
 }
 
+void folder_routes_expire_again(struct folder_server *s, const char *path)
+{
+    for (const struct folder_route *route = STAILQ_FIRST(&s->routes); route; route = STAILQ_NEXT(route, link)) {
+        const bool overlaps = path_is_within(route->target, path) || path_is_within(path, route->target);
+        if (route->state == ROUTE_MISLEADING && overlaps) folder_watches_expire(s, route->target);
+    }
+}
+
 // The route may have been put right meanwhile. In either case, the hosts get listings that last again.
 static void use_misleading_route(struct folder_server *s, const struct folder_request *r, struct folder_route *route)
 {

@@ -307,6 +307,7 @@ void folder_roots_close(struct folder_server *s);
 void folder_routes_check(struct folder_server *s);
 void folder_routes_check_if_due(struct folder_server *s);
 void folder_routes_check_request(struct folder_server *s, const struct folder_request *r);  // before it is served
+void folder_routes_expire_again(struct folder_server *s, const char *path);  // Hosts have got its listings again.
 void folder_routes_free(struct folder_server *s);
 
 // ---- entries.c ----
@@ -356,7 +357,7 @@ void folder_watches_list_again(struct folder_server *s, const char *path);  // a
 // Hosts must ask again before they use any name at or below the path.
 void folder_watches_expire(struct folder_server *s, const char *path);
 void folder_watches_adopt(struct folder_server *s, const struct folder_root *root);  // Its folder is a new one.
-void folder_path_move(char **path, const char *from, const char *to);       // if it lies within `from`
+void folder_path_move(char **path, const char *from, const char *to);                // if it lies within `from`
 int folder_serve_list(struct folder_server *s, struct folder_request *r);
 int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r);
 

@@ -333,6 +333,7 @@ void folder_watches_list_again(struct folder_server *s, const char *path)
             host->told = s->serial;
         }
     }
+    folder_routes_expire_again(s, path);
 }
 
 // The listing comes first, since only it takes the files' attributes from the hosts' kernels.

@@ -150,7 +150,7 @@ static enum verdict holds_if(bool condition)
 
 // ---- the promises ----
 
-#define PROMISE(name)                                                                                                  \
+#define PROMISE(name) \
     static enum verdict name(const struct folder_facts *f, const struct folder_fate *fate, const struct result *r)
 
 PROMISE(a_finished_file_takes_its_path)
@@ -319,7 +319,10 @@ PROMISE(each_move_suits_the_drafts_state)
     }
 }
 
-#define NAMED(promise) {#promise, promise}
+#define NAMED(promise)    \
+    {                     \
+#promise, promise \
+    }
 
 static const struct {
     const char *name;

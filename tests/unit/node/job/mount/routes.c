@@ -209,6 +209,20 @@ static void a_link_that_leads_elsewhere_forbids_success_once_its_folder_is_used(
     expect(lender_has(cleo, "sub/b", text("old")) && world.notices[NOTICE_SUPPLANTED] == 1);
 }
 
+// The first link's check gives the hosts new listings.
+static void a_link_that_is_put_right_excuses_no_other(void **state)
+{
+    begin_with_old_version();
+    make_version("private", "new");
+    expect(symlink("private/sub", join(world.top, "other")) == 0);
+    folder_server_guard_route(world.server, join(world.top, "current"), world.project);
+    folder_server_guard_route(world.server, join(world.top, "other"), join(world.project, "sub"));
+    point_link("private");
+    point_link("project");
+    expect(lender_has(cleo, "a", text("old")) && !world.notices[NOTICE_SUPPLANTED]);
+    expect(!lender_has(cleo, "sub/missing", text("")) && world.notices[NOTICE_SUPPLANTED] == 1);
+}
+
 static void a_link_to_a_replaced_mount_stays_true(void **state)
 {
     begin_with_old_version();
@@ -234,6 +248,7 @@ int main(void)
         IN_WORLD(so_does_a_name_that_only_the_new_project_has),
         IN_WORLD(so_does_one_after_the_projects_deletion),
         IN_WORLD(a_link_that_leads_elsewhere_forbids_success_once_its_folder_is_used),
+        IN_WORLD(a_link_that_is_put_right_excuses_no_other),
         IN_WORLD(a_link_to_a_replaced_mount_stays_true),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
