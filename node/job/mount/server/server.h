@@ -19,6 +19,7 @@
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
 //  11. With a snapshot, hosts see its files until one of them writes there (frozen.c, thawing.c).
 //  12. A provisional save gives its path back if its host reports a failure in time (provisional.c).
+//  13. Hosts see the folder that has a mount's path, or their use of the old one is named in a notice (routes.c).
 #ifndef NODE_JOB_MOUNT_SERVER_SERVER_H
 #define NODE_JOB_MOUNT_SERVER_SERVER_H
 
