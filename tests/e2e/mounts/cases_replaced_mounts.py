@@ -15,6 +15,7 @@ READS_TWICE = 'echo "first $(cat $1)"; until [ -e "$0/go" ]; do sleep 0.05; done
 
 @case
 def replaced_mounts_are_read_anew_or_fail_the_job(world: World) -> None:
+    """A new folder serves. A replaced project and a changed link fail only a job that uses them again."""
     python = stand_in(world)
     allow_mounts(world)
     anna, ben = mesh(world, 2, python)
