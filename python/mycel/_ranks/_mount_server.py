@@ -15,9 +15,11 @@ from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
 from mycel._ranks._mount_notices import Kind, Notice, describe
+from mycel._ranks._mounts import Mounts
 from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
 from mycel._scripts._launch import say
+from mycel._workers._world import is_within
 
 MAX_HINTS = 5  # of one kind; lost and kept files are all named
 SEND_BUFFER_BYTES = 4 << 20
@@ -37,6 +39,13 @@ def _decode_path(digits: str) -> str:
     return os.fsdecode(bytes.fromhex(digits))
 
 
+def _list_routes(mounts: Mounts) -> list[list[str]]:
+    """Returns each path with links that leads to a mounted folder, and that folder. Hosts see links in a mount live."""
+    points = mounts.points
+    return [[os.fsencode(path).hex() for path in (alias, target)] for alias, target in mounts.aliases.items()
+            if not os.path.isfile(target) and not any(is_within(alias, point) for point in points)]
+
+
 class MountServer:
     """The server's process.
 
@@ -52,12 +61,9 @@ class MountServer:
         self._miss = miss
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
-        self._forbids_conflicts = False
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
-        # Programs with a network, as under MPI, may each write their own part of a file. One version then isn't enough.
-        self._forbids_conflicts = bool(options.per)
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -73,6 +79,7 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
+                        "routes": _list_routes(options.mounts),
                         "has_own_host": has_own_host, "partial": options.mounts.partial, "caches": options.mounts.caches,
                         "unwatched": [os.fsencode(text).hex() for text in self._payload.unwatched.texts]
                         if self._payload else []}
@@ -128,7 +135,7 @@ class MountServer:
             text = plain(describe(notice))
         if notice.kind == Kind.UNPUBLISHED:
             self._restored.add(notice.path, notice.second)
-        if notice.kind >= Kind.UNPUBLISHED or (notice.kind == Kind.CONFLICT and self._forbids_conflicts):
+        if notice.kind >= Kind.UNPUBLISHED:
             self.faults.setdefault(notice.kind, text)
         if notice.kind < Kind.NOT_SAVED:
             self._tell(notice, text)

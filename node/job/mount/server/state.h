@@ -7,6 +7,7 @@
 
 #include "node/job/mount/memory.h"
 #include "node/job/mount/programs.h"
+#include "node/job/mount/server/fate.h"
 #include "node/job/mount/server/server.h"
 #include "node/job/mount/snapshot.h"
 
@@ -33,13 +34,13 @@ struct folder_rule {
     STAILQ_ENTRY(folder_rule) link;
 };
 
-// A mounted folder. The job follows it when the user moves it, as a working folder does.
+// A mounted folder (roots.c).
 struct folder_root {
     const char *path;  // its rule's; requests keep using it
     int folder;        // a descriptor
     uint64_t id;
-    char *moved_to;    // NULL: it is at its path
-    bool was_changed;  // by a host, since it has moved
+    uint64_t shown_id;  // for the hosts: that of the first folder at its path
+    char *moved_to;     // NULL: it is at its path
 };
 
 // The last change of a file during the job. It is freed with its name.
@@ -47,6 +48,8 @@ struct folder_change {
     char *name;
     int host;
     uint64_t epoch, serial;  // serial 0: only its attributes have changed
+    uint64_t rewritten;      // the serial of its last change that was no append
+    bool has_parts;          // That change has written a part of it (parts.c).
     bool is_open;            // its writer hasn't closed it
     uint64_t revoked;        // a bit for each host that needs no further update
     uint64_t readers;        // a bit for each host that has opened this version, and so knows it
@@ -59,7 +62,7 @@ struct folder_watch {
     char *path;
     int number;         // inotify's; -1: the disk lacks this frozen folder
     uint64_t id;        // on the disk
-    uint64_t shown_id;  // for the hosts; it differs for a frozen folder
+    uint64_t shown_id;  // for the hosts; it differs for a frozen folder, and for a replaced mount
     enum rule_access access;
     uint64_t hosts;  // a bit for each that has listed it
     void *changes;   // by name
@@ -120,18 +123,11 @@ struct folder_truncation {
     uint64_t end_hash;  // of its last bytes
 };
 
-// drafts.c has its states.
+// drafts.c has its states and invariants.
 struct folder_draft {
-    bool is_private;  // Its writer doesn't wait for replies, so its first `error` stays.
-    int error;
-    bool is_wanted;       // It waits to be published.
-    bool is_placed;       // It has taken its path already.
-    bool had_empty_file;  // Its path had one, or a lock file. That needs no former.
-    bool is_synced;       // by its program, at least once
-    bool is_overtaken;    // The starter's rank has overwritten its inode, so it has only its later bytes.
-    bool waits_to_show;   // until it has a byte
-    bool is_shared;       // Another program has written to it at its path, so it stays there.
-    bool was_renamed;
+    enum folder_draft_state state;  // Only folder_draft_enter changes it.
+    struct folder_history history;
+    int error;  // Its writer doesn't wait for replies, so the first error stays.
     bool has_unsynced_bytes;
     struct folder_truncation truncated;
     uint64_t id;
@@ -148,6 +144,8 @@ struct folder_handle {
     bool may_write;                      // by the rules, even if it is open only for reading
     bool is_name_synced;                 // Its folder has been synced since it has got its path.
     bool extends_restored;               // Its next write causes NOTICE_APPENDED.
+    bool writes_parts;                   // It hasn't written its file from the beginning, and without a gap.
+    uint64_t written_end;                // the highest so far
     const struct folder_frozen *frozen;  // `fd` is its copy, and if it is writable, it takes only an append
     char *path;
     struct folder_draft draft;
@@ -160,7 +158,9 @@ struct folder_target {
     const struct folder_spot *at;
     struct folder_entry found;
     const struct folder_change *rival;  // another host's, of which the draft's writer can't have known; NULL: none
-    bool has_others_bytes;              // A program outside of the job has written to it since the draft's opening.
+    bool has_others_bytes;              // A program outside of the job has written to it since the draft's opening, ..
+    bool has_ranks_appends;             // .. or other hosts have only appended to it.
+    bool has_ranks_writer;              // Another host has it open to append, or to write a part.
 };
 
 struct folder_removal {
@@ -209,6 +209,8 @@ struct folder_server {
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
+    STAILQ_HEAD(, folder_route) routes;
+    uint64_t routes_due_ms;  // for their next check
     struct folder_snapshot snapshot;
     int base;    // a descriptor of the working folder
     int events;  // inotify
@@ -238,10 +240,32 @@ static inline bool folder_host_is_own(const struct folder_server *s, const struc
     return s->options.has_own_host && host == s->hosts;
 }
 
+// True from a draft's opening on, unless it has been published. Its host alone knows its attributes.
+static inline bool folder_handle_is_private(const struct folder_handle *h)
+{
+    return h->draft.state != DRAFT_NONE;
+}
+
+static inline bool folder_draft_is_placed(const struct folder_handle *h)
+{
+    return folder_state_is_placed(h->draft.state);
+}
+
+// True while the draft waits for its end.
+static inline bool folder_draft_is_wanted(const struct folder_handle *h)
+{
+    return folder_state_is_staged(h->draft.state) || folder_draft_is_placed(h);
+}
+
+static inline bool folder_draft_is_overtaken(const struct folder_handle *h)
+{
+    return h->draft.state == DRAFT_OVERTAKEN || h->draft.state == DRAFT_ENDED_OVERTAKEN;
+}
+
 // True if the handle's writes reach a file that has its path, and so cause events.
 static inline bool folder_handle_is_visible(const struct folder_handle *h)
 {
-    return !h->draft.is_private || h->draft.is_placed;
+    return !folder_handle_is_private(h) || folder_draft_is_placed(h);
 }
 
 // ---- server.c ----
@@ -279,7 +303,16 @@ bool folder_root_follow(struct folder_server *s, struct folder_root *root);     
 bool folder_root_is_deleted(const struct folder_root *root);
 // A request's path as it is on the disk now. Returns `path` or `out`.
 const char *folder_locate(struct folder_server *s, const char *path, char out[JOINED_SIZE]);
+// The mount goes on with the folder that has its path now. False: hosts mustn't see that one.
+bool folder_root_adopt(struct folder_server *s, struct folder_root *root);
 void folder_roots_close(struct folder_server *s);
+
+// ---- routes.c ---- these may drop watches, so call them between requests
+void folder_routes_check(struct folder_server *s);
+void folder_routes_check_if_due(struct folder_server *s);
+void folder_routes_check_request(struct folder_server *s, const struct folder_request *r);  // before it is served
+void folder_routes_expire_again(struct folder_server *s, const char *path);  // Hosts have got its listings again.
+void folder_routes_free(struct folder_server *s);
 
 // ---- entries.c ----
 int64_t folder_disk_time_ns(void);
@@ -325,7 +358,10 @@ struct folder_watch *folder_watch_by_number(const struct folder_server *s, int n
 void folder_watches_drop(struct folder_server *s, const char *path);  // also those below
 void folder_watches_move(struct folder_server *s, const char *from, const char *to);
 void folder_watches_list_again(struct folder_server *s, const char *path);  // also those below
-void folder_path_move(char **path, const char *from, const char *to);       // if it lies within `from`
+// Hosts must ask again before they use any name at or below the path.
+void folder_watches_expire(struct folder_server *s, const char *path);
+void folder_watches_adopt(struct folder_server *s, const struct folder_root *root);  // Its folder is a new one.
+void folder_path_move(char **path, const char *from, const char *to);                // if it lies within `from`
 int folder_serve_list(struct folder_server *s, struct folder_request *r);
 int folder_serve_folder_sync(struct folder_server *s, struct folder_request *r);
 
@@ -383,6 +419,7 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r);
 int folder_serve_space(struct folder_server *s, struct folder_request *r);
 
 // ---- drafts.c ----
+void folder_draft_enter(struct folder_draft *draft, enum folder_draft_state state);
 int folder_draft_begin(struct folder_server *s, struct folder_request *r, const struct folder_entry *found,
                        struct folder_draft *draft, int *fd);
 int folder_draft_sync(struct folder_server *s, struct folder_request *r);
@@ -401,7 +438,7 @@ void folder_draft_abandon(struct folder_server *s, struct folder_handle *h);
 int folder_serve_publish(struct folder_server *s, struct folder_request *r);
 
 // ---- provisional.c ----
-void folder_provisional_add(struct folder_request *r);  // Its draft has just taken its path.
+void folder_provisional_add(struct folder_handle *h);  // Its draft has just taken its path.
 // With `has_failed`, they give their paths back. Otherwise they become final.
 void folder_provisionals_end(struct folder_server *s, struct folder_host *host, bool has_failed);
 int folder_serve_settle(struct folder_server *s, struct folder_request *r);
@@ -410,16 +447,16 @@ int folder_serve_settle(struct folder_server *s, struct folder_request *r);
 // Checks the right to write. If the draft was placed there, and a rival has deleted it, it is no longer placed.
 int folder_target_inspect(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                           struct folder_target *out);
-bool folder_target_beats(const struct folder_target *t, const struct folder_handle *h);  // by a lower rank
+// Decides the draft's fate (fate.h). Before the draft replaces the target, it takes what others have appended to that.
+int folder_draft_decide(struct folder_server *s, struct folder_handle *h, struct folder_target *t,
+                        enum folder_occasion occasion, struct folder_fate *out);
 bool folder_target_equals(struct folder_server *s, const struct folder_target *t, int fd);
-bool folder_target_can_be_joined(const struct folder_target *t, const struct folder_handle *h);
-// True if the file may serve as a lock, so that it must keep its inode.
-bool folder_target_is_lock_file(const struct folder_target *t, const struct folder_handle *h);
-// Renames the draft to the target, from `from` if it is placed. With `spares_old`, the old file becomes a former.
+// Renames the draft to the target, from `from` if it is placed.
 int folder_draft_place(struct folder_server *s, struct folder_handle *h, const struct folder_spot *from,
-                       const struct folder_target *t, bool spares_old);
+                       const struct folder_target *t, const struct folder_fate *fate);
 // Lets the handle go on in the target's inode. With `overwrites`, that gets the draft's bytes.
 int folder_draft_join(struct folder_server *s, struct folder_handle *h, const struct folder_target *t, bool overwrites);
+int folder_target_keep_copy(struct folder_server *s, const struct folder_target *t);  // of a higher rank's version
 int folder_draft_withdraw(struct folder_server *s, struct folder_handle *h, const struct folder_spot *at,
                           bool restores_former);
 // Renames the staged file to the spot. The spot's file becomes `displaced`.
@@ -439,6 +476,16 @@ void folder_truncation_note(struct folder_server *s, const struct folder_spot *a
                             struct folder_truncation *out);
 // Adds to the draft what other programs have appended to the target since its opening, and updates the target.
 int folder_target_take_appends(struct folder_server *s, struct folder_handle *h, struct folder_target *t);
+
+// ---- parts.c ----
+void folder_handle_note_write(struct folder_handle *h, uint64_t offset, uint64_t size);
+// For each change of a file's bytes. `r` NULL: it comes from the starter's machine.
+void folder_change_note_kind(struct folder_change *change, const struct folder_request *r);
+// Fills the target's fields about other hosts. A rival that has only appended counts as another program.
+void folder_target_find_ranks(const struct folder_server *s, const struct folder_handle *h, struct folder_target *t);
+// One of the two versions has just been kept. That forbids the status 0 if the file at home would have had both.
+void folder_target_name_lost_parts(struct folder_server *s, const struct folder_handle *h,
+                                   const struct folder_target *t);
 
 // ---- staging.c ----
 // Makes an empty file, with the group and the ACL that it would have at that spot.
