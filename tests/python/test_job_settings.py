@@ -72,6 +72,8 @@ def test_the_table_follows_the_variables_that_move_a_cache(tmp_path, monkeypatch
 def test_exceptions_are_paths_or_patterns(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     excused = _patterns.Patterns(_patterns.read_without(["old [1]/"], ["*.bak"]))
-    assert [path in excused for path in (f"{tmp_path}/old [1]/a", "/data/a.bak", f"{tmp_path}/old")] == [True, True, False]
+    assert f"{tmp_path}/old [1]/a" in excused
+    assert "/data/a.bak" in excused
+    assert f"{tmp_path}/old" not in excused
     with pytest.raises(UsageError, match="needs a path"):
         _patterns.read_without([""], [])

@@ -64,7 +64,7 @@ def find_folder(path: str, payload: Payload) -> str:
 
 def _list_searched(variables: tuple[str, ...]) -> set[str]:
     folders = [folder for name in variables for folder in os.environ.get(name, "").split(os.pathsep)]
-    return {form(folder) for folder in folders if os.path.isabs(folder) for form in (os.path.normpath, os.path.realpath)}
+    return {form(folder) for folder in filter(os.path.isabs, folders) for form in (os.path.normpath, os.path.realpath)}
 
 
 def _is_in_search_path(path: str) -> bool:

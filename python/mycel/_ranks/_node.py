@@ -337,7 +337,8 @@ class Node:
         """
         assert self._job.unmounted
         listed = _transfer.read_entries((await self.line.ask("strays"))["rows"])
-        self._job.unmounted.settle(self.host.name, [f"/{name}" for name in listed if not _is_written(f"/{name}", since)])
+        paths = [f"/{name}" for name in listed]
+        self._job.unmounted.settle(self.host.name, [path for path in paths if not _is_written(path, since)])
         wanted = self._choose_strays(listed, since)
         await self.line.ask("fetch", rows=wanted)
         for name in sorted(wanted.keys() - self._inbox.paths.keys()):

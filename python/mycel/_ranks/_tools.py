@@ -247,7 +247,8 @@ class Tools:
         parts = [f"{list_some(names)} in {folder}" for folder, names in self._names.items()]
         if parts and (not self._folder or self._mounts.holds(self._folder)):
             yield plain(f"tools: they can run {'; '.join(parts)}, and see no other file there")
-        folders = [shorten(folder) for folder in self._mounts.tools if folder not in (self._folder, *self._mounts.caches)]
+        others = (self._folder, *self._mounts.caches)
+        folders = [shorten(folder) for folder in self._mounts.tools if folder not in others]
         if folders:
             yield plain(f"tools: they can read the Pythons, environments and editable packages {', '.join(folders)}")
         yield from self._warnings

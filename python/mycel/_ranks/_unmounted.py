@@ -51,8 +51,8 @@ class Unmounted:
             if folder in told or len(told) == MAX_FOLDERS:
                 continue
             told[folder] = path
-            say(f"warning: {plain(path)} is only on {host}. If it is still there at the end, the job keeps it aside and "
-                f"fails. To get it at its path, {self.advise([path])}")
+            say(f"warning: {plain(path)} is only on {host}. If it is still there at the end, the job keeps it aside "
+                f"and fails. To get it at its path, {self.advise([path])}")
 
     def settle(self, host: str, paths: Iterable[str]) -> None:
         """Notes that a host's strays have come back, as far as they can."""

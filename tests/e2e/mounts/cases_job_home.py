@@ -42,7 +42,8 @@ def harmless_probes_end_no_job(world: World) -> None:
     """Folders as such, files that the starter lacks, too, credentials, search paths, and the user's exceptions."""
     home = Home(world)
     for name in (".ssh/config", ".netrc", ".config/gcloud/credentials.db", ".cache/pip/wheel", ".bashrc", "lib/libz.so",
-                 ".cache/huggingface/token", ".config/tool/other", ".tool/run.log", ".tool/state", "notes", "my [data]/x"):
+                 ".cache/huggingface/token", ".config/tool/other", ".tool/run.log", ".tool/state", "notes",
+                 "my [data]/x"):
         home.write(name, "here")
     (home.project / "link").symlink_to(home.path / "notes")
     script = """
@@ -68,8 +69,9 @@ def a_tool_that_misses_its_neighbour_ends_the_job(world: World) -> None:
     home = Home(world)
     home.write("source/settings.sh", "RATE=3")
     home.write(".local/bin/settings.sh", "RATE=3")
-    tool = home.write("source/tool", '#!/bin/sh\nf=$(dirname $($1 $0))/settings.sh; [ ! -e $f ] || . $f; echo rate $RATE',
-                      0o755)
+    tool = home.write("source/tool", """
+        #!/bin/sh
+        f=$(dirname $($1 $0))/settings.sh; [ ! -e $f ] || . $f; echo rate $RATE""", 0o755)
     (home.path / ".local/bin/tool").symlink_to(tool)
     home.start("--", "env", "tool", "realpath").ends(1, f"add --mount {home.path}/source")
     home.start("--", "env", "tool", "echo").ends(1, f"looked for {home.path}/.local/bin/settings.sh")
@@ -97,9 +99,11 @@ def known_caches_and_settings_come_along(world: World) -> None:
     home.write("R/x86_64-pc-linux-gnu-library/4.2/rlang/DESCRIPTION", "package")
     settings = home.write(".config/Ultralytics/settings.json", '{"runs_dir": "runs", "api_key": "0123abcd"}')
     text = home.shell("""
-        cd ~/.cache/torch/hub/checkpoints; cat resnet.pth ~/R/x86_64-pc-linux-gnu-library/4.2/rlang/DESCRIPTION ~/.config/Ultralytics/*
+        cd ~/.cache/torch/hub/checkpoints; cat resnet.pth ~/R/x86_64-pc-linux-gnu-library/4.2/rlang/DESCRIPTION
+        cat ~/.config/Ultralytics/*
         for change in 'rm resnet.pth' 'cp /etc/passwd resnet.pth' 'mv resnet.pth old'; do $change && exit 9; done
-        echo half >new.partial; echo whole >new.partial; mv new.partial new.pth; echo >~/.config/Ultralytics/settings.json
+        echo half >new.partial; echo whole >new.partial; mv new.partial new.pth
+        echo >~/.config/Ultralytics/settings.json
         """).ends()
     expect('weightspackage{"runs_dir": "runs", "api_key": ""}' in text, text)
     equal((weights.read_text(), weights.with_name("new.pth").read_text()), ("weights", "whole\n"), "the cache's files")

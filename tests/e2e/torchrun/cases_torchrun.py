@@ -217,7 +217,7 @@ def a_failed_rank_names_its_remedy(world: World) -> None:
     write(world, "data/rows.txt", "1")
     for code, status, *said in (
             ("open('data/rows.txt')", 1, "rank 1 on ben has failed:\nTraceback", "add --send data/rows.txt"),
-            ("os.path.exists('data/rows.txt') or sys.exit(3)", 1, "has looked for data/rows.txt", "exit status 3"),
+            ("os.path.exists('data/rows.txt') or sys.exit(3)", 1, "has looked for data/rows.txt", "--without data"),
             ("os.environ.get('RATE', 1)", 2, "add --env RATE"),
             ("rank and os.abort()", 1, "rank 1 on ben was killed by signal 6"),
             ("kept = rank * b'a' * 1_500_000_000", 1, "ben", "memory"),

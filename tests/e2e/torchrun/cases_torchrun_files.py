@@ -73,7 +73,7 @@ def output_is_as_a_shared_disk(world: World) -> None:
         assert Path("out/before").read_text() == "new" and not os.path.exists("out/token")
         Path(f"out/end-{rank}").touch()""")
     Job(world, anna, python, "--trust=ben,cleo", "--nproc-per-node=2", "--output=out", name).ends(
-        0, "lowest rank's version stays", "only ranks on cleo wrote /results/far, notes.txt")
+        1, "lowest rank's version stays", "only ranks on cleo wrote /results/far, notes.txt", "cleo has written")
     project = pathlib.Path(world.path("project"))
     equal(set(os.listdir(project / "out")),
           {*".env before log tree same last unfinished".split(), *map("end-{}".format, range(6))}, "files")
