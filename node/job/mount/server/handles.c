@@ -159,6 +159,7 @@ int folder_serve_open(struct folder_server *s, struct folder_request *r)
     h->is_writable = wanted & (OPEN_WRITE | OPEN_DRAFT);
     h->frozen = folder_frozen_file(s, r->path);
     h->may_write = !(folder_access_flags(s, r->host, &r->spot, &found) & ENTRY_READ_ONLY);
+    h->mask = folder_access_mask(s, r->host, &r->spot);
     h->is_name_synced = false;
     const bool starts_anew = wanted & (OPEN_TRUNCATE | OPEN_EXCLUSIVE | OPEN_DRAFT);
     h->extends_restored = h->is_writable && !starts_anew && folder_is_restored(s, r->path, &found);
@@ -203,7 +204,8 @@ static int read_range(struct folder_server *s, struct folder_request *r, int fd)
     const int error = folder_reply_size_and_time(r, fd);
     const struct folder_frozen *frozen = r->handle ? r->handle->frozen : folder_frozen_file(s, r->path);
     if (frozen) r->reply.mtime_ns = frozen->file.mtime_ns;
-    return error;
+    const int refusal = folder_mask_reply(s, r, fd);
+    return refusal ? refusal : error;
 }
 
 int folder_serve_read(struct folder_server *s, struct folder_request *r)
@@ -260,6 +262,7 @@ int folder_serve_write(struct folder_server *s, struct folder_request *r)
     struct folder_handle *h = r->handle;
     const int refusal = h->frozen ? thaw_handle(s, r) : 0;
     if (refusal) return refusal;
+    if (folder_mask_forbids(h->mask, h->fd, r->message)) return EPERM;
     const int error = h->draft.error ? h->draft.error : write_range(h->fd, r->message);
     if (h->draft.is_private) h->draft.error = error;
     h->draft.has_unsynced_bytes = true;

@@ -303,7 +303,8 @@ static int make_folders(const struct folder_server *s, int top, const char *path
     int folder = fcntl(top, F_DUPFD_CLOEXEC, 0);
     for (const char *slash; folder >= 0 && (slash = strchr(path, '/')); path = slash + 1) {
         snprintf(name, sizeof name, "%.*s", (int)(slash - path), path);
-        const bool is_there = mkdirat(folder, name, ACCESSPERMS & ~s->options.kept_umask) == 0 || errno == EEXIST;
+        const bool is_there = !folder_git_would_complete(folder, name) &&
+                              (mkdirat(folder, name, ACCESSPERMS & ~s->options.kept_umask) == 0 || errno == EEXIST);
         const int inner = is_there ? openat(folder, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
         close(folder);
         folder = inner;
@@ -324,8 +325,9 @@ static bool move_below(struct folder_server *s, const struct folder_staged *file
     char name[NAME_MAX + 1];
     const int folder = device_of(top) == file->stage->device ? make_folders(s, top, path) : -1;
     if (folder < 0) return false;
-    const struct source from = {
+    struct source from = {
         .folder = file->stage->folder, .name = file->name, .is_moved = true, .wanted_name = strrchr(path, '/') + 1};
+    if (folder_git_would_complete(folder, from.wanted_name)) from.wanted_name = "git-file";
     snprintf(name, sizeof name, "%s", from.wanted_name);
     bool has_moved = replaces && renameat(from.folder, from.name, folder, name) == 0;
     if (!has_moved) has_moved = give_free_name(s, &from, folder, name) == 0;

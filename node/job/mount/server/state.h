@@ -7,6 +7,7 @@
 
 #include "node/job/mount/memory.h"
 #include "node/job/mount/programs.h"
+#include "node/job/mount/server/git.h"
 #include "node/job/mount/server/server.h"
 #include "node/job/mount/snapshot.h"
 
@@ -61,6 +62,7 @@ struct folder_watch {
     uint64_t id;        // on the disk
     uint64_t shown_id;  // for the hosts; it differs for a frozen folder
     enum rule_access access;
+    unsigned git_depth;  // 1: it is a Git folder (git.h); 2: it lies right in one, and so on; 0: neither
     uint64_t hosts;  // a bit for each that has listed it
     void *changes;   // by name
     TAILQ_ENTRY(folder_watch) link;
@@ -146,6 +148,7 @@ struct folder_handle {
     int fd;
     bool is_writable;
     bool may_write;                      // by the rules, even if it is open only for reading
+    enum folder_mask mask;
     bool is_name_synced;                 // Its folder has been synced since it has got its path.
     bool extends_restored;               // Its next write causes NOTICE_APPENDED.
     const struct folder_frozen *frozen;  // `fd` is its copy, and if it is writable, it takes only an append
@@ -206,6 +209,8 @@ struct folder_server {
     TAILQ_HEAD(, folder_wait) waits;
     STAILQ_HEAD(, folder_rule) rules;
     void *rules_by_path;
+    void *marks;       // by path
+    void *dotenv_ids;  // of the secrets that are .env files
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
@@ -261,12 +266,28 @@ uint32_t folder_access_flags(struct folder_server *s, const struct folder_host *
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found);
 
+// Sets the rights in a new watch, for the request's path. Its spot is open, unless it is a mount.
+void folder_access_prepare_watch(struct folder_server *s, const struct folder_request *r, struct folder_watch *watch);
+// May the request's host remove the name, or with `to` give its file that other name? After folder_access_check.
+int folder_access_check_removal(struct folder_server *s, const struct folder_spot *at);
+int folder_access_check_move(struct folder_server *s, const struct folder_spot *from, const struct folder_spot *to);
+int folder_access_check_symlink(struct folder_server *s, const struct folder_spot *at);
+enum folder_mask folder_access_mask(struct folder_server *s, const struct folder_host *host,
+                                    const struct folder_spot *at);
+bool folder_access_is_absent(const struct folder_server *s, const struct folder_host *host, const char *path);
+// True if the request reads a committed secret that has changed since it was marked.
+bool folder_access_has_lapsed(const struct folder_server *s, const struct folder_request *r, int fd);
+
 // The id of the folder that the disk has at a frozen folder's spot. 0: it has none, or a secret one.
 uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_spot *at);
 
 // A host gives a file that it may read this name. If secrets have such names, the file is a result all the same.
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id);
 void folder_access_drop_result(struct folder_server *s, const char *path);  // The starter has written to it.
+
+// ---- masks.c ----
+int folder_mask_reply(struct folder_server *s, struct folder_request *r, int fd);  // that has just read from `fd`
+bool folder_mask_forbids(enum folder_mask mask, int fd, const struct folder_message *m);  // WRITE or SET
 
 // ---- roots.c ----
 void folder_root_add(struct folder_server *s, const char *path);

@@ -199,8 +199,8 @@ static int check_and_watch(struct folder_server *s, struct folder_request *r, st
     const struct folder_rule *rule = folder_access_rule(s, r->path);
     struct folder_entry found;
     int error;
-    if (rule && rule->access == RULE_HIDDEN) return EACCES;
     if (rule && rule->is_mount) {
+        if (rule->access == RULE_HIDDEN) return EACCES;
         const struct folder_root *root = folder_root_find(s, r->path);
         error = root ? folder_entry_stat(root->folder, "", &found) : ESTALE;
     } else {
@@ -208,8 +208,9 @@ static int check_and_watch(struct folder_server *s, struct folder_request *r, st
         if (!error) error = folder_access_check(s, &r->spot, RULE_READ, &found);
     }
     if (error) return error;
-    const enum rule_access access = rule ? rule->access : r->spot.watch->access;
-    return add_watch(s, (struct folder_watch){.path = r->path, .id = found.id, .access = access}, out);
+    struct folder_watch wanted = {.path = r->path, .id = found.id};
+    folder_access_prepare_watch(s, r, &wanted);
+    return add_watch(s, wanted, out);
 }
 
 // ---- listings ----
