@@ -67,6 +67,11 @@ bool mycel_secret_is_name(const char *name)
     return describe_name(name);
 }
 
+bool mycel_secret_is_dotenv(const char *name)
+{
+    return starts_with(name, ".env") && describe_name(name);
+}
+
 // ---- by content ----
 
 // The formats of mesh/identity/identity.c and cluster_file.c, in any version.

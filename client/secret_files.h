@@ -24,4 +24,7 @@ const char *mycel_secret_describe(const char *path, secret_gunzip_fn *gunzip);
 bool mycel_secret_is_name(const char *name);
 const char *mycel_secret_describe_content(const char *path, secret_gunzip_fn *gunzip);
 
+// True for .env and .env.*, except for templates. They hold settings, so a program that lacks one goes on with others.
+bool mycel_secret_is_dotenv(const char *name);
+
 #endif

@@ -38,7 +38,7 @@ enum folder_type {
     FOLDER_SPACE,    //    path                                  the disk's size, and its free bytes as offset
     FOLDER_AWAIT,    //    it is answered once the starter's ranks have left the epoch
     FOLDER_FENCE,    //    it is answered once all hosts have acknowledged all earlier changes
-    FOLDER_NOTE,     //    path, mode as enum folder_notice, flags as enum folder_refusal
+    FOLDER_NOTE,     //    path, mode as enum folder_notice, flags as its error
     FOLDER_ACK,      //    the id of a SYNC; it gets no reply
     // ---- from the server ----
     FOLDER_HELLO,     // the mounts' entries, named by their paths; size: the host's ranks; flags
@@ -83,8 +83,8 @@ enum folder_notice {
     NOTICE_OUTWARD_LINK,  // A host has followed a link that leaves the mounts.
     NOTICE_STILL_OPEN,    // A draft stayed private at a fence.
     NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
-    NOTICE_SECRET,        // A host was denied a secret. From here on, only the server makes them.
-    NOTICE_STAGING,       // The path is a new staging folder.
+    NOTICE_SECRET,        // A host was denied a secret. The error is SECRET_NEEDED or 0.
+    NOTICE_STAGING,       // The path is a new staging folder. From here on, only the server makes them.
     NOTICE_MOVED,         // The user has moved a mount to the second path.
     NOTICE_THAWED,        // A host has changed a frozen file, which is live from now on.
     NOTICE_NOT_THAWED,    // It has tried that, but the live path differs from the snapshot.
@@ -101,12 +101,15 @@ enum folder_notice {
     NOTICE_BAD_REQUEST,
 };
 
+enum { SECRET_NEEDED = 1 };  // It is a .env file, and a program has opened it or tested it by its name.
+
 enum folder_refusal {
     REFUSED_SHARED_MEMORY,  // SQLite's WAL
     REFUSED_SPECIAL_FILE,   // a named pipe or a socket
     REFUSED_FALLOCATE,
     REFUSED_EXCHANGE,    // RENAME_EXCHANGE
     REFUSED_MOUNT_MODE,  // a new mode for a mount's own folder
+    REFUSED_GIT,         // a change that server/git.h forbids
     REFUSED_COUNT,
 };
 
@@ -125,6 +128,8 @@ enum {
     ENTRY_SETTLED = 4,   // Its last change is so old that any further one gives another version.
     ENTRY_DENIED = 8,
     ENTRY_READ_ONLY = 16,    // by a mount's `:ro`
+    ENTRY_DOTENV = 32,       // a denied .env file of the user's
+    ENTRY_EMPTY = 64,        // It gives no byte, whatever its size is.
     ENTRY_LINKS_SHIFT = 16,  // The upper half counts a regular file's other names.
 };
 

@@ -102,6 +102,7 @@ static int (*const operations[CALL_COUNT])(struct folder_client *c, struct folde
     [CALL_FENCE] = folder_call_fence,
     [CALL_OPEN_FOLDER] = folder_call_open_folder,
     [CALL_LINK] = folder_call_link,
+    [CALL_ACCESS] = folder_call_access,
 };
 
 // True: the call has ended, and is freed.

@@ -52,6 +52,7 @@ struct folder_listing {
     int64_t disk_mtime_ns;  // the folder's, as the server has last told it
     bool is_complete;
     bool was_entered;  // by a program
+    bool was_read;     // by a program, which may have passed its names on
     bool is_ordered;   // as on the starter's disk, which alone knows the place of a new name
     uint32_t misses;   // small files that weren't in the cache when they were opened
 };
@@ -78,6 +79,7 @@ enum folder_operation {
     CALL_LOCK,         // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
     CALL_SPACE,        //                                   size, and the free bytes as offset
     CALL_FENCE,        // no node; mode as enum folder_fence, owner as the local rank
+    CALL_ACCESS,       // mode of access(2)
     CALL_COUNT,
 };
 
@@ -99,7 +101,7 @@ struct folder_call {
     bool keeps_pages;
     // ---- the client's own ----
     bool is_asking;  // Its request is under way.
-    bool has_refreshed, has_fetched, has_awaited, has_lock;
+    bool has_refreshed, has_fetched, has_awaited, has_lock, has_told;
     uint64_t retry_ms, revocations;  // It waits for that time, and for so many finished revocations.
     void *data_copy;
     TAILQ_ENTRY(folder_call) link;
@@ -116,6 +118,7 @@ struct folder_client_options {
     // The kernel must drop the node's attributes at once. It drops its pages, or with `ends_name` its name, in the
     // order of these calls, and folder_client_run is told how many it has finished.
     void (*revoke)(void *context, const struct folder_node *node, bool ends_name);
+    bool (*is_from_git)(void *context, const struct folder_call *call);  // NULL: no call is
 };
 
 struct folder_client *folder_client_open(const struct folder_client_options *options);

@@ -55,7 +55,7 @@ static int add_opening(struct folder_call *call, struct folder_node *node)
     file->writers += writes;
     if (writes) note_writer(file, call);
     // Through its pages, Linux would split an append, and write back bytes beside those that another host has changed.
-    call->is_direct = writes && !file->is_private;
+    call->is_direct = (writes && !file->is_private) || node->entry.flags & ENTRY_EMPTY;
     call->keeps_pages = !node->has_stale_pages;
     node->has_stale_pages = false;
     return 0;
@@ -176,6 +176,11 @@ int folder_call_open(struct folder_client *c, struct folder_call *call)
     if (node->is_detached) return ESTALE;
     if (!S_ISREG(node->entry.mode)) return EISDIR;
     if (folder_is_draft(node)) return open_draft(c, call);
+    // Git compares a file that it tracks, and fails by itself if it needs the bytes.
+    if (node->entry.flags & (ENTRY_DOTENV | ENTRY_EMPTY) && folder_is_from_git(c, call)) {
+        const int result = folder_tell_dotenv(c, call, node, 0);
+        return result ? result : EACCES;
+    }
     const uint32_t flags = choose_open_flags(c, call);
     if (!flags && can_read_without_asking(c, node)) return add_opening(call, node);
     if (flags && !(flags & OPEN_DRAFT)) folder_publish_closed(c, NULL);

@@ -1,5 +1,6 @@
 // The client's calls about names and attributes.
 #include <string.h>
+#include <unistd.h>
 
 #include "core/path.h"
 #include "node/job/mount/client/state.h"
@@ -56,14 +57,54 @@ int folder_need_child(struct folder_client *c, struct folder_call *call, struct 
     return *child && (*child)->is_busy ? CALL_WAITS : 0;
 }
 
+static int finish_note(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
+{
+    (void)c;
+    (void)q;
+    (void)reply;
+    return CALL_WAITS;
+}
+
+// The call waits, or the job could end well before the note has arrived.
+int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct folder_node *node, uint32_t detail)
+{
+    struct folder_question q = {.finish = finish_note, .call = call};
+    q.request = (struct folder_message){.type = FOLDER_NOTE, .mode = NOTICE_SECRET, .flags = detail};
+    if (call->has_told) return 0;
+    call->has_told = true;
+    return folder_ask_about(c, node, NULL, q);
+}
+
+// A walk's stat looks like a test by name, so only one that no listing can have caused counts. Git has its names from
+// its index. All of them get the same answer as at home.
+static bool tests_dotenv(const struct folder_client *c, const struct folder_call *call)
+{
+    return call->found->entry.flags & ENTRY_DOTENV && !call->node->listing->was_read && !folder_is_from_git(c, call);
+}
+
 int folder_call_lookup(struct folder_client *c, struct folder_call *call)
 {
     // Libraries that log the project's commit expect that it may be missing, but not that it is forbidden.
     const bool is_hidden_repository = call->node->entry.flags & ENTRY_DENIED && strcmp(call->node->name, ".git") == 0;
     if (is_hidden_repository) return ENOENT;
-    const int result = folder_need_child(c, call, call->node, call->name, &call->found);
+    int result = folder_need_child(c, call, call->node, call->name, &call->found);
     if (result) return result;
-    return call->found ? folder_need_attributes(c, call, call->found) : ENOENT;
+    if (!call->found) return ENOENT;
+    if (tests_dotenv(c, call)) result = folder_tell_dotenv(c, call, call->found, SECRET_NEEDED);
+    return result ? result : folder_need_attributes(c, call, call->found);
+}
+
+int folder_call_access(struct folder_client *c, struct folder_call *call)
+{
+    const struct folder_entry *entry = &call->node->entry;
+    if (call->node->is_detached) return ESTALE;
+    if (entry->flags & ENTRY_DOTENV && call->mode & R_OK) {
+        const int result = folder_tell_dotenv(c, call, call->node, SECRET_NEEDED);
+        if (result) return result;
+    }
+    if (call->mode & W_OK && entry->flags & ENTRY_READ_ONLY) return EROFS;
+    const uint32_t allowed = entry->flags & ENTRY_DENIED ? 0 : (entry->mode & S_IRWXU) >> 6;
+    return call->mode & ~allowed ? EACCES : 0;
 }
 
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name)
@@ -92,6 +133,7 @@ int folder_call_open_folder(struct folder_client *c, struct folder_call *call)
 int folder_call_list(struct folder_client *c, struct folder_call *call)
 {
     if (!call->node->listing) return ENOTDIR;
+    call->node->listing->was_read = true;
     return call->node->listing->is_ordered && !call->node->is_detached ? 0 : ask_listing(c, call, call->node);
 }
 

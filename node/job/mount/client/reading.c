@@ -42,7 +42,7 @@ static bool may_cache(const struct folder_client *c, const struct folder_node *n
     const bool is_pinned = node->file && node->file->pin.id;
     const bool has_room = is_pinned || folder_cache_room(c->options.cache) > FOLDER_BLOCK;
     return S_ISREG(node->entry.mode) && !is_written_here && has_room &&
-           !(node->entry.flags & (ENTRY_REVOKED | ENTRY_DENIED));
+           !(node->entry.flags & (ENTRY_REVOKED | ENTRY_DENIED | ENTRY_EMPTY));
 }
 
 bool folder_pin_if_cached(struct folder_client *c, const struct folder_node *node, struct folder_pin *out)

@@ -105,6 +105,11 @@ static inline bool folder_opens_to_write(uint32_t flags)
     return (flags & O_ACCMODE) != O_RDONLY;
 }
 
+static inline bool folder_is_from_git(const struct folder_client *c, const struct folder_call *call)
+{
+    return c->options.is_from_git && c->options.is_from_git(c->options.context, call);
+}
+
 // ---- client.c ----
 // Sends the request, and returns the question's copy.
 struct folder_question *folder_ask(struct folder_client *c, struct folder_question q);
@@ -136,6 +141,9 @@ void folder_nodes_free(struct folder_client *c);
 int folder_need_attributes(struct folder_client *c, struct folder_call *call, struct folder_node *node);
 int folder_need_child(struct folder_client *c, struct folder_call *call, struct folder_node *parent, const char *name,
                       struct folder_node **child);
+// Tells the server that the call wants a hidden .env file, and returns 0 once that has arrived.
+int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct folder_node *node, uint32_t detail);
+int folder_call_access(struct folder_client *c, struct folder_call *call);
 int folder_call_lookup(struct folder_client *c, struct folder_call *call);
 int folder_call_getattr(struct folder_client *c, struct folder_call *call);
 int folder_call_setattr(struct folder_client *c, struct folder_call *call);

@@ -32,6 +32,13 @@ uint32_t folder_process_of(struct folder_caller *last, pid_t thread)
     return last->process;
 }
 
+bool folder_thread_is_git(pid_t thread)
+{
+    char text[TEXT_SIZE];
+    read_thread_file(thread, "comm", text);
+    return strcmp(text, "git\n") == 0;
+}
+
 // proc_pid_stat(5) has the exit status by the time of the flushes.
 int folder_end_signal_of(pid_t thread)
 {

@@ -2,6 +2,7 @@
 #ifndef NODE_JOB_MOUNT_FUSE_CALLERS_H
 #define NODE_JOB_MOUNT_FUSE_CALLERS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -12,6 +13,7 @@ struct folder_caller {
 
 // Returns the thread's process; 0: it is unknown. `last` starts zeroed, and saves the look for a repeated thread.
 uint32_t folder_process_of(struct folder_caller *last, pid_t thread);
+bool folder_thread_is_git(pid_t thread);
 // Returns the signal that is ending the thread's process; 0: none. A dying process waits for the flushes of its files.
 int folder_end_signal_of(pid_t thread);
 

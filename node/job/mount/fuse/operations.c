@@ -55,7 +55,7 @@ static struct fuse_entry_param describe(const struct folder_mount *m, const stru
                                               .st_mtim = folder_time_of(e->mtime_ns),
                                               .st_ctim = folder_time_of(e->ctime_ns)},
                                      .attr_timeout = is_certain ? UNTIL_REVOKED_S : 0,
-                                     .entry_timeout = UNTIL_REVOKED_S};
+                                     .entry_timeout = e->flags & ENTRY_DOTENV ? 0 : UNTIL_REVOKED_S};
 }
 
 static void answer_open(fuse_req_t request, const struct folder_call *call, const struct fuse_entry_param *entry)
@@ -225,11 +225,7 @@ static void on_setattr(fuse_req_t request, fuse_ino_t node, struct stat *st, int
 
 static void on_access(fuse_req_t request, fuse_ino_t number, int wanted)
 {
-    const struct folder_node *node = node_of(request, number);
-    const uint32_t allowed = node->entry.flags & ENTRY_DENIED ? 0 : (node->entry.mode & S_IRWXU) >> 6;
-    int error = (uint32_t)wanted & ~allowed ? EACCES : 0;
-    if (wanted & W_OK && node->entry.flags & ENTRY_READ_ONLY) error = EROFS;
-    libfuse.reply_err(request, node->is_detached ? ESTALE : error);
+    begin(request, number, &(struct folder_call){.operation = CALL_ACCESS, .mode = (uint32_t)wanted});
 }
 
 static void on_readlink(fuse_req_t request, fuse_ino_t node)

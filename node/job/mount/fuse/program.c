@@ -58,6 +58,12 @@ static bool is_interrupted(void *context, const struct folder_call *call)
     return libfuse.req_interrupted(call->context);
 }
 
+static bool is_from_git(void *context, const struct folder_call *call)
+{
+    (void)context;
+    return folder_thread_is_git(libfuse.req_ctx(call->context)->pid);
+}
+
 static bool has_ended(void *context, uint32_t process)
 {
     (void)context;
@@ -186,7 +192,8 @@ static const char *run(struct program *p)
                                            .answer = answer,
                                            .is_interrupted = is_interrupted,
                                            .has_ended = has_ended,
-                                           .revoke = revoke_node};
+                                           .revoke = revoke_node,
+                                           .is_from_git = is_from_git};
     if (!folder_fuse_load()) return "libfuse3 isn't installed";
     p->revoker = folder_revoker_start(drop_from_kernel);
     if (!p->revoker || !folder_fences_open(&p->fences, o->listener)) return strerror(errno);

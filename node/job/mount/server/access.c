@@ -1,4 +1,5 @@
-// Access rules of the server: the shared folders, their read-only parts, and secrets (docs/files.md).
+// Access rules of the server: the shared folders, their read-only parts, marks, secrets and Git's folders
+// (docs/files.md).
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -43,11 +44,78 @@ void folder_server_share(struct folder_server *s, const char *path, bool is_writ
     if (is_mount) folder_root_add(s, added->path);
 }
 
+// ---- marks ----
+
+struct folder_mark {
+    char *path;
+    enum folder_mark_kind kind;
+    int64_t ctime_ns;
+};
+
+static const struct folder_mark *find_mark(const struct folder_server *s, const char *path)
+{
+    return folder_tree_find(&s->marks, &path, folder_compare_texts);
+}
+
+static bool has_mark(const struct folder_server *s, const char *path, enum folder_mark_kind kind)
+{
+    const struct folder_mark *mark = find_mark(s, path);
+    return mark && mark->kind == kind;
+}
+
+// The paths that begin with a prefix are neighbours in the tree, so a search finds one of them.
+static int compare_prefix(const void *prefix, const void *mark)
+{
+    return strncmp(prefix, ((const struct folder_mark *)mark)->path, strlen(prefix));
+}
+
+static bool has_mark_below(const struct folder_server *s, const char *path)
+{
+    char prefix[JOINED_SIZE + 1];
+    if (!s->marks) return false;
+    snprintf(prefix, sizeof prefix, "%s/", path);
+    return folder_tree_find(&s->marks, prefix, compare_prefix);
+}
+
+void folder_server_mark(struct folder_server *s, const char *path, enum folder_mark_kind kind, int64_t ctime_ns)
+{
+    if (find_mark(s, path)) return;
+    struct folder_mark *mark = folder_allocate(sizeof *mark);
+    *mark = (struct folder_mark){.path = folder_copy_text(path), .kind = kind, .ctime_ns = ctime_ns};
+    folder_tree_add(&s->marks, mark, folder_compare_texts);
+}
+
+static void free_mark(void *mark)
+{
+    free(((struct folder_mark *)mark)->path);
+    free(mark);
+}
+
+static bool reveals(const struct folder_mark *mark, const struct folder_entry *entry)
+{
+    if (!mark || mark->kind == MARK_FIXED || mark->kind == MARK_ABSENT) return false;
+    return mark->kind != MARK_COMMITTED || mark->ctime_ns == entry->ctime_ns;
+}
+
+bool folder_access_is_absent(const struct folder_server *s, const struct folder_host *host, const char *path)
+{
+    return !folder_host_is_own(s, host) && has_mark(s, path, MARK_ABSENT);
+}
+
+bool folder_access_has_lapsed(const struct folder_server *s, const struct folder_request *r, int fd)
+{
+    struct folder_entry entry;
+    if (folder_host_is_own(s, r->host) || !has_mark(s, r->path, MARK_COMMITTED)) return false;
+    return folder_entry_stat(fd, "", &entry) || !reveals(find_mark(s, r->path), &entry);
+}
+
+// ---- rules and marks ----
+
 bool folder_access_has_rule_within(const struct folder_server *s, const char *path)
 {
     const struct folder_rule *rule = STAILQ_FIRST(&s->rules);
     while (rule && !path_is_within(rule->path, path)) rule = STAILQ_NEXT(rule, link);
-    return rule;
+    return rule || has_mark_below(s, path);
 }
 
 static void hide_place(struct folder_server *s, const char *variable, const char *inside)
@@ -74,6 +142,8 @@ void folder_access_close(struct folder_server *s)
         free(rule->path);
         free(rule);
     }
+    tdestroy(s->marks, free_mark);
+    tdestroy(s->dotenv_ids, free);
     tdestroy(s->secret_ids, free);
     tdestroy(s->result_ids, free);
 }
@@ -122,28 +192,64 @@ void folder_access_drop_result(struct folder_server *s, const char *path)
 // The file then stays a secret under its other names, present or later. For a link, its target does.
 static void remember_secret(struct folder_server *s, const struct folder_spot *at)
 {
-    add_id(&s->secret_ids, folder_id_of(at->folder, at->name, 0));
+    const uint64_t id = folder_id_of(at->folder, at->name, 0);
+    add_id(&s->secret_ids, id);
+    if (mycel_secret_is_dotenv(at->name)) add_id(&s->dotenv_ids, id);
+}
+
+static struct git_rule find_git_rule(const struct folder_spot *at, const struct folder_entry *entry)
+{
+    return folder_git_rule(at->path, at->watch->git_depth, S_ISDIR(entry->mode));
+}
+
+static bool is_repository(const struct folder_spot *at)
+{
+    return strcmp(at->name, GIT_FOLDER) == 0;
+}
+
+// It doesn't look at marks, nor at the content.
+static bool is_secret(const struct folder_server *s, const struct folder_spot *at, const struct folder_entry *entry)
+{
+    const struct folder_rule *rule = folder_access_rule(s, at->path);
+    if (rule) return rule->access == RULE_HIDDEN;
+    if (at->watch->access == RULE_HIDDEN || folder_name_is_staging(at->name)) return true;
+    if (is_repository(at)) return !s->options.shows_git || !entry->mode;
+    const enum git_right right = find_git_rule(at, entry).right;
+    if (right == GIT_WRITE) return false;  // A branch may have any name.
+    return right == GIT_DENIED || has_secret_name(s, at->name, entry);
+}
+
+// Lenders may list a secret folder on the way to a marked path. Its other names are secrets.
+static bool is_shown_by_mark(const struct folder_server *s, const struct folder_spot *at,
+                             const struct folder_entry *entry)
+{
+    return reveals(find_mark(s, at->path), entry) || (S_ISDIR(entry->mode) && has_mark_below(s, at->path));
 }
 
 static uint32_t find_lenders_flags(struct folder_server *s, const struct folder_spot *at,
                                    const struct folder_entry *entry)
 {
+    const bool is_secret_here = is_secret(s, at, entry);
+    // A committed file's other names are as harmless as it is.
+    if (is_secret_here && !is_shown_by_mark(s, at, entry)) remember_secret(s, at);
+    if (is_secret_here || has_id(&s->secret_ids, entry->id)) {
+        const bool is_dotenv = S_ISREG(entry->mode) && has_id(&s->dotenv_ids, entry->id);
+        if (!is_shown_by_mark(s, at, entry)) return is_dotenv ? ENTRY_DENIED | ENTRY_DOTENV : ENTRY_DENIED;
+        return has_mark(s, at->path, MARK_EMPTY) ? ENTRY_READ_ONLY | ENTRY_EMPTY : ENTRY_READ_ONLY;
+    }
     const struct folder_rule *rule = folder_access_rule(s, at->path);
     const enum rule_access access = rule ? rule->access : at->watch->access;
-    if (access == RULE_HIDDEN || (!rule && has_secret_name(s, at->name, entry))) {
-        remember_secret(s, at);
-        return ENTRY_DENIED;
-    }
-    if (has_id(&s->secret_ids, entry->id)) return ENTRY_DENIED;
-    return access == RULE_READ ? ENTRY_READ_ONLY : 0;
+    const bool is_gits = is_repository(at) || find_git_rule(at, entry).right == GIT_READ;
+    return access == RULE_READ || is_gits || find_mark(s, at->path) ? ENTRY_READ_ONLY : 0;
 }
 
-// No secret folder may be watched, since lenders could then reach its files. A repository would name the wrong commit.
+// No secret folder may be watched, since lenders could then reach its files.
 static bool is_open_to_starter(const struct folder_server *s, const struct folder_spot *at,
                                const struct folder_entry *entry)
 {
     const struct folder_request *r = s->request;
-    if (strcmp(at->name, ".git") == 0 || folder_name_is_staging(at->name)) return false;
+    if (is_repository(at)) return s->options.shows_git;
+    if (folder_name_is_staging(at->name)) return false;
     if (entry->mode) return !S_ISDIR(entry->mode);
     return r && (r->handle || r->message->type == FOLDER_OPEN);
 }
@@ -154,6 +260,15 @@ uint32_t folder_access_flags(struct folder_server *s, const struct folder_host *
     const uint32_t flags = find_lenders_flags(s, at, entry);
     if (!folder_host_is_own(s, host)) return flags;
     return is_open_to_starter(s, at, entry) ? 0 : flags & ENTRY_DENIED;
+}
+
+enum folder_mask folder_access_mask(struct folder_server *s, const struct folder_host *host,
+                                    const struct folder_spot *at)
+{
+    if (folder_host_is_own(s, host) || has_mark(s, at->path, MARK_NAMED)) return MASK_NONE;
+    if (has_mark(s, at->path, MARK_EMPTY)) return MASK_ALL;
+    if (has_mark(s, at->path, MARK_CONFIG)) return MASK_CONFIG;
+    return folder_git_rule(at->path, at->watch->git_depth, false).mask;
 }
 
 static size_t gunzip_head(int fd, char *out, size_t capacity)
@@ -178,6 +293,25 @@ uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_
     return find_lenders_flags(s, at, &live) & ENTRY_DENIED || has_secret_content(s, at) ? 0 : live.id;
 }
 
+// The starter's own ranks may do in Git's folders what they would without a mount.
+static int refuse_for_git(struct folder_server *s, const struct folder_spot *at)
+{
+    if (!s->request) return EROFS;
+    if (folder_host_is_own(s, s->request->host)) return 0;
+    folder_server_note(s, s->request->host, NOTICE_REFUSED, at->path, REFUSED_GIT);
+    return EROFS;
+}
+
+// A host reads and lists ahead by itself, so only its programs' calls are named.
+static int refuse_secret(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted, uint32_t flags)
+{
+    const bool is_opening = s->request && s->request->message->type == FOLDER_OPEN;
+    const bool is_needed = is_opening && flags & ENTRY_DOTENV && !has_mark(s, at->path, MARK_ABSENT);
+    if (is_opening || (s->request && wanted == RULE_WRITE))
+        folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, is_needed ? SECRET_NEEDED : 0);
+    return EACCES;
+}
+
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found)
 {
@@ -188,12 +322,68 @@ int folder_access_check(struct folder_server *s, const struct folder_spot *at, e
     const uint32_t flags = folder_access_flags(s, host, at, found);
     const bool has_content = found->mode && !S_ISLNK(found->mode) && !folder_frozen_find(s, at->path);
     const bool is_starters_file = folder_host_is_own(s, host) && S_ISREG(found->mode);
-    if (flags & ENTRY_DENIED || (has_content && !is_starters_file && has_secret_content(s, at))) {
-        // A host reads and lists ahead by itself.
-        const bool is_programs_call = s->request && (wanted == RULE_WRITE || s->request->message->type == FOLDER_OPEN);
-        if (is_programs_call) folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, 0);
-        return EACCES;
-    }
+    const bool is_searched = has_content && !is_starters_file && !is_shown_by_mark(s, at, found);
+    if (flags & ENTRY_DENIED || (is_searched && has_secret_content(s, at))) return refuse_secret(s, at, wanted, flags);
     if (wanted != RULE_WRITE) return 0;
+    const bool is_gits = at->watch->access == RULE_WRITE && find_git_rule(at, found).right == GIT_READ;
+    if ((is_gits || folder_git_would_complete(at->folder, at->name)) && refuse_for_git(s, at)) return EROFS;
     return flags & ENTRY_READ_ONLY || folder_frozen_file(s, at->path) || folder_is_hidden(s, at->path) ? EROFS : 0;
+}
+
+// ---- folders ----
+
+static bool is_git_folder(struct folder_server *s, const struct folder_request *r)
+{
+    char located[JOINED_SIZE];
+    if (strcmp(strrchr(r->path, '/') + 1, GIT_FOLDER) == 0) return true;
+    const int folder = open(folder_locate(s, r->path, located), O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0) return false;
+    const bool is_complete = folder_git_is_complete(folder);
+    close(folder);
+    return is_complete;
+}
+
+static enum rule_access choose_access(struct folder_server *s, const struct folder_request *r, uint64_t id)
+{
+    const struct folder_rule *rule = folder_access_rule(s, r->path);
+    const struct folder_entry entry = {.mode = S_IFDIR, .id = id};
+    if (rule && rule->is_mount) return rule->access;
+    if (has_mark(s, r->path, MARK_NAMED)) return RULE_READ;
+    if (is_secret(s, &r->spot, &entry) || has_id(&s->secret_ids, id)) return RULE_HIDDEN;
+    if (has_mark_below(s, r->path) && has_secret_content(s, &r->spot)) return RULE_HIDDEN;
+    if (find_mark(s, r->path)) return RULE_READ;
+    return rule ? rule->access : r->spot.watch->access;
+}
+
+void folder_access_prepare_watch(struct folder_server *s, const struct folder_request *r, struct folder_watch *watch)
+{
+    const unsigned depth_above = r->spot.watch ? r->spot.watch->git_depth : 0;
+    watch->access = choose_access(s, r, watch->id);
+    if (depth_above) watch->git_depth = depth_above + 1;
+    if (is_git_folder(s, r)) watch->git_depth = 1;
+}
+
+// ---- names in Git's folders ----
+
+int folder_access_check_removal(struct folder_server *s, const struct folder_spot *at)
+{
+    return at->watch->git_depth == 1 && folder_git_needs(at->name) ? refuse_for_git(s, at) : 0;
+}
+
+int folder_access_check_symlink(struct folder_server *s, const struct folder_spot *at)
+{
+    if (at->watch->git_depth) return refuse_for_git(s, at);
+    return has_mark_below(s, at->path) ? EBUSY : 0;
+}
+
+// After EXDEV, programs copy the file.
+int folder_access_check_move(struct folder_server *s, const struct folder_spot *from, const struct folder_spot *to)
+{
+    struct folder_entry moved;
+    const struct folder_host *host = s->request->host;
+    if (folder_host_is_own(s, host) || (!from->watch->git_depth && !to->watch->git_depth)) return 0;
+    const int error = folder_entry_stat(from->folder, from->name, &moved);
+    if (error) return error;
+    const bool is_file = !moved.mode || S_ISREG(moved.mode);  // A draft may lack its name yet.
+    return is_file && folder_access_mask(s, host, from) == folder_access_mask(s, host, to) ? 0 : EXDEV;
 }

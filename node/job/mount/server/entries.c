@@ -106,7 +106,8 @@ void folder_entry_describe(struct folder_server *s, const struct folder_host *ho
 {
     char link[PATH_MAX];
     struct folder_entry entry;
-    if (folder_name_is_staging(at->name)) {  // Hosts learn only that its folder's time has changed.
+    // Hosts learn only that its folder's time has changed.
+    if (folder_name_is_staging(at->name) || folder_access_is_absent(s, host, at->path)) {
         folder_entry_write(out, &(struct folder_entry){.name = at->name});
         return;
     }
@@ -120,6 +121,7 @@ void folder_entry_describe(struct folder_server *s, const struct folder_host *ho
     }
     if (!S_ISREG(entry.mode) || frozen) flags &= ~(uint32_t)ENTRY_REVOKED;
     entry.flags |= flags | folder_access_flags(s, host, at, &entry);
+    entry.version ^= (uint64_t)folder_access_mask(s, host, at) << 1;  // A cache may have it with another mask.
     if (S_ISLNK(entry.mode) && frozen) {
         folder_frozen_read_link(s, host, frozen, link);
         entry.link = link;

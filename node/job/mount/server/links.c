@@ -72,6 +72,7 @@ int folder_serve_link(struct folder_server *s, struct folder_request *r)
     if (found.mode) return EEXIST;
     if (!error) error = folder_spot_open(s, r->message->target, &from);
     if (!error) error = check_source(s, &from, r->message->id);
+    if (!error) error = folder_access_check_move(s, &from, &r->spot);
     if (!error && linkat(from.folder, from.name, r->spot.folder, r->spot.name, 0)) error = errno;
     if (!error) {
         r->events = IN_CREATE;

@@ -34,6 +34,7 @@ static int set_by_handle(struct folder_server *s, struct folder_request *r)
         return EPERM;
     }
     if (h->draft.is_overtaken && h->draft.error) return h->draft.error;  // Its descriptor is still the winner's file.
+    if (folder_mask_forbids(h->mask, h->fd, r->message)) return EPERM;
     if (r->message->flags & SET_SIZE && !r->message->size) h->extends_restored = false;
     if (r->message->flags & SET_SIZE) h->draft.has_unsynced_bytes = true;
     const int error = set_attributes(h->fd, true, r->message);
@@ -78,7 +79,8 @@ int folder_serve_set(struct folder_server *s, struct folder_request *r)
     if (error) return error;
     const int fd = openat(r->spot.folder, r->spot.name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return errno;
-    error = set_attributes(fd, false, r->message);
+    const bool is_forbidden = folder_mask_forbids(folder_access_mask(s, r->host, &r->spot), fd, r->message);
+    error = is_forbidden ? EPERM : set_attributes(fd, false, r->message);
     close(fd);
     return error;
 }
@@ -92,6 +94,7 @@ int folder_serve_make(struct folder_server *s, struct folder_request *r)
     if (error) return error;
     error = folder_access_check(s, &r->spot, RULE_WRITE, &found);
     if (found.mode) return EEXIST;
+    if (!error && !S_ISDIR(m->mode)) error = folder_access_check_symlink(s, &r->spot);
     if (error) return error;
     const int failed = S_ISDIR(m->mode) ? mkdirat(r->spot.folder, r->spot.name, m->mode & ACCESSPERMS)
                                         : symlinkat(m->target, r->spot.folder, r->spot.name);
@@ -134,6 +137,7 @@ static int remove_name(struct folder_server *s, struct folder_request *r)
     int error = folder_thaw(s, r->path, THAW_TO_REMOVE);
     if (!error) error = folder_spot_open(s, r->path, &r->spot);
     if (!error) error = check_removal(s, &r->spot);
+    if (!error) error = folder_access_check_removal(s, &r->spot);
     if (error) return error;
     if (r->handle) return folder_draft_remove(s, r);
     if (hides_bytecode) remove_bytecode(&r->spot);
@@ -193,6 +197,8 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r)
     if (!error) error = check_removal(s, &r->spot);
     if (!error) error = folder_spot_open(s, r->message->target, &to);
     if (!error) error = check_removal(s, &to);
+    if (!error) error = folder_access_check_removal(s, &r->spot);
+    if (!error) error = folder_access_check_move(s, &r->spot, &to);
     if (!error) error = r->handle ? folder_draft_rename(s, r, &to) : rename_published(s, r, &to);
     if (to.folder >= 0) close(to.folder);
     return error;

@@ -2,7 +2,8 @@
 //
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
-//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean}
+//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean,
+//             "shows_git": boolean, "marks": [[path in hex, enum folder_mark_kind, ctime in ns]..]}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -96,6 +97,20 @@ static bool guard_restored(struct program *p, const json_t *rows)
     return true;
 }
 
+static bool add_marks(struct program *p, json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char path[PATH_MAX];
+        const char *digits;
+        int kind;
+        json_int_t ctime_ns;
+        if (json_unpack(json_array_get(rows, i), "[siI]", &digits, &kind, &ctime_ns)) return false;
+        if (!decode_path(digits, path) || kind < 0 || kind >= MARK_COUNT) return false;
+        folder_server_mark(p->server, path, (enum folder_mark_kind)kind, ctime_ns);
+    }
+    return true;
+}
+
 static bool add_hosts(struct program *p, json_t *rows)
 {
     for (; p->host_count < json_array_size(rows); p->host_count++) {
@@ -151,6 +166,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
     options.own_ranks = (uint32_t)ranks;
     options.has_own_host = has_own_host;
+    options.shows_git = json_is_true(json_object_get(settings, "shows_git"));
     options.is_alone = !ranks && json_array_size(hosts) == 1;
     options.kept_umask = umask(0);
     p->server = folder_server_open(&options);
@@ -158,6 +174,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
+    if (!add_marks(p, json_object_get(settings, "marks"))) return invalid;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};

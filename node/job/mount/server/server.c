@@ -126,7 +126,7 @@ static int serve_await(struct folder_server *s, struct folder_request *r)
 static int serve_note(struct folder_server *s, struct folder_request *r)
 {
     const struct folder_message *m = r->message;
-    if (m->mode >= NOTICE_SECRET || m->flags >= REFUSED_COUNT) return EINVAL;
+    if (m->mode > NOTICE_SECRET || m->flags >= REFUSED_COUNT) return EINVAL;
     folder_server_note(s, r->host, (enum folder_notice)m->mode, r->path, (int)m->flags);
     return 0;
 }

@@ -19,6 +19,7 @@
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
 //  11. With a snapshot, hosts see its files until one of them writes there (frozen.c, thawing.c).
 //  12. A provisional save gives its path back if its host reports a failure in time (provisional.c).
+//  13. No request of a lender makes Git run code on this machine, or reads Git's credentials (git.h).
 #ifndef NODE_JOB_MOUNT_SERVER_SERVER_H
 #define NODE_JOB_MOUNT_SERVER_SERVER_H
 
@@ -27,10 +28,22 @@
 
 struct folder_server;
 
+// An exception for one path. Lenders can't change that path, nor move a folder above it.
+enum folder_mark_kind {
+    MARK_NAMED,      // The user has named this secret, so they may read it.
+    MARK_COMMITTED,  // The same while it keeps its ctime, since Git's history has these bytes anyway.
+    MARK_CONFIG,     // They read it without its credentials.
+    MARK_FIXED,      // It is only read-only.
+    MARK_ABSENT,     // They don't see this secret's name.
+    MARK_EMPTY,      // They read no byte of it. Git tracks it, and would take it for deleted if it were absent.
+    MARK_COUNT,
+};
+
 struct folder_server_options {
     uint32_t own_ranks;   // on this machine; they go before all hosts
     bool is_alone;        // the job has one host
     bool has_own_host;    // Host 0 is this machine. It may write everywhere, and open secret files.
+    bool shows_git;       // The name .git is no secret (git.h).
     const char *base;     // the working folder
     const char *kept;     // a name in it, for the folder of unpublished files
     const char *job;      // a short text for the names of its staging folders
@@ -47,6 +60,8 @@ struct folder_server_options {
 struct folder_server *folder_server_open(const struct folder_server_options *options);  // NULL and errno
 // The path has no links, and comes after those that hold it. It is a mount unless it lies within an earlier one.
 void folder_server_share(struct folder_server *s, const char *path, bool is_writable);
+// The path has no links. Its first mark holds. Before all hosts.
+void folder_server_mark(struct folder_server *s, const char *path, enum folder_mark_kind kind, int64_t ctime_ns);
 // Shows the frozen files of the snapshot in that folder (node/job/mount/snapshot.h). Before all hosts. Returns an errno
 // or 0.
 int folder_server_freeze(struct folder_server *s, const char *snapshot);

@@ -35,4 +35,12 @@ static inline int call_on(struct lender *l, struct folder_call call)
     return perform(l, &call, NULL);
 }
 
+static inline int link_on(struct lender *l, const char *from, const char *to)
+{
+    struct folder_call call = {.operation = CALL_LINK}, source = {0};
+    struct folder_node *node;
+    expect(!walk(l, from, &source, &call.other) && !walk(l, to, &call, &node));
+    return call_on(l, call);
+}
+
 #endif

@@ -235,14 +235,6 @@ static void publishing_changes_no_time_that_a_program_has_seen(void **state)
     free(names.data);
 }
 
-static int link_on(struct lender *l, const char *from, const char *to)
-{
-    struct folder_call call = {.operation = CALL_LINK}, source = {0};
-    struct folder_node *node;
-    expect(!walk(l, from, &source, &call.other) && !walk(l, to, &call, &node));
-    return call_on(l, call);
-}
-
 static void hard_links_show_each_others_changes(void **state)
 {
     struct opened f;

@@ -54,6 +54,7 @@ static struct {
     char top[TOP_SIZE], project[TOP_SIZE + 16];
     char snapshot[TOP_SIZE + 16];  // empty: nothing is frozen
     bool has_own_host;             // It is the first lender.
+    bool shows_git;
     struct folder_server *server;
     bool has_failed, is_interrupted;
     uint32_t ended_process;
@@ -402,7 +403,7 @@ static inline void world_begin(uint64_t seed)
 {
     world.seed = seed;
     world.snapshot[0] = 0;
-    world.has_own_host = false;
+    world.has_own_host = world.shows_git = false;
     world.rng = rng_from(seed, 134);
     snprintf(world.top, sizeof world.top, "/dev/shm/mycel-folder-XXXXXX");
     if (seed % 8 == 1) snprintf(world.top, sizeof world.top, "/var/tmp/mycel-folder-XXXXXX");
@@ -418,6 +419,7 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
     world.server = folder_server_open(&(struct folder_server_options){.own_ranks = lenders > 1 && !world.has_own_host,
                                                                       .has_own_host = world.has_own_host,
                                                                       .is_alone = lenders == 1,
+                                                                      .shows_git = world.shows_git,
                                                                       .base = world.top,
                                                                       .kept = "kept",
                                                                       .job = "job",
@@ -437,7 +439,7 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
         l->at_server = folder_server_add_host(world.server, name, 1);
         l->cache = folder_cache_open(join(world.top, name), cache_bytes);
         l->client = folder_client_open(&(struct folder_client_options){l->cache, rng_u64(&world.rng), l, on_answer,
-                                                                       is_interrupted, has_process_ended, on_revoke});
+                                                                       is_interrupted, has_process_ended, on_revoke, NULL});
     }
     for (uint32_t i = 0; i < lenders; i++)
         while (!folder_client_mount(world.lenders[i].client, 0)) step();

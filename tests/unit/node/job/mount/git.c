@@ -1,0 +1,167 @@
+// Git's folders, marks and .env files in the mounted folder, in the simulated world.
+#include "unit/node/job/mount/rule.h"
+
+#define EACH(name, ...) for (const char *const *name = (const char *const[]){__VA_ARGS__, NULL}; *name; name++)
+
+static const struct folder_call making = {.operation = CALL_MAKE, .mode = S_IFDIR | 0755};
+static const struct folder_call linking = {.operation = CALL_MAKE, .mode = S_IFLNK, .data = {(const uint8_t *)"a", 2}};
+static const char config[] = "[remote \"a\"]\nurl = https://me:s3@host\n";
+static const char masked_config[] = "[remote \"a\"]\nurl = https://host      \n";
+
+static void make_repository(const char *top)
+{
+    char path[128];
+    make_folder(top);
+    EACH(name, "objects", "objects/info", "refs", "hooks", "logs", "info", "modules")
+    {
+        snprintf(path, sizeof path, "%s/%s", top, *name);
+        make_folder(path);
+    }
+    EACH(name, "HEAD", "index", "config", "hooks/post-commit", "logs/HEAD")
+    {
+        snprintf(path, sizeof path, "%s/%s", top, *name);
+        disk_save(path, text(config));
+    }
+    world.shows_git = true;
+}
+
+static void mark(const char *name, enum folder_mark_kind kind)
+{
+    struct stat st = {0};
+    (void)stat(join(world.project, name), &st);
+    folder_server_mark(world.server, join(world.project, name), kind, st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec);
+}
+
+static void expect_unwritable(const char *path)
+{
+    struct opened f;
+    struct stat before = {0}, after = {0};
+    (void)lstat(join(world.project, path), &before);
+    const bool has_changed = !open_file(ben, path, O_WRONLY | O_CREAT | O_TRUNC, &f) ||
+                             !change_name(ben, renaming, "own", path) || !link_on(ben, "own", path) ||
+                             !change_name(ben, linking, path, NULL) || !change_name(ben, making, path, NULL) ||
+                             !change_name(ben, removal, path, NULL) || !change_name(ben, renaming, path, "moved");
+    (void)lstat(join(world.project, path), &after);
+    if (has_changed || memcmp(&before.st_ctim, &after.st_ctim, sizeof after.st_ctim)) fail_msg("%s has changed", path);
+}
+
+static void lenders_write_only_gits_data(void **state)
+{
+    char path[128];
+    make_repository(".git");
+    make_repository(".git/modules/sub");
+    make_repository("bare");
+    make_folder("sub");
+    disk_save("sub/.git", text("gitdir: ../.git/modules/sub"));
+    job_begin(1, 1 << 30);
+    lender_save(ben, "own", text("code"));
+    EACH(top, ".git", ".git/modules/sub", "bare")
+    {
+        EACH(name, "config", "config.lock", "config.worktree", "hooks", "hooks/post-commit", "hooks/new", "commondir",
+             "gitdir", "objects/info/alternates", "info/attributes", "rebase-merge", "sequencer", "modules/new",
+             "worktrees", "refs/.git")
+        {
+            snprintf(path, sizeof path, "%s/%s", *top, *name);
+            expect_unwritable(path);
+        }
+        EACH(name, "index.lock", "HEAD", "ORIG_HEAD", "COMMIT_EDITMSG", "objects/tmp_obj_1", "refs/token", "logs/new")
+        {
+            snprintf(path, sizeof path, "%s/%s", *top, *name);
+            lender_save(ben, path, text("data"));
+            expect(!call_on(ben, success) && disk_has(world.project, path, text("data")));
+        }
+    }
+    EACH(name, ".git", "sub/.git", ".git/modules/sub") expect_unwritable(*name);
+    expect(lender_has(ben, "sub/.git", text("gitdir: ../.git/modules/sub")));
+    expect(!change_name(ben, renaming, ".git/index.lock", ".git/index"));
+    EACH(name, ".git/HEAD", ".git/index") assert_int_equal(change_name(ben, removal, *name, NULL), EROFS);
+}
+
+static void no_link_or_folder_moves_into_a_repository(void **state)
+{
+    make_repository(".git");
+    job_begin(1, 1 << 30);
+    expect(!change_name(ben, linking, "link", NULL) && !change_name(ben, making, "info", NULL));
+    assert_int_equal(change_name(ben, linking, ".git/refs/link", NULL), EROFS);
+    assert_int_equal(change_name(ben, renaming, "link", ".git/refs/link"), EXDEV);
+    assert_int_equal(link_on(ben, "link", ".git/refs/link"), EXDEV);
+    assert_int_equal(change_name(ben, renaming, "info", ".git/objects/info"), EXDEV);
+    assert_int_equal(change_name(ben, renaming, ".git/objects/info", "out"), EXDEV);
+}
+
+static void lenders_complete_no_repository(void **state)
+{
+    EACH(name, "a", "a/objects", "a/refs", "b", "b/refs", "c") make_folder(*name);
+    world.shows_git = true;
+    job_begin(1, 1 << 30);
+    EACH(name, "own", "b/HEAD", "c/commondir") lender_save(ben, *name, text("text"));
+    expect(!call_on(ben, success));
+    EACH(name, "a/HEAD", "b/objects", "b/commondir", "c/HEAD", "c/.git") expect_unwritable(*name);
+}
+
+static void credentials_stay_at_home(void **state)
+{
+    static const char masked_log[] = "[remote \"a\"]\nurl = https://*****@host\n";
+    struct opened f;
+    make_repository(".git");
+    make_repository(".git/modules/sub");
+    make_folder(".git/git-crypt");
+    EACH(name, ".git/git-crypt/key", ".git/config.bak", ".git/FETCH_HEAD", "included") disk_save(*name, text(config));
+    job_begin(1, 1 << 30);
+    mark("included", MARK_CONFIG);
+    EACH(name, ".git/config", ".git/config.bak", ".git/modules/sub/config", "included")
+    expect(lender_has(ben, *name, text(masked_config)));
+    EACH(name, ".git/logs/HEAD", ".git/FETCH_HEAD") expect(lender_has(ben, *name, text(masked_log)));
+    assert_int_equal(open_file(ben, ".git/git-crypt/key", O_RDONLY, &f), EACCES);
+    assert_int_equal(change_name(ben, renaming, ".git/logs/HEAD", ".git/refs/a"), EXDEV);
+    assert_int_equal(link_on(ben, ".git/logs/HEAD", "open"), EXDEV);
+    expect(!open_file(ben, ".git/logs/HEAD", O_RDWR, &f));
+    assert_int_equal(write_at(&f, 24, text("x")), EPERM);
+    const struct folder_call cut = {.operation = CALL_SETATTR, .flags = SET_SIZE, .size = 32};
+    assert_int_equal(use_file(&f, cut, NULL), EPERM);
+    struct writer part = {0};
+    expect(!use_file(&f, (struct folder_call){.operation = CALL_READ, .offset = 30, .size = 2}, &part));
+    expect(are_equal((struct slice){part.data, part.size}, text("**")));
+    free(part.data);
+}
+
+static void marks_show_single_secrets(void **state)
+{
+    struct opened f, committed;
+    EACH(name, ".aws", "d") make_folder(*name);
+    EACH(name, "d/.env", ".aws/config", ".aws/credentials", ".env.test", ".env.absent", ".env.empty")
+    disk_save(*name, text("value"));
+    job_begin(1, 1 << 30);
+    mark("d/.env", MARK_NAMED);
+    mark(".aws/config", MARK_NAMED);
+    mark(".env.test", MARK_COMMITTED);
+    mark(".env.absent", MARK_ABSENT);
+    mark(".env.empty", MARK_EMPTY);
+    expect(lender_has(ben, "d/.env", text("value")) && lender_has(ben, ".aws/config", text("value")));
+    assert_int_equal(open_file(ben, ".aws/credentials", O_RDONLY, &f), EACCES);
+    assert_int_equal(open_file(ben, "d/.env", O_WRONLY, &f), EROFS);
+    assert_int_equal(change_name(ben, renaming, "d", "e"), EBUSY);
+    assert_int_equal(open_file(ben, ".env.absent", O_RDONLY, &f), ENOENT);
+    struct writer bytes = {0};
+    const struct folder_call reading = {.operation = CALL_READ, .size = 5};
+    expect(!open_file(ben, ".env.empty", O_RDONLY, &f) && !use_file(&f, reading, &bytes) && !bytes.size);
+    expect(!open_file(ben, ".env.test", O_RDONLY, &committed));
+    struct stat before, after;
+    expect(stat(join(world.project, ".env.test"), &before) == 0);
+    do {  // until the disk's clock has ticked
+        disk_save(".env.test", text("other"));
+        expect(stat(join(world.project, ".env.test"), &after) == 0);
+    } while (after.st_ctim.tv_nsec == before.st_ctim.tv_nsec && after.st_ctim.tv_sec == before.st_ctim.tv_sec);
+    assert_int_equal(use_file(&committed, reading, &bytes), EACCES);
+    free(bytes.data);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_WORLD(lenders_write_only_gits_data),   IN_WORLD(no_link_or_folder_moves_into_a_repository),
+        IN_WORLD(lenders_complete_no_repository), IN_WORLD(credentials_stay_at_home),
+        IN_WORLD(marks_show_single_secrets),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
