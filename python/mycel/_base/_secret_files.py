@@ -12,6 +12,8 @@ GUNZIP = ctypes.CFUNCTYPE(SIZE, INT, Pointer, SIZE)
 declare("mycel_secret_describe", ctypes.c_char_p, ctypes.c_char_p, GUNZIP)
 declare("mycel_secret_describe_content", ctypes.c_char_p, ctypes.c_char_p, GUNZIP)
 declare("mycel_secret_is_name", ctypes.c_bool, ctypes.c_char_p)
+declare("mycel_secret_is_dotenv", ctypes.c_bool, ctypes.c_char_p)
+declare("mycel_git_mask_config", None, ctypes.c_char_p, SIZE)
 declare("mycel_link_refuse", ctypes.c_char_p, ctypes.c_char_p, ctypes.c_char_p, ctypes.POINTER(ctypes.c_char_p))
 Place = str | os.PathLike[str]
 _warnings = _bar.Warnings()
@@ -38,27 +40,39 @@ def is_name(name: str) -> bool:
     return bool(library.mycel_secret_is_name(os.fsencode(name)))
 
 
+def is_dotenv(name: str) -> bool:
+    return bool(library.mycel_secret_is_dotenv(os.fsencode(name)))
+
+
+def mask_git_config(content: bytes) -> bytes:
+    """Returns a file of Git's settings without its credentials (client/git_credentials.h)."""
+    text = ctypes.create_string_buffer(content, len(content))
+    library.mycel_git_mask_config(text, len(content))
+    return text.raw
+
+
 def describe(path: Place) -> str:
     """Describes a secret that is known by its content or its place, whatever its name is."""
     description: bytes = library.mycel_secret_describe_content(os.fsencode(path), _gunzip) or b""
     return description.decode()
 
 
-def _describe_sent(path: Place) -> str:
+def describe_sent(path: Place) -> str:
+    """Describes a secret that is known in any way, also by its name or as a link's target."""
     description: bytes = library.mycel_secret_describe(os.fsencode(path), _gunzip) or b""
     return description.decode()
 
 
 def leave_out(path: Place, say: Callable[[str], None] = _warn_once) -> bool:
     """Checks a path that a walk has found. True: the caller must leave it out, and the user has been told."""
-    if description := _describe_sent(path):
+    if description := describe_sent(path):
         say(f"{path} isn't sent, since it holds {description}")
     return bool(description)
 
 
 def warn_of_named(path: Place, say: Callable[[str], None] = _warn_once) -> None:
     """Warns if a path that the user has named is a secret. The caller still sends it."""
-    if description := _describe_sent(path):
+    if description := describe_sent(path):
         say(f"warning: {path} holds {description}. It is sent since you named it, so members may read it")
 
 

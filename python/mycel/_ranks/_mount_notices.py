@@ -2,6 +2,7 @@
 import enum
 import errno
 import os
+import shlex
 from typing import NamedTuple
 
 from mycel._ranks._paths import shorten
@@ -41,7 +42,10 @@ REFUSALS = (
     "can't reserve room for {} in a mount. posix_fallocate then writes the blocks itself, and truncate sets a size",
     "can't exchange {} with another name in a mount. Use plain renames",
     "can't change the mode of the mounted folder {} itself. Fill a folder inside it, or don't preserve modes",
+    "may not change {}, since Git on this machine runs what its settings, hooks and repositories name. Do that at "
+    "home, or in a clone in $TMPDIR",
 )
+SECRET_NEEDED = 1  # as a notice's error
 
 
 class Notice(NamedTuple):
@@ -54,15 +58,18 @@ class Notice(NamedTuple):
     second: str  # for most kinds, the kept file; empty: there is none
 
 
-def _describe_secret(member: str, path: str) -> str:
-    name = os.path.basename(path)
-    if name == ".git":
+def _describe_secret(notice: Notice, path: str) -> str:
+    member = notice.member
+    if os.path.basename(path) == ".git":
         return f"note: {member} may not make or change the repository {path}. Clone it at home, or into $TMPDIR"
-    refusal = f"note: {member} may not open {path}, since it may hold a secret"
-    if name == ".env":
-        return (f"{refusal}. Pass its variables by --env, and let python-dotenv skip it by --env "
-                "PYTHON_DOTENV_DISABLED=1")
-    return f"{refusal}. --env passes a variable; if it is an earlier result, rename or remove it at home"
+    if notice.error == SECRET_NEEDED:
+        return (f"{member} has looked for {path}, which stays on this machine since it may hold a secret. Add --send "
+                f"{shlex.quote(path)} to show it to the job's hosts, or --without {shlex.quote(path)} if the job "
+                "doesn't need it")
+    if not os.path.lexists(notice.path):
+        return f"note: {member} may not make {path}, since secrets have that name. Make it at home, and add --send"
+    return (f"note: {member} may not open {path}, since it may hold a secret. --send {shlex.quote(path)} lets hosts "
+            "read it; if it is an earlier result, rename or remove it at home")
 
 
 def _describe_kept(notice: Notice) -> str:
@@ -121,7 +128,7 @@ def describe(notice: Notice) -> str:
         case Kind.REFUSED:
             return f"note: {member} {REFUSALS[notice.error].format(path)}"
         case Kind.SECRET:
-            return _describe_secret(member, path)
+            return _describe_secret(notice, path)
         case Kind.MOVED:
             return f"note: {notice.path} has moved to {notice.second}, and the job goes on there"
         case Kind.THAWED:

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from mycel._base._program import program
-from mycel._ranks import _fences, _paths, _staging
+from mycel._ranks import _fences, _marks, _paths, _staging
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
-from mycel._ranks._mount_notices import Kind, Notice, describe
+from mycel._ranks._mount_notices import SECRET_NEEDED, Kind, Notice, describe
 from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
 from mycel._scripts._launch import say
@@ -39,22 +39,25 @@ def _decode_path(digits: str) -> str:
 class MountServer:
     """The server's process.
 
-    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job.
+    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job, and `miss`
+    if a host needs a file that it can't get.
     """
 
     def __init__(self, clients: list[Client], restored: Restored, payload: Payload | None,
-                 fail: Callable[[str], None]) -> None:
+                 fail: Callable[[str], None], miss: Callable[[str], None]) -> None:
         self.faults: dict[Kind, str] = {}  # the first text of each kind that forbids the status 0
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
+        self._miss = miss
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
-        self._forbids_conflicts = False
+        self._forbids_conflicts = self._is_shell = False
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
         # Programs with a network, as under MPI, may each write their own part of a file. One version then isn't enough.
         self._forbids_conflicts = bool(options.per)
+        self._is_shell = options.is_shell  # Its user reads the notice, and may go on with other commands.
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -70,7 +73,8 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
-                        "has_own_host": has_own_host}
+                        "has_own_host": has_own_host, "shows_git": options.git.is_shown,
+                        "marks": _marks.list_marks(options) if not self._clients[-1].is_local else []}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])
@@ -112,6 +116,9 @@ class MountServer:
             _staging.recover_in(os.path.dirname(notice.path))
             return
         if notice.kind == Kind.OUTWARD_LINK and not self._is_missed(notice.member, notice.path):
+            return
+        if notice.kind == Kind.SECRET and notice.error == SECRET_NEEDED and not self._is_shell:
+            self._miss(plain(describe(notice)))
             return
         if notice.kind == Kind.APPENDED:
             self.appended.add(notice.path)

@@ -57,7 +57,7 @@ def _is_secret(path: pathlib.Path) -> bool:
 def _walk(path: pathlib.Path, is_wanted: PathFilter, check_link: Callable[[pathlib.Path], None],
           above: tuple[pathlib.Path, ...] = ()) -> Iterator[pathlib.Path]:
     """Follows links, except those that lead in a circle. It yields files and folders."""
-    if path.name == "__pycache__" or _is_secret(path):
+    if path.name == "__pycache__" or (above and _is_secret(path)):
         return
     if not above:
         _secret_files.warn_of_named(path, say)
