@@ -32,6 +32,7 @@ static const struct flag job_run_flags[] = {
     {"freeze", 0, FLAG_SWITCH, NULL, "hide later edits of the code from it (in a sweep)", false},
     {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
+    {"no-git", 0, FLAG_SWITCH, NULL, "hide .git, and so the history, from its hosts (no)", false},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for the command (yours); repeatable", true},

@@ -15,6 +15,7 @@ static const struct flag torchrun_flags[] = {
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "your folder, which all hosts then see; repeatable", true},
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
+    {"no-git", 0, FLAG_SWITCH, NULL, "hide .git, and so the history, in mounts (no)", false},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for all ranks; repeatable", true},

@@ -16,6 +16,7 @@ The command plans the job
     _probe, _torch_version  a host's PyTorch and GPUs, and the supported versions
     _payload, _mounts       the files that other hosts get, and the folders that they mount
     _environment            the user's project, Python and variables, for `job run`
+    _git, _marks            the repository and Git's settings; named secrets and other exceptions for the mounts' server
     _tools, _tool_folder    the user's tools that come along, and the folder through which single files are mounted
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
     _edits, _project        the code at the submission, and the warning of later edits; a project's code

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from mycel._base._errors import LimitReached, UsageError
 from mycel._base._program import program
 from mycel._scheduler._calls import UNITS
-from mycel._ranks import _environment, _names, _tool_folder
+from mycel._ranks import _environment, _git, _names, _tool_folder
 from mycel._ranks._mounts import Mounts, list_usual
 from mycel._scripts._launch import say
 from mycel._shipping import _reach
@@ -22,7 +22,7 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
-SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
+SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json", "no_git")  # They never win an abbreviation of 1.6's.
 # Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
 ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0}
 Options = argparse.Namespace
@@ -142,11 +142,11 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     for name in ("quiet", "verbose", "help"):  # flags of every command
         parser.add_argument(f"-{name[0]}", f"--{name}", action="store_true")
     parser.add_argument("--gpu-memory", "--gpu_memory", type=_size, default=0)
-    for name in ("--network", "--detach", "--grow", "--json"):
+    for name in ("--network", "--detach", "--grow", "--json", "--no-git"):
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
     parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0,
-                        after=[], per="")
+                        after=[], per="", without=[])
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -252,6 +252,7 @@ def _apply_mounts(options: Options, usual_mounts: Sequence[str]) -> None:
     """
     mounts = options.mounts = Mounts(options.mount + list_usual(usual_mounts, options.mount))
     mounts.check_count()
+    options.git = _git.Git(mounts, is_shown=not options.no_git)
     if options.runs_once:
         _environment.add_mounts(mounts, options.script)
     if options.per:
@@ -264,13 +265,14 @@ def _apply_mounts(options: Options, usual_mounts: Sequence[str]) -> None:
     options.made_folders = options.outputs
     options.outputs = [path for path in options.outputs if not mounts.holds(path)]
     sent = []
-    options.prefetched = []
+    options.prefetched, options.named = [], options.send
     for path in dict.fromkeys(options.send):
         real = os.path.realpath(os.path.expanduser(path))
         if mounts.holds(real):
             options.prefetched.append(real)
         else:
-            sent.append(path)
+            is_mounted_link = mounts.holds(os.path.dirname(os.path.abspath(os.path.expanduser(path))))
+            sent.append(real if is_mounted_link else path)
     options.send = sent
 
 
@@ -291,6 +293,8 @@ def parse(words: list[str], usual_mounts: Sequence[str] = (), is_first: bool = T
         reach               the rights that --folder, --env and --network ask of a lender
         mounts              the `Mounts`
         prefetched          the paths of --send that lie in mounts
+        named               all paths of --send
+        git                 the `Git`, for the repository and the user's settings
         made_folders        all folders of --output, also those in mounts
     """
     parser = _make_parser()

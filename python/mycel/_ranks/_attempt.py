@@ -371,7 +371,7 @@ class Attempt:
     async def _serve_mounts(self, nodes: list[Node]) -> None:
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local)
                    for node in nodes]
-        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts)
+        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts, self._miss)
         await server.start(self._options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 

@@ -6,9 +6,11 @@ wait, and says in one line what the hosts can read and change, and in another wh
 import os
 from collections.abc import Iterator
 
-from mycel._ranks import _plan, _remedies, _sizes
+from mycel._ranks import _marks, _plan, _remedies, _sizes
 from mycel._ranks._arguments import Options
+from mycel._ranks._console import plain
 from mycel._ranks._output import Output
+from mycel._ranks._paths import shorten
 from mycel._ranks._payload import Payload
 from mycel._ranks._wording import MAX_NAMED, Alert
 from mycel._scripts._launch import amount, say
@@ -66,6 +68,8 @@ def _describe_payload(payload: Payload, options: Options) -> Iterator[str]:
     if has_copies and not options.quiet and not options.runs_once:
         yield _remedies.COPIES
     yield from payload.warnings
+    for path, description in _marks.find_named_secrets(options).items():
+        yield f"warning: {plain(shorten(path))} holds {description}. The job's hosts can read it, since you named it"
     values = {word.rpartition("=")[2] or "." for word in options.arguments}  # also of --flag=VALUE
     for path in filter(payload.lacks, values):
         yield (f"warning: an argument names {path}, which the other hosts lack. If ranks read it, add --send {path}, "

@@ -43,6 +43,8 @@ class Surroundings:
     runs_once: bool = False
     tool_folders: list[str] = dataclasses.field(default_factory=list)  # for a PATH that isn't the starter's
     uv_shim: str = ""  # of _uv.py
+    git_files: dict[str, str] = dataclasses.field(default_factory=dict)  # their texts, by their paths (_git.py)
+    git_variables: dict[str, str] = dataclasses.field(default_factory=dict)
 
 
 def _is_unchanged(path: str, entry: Entry | None) -> bool:
@@ -126,6 +128,13 @@ class Mirror:
             place.parent.mkdir(parents=True, exist_ok=True)
             place.symlink_to(real)
 
+    def _write_text(self, path: str, text: str) -> None:
+        """Adds a file to the mirror, unless it has that path, or a link leads it elsewhere."""
+        place = pathlib.Path(self.root + path)
+        if not os.path.lexists(place) and place.parent.resolve().is_relative_to(self.root):
+            place.parent.mkdir(parents=True, exist_ok=True)
+            place.write_bytes(os.fsencode(text))
+
     def settle(self, names: list[str], inbox: _transfer.Inbox) -> None:
         """Places the received entries, and completes the mirror."""
         around = self.surroundings
@@ -141,6 +150,8 @@ class Mirror:
             self._link_lent(folder)
         for path, real in sorted(around.mounts.items()):
             self._link_mount(path, real)
+        for path, text in around.git_files.items():
+            self._write_text(path, text)
         for folder in (around.working_folder, around.real_home, around.path_variables["HOME"]):
             if not os.path.islink(self.root + folder):
                 os.makedirs(self.root + folder, exist_ok=True)
@@ -195,7 +206,7 @@ class Mirror:
         if not around.has_network:
             offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
             without_network = offline | around.stand_ins | {"WANDB_MODE": "offline"}
-        variables = without_network | paths | own | around.variables
+        variables = without_network | paths | own | around.git_variables | around.variables
         if around.uv_shim:
             variables["PATH"] = f"{self._scratch}/bin:{variables.get('PATH', os.environ['PATH'])}"
         return variables

@@ -84,7 +84,7 @@ class Mounts:
             _check_folder(named, is_writable)
             self.add(named, is_writable)
         self._named = dict(self.folders)  # those that the plan lists: all but Hugging Face's caches
-        self._has_hub = False
+        self._has_hub = self.shows_history = False  # _git.py sets the latter.
         self._environment: set[str] = set()  # those that a host with its own Python doesn't need
         self.tools: list[str] = []  # those that only the user's tools need, the most needed first (_tools.py)
         if flags:
@@ -213,6 +213,8 @@ class Mounts:
         read = [path for path, is_writable in self._named.items() if not is_writable] + sent
         if self._has_hub:
             changed.append("Hugging Face's cache")
+        if self.shows_history:
+            read.append("Git's history (unless you give --no-git)")
         if self.tools:
             read.append("your tools")
         rights = []
@@ -231,6 +233,9 @@ class Mounts:
                 rights.append(f"{verb} all in {', '.join(paths)}")
         if rights:
             yield f"mounted: while they hold their places, these hosts can {', and '.join(rights)}, except secret files"
+        if self.shows_history:
+            yield ("mounted: they can read Git's history, without your credentials, and commit where they can write. "
+                   "--no-git hides it")
         if self.holds(os.path.expanduser("~")):
             change = ""
             if self.is_writable(os.path.expanduser("~")):

@@ -78,6 +78,7 @@ class Node:
                     passed.append(handed.enter_context(channel).fileno())
                     words = _own_mount.wrap(self._options, home, channel.fileno(), is_alone) + words
                     variables[_own_mount.MOUNTED] = "1"
+                    variables = self._options.git.list_variables(is_lender=False) | variables
                 self._cleanup.enter_context(subprocess.Popen(words, env=variables, pass_fds=passed,
                                                              start_new_session=True))
             else:

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterator
 from py_compile import PycInvalidationMode
 
-from mycel._base import _version
+from mycel._base import _secret_files, _version
 from mycel._base._library import library
 from mycel._mesh import Mesh
 from mycel._ranks import _caches, _environment, _transfer
@@ -129,7 +129,8 @@ class Payload:
 
         searched = []
         for path in itertools.chain(*code.values(), *named.values()):
-            if path.is_file() and not self.mounts.holds(str(path)):
+            is_named_secret = str(path) in self._list_sent() and _secret_files.describe_sent(path)
+            if path.is_file() and not self.mounts.holds(str(path)) and not is_named_secret:
                 searched.append(path)
         _launch_secrets.refuse_tokens(searched)
         self.warnings: list[str] = []
@@ -266,6 +267,8 @@ class Payload:
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
                 "unsent_variables": _launch_variables.list_unsent(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
+                "git_files": self._options.git.copy_settings() if self.mounts else {},
+                "git_variables": self._options.git.list_variables(is_lender=True),
                 "caches": _caches.list_folders(_launch_hub.variables())}
 
     def _list_links(self, points: list[str]) -> dict[str, str]:
@@ -312,6 +315,7 @@ class CommandPayload(Payload):
         if withheld:
             self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "
                                        "a machine; --env NAME passes one"))
+        options.git.mount_hooks()
         self.tools = Tools(options)
         self.tools.apply_findings(findings)
 

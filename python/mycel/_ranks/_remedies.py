@@ -44,8 +44,10 @@ def find(text: str, member: str, payload: Payload, has_job_network: bool = False
     if module:
         yield (f"{member} lacks the module {module[1]}. If it is yours, add --send or --mount with its folder; "
                "else its owner must install it in the environment of --lend-python")
-    elif payload.mounts and re.search(r"not a git repository|InvalidGitRepositoryError|Command '\['git'", message):
-        yield f"{member} doesn't see your Git repository. --mount .git:ro shows it, with its history and settings"
+    elif not payload.mounts.shows_history and re.search("not a git repository|InvalidGitRepositoryError", message):
+        yield f"{member} sees a Git repository only if the job mounts its top folder, and has no --no-git"
+    elif re.search("failed to sign|failed to write commit object", message):
+        yield f"{member} lacks your keys, so Git can't sign there. Commit with --no-gpg-sign, and sign at home"
     elif path := next(filter(payload.lacks, quoted + path_like), None):
         yield f"{member} lacks {shorten(path)}: add {name_flags(shorten(path))}"
     elif "invalid device ordinal" in text:
