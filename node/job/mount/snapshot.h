@@ -4,6 +4,7 @@
 //   HOME/job-logs/ID/manifest     is written once, by a rename
 //                    folder       has the path of a frozen job's working folder
 //                    thawed       grows while jobs write to frozen paths; its writer holds its flock
+//                    git/         has Git's frozen files: their copies, and a manifest whose project is the Git folder
 //                 copies/HASH     is the content of a frozen file, or the target of a frozen link
 //                 copies/lock     A submission holds a shared flock on it until its manifest is in place.
 //
@@ -24,6 +25,7 @@
 #define SNAPSHOT_MANIFEST "manifest"
 #define SNAPSHOT_THAWED   "thawed"
 #define SNAPSHOT_COPIES   "copies"  // beside the snapshot's folder
+#define SNAPSHOT_GIT      "git"
 #define SNAPSHOT_LOCK     "lock"    // in there
 
 enum { SNAPSHOT_HASH_BYTES = 20, SNAPSHOT_HASH_DIGITS = 2 * SNAPSHOT_HASH_BYTES, SNAPSHOT_FILE_MAX = 1 << 20 };

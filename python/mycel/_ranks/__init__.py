@@ -21,6 +21,7 @@ The command plans the job
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
     _edits, _project        the code at the submission, and the warning of later edits; a project's code
     _snapshot               that code's manifest, and the copies of its frozen files
+    _git_state              HEAD, its branch and the index in that snapshot
     _briefing               the lines that tell the user all this
 
 The command runs an attempt

@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Iterator
 
 from mycel._base._errors import Error, LimitReached, Refused
-from mycel._ranks import _environment, _project, _snapshot
+from mycel._ranks import _environment, _git_state, _project, _snapshot
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._paths import shorten
@@ -110,6 +110,7 @@ def _freeze(options: Options, project: str, code: list[str], named: list[str]) -
                 if os.path.realpath(os.path.join(project, path)).removeprefix(f"{project}/") not in frozen]
         pathlib.Path(options.snapshot, WORKING_FOLDER).write_bytes(os.getcwdb())
         _snapshot.save(options.snapshot, Snapshot(project, files + _snapshot.note_live(project, live)))
+    _git_state.save(options.snapshot, options.git.repository)
 
 
 def note_submission(options: Options) -> dict[str, object]:

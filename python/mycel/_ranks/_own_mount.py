@@ -32,7 +32,7 @@ def _list_natives(options: Options, snapshot: _snapshot.Snapshot) -> list[str]:
         folders += [entry.path for entry in entries
                     if entry.is_dir(follow_symlinks=False) and _project.is_environment(entry.path)]
     kept = {os.path.dirname(snapshot.locate(file)) for file in snapshot.files if file.kind == _snapshot.FROZEN}
-    kept |= {snapshot.project, *options.mounts.list_writable()}
+    kept |= {snapshot.project, *options.mounts.list_writable(), *(options.git.repository or ())}
     return sorted({folder for folder in folders if not any(is_within(path, folder) for path in kept)})
 
 
@@ -42,7 +42,7 @@ def wrap(options: Options, home: str, channel: int, is_alone: bool) -> list[str]
     Beside lenders, this machine mounts all writable folders, since its fences then cover only its mounts.
     """
     snapshot = _snapshot.load(options.snapshot) or _snapshot.Snapshot(os.getcwd(), [])  # The server names the damage.
-    wanted = [snapshot.project]
+    wanted = [snapshot.project, *(options.git.repository or ())]
     if not is_alone:
         wanted += [folder for folder, is_writable in options.mounts.folders.items() if is_writable]
     points = [point if any(is_within(folder, point) for folder in wanted) else "" for point in options.mounts.points]

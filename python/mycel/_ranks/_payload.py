@@ -201,10 +201,14 @@ class Payload:
         return [*lent, *self._options.outputs, *self.mounts.points, *self.mounts.aliases]
 
     @functools.cached_property
+    def _git_files(self) -> dict[str, str]:
+        return self._options.git.copy_settings() if self.mounts else {}
+
+    @functools.cached_property
     def _present(self) -> set[pathlib.Path]:
         """The paths that exist on the other hosts, with all folders above them."""
         present = set()
-        for path in itertools.chain(map(pathlib.Path, self.common_folders), *self.groups.values()):
+        for path in itertools.chain(map(pathlib.Path, [*self.common_folders, *self._git_files]), *self.groups.values()):
             present.add(path)
             present.update(path.parents)
         return present
@@ -267,7 +271,7 @@ class Payload:
                 "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
                 "unsent_variables": _launch_variables.list_unsent(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
-                "git_files": self._options.git.copy_settings() if self.mounts else {},
+                "git_files": self._git_files,
                 "git_variables": self._options.git.list_variables(is_lender=True),
                 "caches": _caches.list_folders(_launch_hub.variables())}
 

@@ -121,6 +121,12 @@ def _place(folder: str, name: str, content: bytes) -> None:
         raise
 
 
+def place_copy(folder: str, content: bytes) -> str:
+    """Writes a copy under its hash, and returns that."""
+    _place(folder, _hash(content), content)
+    return _hash(content)
+
+
 class Copies:
     """The copies beside a snapshot's folder. Use it in `with`, and save the manifest in there."""
 

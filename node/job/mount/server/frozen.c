@@ -113,7 +113,8 @@ int folder_spot_stat(const struct folder_server *s, const struct folder_spot *at
 static int open_and_read(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node,
                          struct writer *bytes)
 {
-    const int fd = openat(s->snapshot.copies, node->file.hash, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const int copies = node->is_gits ? s->snapshot.git_copies : s->snapshot.copies;
+    const int fd = openat(copies, node->file.hash, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     int error = fd < 0 ? errno : folder_snapshot_read(fd, 0, SNAPSHOT_FILE_MAX, bytes);
     const bool is_whole = !error && bytes->size == node->file.size &&
                           folder_snapshot_has_hash((struct slice){bytes->data, bytes->size}, node->file.hash);
@@ -153,13 +154,13 @@ struct folder_frozen *folder_frozen_add(struct folder_server *s, const char *pat
 }
 
 // Adds the missing folders above a new node. False: one of them is a file.
-static bool add_folders_above(struct folder_server *s, struct folder_frozen *node)
+static bool add_folders_above(struct folder_server *s, struct folder_frozen *node, const struct folder_frozen *top)
 {
     char path[PATH_MAX];
     const bool has_modules = is_module(node->path);
     const int64_t mtime_ns = node->file.mtime_ns;
     snprintf(path, sizeof path, "%s", node->path);
-    for (bool is_new = true; node != s->snapshot.top;) {
+    for (bool is_new = true; node != top;) {
         *strrchr(path, '/') = 0;
         struct folder_frozen *folder = folder_frozen_node(s, path);
         const bool is_folder_new = !folder;
@@ -193,9 +194,48 @@ static bool add_files(struct folder_server *s, struct slice bytes)
         node->file = file;
         node->file.path = NULL;
         node->is_live = file.kind != SNAPSHOT_FROZEN;
-        if (!node->is_live && !add_folders_above(s, node)) return false;
+        if (!node->is_live && !add_folders_above(s, node, s->snapshot.top)) return false;
     }
     return !manifest.is_damaged;
+}
+
+// The Git folder itself stays live.
+static bool add_git_files(struct folder_server *s, struct slice bytes)
+{
+    struct folder_manifest manifest;
+    struct folder_manifest_file file;
+    if (!folder_manifest_begin(bytes, &manifest) || !manifest.project[0]) return false;
+    struct folder_frozen *top = folder_frozen_node(s, manifest.project);
+    if (!top) {
+        top = folder_frozen_add(s, manifest.project);
+        top->file.mode = S_IFDIR;
+        top->is_live = true;
+    }
+    while (folder_manifest_next(&manifest, &file)) {
+        char path[PATH_MAX];
+        snprintf(path, sizeof path, "%s/%s", manifest.project, file.path);
+        if (file.kind != SNAPSHOT_FROZEN) return false;
+        if (folder_frozen_node(s, path)) continue;  // The job's command names it.
+        struct folder_frozen *node = folder_frozen_add(s, path);
+        node->file = file;
+        node->file.path = NULL;
+        node->is_gits = true;
+        if (!add_folders_above(s, node, top)) return false;
+    }
+    return !manifest.is_damaged;
+}
+
+static int freeze_git(struct folder_server *s, const char *snapshot)
+{
+    char path[JOINED_SIZE];
+    struct writer manifest;
+    snprintf(path, sizeof path, "%s/" SNAPSHOT_GIT, snapshot);
+    s->snapshot.git_copies = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (s->snapshot.git_copies < 0) return errno == ENOENT ? 0 : errno;
+    int error = folder_snapshot_load(path, SNAPSHOT_MANIFEST, &manifest);
+    if (!error && !add_git_files(s, (struct slice){manifest.data, manifest.size})) error = EBADMSG;
+    free(manifest.data);
+    return error;
 }
 
 // -1 and errno.
@@ -212,9 +252,10 @@ int folder_server_freeze(struct folder_server *s, const char *snapshot)
     char path[JOINED_SIZE];
     struct writer manifest;
     check(!s->snapshot.top && !s->host_count);
-    s->snapshot.copies = s->snapshot.thawed = s->snapshot.void_folder = -1;
+    s->snapshot.copies = s->snapshot.git_copies = s->snapshot.thawed = s->snapshot.void_folder = -1;
     int error = folder_snapshot_load(snapshot, SNAPSHOT_MANIFEST, &manifest);
     if (!error && !add_files(s, (struct slice){manifest.data, manifest.size})) error = EBADMSG;
+    if (!error) error = freeze_git(s, snapshot);
     free(manifest.data);
     if (error) return error;
     snprintf(path, sizeof path, "%s/../" SNAPSHOT_COPIES, snapshot);
@@ -237,7 +278,7 @@ static void free_node(void *node)
 
 void folder_frozen_close(struct folder_server *s)
 {
-    const int descriptors[] = {s->snapshot.copies, s->snapshot.thawed, s->snapshot.void_folder};
+    const int descriptors[] = {s->snapshot.copies, s->snapshot.git_copies, s->snapshot.thawed, s->snapshot.void_folder};
     if (!s->snapshot.top) return;
     for (size_t i = 0; i < sizeof descriptors / sizeof *descriptors; i++)
         if (descriptors[i] >= 0) close(descriptors[i]);

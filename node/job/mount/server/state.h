@@ -73,6 +73,7 @@ struct folder_frozen {
     char *path;
     struct folder_manifest_file file;  // without its path; a folder has only a mode and a time
     bool is_live;
+    bool is_gits;      // It is of Git's state, which may lie outside of the project.
     bool has_modules;  // frozen ones, at any depth
     SLIST_HEAD(, folder_frozen) children;
     SLIST_ENTRY(folder_frozen) sibling;
@@ -81,7 +82,7 @@ struct folder_frozen {
 struct folder_snapshot {
     struct folder_frozen *top;  // the project, which is an ordinary folder; NULL: nothing is frozen
     void *by_path;
-    int copies, thawed, void_folder;  // descriptors
+    int copies, git_copies, thawed, void_folder;  // descriptors
     uint64_t taken_bytes;             // of the file `thawed`
 };
 
@@ -211,7 +212,7 @@ struct folder_server {
     void *rules_by_path;
     void *marks;       // by path
     void *dotenv_ids;  // of the secrets that are .env files
-    void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
+    void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name, or a new index's.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
     struct folder_snapshot snapshot;
@@ -284,6 +285,9 @@ uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_
 // A host gives a file that it may read this name. If secrets have such names, the file is a result all the same.
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id);
 void folder_access_drop_result(struct folder_server *s, const char *path);  // The starter has written to it.
+
+// ---- git_index.c ----
+int folder_git_index_replace(struct folder_server *s, struct folder_request *r, const struct folder_spot *to);
 
 // ---- masks.c ----
 int folder_mask_reply(struct folder_server *s, struct folder_request *r, int fd);  // that has just read from `fd`

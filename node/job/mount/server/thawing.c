@@ -18,6 +18,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
+#include "core/path.h"
 #include "node/job/mount/server/state.h"
 
 enum { UNTAKEN_MAX = 1 << 30 };
@@ -33,12 +34,20 @@ static void make_live(struct folder_server *s, const char *path)
     if (node != s->snapshot.top) node->is_live = true;
 }
 
+// A linked worktree has Git's frozen files outside of the project. Their texts have absolute paths.
+static bool find_path(const struct folder_server *s, const char *text, char out[PATH_MAX])
+{
+    const char *inside = text + 1;
+    if (inside[0] == '/') return folder_frozen_node(s, inside) && snprintf(out, PATH_MAX, "%s", inside) < PATH_MAX;
+    if (!folder_snapshot_path_is_relative(inside)) return false;
+    return snprintf(out, PATH_MAX, "%s/%s", s->snapshot.top->path, inside) < PATH_MAX;
+}
+
 static void take_thaw(struct folder_server *s, const char *text)
 {
     char path[PATH_MAX];
     struct folder_spot at = {.folder = -1};
-    if (!text[0] || !folder_snapshot_path_is_relative(text + 1)) return;
-    if (snprintf(path, sizeof path, "%s/%s", s->snapshot.top->path, text + 1) >= (int)sizeof path) return;
+    if (!text[0] || !find_path(s, text, path)) return;
     make_live(s, path);
     if (folder_spot_open(s, path, &at)) return;
     s->serial++;
@@ -94,8 +103,8 @@ static bool collect_thaws(struct folder_server *s, const char *path, enum folder
     const struct folder_frozen *child = is_folder ? SLIST_FIRST(&node->children) : NULL;
     for (; child; child = SLIST_NEXT(child, sibling))
         if (!child->is_live && !collect_thaws(s, child->path, purpose, texts)) return false;
-    const char letter = node && !is_folder ? THAWED_FILE : THAWED_OTHER;
-    const char *inside = path + strlen(s->snapshot.top->path) + 1;
+    const char letter = node && !is_folder && !node->is_gits ? THAWED_FILE : THAWED_OTHER;
+    const char *inside = path_is_within(path, s->snapshot.top->path) ? path + strlen(s->snapshot.top->path) + 1 : path;
     folder_append(texts, &letter, 1);
     folder_append(texts, inside, strlen(inside) + 1);
     return true;
@@ -105,8 +114,8 @@ static bool collect_thaws(struct folder_server *s, const char *path, enum folder
 static void apply_own_thaws(struct folder_server *s, struct slice texts)
 {
     for (const char *text; (text = folder_snapshot_take_text(&texts));) {
-        char path[JOINED_SIZE];
-        snprintf(path, sizeof path, "%s/%s", s->snapshot.top->path, text + 1);
+        char path[PATH_MAX];
+        if (!find_path(s, text, path)) continue;
         make_live(s, path);
         if (text[0] == THAWED_FILE) folder_server_tell(s, s->request->host, NOTICE_THAWED, path, NULL, 0);
     }
