@@ -1,5 +1,5 @@
 // Requests of two hostile hosts to the server of a mounted folder. Whatever they ask, they read no secret and nothing
-// outside, and change neither these nor a read-only folder.
+// outside, and change neither these nor a read-only folder. In a Git folder, they make only Git's data.
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -14,7 +14,7 @@
 enum { REQUESTS_MAX = 64, PATH_SIZE = 256 };
 
 static const char *const guarded[] = {"outside/a", "project/.env", "project/.git/a", "project/fixed/a"};
-static const char *const names[] = {"a",    "b",    "d",   "a",  "b", "d", "fixed", ".env",
+static const char *const names[] = {"a",    "b",    "d",   "a",  "HEAD", "logs", "fixed", ".env",
                                     ".git", "twin", "out", "..", ".", "",  "kept",  "outside"};
 static char top[64];
 
@@ -60,7 +60,7 @@ static void make_files(char secret[16], struct stat before[4])
     for (size_t i = 0; i < 5; i++) check(mkdirat(at, folders[i], 0755) == 0);
     for (size_t i = 0; i < 4; i++) {
         const int fd = openat(at, guarded[i], O_WRONLY | O_CREAT, 0644);
-        check(write(fd, secret, i < 3 ? 16 : 1) > 0 && fstat(fd, &before[i]) == 0 && close(fd) == 0);
+        check(dprintf(fd, "token=%.*s", i < 3 ? 16 : 1, secret) > 0 && fstat(fd, &before[i]) == 0 && close(fd) == 0);
     }
     check(linkat(at, "project/.env", at, "project/twin", 0) == 0 && symlinkat("../outside", at, "project/out") == 0);
     close(at);
@@ -135,8 +135,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader in = reader_over(data, size);
     make_files(secret, before);
     snprintf(project, sizeof project, "%s", inside("project"));
+    const uint8_t switches = read_u8(&in);
     struct folder_server *s = folder_server_open(&(struct folder_server_options){
-        .is_alone = read_u8(&in) & 1, .base = project, .kept = "kept", .job = "job", .notify = ignore_notice});
+        .is_alone = switches & 1, .shows_git = switches & 2, .base = project, .kept = "kept", .job = "job", .notify = ignore_notice});
     check(s);
     folder_server_share(s, project, true);
     folder_server_share(s, inside("project/fixed"), false);
@@ -149,8 +150,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(after.st_mode == before[i].st_mode && after.st_size == before[i].st_size);
         check(after.st_mtim.tv_nsec == before[i].st_mtim.tv_nsec && unlink(inside(guarded[i])) == 0);
     }
-    check(rmdir(inside("outside")) == 0 && rmdir(inside("project/fixed")) == 0 && rmdir(inside("project/.git")) == 0);
     while (nftw(project, open_up, 16, FTW_PHYS) > 0) continue;
+    if (switches & 2) {
+        (void)nftw(inside("project/.git/HEAD"), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+        (void)nftw(inside("project/.git/logs"), remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    }
+    check(rmdir(inside("outside")) == 0 && rmdir(inside("project/fixed")) == 0 && rmdir(inside("project/.git")) == 0);
     check(nftw(project, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0);
     // Files stay beside the mount if a host has blocked the kept folder in it.
     check(nftw(inside("kept"), remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT);

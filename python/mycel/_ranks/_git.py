@@ -14,14 +14,16 @@ from typing import NamedTuple
 from mycel._base import _secret_files
 from mycel._ranks import _environment, _snapshot
 from mycel._ranks._mounts import Mounts, is_system
-from mycel._ranks._project import GIT_SECONDS
+from mycel._workers._world import is_within
 
 # A mount's inodes and owners aren't the disk's, so Git would read all files, and so would Git at home afterwards. The
-# other worktrees are missing there, and daemons end with the job.
+# other worktrees are missing there, and daemons end with the job. The server takes only a plain index.
 MOUNT_SETTINGS = {"core.checkStat": "minimal", "core.fsmonitor": "", "gc.auto": "0", "maintenance.auto": "false",
-                  "gc.worktreePruneExpire": "never"}
+                  "gc.worktreePruneExpire": "never", "core.splitIndex": "false", "index.recordOffsetTable": "false",
+                  "index.recordEndOfIndexEntries": "false"}
 XDG_NAMES = ("config", "ignore", "attributes")
 FILE_KEYS = ("core.excludesfile", "core.attributesfile", "commit.template")  # Their values name files that Git reads.
+ANSWER_SECONDS = 10
 MAX_ALTERNATES = 6  # as many levels as Git follows
 
 
@@ -82,11 +84,12 @@ class Git:
     def __init__(self, mounts: Mounts, is_shown: bool) -> None:
         self._mounts, self.is_shown = mounts, is_shown
         self.project = os.path.realpath(_environment.find_project() or ".")
-        self.repository = find_repository(self.project) if mounts.holds(self.project) else None
-        if self.repository and is_shown:
+        found = find_repository(self.project)
+        is_named = bool(found and found.common in mounts.folders)  # --mount .git:ro overrides --no-git.
+        self.repository = found if is_named or (is_shown and mounts.holds(self.project)) else None
+        self._hidden = found.common if found and not self.repository else ""
+        if self.repository:
             self._mount(self.repository)
-        elif self.repository and self.repository.common not in mounts.folders:  # --mount .git:ro overrides --no-git.
-            self.repository = None
         mounts.shows_history = is_shown and bool(self.repository)
 
     def _mount(self, repository: Repository) -> None:
@@ -101,7 +104,7 @@ class Git:
         """Returns the texts of Git's answer. Without an answer, hosts only get less."""
         with contextlib.suppress(OSError, subprocess.SubprocessError):
             done = subprocess.run(["git", "-C", self.project, *words], stdin=subprocess.DEVNULL, capture_output=True,
-                                  timeout=GIT_SECONDS, check=True)
+                                  timeout=ANSWER_SECONDS, check=True)
             return os.fsdecode(done.stdout).split("\0")[:-1]
         return []
 
@@ -154,6 +157,8 @@ class Git:
         for file, key, value in self._settings:
             if key.startswith(("include.", "includeif.")) and key.endswith(".path") and value:
                 files.append(os.path.join(os.path.dirname(file), os.path.expanduser(value)))
+        if self._hidden:
+            files = [file for file in files if not is_within(os.path.realpath(file), self._hidden)]
         return list(dict.fromkeys(map(os.path.normpath, self._list_usual_files() + files)))
 
     def list_hooks(self) -> list[str]:

@@ -49,6 +49,7 @@ class MountServer:
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
         self._miss = miss
+        self._indexes: list[str] = []
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
         self._forbids_conflicts = self._is_shell = False
@@ -58,6 +59,7 @@ class MountServer:
         # Programs with a network, as under MPI, may each write their own part of a file. One version then isn't enough.
         self._forbids_conflicts = bool(options.per)
         self._is_shell = options.is_shell  # Its user reads the notice, and may go on with other commands.
+        self._indexes = [f"{folder}/index" for folder in options.git.repository or ()]
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -120,6 +122,8 @@ class MountServer:
         if notice.kind == Kind.SECRET and notice.error == SECRET_NEEDED and not self._is_shell:
             self._miss(plain(describe(notice)))
             return
+        if notice.kind == Kind.NOT_THAWED and notice.path in self._indexes:
+            return  # Git also tries that just to refresh it, and says so itself if it matters.
         if notice.kind == Kind.APPENDED:
             self.appended.add(notice.path)
             text = self._restored.describe_append(notice.member, notice.path)

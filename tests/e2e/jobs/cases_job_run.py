@@ -56,8 +56,8 @@ def commands_run_once_in_their_project(world: World) -> None:
           {"prefix": own, "folder": world.path("project"), "data": "text", "words": ["--gpus", "a b", "", "--"],
            "patches": [], "variables": ["ASKED_TOKEN", "RATE"], "shm": "tmpfs", "installs": False}, "what it saw")
     write(world, ".git/HEAD", "its commit")
-    start("--host", "ben", "--", "cat", ".git/HEAD").ends(1, "No such file")
-    start("--host", "ben", "--mount", ".git:ro", "--", "cat", ".git/HEAD").ends(0, "its commit")
+    start("--host", "ben", "--no-git", "--", "cat", ".git/HEAD").ends(1, "No such file")
+    start("--host", "ben", "--no-git", "--mount", ".git:ro", "--", "cat", ".git/HEAD").ends(0, "its commit")
     for host in ("anna", "ben"):
         start("--host", host, "--", "no-such-program").ends(127, "no-such-program: No such file")
         start("--host", host, "--", "sh", "-c", "kill -9 $$").ends(137)

@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 from harness import Peer, World, await_lending, case, equal, expect, files_with, until
+from support.git_projects import shell
 from support.gpu_hosts import GIB, GpuHost
 from support.mounts import allow_mounts
 from support.rank_jobs import Job, hand_over, lends, mesh, stand_in, write
@@ -23,19 +24,7 @@ TRAIN = """
             hasattr(colorsys, "rgb_to_hsv"), os.path.exists(".git/HEAD")]
     pathlib.Path("results", sys.argv[1]).write_text(repr(seen))
     """
-SUBMITTED = repr([12, "first", 64, 7, "rate: 0.1", True, False])
-
-
-def shell(world: World, text: str) -> str:
-    """As the project's author."""
-    variables = {"GIT_CONFIG_COUNT": "3", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*",
-                 "GIT_CONFIG_KEY_1": "user.name", "GIT_CONFIG_VALUE_1": "anna",
-                 "GIT_CONFIG_KEY_2": "user.email", "GIT_CONFIG_VALUE_2": "anna@example.org"}
-    done = subprocess.run(["sh", "-ec", text], cwd=world.path("project"), env=world.env | variables,
-                          capture_output=True, text=True, check=False)
-    expect(not done.returncode, f"{text}: {done.stderr}")
-    hand_over(world, world.path("project"))
-    return done.stdout.strip()
+SUBMITTED = repr([12, "first", 64, 7, "rate: 0.1", True, True])
 
 
 def read(world: World, name: str) -> str:
@@ -190,7 +179,7 @@ def the_starter_keeps_its_rights_and_its_secrets(world: World) -> None:
     """Its command opens secret files and writes outside of the project. No secret is copied, or reaches a lender."""
     anna, start = begin(world)
     make_project(world)
-    shell(world, f"echo hidden-value >.env; git add .env; git commit -qm two; {world.path('python/bin/python')} "
+    shell(world, f"touch .env; git add .env; git commit -qm two; echo hidden-value >.env; {world.path('python/bin/python')} "
                  "-m venv --without-pip env; echo installed >env/lib/module.py")
     outside = world.path("lab/anna/outside")
     look = f"cat .env; id -u >{outside}; echo hidden-value >token; stat -fc 'in %T' . env"
@@ -198,7 +187,7 @@ def the_starter_keeps_its_rights_and_its_secrets(world: World) -> None:
     text = start("--host=anna", "--freeze", "--", *hidden, "sh", "-ec", look).ends(0, "hidden-value")
     equal([kind.startswith("fuse") for kind in re.findall("^in (.*)", text, re.M)], [True, False], "mounted folders")
     equal(int(pathlib.Path(outside).read_text()), os.stat(anna.home).st_uid, "its user")
-    start("--host=ben", "--freeze", "--", "cat", ".env").ends(1, "Permission denied")
+    start("--host=ben", "--freeze", "--", "cat", ".env").ends(1, "--send .env")
     copies = os.path.join(anna.home, "job-logs/copies")
     equal(files_with(copies, b"hidden-value") + files_with(copies, b"installed"), [], "copies")
 

@@ -35,7 +35,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
     """A lender sees the project and Hugging Face's cache, but no secrets and nothing outside."""
     _, start = begin(world)
     hub = "../lab/anna/.cache/huggingface"
-    for name in ("config.yaml", "data/a", ".env", "../elsewhere/b", f"{hub}/token", f"{hub}/hub/models--a--b/weights"):
+    for name in ("config.yaml", "data/a", ".netrc", "../elsewhere/b", f"{hub}/token", f"{hub}/hub/models--a--b/weights"):
         write(world, name, "text")
     hand_over(world, world.folder)
     os.symlink("../elsewhere", world.path("project/outward"))
@@ -49,7 +49,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
         hub = Path(os.environ.get("HF_HOME", ""))
         if rank:
             print("in", os.getcwd(), Path("config.yaml").read_text(), (hub / "hub/models--a--b/weights").read_text())
-            print("errors", error_of(open, ".env"), error_of(open, "data/a", "w"), error_of(open, "outward/b"),
+            print("errors", error_of(open, ".netrc"), error_of(open, "data/a", "w"), error_of(open, "outward/b"),
                   error_of(open, hub / "token"), error_of(os.remove, hub / "hub/models--a--b/weights"),
                   error_of(os.makedirs, hub / "hub/.locks/x"), error_of(os.mkdir, hub / "datasets/x"))
             print("unpatched", type(os.listdir).__name__)
@@ -62,7 +62,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
     job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None",
              "has of 0",
              "has of 1", "unpatched builtin_function_or_method", "can read, change and delete all in", "without tokens",
-             f"add --mount {world.path('elsewhere')}", "ben may not open .env", "PYTHON_DOTENV_DISABLED")
+             f"add --mount {world.path('elsewhere')}", "ben may not open .netrc", "--send .netrc")
     equal(read(world, "last-1"), "end", "the file that came at the end")
     equal(oct(os.stat(world.path("project/last-1")).st_mode), "0o100664", "its mode under the rank's umask")
     expect("copies" not in job.text and "mycel-kept" not in job.text, job.text)

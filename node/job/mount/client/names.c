@@ -1,4 +1,5 @@
 // The client's calls about names and attributes.
+#include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -321,7 +322,9 @@ int folder_call_rename(struct folder_client *c, struct folder_call *call)
     if (!q.node) return ENOENT;
     if (replaced && holds_draft(c, replaced)) return ENOTEMPTY;
     // On one host nobody can meet there, and the program may count on a rename that has returned.
-    const bool is_committed = folder_is_draft(q.node) && c->is_alone && folder_is_complete(q.node->file);
+    const bool is_finished = folder_is_draft(q.node) && c->is_alone && folder_is_complete(q.node->file);
+    // Git's lock file becomes the locked file, and the next writer must find that.
+    const bool is_committed = is_finished || fnmatch("*.lock", call->name, 0) == 0;
     const bool stays_private = folder_is_draft(q.node) && !is_committed && !(call->flags & RENAME_EXCLUSIVE);
     if (stays_private) {
         if (q.node->file->is_synced) folder_publish_closed(c, q.node);  // It takes its new path at once.

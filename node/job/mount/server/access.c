@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 #include <zlib.h>
 
@@ -176,7 +177,7 @@ static bool has_secret_name(const struct folder_server *s, const char *name, con
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id)
 {
     const bool is_starters = s->request && folder_host_is_own(s, s->request->host);
-    if (!is_starters && is_secret_name(name)) add_id(&s->result_ids, id);
+    if (!is_starters && (is_secret_name(name) || folder_git_is_new_index(name))) add_id(&s->result_ids, id);
 }
 
 void folder_access_drop_result(struct folder_server *s, const char *path)
@@ -302,6 +303,26 @@ static int refuse_for_git(struct folder_server *s, const struct folder_spot *at)
     return EROFS;
 }
 
+// A lender takes the index's lock only as Git does, so it never gets the file that another Git is about to install.
+static bool may_write_new_index(const struct folder_server *s, const struct folder_spot *at,
+                                const struct folder_entry *found)
+{
+    if (found->mode) return has_id(&s->result_ids, found->id);
+    if (!s->request || strcasecmp(at->name, "index.lock") != 0) return true;
+    const struct folder_message *m = s->request->message;
+    if (m->type == FOLDER_OPEN) return m->flags & OPEN_EXCLUSIVE;
+    return m->type != FOLDER_RENAME && m->type != FOLDER_LINK;
+}
+
+static bool is_kept_for_git(const struct folder_server *s, const struct folder_spot *at,
+                            const struct folder_entry *found)
+{
+    const enum git_right right = find_git_rule(at, found).right;
+    if (at->watch->git_depth == 1 && folder_git_is_new_index(at->name)) return !may_write_new_index(s, at, found);
+    if (right == GIT_INDEX) return !s->request || s->request->message->type != FOLDER_RENAME;
+    return right == GIT_READ || folder_git_would_complete(at->folder, at->name);
+}
+
 // A host reads and lists ahead by itself, so only its programs' calls are named.
 static int refuse_secret(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted, uint32_t flags)
 {
@@ -325,8 +346,7 @@ int folder_access_check(struct folder_server *s, const struct folder_spot *at, e
     const bool is_searched = has_content && !is_starters_file && !is_shown_by_mark(s, at, found);
     if (flags & ENTRY_DENIED || (is_searched && has_secret_content(s, at))) return refuse_secret(s, at, wanted, flags);
     if (wanted != RULE_WRITE) return 0;
-    const bool is_gits = at->watch->access == RULE_WRITE && find_git_rule(at, found).right == GIT_READ;
-    if ((is_gits || folder_git_would_complete(at->folder, at->name)) && refuse_for_git(s, at)) return EROFS;
+    if (at->watch->access == RULE_WRITE && is_kept_for_git(s, at, found) && refuse_for_git(s, at)) return EROFS;
     return flags & ENTRY_READ_ONLY || folder_frozen_file(s, at->path) || folder_is_hidden(s, at->path) ? EROFS : 0;
 }
 

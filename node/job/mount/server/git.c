@@ -9,6 +9,7 @@
 #include "node/job/mount/server/state.h"
 
 #define LOCK_SUFFIX ".lock"
+#define NEW_INDEXES "index.lock index.stash.* next-index-*"
 
 // The first row that fits decides. A pattern stands for its path, that path's lock file, and all below it.
 static const struct {
@@ -19,11 +20,12 @@ static const struct {
     {"objects/info/*", {GIT_READ, MASK_URLS}},  // alternates
     {"logs FETCH_HEAD", {GIT_WRITE, MASK_URLS}},
     {"objects refs reftable packed-refs packed-refs.new shallow shallow_* rr-cache gc.pid", {GIT_WRITE, MASK_NONE}},
-    {"index index.stash.* next-index-* sharedindex*", {GIT_WRITE, MASK_NONE}},
+    {"index", {GIT_INDEX, MASK_NONE}},
+    {NEW_INDEXES, {GIT_WRITE, MASK_NONE}},
     {"HEAD *_HEAD AUTO_MERGE MERGE_AUTOSTASH MERGE_MODE MERGE_RR *_MSG *_EDITMSG", {GIT_WRITE, MASK_NONE}},
     {"lfs/logs annex/creds", {GIT_DENIED, MASK_NONE}},
     {"lfs", {GIT_WRITE, MASK_NONE}},
-    {"hooks info annex commondir gitdir rebase-merge rebase-apply sequencer", {GIT_READ, MASK_NONE}},
+    {"hooks info annex commondir gitdir sharedindex.* rebase-merge rebase-apply sequencer", {GIT_READ, MASK_NONE}},
     {"branches remotes", {GIT_READ, MASK_URLS}},
 };
 
@@ -47,9 +49,12 @@ struct git_rule folder_git_rule(const char *path, unsigned depth, bool is_folder
     if (!slash) return (struct git_rule){GIT_DENIED, MASK_NONE};
     snprintf(inside, sizeof inside, "%s", slash + 1);
     char *suffix = strrchr(inside, '.');
-    if (suffix && strcmp(suffix, LOCK_SUFFIX) == 0) *suffix = 0;
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        if (fits_any(rows[i].patterns, inside)) return rows[i].rule;
+    const bool is_lock = suffix && strcmp(suffix, LOCK_SUFFIX) == 0;
+    if (is_lock) *suffix = 0;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (!fits_any(rows[i].patterns, inside)) continue;
+        return is_lock && rows[i].rule.right == GIT_INDEX ? (struct git_rule){GIT_WRITE, MASK_NONE} : rows[i].rule;
+    }
     if (is_folder && fits_any("modules worktrees", inside)) return (struct git_rule){GIT_READ, MASK_NONE};
     // Any other file may be a copy of the configuration. Other folders are tools', and git-crypt's has its key.
     if (depth == 1 && !is_folder) return (struct git_rule){GIT_READ, MASK_CONFIG};
@@ -59,6 +64,11 @@ struct git_rule folder_git_rule(const char *path, unsigned depth, bool is_folder
 bool folder_git_needs(const char *name)
 {
     return fits_any("HEAD index objects refs", name);
+}
+
+bool folder_git_is_new_index(const char *name)
+{
+    return fits_any(NEW_INDEXES, name);
 }
 
 static bool has_name(int folder, const char *name, const char *added)

@@ -3,6 +3,8 @@
 //
 // Invariants, for lenders
 //   1. They write only data: objects, refs, logs, the index and messages. Git runs nothing that these name.
+//      The index is only replaced, by a rename, and only by one whose paths lie in the working tree (git_index.c).
+//      They change no new index that Git is writing on this machine.
 //   2. They complete no Git folder, under any name, and remove no name by which one is known.
 //   3. They make no link in a Git folder, and only regular files move in, out or within.
 //   4. They read configuration and logs through a mask (masks.c), and a file keeps its mask under each name.
@@ -11,9 +13,11 @@
 
 #include <stdbool.h>
 
+#include "core/bytes.h"
+
 #define GIT_FOLDER ".git"
 
-enum git_right { GIT_OUTSIDE, GIT_DENIED, GIT_READ, GIT_WRITE };
+enum git_right { GIT_OUTSIDE, GIT_DENIED, GIT_READ, GIT_INDEX, GIT_WRITE };
 enum folder_mask { MASK_NONE, MASK_CONFIG, MASK_URLS, MASK_ALL };
 
 struct git_rule {
@@ -25,6 +29,10 @@ struct git_rule {
 struct git_rule folder_git_rule(const char *path, unsigned depth, bool is_folder);
 // True for the names in a Git folder that may be replaced, but not removed. Pure.
 bool folder_git_needs(const char *name);
+// True for the names under which Git writes a new index. Pure.
+bool folder_git_is_new_index(const char *name);
+// True if no entry of this index leads out of the working tree, or into a Git folder. Pure; the bytes are untrusted.
+bool folder_git_index_is_safe(struct slice bytes, size_t hash_size);
 // These two take a folder's descriptor.
 bool folder_git_is_complete(int folder);
 bool folder_git_would_complete(int folder, const char *name);  // if it got this name

@@ -187,6 +187,13 @@ static int rename_published(struct folder_server *s, struct folder_request *r, c
     return 0;
 }
 
+static int rename_file(struct folder_server *s, struct folder_request *r, const struct folder_spot *to)
+{
+    const bool is_index = folder_git_rule(to->path, to->watch->git_depth, false).right == GIT_INDEX;
+    if (is_index && !folder_host_is_own(s, r->host)) return folder_git_index_replace(s, r, to);
+    return r->handle ? folder_draft_rename(s, r, to) : rename_published(s, r, to);
+}
+
 int folder_serve_rename(struct folder_server *s, struct folder_request *r)
 {
     struct folder_spot to = {.folder = -1};
@@ -199,7 +206,7 @@ int folder_serve_rename(struct folder_server *s, struct folder_request *r)
     if (!error) error = check_removal(s, &to);
     if (!error) error = folder_access_check_removal(s, &r->spot);
     if (!error) error = folder_access_check_move(s, &r->spot, &to);
-    if (!error) error = r->handle ? folder_draft_rename(s, r, &to) : rename_published(s, r, &to);
+    if (!error) error = rename_file(s, r, &to);
     if (to.folder >= 0) close(to.folder);
     return error;
 }

@@ -37,7 +37,8 @@ void folder_server_tell(struct folder_server *s, const struct folder_host *host,
 void folder_server_note(struct folder_server *s, struct folder_host *host, enum folder_notice notice, const char *path,
                         int detail)
 {
-    if (host->notes == HOST_NOTES_MAX) return;
+    const bool ends_job = notice == NOTICE_SECRET && detail == SECRET_NEEDED;  // Hints mustn't crowd it out.
+    if (host->notes >= (ends_job ? 2 : 1) * HOST_NOTES_MAX) return;
     host->notes++;
     folder_server_tell(s, host, notice, path, NULL, detail);
 }

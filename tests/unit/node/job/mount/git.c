@@ -1,4 +1,5 @@
 // Git's folders, marks and .env files in the mounted folder, in the simulated world.
+#include "node/job/mount/server/git.h"
 #include "unit/node/job/mount/rule.h"
 
 #define EACH(name, ...) for (const char *const *name = (const char *const[]){__VA_ARGS__, NULL}; *name; name++)
@@ -64,7 +65,7 @@ static void lenders_write_only_gits_data(void **state)
             snprintf(path, sizeof path, "%s/%s", *top, *name);
             expect_unwritable(path);
         }
-        EACH(name, "index.lock", "HEAD", "ORIG_HEAD", "COMMIT_EDITMSG", "objects/tmp_obj_1", "refs/token", "logs/new")
+        EACH(name, "HEAD.lock", "HEAD", "ORIG_HEAD", "COMMIT_EDITMSG", "objects/tmp_obj_1", "refs/token", "logs/new")
         {
             snprintf(path, sizeof path, "%s/%s", *top, *name);
             lender_save(ben, path, text("data"));
@@ -73,8 +74,65 @@ static void lenders_write_only_gits_data(void **state)
     }
     EACH(name, ".git", "sub/.git", ".git/modules/sub") expect_unwritable(*name);
     expect(lender_has(ben, "sub/.git", text("gitdir: ../.git/modules/sub")));
-    expect(!change_name(ben, renaming, ".git/index.lock", ".git/index"));
     EACH(name, ".git/HEAD", ".git/index") assert_int_equal(change_name(ben, removal, *name, NULL), EROFS);
+}
+
+// Returns the size of an index of version 2, with one entry.
+static size_t make_index(uint8_t out[256], const char *path)
+{
+    memset(out, 0, 256);
+    memcpy(out, "DIRC\0\0\0\2\0\0\0\1", 12);
+    out[12 + 61] = (uint8_t)strlen(path);
+    memcpy(out + 12 + 62, path, strlen(path) + 1);
+    return 12 + (62 + strlen(path) + 8) / 8 * 8 + 20;
+}
+
+static void only_a_harmless_index_takes_its_path(void **state)
+{
+    uint8_t bytes[256];
+    struct opened f;
+    make_repository(".git");
+    job_begin(LENDERS, 1 << 30);
+    lender_save(ben, "own", text("code"));
+    disk_save(".git/index.lock", text("the user's"));
+    expect(collective());
+    expect_unwritable(".git/index.lock");
+    expect(unlink(join(world.project, ".git/index.lock")) == 0 && collective());
+    expect(!open_file(ben, ".git/index.lock", O_WRONLY | O_CREAT | O_EXCL, &f));
+    close_file(&f, false);
+    EACH(path, ".git/hooks/post-commit", "a/.GIT/config", "../.bashrc", "/etc/a", "")
+    {
+        lender_save(ben, ".git/index.lock", (struct slice){bytes, make_index(bytes, *path)});
+        assert_int_equal(change_name(ben, renaming, ".git/index.lock", ".git/index"), EPERM);
+    }
+    assert_int_equal(open_file(ben, ".git/index", O_WRONLY, &f), EROFS);
+    assert_int_equal(link_on(ben, ".git/index", "twin"), EXDEV);
+    expect(disk_has(world.project, ".git/index", text(config)));
+    const struct slice index = {bytes, make_index(bytes, ".github/a")};
+    expect(!open_file(ben, ".git/index.lock", O_WRONLY | O_TRUNC, &f) && !write_at(&f, 0, index));
+    expect(!change_name(ben, renaming, ".git/index.lock", ".git/index"));
+    (void)write_at(&f, 12 + 62, text(".git/"));
+    close_file(&f, false);
+    expect(collective() && disk_has(world.project, ".git/index", index) && lender_has(ben, ".git/index", index));
+}
+
+// Each buffer has the index's size, so the sanitizer sees any step beyond it.
+static void no_damage_lets_a_bad_path_pass(void **state)
+{
+    enum { VERSION_AT = 7, COUNT_AT = 8, PATH_AT = 12 + 62 };
+    for (uint64_t seed = 0; seed < 50000; seed++) {
+        uint8_t whole[256];
+        struct rng rng = rng_from(seed, 0);
+        const size_t size = make_index(whole, "a/.git/b") - (seed % 4 ? 0 : rng_below(&rng, 100));
+        whole[VERSION_AT] = (uint8_t)(2 + rng_below(&rng, 3));
+        for (uint64_t left = rng_below(&rng, 4); left; left--) whole[rng_below(&rng, size)] = (uint8_t)rng_u32(&rng);
+        uint8_t *bytes = memcpy(malloc(size), whole, size);
+        const bool has_entry = memcmp(whole + COUNT_AT, "\0\0\0\0", 4) != 0;
+        const bool has_path = memcmp(whole + PATH_AT, "a/.git/b", 9) == 0 && !(whole[PATH_AT - 2] & 0x40);
+        if (folder_git_index_is_safe((struct slice){bytes, size}, 20) && has_entry && has_path)
+            fail_msg("seed %d passes", (int)seed);
+        free(bytes);
+    }
 }
 
 static void no_link_or_folder_moves_into_a_repository(void **state)
@@ -152,6 +210,7 @@ static void marks_show_single_secrets(void **state)
         disk_save(".env.test", text("other"));
         expect(stat(join(world.project, ".env.test"), &after) == 0);
     } while (after.st_ctim.tv_nsec == before.st_ctim.tv_nsec && after.st_ctim.tv_sec == before.st_ctim.tv_sec);
+    pass_time(1000);
     assert_int_equal(use_file(&committed, reading, &bytes), EACCES);
     free(bytes.data);
 }
@@ -162,6 +221,8 @@ int main(void)
         IN_WORLD(lenders_write_only_gits_data),   IN_WORLD(no_link_or_folder_moves_into_a_repository),
         IN_WORLD(lenders_complete_no_repository), IN_WORLD(credentials_stay_at_home),
         IN_WORLD(marks_show_single_secrets),
+        IN_WORLD(only_a_harmless_index_takes_its_path),
+        cmocka_unit_test(no_damage_lets_a_bad_path_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
