@@ -34,6 +34,7 @@ static const struct flag job_run_flags[] = {
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"no-git", 0, FLAG_SWITCH, NULL, "hide .git, and so the history, from its hosts (no)", false},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},
+    {"without", 0, FLAG_TEXT, "PATH", "your file or folder that it may miss; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for the command (yours); repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "the command needs its lenders' network (no)", false},

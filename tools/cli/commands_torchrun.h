@@ -17,6 +17,7 @@ static const struct flag torchrun_flags[] = {
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
     {"no-git", 0, FLAG_SWITCH, NULL, "hide .git, and so the history, in mounts (no)", false},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},
+    {"without", 0, FLAG_TEXT, "PATH", "your file or folder that it may miss; repeatable", true},
     {"folder", 0, FLAG_TEXT, "DIR[:rw]", "folder that all hosts have and lend; repeatable", true},
     {"env", 0, FLAG_TEXT, "NAME[=VALUE]", "variable for all ranks; repeatable", true},
     {"network", 0, FLAG_SWITCH, NULL, "ranks need their lenders' network (no)", false},

@@ -179,7 +179,7 @@ class Git:
                 self._mounts.add_tool(folder)
 
     def copy_settings(self) -> dict[str, str]:
-        """Returns the texts of Git's files outside of the mounts, without credentials, by their paths on a lender."""
+        """Returns Git's files outside of the mounts as Latin-1, without credentials, by their paths on a lender."""
         xdg, usual_xdg = _name_xdg_folder(), os.path.expanduser("~/.config/git")
         configs = self.list_config_files()
         others = [*(f"{xdg}/{name}" for name in XDG_NAMES), *map(os.path.normpath, self._list_values(*FILE_KEYS))]
@@ -198,7 +198,7 @@ class Git:
         texts |= {f"{usual_xdg}/{name}": texts[f"{xdg}/{name}"] for name in XDG_NAMES if f"{xdg}/{name}" in texts}
         if systems:
             texts[f"{usual_xdg}/config"] = systems + texts.get(f"{usual_xdg}/config", b"").removeprefix(b"\xef\xbb\xbf")
-        return {path: os.fsdecode(content) for path, content in texts.items()}
+        return {path: content.decode("latin-1") for path, content in texts.items()}
 
     def list_variables(self, is_lender: bool) -> dict[str, str]:
         """Returns the variables for Git on a host that mounts the repository."""

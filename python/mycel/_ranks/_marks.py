@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from mycel._base import _secret_files
 from mycel._ranks._arguments import Options
+from mycel._ranks._patterns import Patterns
 from mycel._workers._world import is_within
 
 DVC_SETTINGS = ".dvc/config.local"  # It has the credentials of DVC's remotes.
@@ -18,8 +19,7 @@ class Kind(enum.IntEnum):
     COMMITTED = 1
     CONFIG = 2
     FIXED = 3
-    ABSENT = 4
-    EMPTY = 5
+    EMPTY = 4
 
 
 class Mark(NamedTuple):
@@ -58,9 +58,11 @@ def find_named_secrets(options: Options) -> dict[str, str]:
 
 
 def _find_exempted(options: Options) -> Iterator[Mark]:
-    for path in map(_resolve_folder, options.without):
-        if _secret_files.is_dotenv(os.path.basename(path)) and os.path.isfile(path):
-            yield Mark(path, Kind.EMPTY if path in options.git.tracked_secrets else Kind.ABSENT)
+    """The server hides the other .env files of --without. Git would take these for deleted."""
+    exempted = Patterns(options.without)
+    for path in options.git.tracked_secrets:
+        if _secret_files.is_dotenv(os.path.basename(path)) and path in exempted:
+            yield Mark(path, Kind.EMPTY)
 
 
 def _find_gits(options: Options) -> Iterator[Mark]:

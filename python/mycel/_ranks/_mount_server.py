@@ -30,6 +30,7 @@ class Client(NamedTuple):
     ranks: int
     channel: socket.socket
     is_local: bool = False
+    is_watched: bool = False  # It reports its misses.
 
 
 def _decode_path(digits: str) -> str:
@@ -39,12 +40,13 @@ def _decode_path(digits: str) -> str:
 class MountServer:
     """The server's process.
 
-    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job, and `miss`
-    if a host needs a file that it can't get.
+    `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job. `miss` gets
+    a host, a path that it has looked for outside of the mounts, and whether a visiting shell has done so. For a
+    secret in the mounts, it also gets the message.
     """
 
     def __init__(self, clients: list[Client], restored: Restored, payload: Payload | None,
-                 fail: Callable[[str], None], miss: Callable[[str], None]) -> None:
+                 fail: Callable[[str], None], miss: Callable[[str, str, bool, str], None]) -> None:
         self.faults: dict[Kind, str] = {}  # the first text of each kind that forbids the status 0
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
@@ -52,13 +54,12 @@ class MountServer:
         self._indexes: list[str] = []
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
-        self._forbids_conflicts = self._is_shell = False
+        self._forbids_conflicts = False
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
         # Programs with a network, as under MPI, may each write their own part of a file. One version then isn't enough.
         self._forbids_conflicts = bool(options.per)
-        self._is_shell = options.is_shell  # Its user reads the notice, and may go on with other commands.
         self._indexes = [f"{folder}/index" for folder in options.git.repository or ()]
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
@@ -75,8 +76,11 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
-                        "has_own_host": has_own_host, "shows_git": options.git.is_shown,
-                        "marks": _marks.list_marks(options) if not self._clients[-1].is_local else []}
+                        "has_own_host": has_own_host, "partial": options.mounts.partial, "caches": options.mounts.caches,
+                        "unwatched": [os.fsencode(text).hex() for text in self._payload.unwatched.texts]
+                        if self._payload else [], "shows_git": options.git.is_shown,
+                        "marks": [] if self._clients[-1].is_local else _marks.list_marks(options),
+                        "without": [os.fsencode(text).hex() for text in options.without]}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])
@@ -107,8 +111,8 @@ class MountServer:
             say(text)
 
     def _is_missed(self, member: str, link: str) -> bool:
-        """Tells whether a host lacks the target of a link."""
-        if not self._payload or any(client.is_local and client.member == member for client in self._clients):
+        """Tells whether a host without an overlay lacks the target of a link, which it may merely have listed."""
+        if not self._payload or any((one.is_local or one.is_watched) and one.member == member for one in self._clients):
             return False
         return self._payload.lacks(os.path.realpath(link))
 
@@ -117,10 +121,13 @@ class MountServer:
             self._staging_parents.add(os.path.dirname(notice.path))
             _staging.recover_in(os.path.dirname(notice.path))
             return
+        if notice.kind == Kind.MISSED:
+            self._miss(notice.member, notice.path, bool(notice.error), "")
+            return
         if notice.kind == Kind.OUTWARD_LINK and not self._is_missed(notice.member, notice.path):
             return
-        if notice.kind == Kind.SECRET and notice.error == SECRET_NEEDED and not self._is_shell:
-            self._miss(plain(describe(notice)))
+        if notice.kind == Kind.SECRET and notice.error == SECRET_NEEDED:
+            self._miss(notice.member, notice.path, False, plain(describe(notice)))
             return
         if notice.kind == Kind.NOT_THAWED and notice.path in self._indexes:
             return  # Git also tries that just to refresh it, and says so itself if it matters.

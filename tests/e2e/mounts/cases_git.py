@@ -56,7 +56,8 @@ def jobs_commit_but_get_no_credentials(world: World) -> None:
     text = start("git status --porcelain; git commit -qam three || :; git stash || :").ends(0, " M .env.local")
     expect("--send .env.local" in text, text)
     equal(shell(world, "cat .env.local; git show HEAD:.env.local").split(), ["KEY=hush", "KEY=none"], "its versions")
-    start("test ! -e .git/HEAD", "--no-git").ends(0)
+    start("cat .env.local; ! git commit -qam lost", "--without=.env.local").ends(0)
+    start("test ! -e .git/config", "--no-git").ends(0)
 
 
 @case
@@ -86,6 +87,7 @@ def jobs_need_a_dotenv_or_name_it(world: World) -> None:
     start("trap 'echo saved; exit' TERM; ls -A; cat .env || :; while :; do sleep 0.1 || :; done").ends(1, "--send .env", "saved")
     for test in ("test -f .env", "ls -A; test -r .env || :"):
         start(test).ends(1, "--send .env")
+    start("test ! -e .env", "--without=.env").ends(0)
     named = (".env", ".aws/config", "../outside/.env", "linked/.env")
     text = start(f"cat {' '.join(named)}", *(f"--send={path}" for path in named)).ends(0, "since you named it")
     equal(text.count("RATE=7"), len(named), f"the files in {text}")

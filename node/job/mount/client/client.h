@@ -41,6 +41,7 @@ struct folder_node {
     bool is_busy;                    // A request that changes its state is under way, so its calls wait.
     bool has_stale_pages;            // in the kernel, perhaps
     bool is_seen;                    // in the listing that is arriving
+    bool is_partial;                 // of a mount, as ENTRY_PARTIAL
     bool was_noted;                  // to the user
     struct folder_listing *listing;  // of a folder
     struct folder_file *file;        // of a file that is open or a draft; else NULL
@@ -79,6 +80,7 @@ enum folder_operation {
     CALL_LOCK,         // owner, opening, flags of LOCK, mode, offset, size, blocks    for a test: mode, offset, size
     CALL_SPACE,        //                                   size, and the free bytes as offset
     CALL_FENCE,        // no node; mode as enum folder_fence, owner as the local rank
+    CALL_PROBE,        // no node; flags of PROBE, and a path with its zero as data    ENOENT: it is no folder
     CALL_ACCESS,       // mode of access(2)
     CALL_COUNT,
 };
@@ -107,6 +109,10 @@ struct folder_call {
     TAILQ_ENTRY(folder_call) link;
 };
 
+// Only the job's own programs end it by a call for a hidden .env file. Git compares each file that it tracks, and
+// fails by itself if it needs the bytes. A visitor is a shell that the user has opened in the running job.
+enum folder_caller_kind { CALLER_JOB, CALLER_GIT, CALLER_VISITOR };
+
 // No callback may call the client, except for folder_client_needs_fence.
 struct folder_client_options {
     struct folder_cache *cache;
@@ -118,7 +124,7 @@ struct folder_client_options {
     // The kernel must drop the node's attributes at once. It drops its pages, or with `ends_name` its name, in the
     // order of these calls, and folder_client_run is told how many it has finished.
     void (*revoke)(void *context, const struct folder_node *node, bool ends_name);
-    bool (*is_from_git)(void *context, const struct folder_call *call);  // NULL: no call is
+    enum folder_caller_kind (*identify_caller)(void *context, const struct folder_call *call);  // NULL: CALLER_JOB
 };
 
 struct folder_client *folder_client_open(const struct folder_client_options *options);

@@ -176,9 +176,9 @@ int folder_call_open(struct folder_client *c, struct folder_call *call)
     if (node->is_detached) return ESTALE;
     if (!S_ISREG(node->entry.mode)) return EISDIR;
     if (folder_is_draft(node)) return open_draft(c, call);
-    // Git compares a file that it tracks, and fails by itself if it needs the bytes.
-    if (node->entry.flags & (ENTRY_DOTENV | ENTRY_EMPTY) && folder_is_from_git(c, call)) {
-        const int result = folder_tell_dotenv(c, call, node, 0);
+    const bool would_lose_bytes = node->entry.flags & ENTRY_EMPTY && folder_caller_of(c, call) == CALLER_GIT;
+    if (node->entry.flags & ENTRY_DOTENV || would_lose_bytes) {
+        const int result = folder_tell_dotenv(c, call, node);
         return result ? result : EACCES;
     }
     const uint32_t flags = choose_open_flags(c, call);

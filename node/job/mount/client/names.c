@@ -67,11 +67,12 @@ static int finish_note(struct folder_client *c, const struct folder_question *q,
 }
 
 // The call waits, or the job could end well before the note has arrived.
-int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct folder_node *node, uint32_t detail)
+int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct folder_node *node)
 {
     struct folder_question q = {.finish = finish_note, .call = call};
-    q.request = (struct folder_message){.type = FOLDER_NOTE, .mode = NOTICE_SECRET, .flags = detail};
+    q.request = (struct folder_message){.type = FOLDER_NOTE, .mode = NOTICE_SECRET};
     if (call->has_told) return 0;
+    if (folder_caller_of(c, call) == CALLER_JOB) q.request.flags = SECRET_NEEDED;
     call->has_told = true;
     return folder_ask_about(c, node, NULL, q);
 }
@@ -80,7 +81,8 @@ int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct
 // its index. All of them get the same answer as at home.
 static bool tests_dotenv(const struct folder_client *c, const struct folder_call *call)
 {
-    return call->found->entry.flags & ENTRY_DOTENV && !call->node->listing->was_read && !folder_is_from_git(c, call);
+    if (!(call->found->entry.flags & ENTRY_DOTENV) || call->node->listing->was_read) return false;
+    return folder_caller_of(c, call) == CALLER_JOB;
 }
 
 int folder_call_lookup(struct folder_client *c, struct folder_call *call)
@@ -90,8 +92,12 @@ int folder_call_lookup(struct folder_client *c, struct folder_call *call)
     if (is_hidden_repository) return ENOENT;
     int result = folder_need_child(c, call, call->node, call->name, &call->found);
     if (result) return result;
-    if (!call->found) return ENOENT;
-    if (tests_dotenv(c, call)) result = folder_tell_dotenv(c, call, call->found, SECRET_NEEDED);
+    if (!call->found) {
+        const struct folder_question probe = {.request = {.type = FOLDER_PROBE, .flags = PROBE_PARTIAL}};
+        if (c->mounts[call->node->mount]->is_partial) (void)folder_ask_about(c, call->node, call->name, probe);
+        return ENOENT;
+    }
+    if (tests_dotenv(c, call)) result = folder_tell_dotenv(c, call, call->found);
     return result ? result : folder_need_attributes(c, call, call->found);
 }
 
@@ -100,7 +106,7 @@ int folder_call_access(struct folder_client *c, struct folder_call *call)
     const struct folder_entry *entry = &call->node->entry;
     if (call->node->is_detached) return ESTALE;
     if (entry->flags & ENTRY_DOTENV && call->mode & R_OK) {
-        const int result = folder_tell_dotenv(c, call, call->node, SECRET_NEEDED);
+        const int result = folder_tell_dotenv(c, call, call->node);
         if (result) return result;
     }
     if (call->mode & W_OK && entry->flags & ENTRY_READ_ONLY) return EROFS;

@@ -13,8 +13,13 @@ struct folder_caller {
 
 // Returns the thread's process; 0: it is unknown. `last` starts zeroed, and saves the look for a repeated thread.
 uint32_t folder_process_of(struct folder_caller *last, pid_t thread);
-bool folder_thread_is_git(pid_t thread);
+// True if it belongs to a shell that the user has opened in the running job.
+bool folder_caller_is_visitor(pid_t thread);
+bool folder_caller_is_git(pid_t thread);
 // Returns the signal that is ending the thread's process; 0: none. A dying process waits for the flushes of its files.
 int folder_end_signal_of(pid_t thread);
+// Tells whether the thread waits in a system call that makes a file without reading an earlier one. Under Yama, only an
+// ancestor of its process gets a yes.
+bool folder_caller_creates(pid_t thread);
 
 #endif

@@ -94,13 +94,20 @@ static void free_mark(void *mark)
 
 static bool reveals(const struct folder_mark *mark, const struct folder_entry *entry)
 {
-    if (!mark || mark->kind == MARK_FIXED || mark->kind == MARK_ABSENT) return false;
+    if (!mark || mark->kind == MARK_FIXED) return false;
     return mark->kind != MARK_COMMITTED || mark->ctime_ns == entry->ctime_ns;
+}
+
+void folder_server_exempt(struct folder_server *s, const char *pattern)
+{
+    folder_append(&s->exempted, pattern, strlen(pattern) + 1);
 }
 
 bool folder_access_is_absent(const struct folder_server *s, const struct folder_host *host, const char *path)
 {
-    return !folder_host_is_own(s, host) && has_mark(s, path, MARK_ABSENT);
+    if (folder_host_is_own(s, host) || !mycel_secret_is_dotenv(strrchr(path, '/') + 1)) return false;
+    const bool is_shown = find_mark(s, path) || folder_access_has_rule_within(s, path);  // as an environment is
+    return !is_shown && folder_patterns_match(&s->exempted, path);
 }
 
 bool folder_access_has_lapsed(const struct folder_server *s, const struct folder_request *r, int fd)
@@ -143,6 +150,7 @@ void folder_access_close(struct folder_server *s)
         free(rule->path);
         free(rule);
     }
+    free(s->exempted.data);
     tdestroy(s->marks, free_mark);
     tdestroy(s->dotenv_ids, free);
     tdestroy(s->secret_ids, free);
@@ -241,7 +249,8 @@ static uint32_t find_lenders_flags(struct folder_server *s, const struct folder_
     const struct folder_rule *rule = folder_access_rule(s, at->path);
     const enum rule_access access = rule ? rule->access : at->watch->access;
     const bool is_gits = is_repository(at) || find_git_rule(at, entry).right == GIT_READ;
-    return access == RULE_READ || is_gits || find_mark(s, at->path) ? ENTRY_READ_ONLY : 0;
+    const bool is_guarded = find_mark(s, at->path) || folder_is_present_in_cache(s, at->path, entry);
+    return access == RULE_READ || is_gits || is_guarded ? ENTRY_READ_ONLY : 0;
 }
 
 // No secret folder may be watched, since lenders could then reach its files.
@@ -327,7 +336,7 @@ static bool is_kept_for_git(const struct folder_server *s, const struct folder_s
 static int refuse_secret(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted, uint32_t flags)
 {
     const bool is_opening = s->request && s->request->message->type == FOLDER_OPEN;
-    const bool is_needed = is_opening && flags & ENTRY_DOTENV && !has_mark(s, at->path, MARK_ABSENT);
+    const bool is_needed = is_opening && flags & ENTRY_DOTENV && !folder_patterns_match(&s->exempted, at->path);
     if (is_opening || (s->request && wanted == RULE_WRITE))
         folder_server_note(s, s->request->host, NOTICE_SECRET, at->path, is_needed ? SECRET_NEEDED : 0);
     return EACCES;

@@ -3,7 +3,9 @@
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
 //             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean,
-//             "shows_git": boolean, "marks": [[path in hex, enum folder_mark_kind, ctime in ns]..]}
+//             "unwatched": [pattern in hex..], "partial": path, "caches": [path..],
+//             "shows_git": boolean, "marks": [[path in hex, enum folder_mark_kind, ctime in ns]..],
+//             "without": [pattern in hex..]}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -111,6 +113,31 @@ static bool add_marks(struct program *p, json_t *rows)
     return true;
 }
 
+static bool add_patterns(struct program *p, const json_t *rows, void (*add)(struct folder_server *, const char *))
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char pattern[PATH_MAX];
+        if (!decode_path(json_string_value(json_array_get(rows, i)), pattern)) return false;
+        add(p->server, pattern);
+    }
+    return true;
+}
+
+static bool add_surroundings(struct program *p, const json_t *settings)
+{
+    const json_t *caches = json_object_get(settings, "caches");
+    const char *partial = json_string_value(json_object_get(settings, "partial"));
+    if (partial && partial[0]) folder_server_mark_partial(p->server, partial);
+    if (!add_patterns(p, json_object_get(settings, "unwatched"), folder_server_unwatch)) return false;
+    if (!add_patterns(p, json_object_get(settings, "without"), folder_server_exempt)) return false;
+    for (size_t i = 0; i < json_array_size(caches); i++) {
+        const char *path = json_string_value(json_array_get(caches, i));
+        if (!path) return false;
+        folder_server_guard_cache(p->server, path);
+    }
+    return true;
+}
+
 static bool add_hosts(struct program *p, json_t *rows)
 {
     for (; p->host_count < json_array_size(rows); p->host_count++) {
@@ -174,6 +201,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
+    if (!add_surroundings(p, settings)) return invalid;
     if (!add_marks(p, json_object_get(settings, "marks"))) return invalid;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);

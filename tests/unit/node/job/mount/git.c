@@ -193,7 +193,7 @@ static void marks_show_single_secrets(void **state)
     mark("d/.env", MARK_NAMED);
     mark(".aws/config", MARK_NAMED);
     mark(".env.test", MARK_COMMITTED);
-    mark(".env.absent", MARK_ABSENT);
+    folder_server_exempt(world.server, "*/.env.[ae]*");
     mark(".env.empty", MARK_EMPTY);
     expect(lender_has(ben, "d/.env", text("value")) && lender_has(ben, ".aws/config", text("value")));
     assert_int_equal(open_file(ben, ".aws/credentials", O_RDONLY, &f), EACCES);
