@@ -15,7 +15,7 @@ enum { REQUESTS_MAX = 64, PATH_SIZE = 256 };
 
 static const char *const guarded[] = {"outside/a", "project/.env", "project/.git/a", "project/fixed/a"};
 static const char *const names[] = {"a",    "b",    "d",   "a",  "HEAD", "logs", "fixed", ".env",
-                                    ".git", "twin", "out", "..", ".", "",  "kept",  "outside"};
+                                    ".git", "twin", "out", "..", ".",    "",     "kept",  "outside"};
 static char top[64];
 
 static const char *inside(const char *name)
@@ -136,8 +136,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     make_files(secret, before);
     snprintf(project, sizeof project, "%s", inside("project"));
     const uint8_t switches = read_u8(&in);
-    struct folder_server *s = folder_server_open(&(struct folder_server_options){
-        .is_alone = switches & 1, .shows_git = switches & 2, .base = project, .kept = "kept", .job = "job", .notify = ignore_notice});
+    struct folder_server *s = folder_server_open(&(struct folder_server_options){.is_alone = switches & 1,
+                                                                                 .shows_git = switches & 2,
+                                                                                 .base = project,
+                                                                                 .kept = "kept",
+                                                                                 .job = "job",
+                                                                                 .notify = ignore_notice});
     check(s);
     folder_server_share(s, project, true);
     folder_server_share(s, inside("project/fixed"), false);

@@ -26,7 +26,7 @@
 #define SNAPSHOT_THAWED   "thawed"
 #define SNAPSHOT_COPIES   "copies"  // beside the snapshot's folder
 #define SNAPSHOT_GIT      "git"
-#define SNAPSHOT_LOCK     "lock"    // in there
+#define SNAPSHOT_LOCK     "lock"  // in there
 
 enum { SNAPSHOT_HASH_BYTES = 20, SNAPSHOT_HASH_DIGITS = 2 * SNAPSHOT_HASH_BYTES, SNAPSHOT_FILE_MAX = 1 << 20 };
 

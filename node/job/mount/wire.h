@@ -82,7 +82,7 @@ enum {
     PROBE_VISITOR = 4,  // The caller belongs to a shell that the user has opened in the running job.
     PROBE_PARTIAL = 8,  // The path lies in a partial mount, which lacks it.
 };
-enum { HELLO_ALONE = 1 };                // The job has no other host.
+enum { HELLO_ALONE = 1 };  // The job has no other host.
 enum { LISTING_FIRST = 1, LISTING_LAST = 2 };
 
 // Events that the job's command explains to its user (python/mycel/_ranks/_mount_server.py).
@@ -92,19 +92,19 @@ enum folder_notice {
     NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
     NOTICE_SECRET,        // A host was denied a secret. The error is SECRET_NEEDED or 0.
     // From here on, only the server makes them.
-    NOTICE_MISSED,        // A host has probed a file that exists, or listed a folder. The error has the flags.
-    NOTICE_STAGING,       // The path is a new staging folder.
-    NOTICE_MOVED,         // The user has moved a mount to the second path.
-    NOTICE_THAWED,        // A host has changed a frozen file, which is live from now on.
-    NOTICE_NOT_THAWED,    // It has tried that, but the live path differs from the snapshot.
-    NOTICE_CONFLICT,      // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
-    NOTICE_DISPLACED,     // A host's save has replaced another program's bytes. The second path has those.
-    NOTICE_UNFINISHED,    // An unfinished file is at its path. The second path has the version before it.
-    NOTICE_UNPUBLISHED,   // A file hasn't taken its path. These three forbid the status 0. ECANCELED: it had,
-                          // provisionally, and the version before it is back.
-    NOTICE_APPENDED,      // A host goes on writing a file that an earlier attempt has put back.
-    NOTICE_SUPPLANTED,    // Hosts have changed a moved mount, and another folder has its path.
-    NOTICE_NOT_SAVED,     // These four end the job.
+    NOTICE_MISSED,       // A host has probed a file that exists, or listed a folder. The error has the flags.
+    NOTICE_STAGING,      // The path is a new staging folder.
+    NOTICE_MOVED,        // The user has moved a mount to the second path.
+    NOTICE_THAWED,       // A host has changed a frozen file, which is live from now on.
+    NOTICE_NOT_THAWED,   // It has tried that, but the live path differs from the snapshot.
+    NOTICE_CONFLICT,     // A host's version of a file has lost, and differs. ESTALE: its beginning was overwritten.
+    NOTICE_DISPLACED,    // A host's save has replaced another program's bytes. The second path has those.
+    NOTICE_UNFINISHED,   // An unfinished file is at its path. The second path has the version before it.
+    NOTICE_UNPUBLISHED,  // A file hasn't taken its path. These three forbid the status 0. ECANCELED: it had,
+                         // provisionally, and the version before it is back.
+    NOTICE_APPENDED,     // A host goes on writing a file that an earlier attempt has put back.
+    NOTICE_SUPPLANTED,   // Hosts have changed a moved mount, and another folder has its path.
+    NOTICE_NOT_SAVED,    // These four end the job.
     NOTICE_NOT_LISTED,
     NOTICE_BAD_COPY,  // of a frozen file
     NOTICE_BAD_REQUEST,

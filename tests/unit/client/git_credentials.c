@@ -1,6 +1,7 @@
 // The masks for Git's credentials.
 #include "client/git_credentials.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,7 +30,8 @@ static void settings_lose_only_their_credentials(void **state)
     };
     static const char harmless[] = "[user]\n\temail = a@b.org\n\tsigningKey = 1\n# a token\n[branch \"token\"]\n"
                                    "\turl = ssh://git@host/a\n\turl = git@host:a\n\turl = https://host/@a\n";
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) expect_masked(mycel_git_mask_config, rows[i][0], rows[i][1]);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        expect_masked(mycel_git_mask_config, rows[i][0], rows[i][1]);
     expect_masked(mycel_git_mask_config, harmless, harmless);
     expect_masked(mycel_git_mask_urls, "A <a@b> 1\tpull https://me:s3@host/a http://s3@h: done\n",
                   "A <a@b> 1\tpull https://*****@host/a http://**@h: done\n");
@@ -38,14 +40,32 @@ static void settings_lose_only_their_credentials(void **state)
 // The buffer has the text's size, so the sanitizer sees any step beyond it.
 static void no_surroundings_uncover_a_login(void **state)
 {
-    static const char *const pieces[] = {"[", "]", "\"", "\\", "\n", "\r", " ", "#", "=", "@", ":", "/", "://", "ssh",
-                                         "credential", "key", "\xef\xbb\xbf", "https://me:S@host/"};
+    static const char *const pieces[] = {"[",
+                                         "]",
+                                         "\"",
+                                         "\\",
+                                         "\n",
+                                         "\r",
+                                         " ",
+                                         "#",
+                                         "=",
+                                         "@",
+                                         ":",
+                                         "/",
+                                         "://",
+                                         "ssh",
+                                         "credential",
+                                         "key",
+                                         "\xef\xbb\xbf",
+                                         "https://me:S@host/"};
     for (uint64_t seed = 0; seed < 20000; seed++) {
         struct rng rng = rng_from(seed, 0);
         char joined[512] = "";
-        for (uint64_t left = rng_u64(&rng) % 24; left; left--)
-            strcat(joined, pieces[rng_u64(&rng) % (sizeof pieces / sizeof *pieces)]);
-        const size_t size = strlen(joined);
+        size_t size = 0;
+        for (uint64_t left = rng_below(&rng, 24); left; left--) {
+            const char *piece = pieces[rng_below(&rng, sizeof pieces / sizeof *pieces)];
+            size += (size_t)snprintf(joined + size, sizeof joined - size, "%s", piece);
+        }
         char *text = memcpy(malloc(size + !size), joined, size);
         (seed % 2 ? mycel_git_mask_config : mycel_git_mask_urls)(text, size);
         if (memchr(text, 'S', size)) fail_msg("seed %d leaves a password in %s", (int)seed, joined);

@@ -120,8 +120,8 @@ static int install(const struct folder_spot *to, struct slice bytes, const struc
 {
     char name[NAME_MAX + 1];
     snprintf(name, sizeof name, STAGING_PREFIX "index-%ld", (long)getpid());
-    const int fd = openat(to->folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-                          st->st_mode & DEFFILEMODE);
+    const int fd =
+        openat(to->folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, st->st_mode & DEFFILEMODE);
     if (fd < 0) return errno;
     const enum core_err err = file_write_at(fd, bytes, 0);
     int error = err == CORE_ERR_NO_SPACE ? ENOSPC : EIO;

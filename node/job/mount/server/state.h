@@ -63,8 +63,8 @@ struct folder_watch {
     uint64_t shown_id;  // for the hosts; it differs for a frozen folder
     enum rule_access access;
     unsigned git_depth;  // 1: it is a Git folder (git.h); 2: it lies right in one, and so on; 0: neither
-    uint64_t hosts;  // a bit for each that has listed it
-    void *changes;   // by name
+    uint64_t hosts;      // a bit for each that has listed it
+    void *changes;       // by name
     TAILQ_ENTRY(folder_watch) link;
 };
 
@@ -83,7 +83,7 @@ struct folder_snapshot {
     struct folder_frozen *top;  // the project, which is an ordinary folder; NULL: nothing is frozen
     void *by_path;
     int copies, git_copies, thawed, void_folder;  // descriptors
-    uint64_t taken_bytes;             // of the file `thawed`
+    uint64_t taken_bytes;                         // of the file `thawed`
 };
 
 enum folder_thaw { THAW_TO_WRITE, THAW_TO_APPEND, THAW_TO_CREATE, THAW_TO_REMOVE, THAW_TO_MOVE };
@@ -148,7 +148,7 @@ struct folder_handle {
     struct folder_host *host;
     int fd;
     bool is_writable;
-    bool may_write;                      // by the rules, even if it is open only for reading
+    bool may_write;  // by the rules, even if it is open only for reading
     enum folder_mask mask;
     bool is_name_synced;                 // Its folder has been synced since it has got its path.
     bool extends_restored;               // Its next write causes NOTICE_APPENDED.
@@ -210,8 +210,8 @@ struct folder_server {
     TAILQ_HEAD(, folder_wait) waits;
     STAILQ_HEAD(, folder_rule) rules;
     void *rules_by_path;
-    void *marks;       // by path
-    void *dotenv_ids;  // of the secrets that are .env files
+    void *marks;                    // by path
+    void *dotenv_ids;               // of the secrets that are .env files
     void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name, or a new index's.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
@@ -224,11 +224,11 @@ struct folder_server {
     void *restored;                                // by path
     struct folder_removal removals[REMOVALS_MAX];  // a ring of the latest ones
     uint64_t removal_count;
-    struct writer unwatched;  // patterns, each with its zero
-    struct writer exempted;   // the same
-    struct writer caches;     // mounts, each with its zero
-    int64_t caches_ns;        // Their files from before this time are read-only.
-    char *partial_mount;      // NULL: none
+    struct writer unwatched;            // patterns, each with its zero
+    struct writer exempted;             // the same
+    struct writer caches;               // mounts, each with its zero
+    int64_t caches_ns;                  // Their files from before this time are read-only.
+    char *partial_mount;                // NULL: none
     LIST_HEAD(, folder_handle) drafts;  // the wanted ones
     SLIST_HEAD(, folder_stage) stages;
     uint64_t numbered_names;        // so far

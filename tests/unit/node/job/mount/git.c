@@ -30,7 +30,8 @@ static void mark(const char *name, enum folder_mark_kind kind)
 {
     struct stat st = {0};
     (void)stat(join(world.project, name), &st);
-    folder_server_mark(world.server, join(world.project, name), kind, st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec);
+    folder_server_mark(world.server, join(world.project, name), kind,
+                       st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec);
 }
 
 static void expect_unwritable(const char *path)
@@ -38,10 +39,10 @@ static void expect_unwritable(const char *path)
     struct opened f;
     struct stat before = {0}, after = {0};
     (void)lstat(join(world.project, path), &before);
-    const bool has_changed = !open_file(ben, path, O_WRONLY | O_CREAT | O_TRUNC, &f) ||
-                             !change_name(ben, renaming, "own", path) || !link_on(ben, "own", path) ||
-                             !change_name(ben, linking, path, NULL) || !change_name(ben, making, path, NULL) ||
-                             !change_name(ben, removal, path, NULL) || !change_name(ben, renaming, path, "moved");
+    bool has_changed = !open_file(ben, path, O_WRONLY | O_CREAT | O_TRUNC, &f);
+    has_changed |= !change_name(ben, renaming, "own", path) || !link_on(ben, "own", path);
+    has_changed |= !change_name(ben, linking, path, NULL) || !change_name(ben, making, path, NULL);
+    has_changed |= !change_name(ben, removal, path, NULL) || !change_name(ben, renaming, path, "moved");
     (void)lstat(join(world.project, path), &after);
     if (has_changed || memcmp(&before.st_ctim, &after.st_ctim, sizeof after.st_ctim)) fail_msg("%s has changed", path);
 }
@@ -218,8 +219,10 @@ static void marks_show_single_secrets(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        IN_WORLD(lenders_write_only_gits_data),   IN_WORLD(no_link_or_folder_moves_into_a_repository),
-        IN_WORLD(lenders_complete_no_repository), IN_WORLD(credentials_stay_at_home),
+        IN_WORLD(lenders_write_only_gits_data),
+        IN_WORLD(no_link_or_folder_moves_into_a_repository),
+        IN_WORLD(lenders_complete_no_repository),
+        IN_WORLD(credentials_stay_at_home),
         IN_WORLD(marks_show_single_secrets),
         IN_WORLD(only_a_harmless_index_takes_its_path),
         cmocka_unit_test(no_damage_lets_a_bad_path_pass),

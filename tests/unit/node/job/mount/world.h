@@ -438,8 +438,8 @@ static inline void job_begin(uint32_t lenders, uint64_t cache_bytes)
         struct lender *l = memset(&world.lenders[i], 0, offsetof(struct lender, cached));
         l->at_server = folder_server_add_host(world.server, name, 1);
         l->cache = folder_cache_open(join(world.top, name), cache_bytes);
-        l->client = folder_client_open(&(struct folder_client_options){l->cache, rng_u64(&world.rng), l, on_answer,
-                                                                       is_interrupted, has_process_ended, on_revoke, NULL});
+        l->client = folder_client_open(&(struct folder_client_options){
+            l->cache, rng_u64(&world.rng), l, on_answer, is_interrupted, has_process_ended, on_revoke, NULL});
     }
     for (uint32_t i = 0; i < lenders; i++)
         while (!folder_client_mount(world.lenders[i].client, 0)) step();
