@@ -9,6 +9,7 @@ import hashlib
 import os
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import NamedTuple
 
 from mycel._base import _secret_files
@@ -68,11 +69,6 @@ def _name_xdg_folder() -> str:
     return os.path.join(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "git")
 
 
-def _has_secret_name(path: str) -> bool:
-    *folders, name = path.split("/")
-    return _secret_files.is_name(name) or any(one.startswith(".") and _secret_files.is_name(one) for one in folders)
-
-
 def _is_blob(content: bytes, digits: str) -> bool:
     algorithm = "sha1" if len(digits) == 40 else "sha256"
     return hashlib.new(algorithm, b"blob %d\0" % len(content) + content).hexdigest() == digits
@@ -84,6 +80,7 @@ class Git:
     def __init__(self, mounts: Mounts, is_shown: bool) -> None:
         self._mounts, self.is_shown = mounts, is_shown
         self.project = os.path.realpath(_environment.find_project() or ".")
+        self._search: Future[dict[str, str]] | None = None
         found = find_repository(self.project)
         is_named = bool(found and found.common in mounts.folders)  # --mount .git:ro overrides --no-git.
         self.repository = found if is_named or (is_shown and mounts.holds(self.project)) else None
@@ -122,18 +119,28 @@ class Git:
             settings.append(Setting(file, key, value))
         return settings
 
-    @functools.cached_property
-    def tracked_secrets(self) -> dict[str, str]:
-        """The blobs of the tracked files that have a secret's name, by their paths."""
-        if not self.repository:
-            return {}
+    def _find_tracked_secrets(self) -> dict[str, str]:
         rows = self._ask("ls-files", "--stage", "-z", "--recurse-submodules") or self._ask("ls-files", "--stage", "-z")
+        names = set("/".join(rows).replace("\t", "/").split("/"))  # A row has a mode, a hash, a stage, a tab and a path.
+        secret_names = {name for name in names if " " not in name and _secret_files.is_name(name)}
         blobs = {}
-        for row in rows:
+        for row in rows if secret_names else ():
             facts, _, path = row.partition("\t")
-            if _has_secret_name(path):
+            *folders, name = path.split("/")
+            if name in secret_names or any(one.startswith(".") for one in secret_names.intersection(folders)):
                 blobs[f"{self.project}/{path}"] = facts.split()[1]
         return blobs
+
+    def _begin_search(self) -> None:
+        """Searches while the job waits for its places."""
+        if self.repository and not self._search:
+            self._search = ThreadPoolExecutor(1).submit(self._find_tracked_secrets)
+
+    @property
+    def tracked_secrets(self) -> dict[str, str]:
+        """The blobs of the tracked files that have a secret's name, by their paths."""
+        self._begin_search()
+        return self._search.result() if self._search else {}
 
     def find_committed_secrets(self) -> Iterator[tuple[str, int]]:
         """Yields the tracked secrets whose very bytes are in the repository, each with its ctime."""
@@ -172,8 +179,9 @@ class Git:
                 paths += [entry.path for entry in entries if entry.is_symlink()]
         return list(map(os.path.realpath, paths))
 
-    def mount_hooks(self) -> None:
-        """Adds the folder of core.hooksPath for lenders, whose Git would skip a missing hook in silence."""
+    def prepare_for_lenders(self) -> None:
+        """Adds the folder of core.hooksPath, since their Git would skip a missing hook in silence."""
+        self._begin_search()
         for folder in filter(_environment.may_mount_unasked, self._list_values("core.hookspath")[-1:]):
             if self.repository and not _secret_files.describe(folder):
                 self._mounts.add_tool(folder)

@@ -58,6 +58,6 @@ def save(snapshot_folder: str, repository: Repository | None) -> None:
                 continue
             # Git compares the files' times with the index's.
             mtime_ns = os.stat(path if os.path.exists(path) else repository.common).st_mtime_ns
-            files.append(_snapshot.File(_snapshot.FROZEN, stat.S_IFREG | 0o644, len(content), mtime_ns,
-                                        _snapshot.place_copy(folder, content), os.path.relpath(path, repository.common)))
+            digits, inside = _snapshot.place_copy(folder, content), os.path.relpath(path, repository.common)
+            files.append(_snapshot.File(_snapshot.FROZEN, stat.S_IFREG | 0o644, len(content), mtime_ns, digits, inside))
     _snapshot.save(folder, _snapshot.Snapshot(repository.common, files))

@@ -345,7 +345,7 @@ class CommandPayload(Payload):
         if withheld:
             self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "
                                        "a machine; --env NAME passes one"))
-        options.git.mount_hooks()
+        options.git.prepare_for_lenders()
         self.tools = Tools(options)
         self.mounts.add_known_caches()
         self.tools.apply_findings(findings)

@@ -6,10 +6,9 @@ import signal
 import subprocess
 
 from harness import Peer, World, await_lending, case, equal, expect, files_with, until
-from support.git_projects import shell
 from support.gpu_hosts import GIB, GpuHost
-from support.mounts import allow_mounts
-from support.rank_jobs import Job, hand_over, lends, mesh, stand_in, write
+from support.mounts import allow_mounts, shell
+from support.rank_jobs import Job, lends, mesh, stand_in, write
 
 COVERS = ("node/job/mount", "tools/job", "node/job", "python/mycel/_ranks")
 MAIN_CASES = ("results_thaw_their_files",)
@@ -179,8 +178,8 @@ def the_starter_keeps_its_rights_and_its_secrets(world: World) -> None:
     """Its command opens secret files and writes outside of the project. No secret is copied, or reaches a lender."""
     anna, start = begin(world)
     make_project(world)
-    shell(world, f"touch .env; git add .env; git commit -qm two; echo hidden-value >.env; {world.path('python/bin/python')} "
-                 "-m venv --without-pip env; echo installed >env/lib/module.py")
+    shell(world, "touch .env; git add .env; git commit -qm two; echo hidden-value >.env; "
+                 f"{world.path('python/bin/python')} -m venv --without-pip env; echo installed >env/lib/module.py")
     outside = world.path("lab/anna/outside")
     look = f"cat .env; id -u >{outside}; echo hidden-value >token; stat -fc 'in %T' . env"
     hidden = "bwrap", "--dev-bind", "/", "/", "--ro-bind", "/dev/null", "/dev/fuse"  # as for a machine's other GPUs

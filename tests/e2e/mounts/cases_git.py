@@ -3,8 +3,7 @@ import os
 import pathlib
 
 from harness import World, case, equal, expect
-from support.git_projects import shell
-from support.mounts import allow_mounts
+from support.mounts import allow_mounts, shell
 from support.rank_jobs import Job, hand_over, mesh, stand_in, write
 
 COVERS = ("node/job/mount", "client/git_credentials.c", "python/mycel/_ranks")
@@ -49,8 +48,9 @@ def jobs_commit_but_get_no_credentials(world: World) -> None:
             if (echo >>$path); then exit 9; fi
         done""").ends(0, "clean::", "https://example.org/a.git", "RATE=1", "--no-git", "may not change .git/config")
     expect("hush" not in text and "looked for" not in text, text)
-    equal(shell(world, "git fsck --no-dangling; git log -1 --format=%an --name-status; git -C library log -1 --format=%s").split(),
-          ["Anna", "Work", "M", "model", "inner"], "the job's commits")
+    logs = shell(world, "git log -1 --format=%an --name-status; git -C library log -1 --format=%s")
+    equal(shell(world, "git fsck --no-dangling"), "", "the repository's faults")
+    equal(logs.split(), ["Anna", "Work", "M", "model", "inner"], "the job's commits")
 
     shell(world, "echo KEY=hush >.env.local; echo 3 >model")
     text = start("git status --porcelain; git commit -qam three || :; git stash || :").ends(0, " M .env.local")
@@ -66,7 +66,8 @@ def worktrees_and_submodules_are_projects(world: World) -> None:
     start = begin(world)
     shell(world, """
         git config --global user.name Anna; git config --global user.email anna@example.org
-        git config --global index.version 4; git init -q --object-format=sha256 ../main; git -C ../main commit -q --allow-empty -m one; git -C ../main worktree add -q ../project""")
+        git config --global index.version 4; git init -q --object-format=sha256 ../main
+        git -C ../main commit -q --allow-empty -m one; git -C ../main worktree add -q ../project""")
     script = "echo 1 >model; git add model; git commit -qm two; if git config core.pager evil; then exit 9; fi"
     start(script).ends(0)
     equal(shell(world, "git status --porcelain; git log -1 --format=%s"), "two", "the worktree's commit")
@@ -84,7 +85,8 @@ def jobs_need_a_dotenv_or_name_it(world: World) -> None:
         write(world, name, "RATE=7")
     os.symlink("settings", world.path("project/linked/.env"))
     start("ls -lA; find . -size +0 || :; du -a || :; test -f .env; cat .env.example; ! cat .netrc").ends(0)
-    start("trap 'echo saved; exit' TERM; ls -A; cat .env || :; while :; do sleep 0.1 || :; done").ends(1, "--send .env", "saved")
+    saving = "trap 'echo saved; exit' TERM; ls -A; cat .env || :; while :; do sleep 0.1 || :; done"
+    start(saving).ends(1, "--send .env", "saved")
     for test in ("test -f .env", "ls -A; test -r .env || :"):
         start(test).ends(1, "--send .env")
     start("test ! -e .env", "--without=.env").ends(0)

@@ -35,7 +35,8 @@ def mounted_projects_are_read_and_written(world: World) -> None:
     """A lender sees the project and Hugging Face's cache, but no secrets and nothing outside."""
     _, start = begin(world)
     hub = "../lab/anna/.cache/huggingface"
-    for name in ("config.yaml", "data/a", ".netrc", "../elsewhere/b", f"{hub}/token", f"{hub}/hub/models--a--b/weights"):
+    for name in ("config.yaml", "data/a", ".netrc", "../elsewhere/b", f"{hub}/token",
+                 f"{hub}/hub/models--a--b/weights"):
         write(world, name, "text")
     hand_over(world, world.folder)
     os.symlink("../elsewhere", world.path("project/outward"))
