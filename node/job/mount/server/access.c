@@ -208,7 +208,8 @@ static void remember_secret(struct folder_server *s, const struct folder_spot *a
 
 static struct git_rule find_git_rule(const struct folder_spot *at, const struct folder_entry *entry)
 {
-    return folder_git_rule(at->path, at->watch->git_depth, S_ISDIR(entry->mode));
+    const unsigned depth = at->watch ? at->watch->git_depth : 0;  // A mount's own folder lies in no watch.
+    return folder_git_rule(at->path, depth, S_ISDIR(entry->mode));
 }
 
 static bool is_repository(const struct folder_spot *at)
@@ -239,7 +240,6 @@ static uint32_t find_lenders_flags(struct folder_server *s, const struct folder_
                                    const struct folder_entry *entry)
 {
     const bool is_secret_here = is_secret(s, at, entry);
-    // A committed file's other names are as harmless as it is.
     if (is_secret_here && !is_shown_by_mark(s, at, entry)) remember_secret(s, at);
     if (is_secret_here || has_id(&s->secret_ids, entry->id)) {
         const bool is_dotenv = S_ISREG(entry->mode) && has_id(&s->dotenv_ids, entry->id);
