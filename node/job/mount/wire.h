@@ -91,7 +91,7 @@ enum folder_notice {
     NOTICE_OUTWARD_LINK,  // A host has followed a link that leaves the mounts.
     NOTICE_STILL_OPEN,    // A draft stayed private at a fence.
     NOTICE_REFUSED,       // An operation doesn't work in a mount. The error is an enum folder_refusal.
-    NOTICE_SECRET,        // A host was denied a secret. The error is SECRET_NEEDED or 0. Only the server makes the rest.
+    NOTICE_SECRET,        // A host was denied a secret; the error may be SECRET_NEEDED. The rest are the server's.
     NOTICE_MISSED,        // A host has probed a file that exists, or listed a folder. The error has the flags.
     NOTICE_STAGING,       // The path is a new staging folder.
     NOTICE_MOVED,         // The user has moved a mount to the second path. Without one: a new folder serves.

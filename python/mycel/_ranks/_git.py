@@ -121,7 +121,7 @@ class Git:
 
     def _find_tracked_secrets(self) -> dict[str, str]:
         rows = self._ask("ls-files", "--stage", "-z", "--recurse-submodules") or self._ask("ls-files", "--stage", "-z")
-        names = set("/".join(rows).replace("\t", "/").split("/"))  # A row has a mode, a hash, a stage, a tab and a path.
+        names = set("/".join(rows).replace("\t", "/").split("/"))  # Each has three facts, a tab and a path.
         secret_names = {name for name in names if " " not in name and _secret_files.is_name(name)}
         blobs = {}
         for row in rows if secret_names else ():

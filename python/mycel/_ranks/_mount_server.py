@@ -83,7 +83,8 @@ class MountServer:
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
                         "routes": _list_routes(options.mounts),
-                        "has_own_host": has_own_host, "partial": options.mounts.partial, "caches": options.mounts.caches,
+                        "has_own_host": has_own_host,
+                        "partial": options.mounts.partial, "caches": options.mounts.caches,
                         "unwatched": [os.fsencode(text).hex() for text in self._payload.unwatched.texts]
                         if self._payload else [], "shows_git": options.git.is_shown,
                         "marks": [] if self._clients[-1].is_local else _marks.list_marks(options),
