@@ -5,7 +5,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
@@ -15,19 +14,10 @@
 #include "node/job/mount/wire.h"
 #include "node/sandbox/overlay.h"
 
-// Linux ignores RLIMIT_LOCKS, but all descendants inherit it (python/mycel/_ranks/_overlay.py).
-enum { VISITORS_LOCK_LIMIT = 1000000007 };
-
 struct probes {
     struct lower_layer *lower;
     int device, mark, client;
 };
-
-static bool is_visitor(pid_t thread)
-{
-    struct rlimit limit;
-    return thread && prlimit(thread, RLIMIT_LOCKS, NULL, &limit) == 0 && limit.rlim_cur == VISITORS_LOCK_LIMIT;
-}
 
 static bool ask_starter(void *context, const struct lower_question *question)
 {
@@ -35,7 +25,7 @@ static bool ask_starter(void *context, const struct lower_question *question)
     struct stat mark;
     if (fstat(p->mark, &mark) || !mark.st_size) return false;
     uint8_t flags = question->is_listing ? PROBE_LISTING : 0, is_folder = 0;
-    if (is_visitor(question->thread)) flags |= PROBE_VISITOR;
+    if (folder_caller_is_visitor(question->thread)) flags |= PROBE_VISITOR;
     if (!question->is_listing && folder_caller_creates(question->thread)) flags |= PROBE_WRITER;
     const struct iovec packet[] = {{&flags, 1}, {(char *)question->path, strlen(question->path)}};
     // Without the client, the supervisor is about to kill the caller, which mustn't take the path for missing meanwhile.

@@ -285,9 +285,10 @@ class Attempt:
             self._miss(f"rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
                        f"machine has: add {_remedies.name_flags(shown)}. --without {shown} lets the rank go on")
 
-    def _judge_miss(self, host: str, path: str, is_visitor: bool) -> None:
+    def _judge_miss(self, host: str, path: str, is_visitor: bool, text: str) -> None:
         """Ends the job for a path that a lender lacks. A shell or a notebook has its user, and a state to lose."""
-        text = _misses.describe(host, path, self._job.payload) if self._job.payload and self._started else ""
+        if not text and self._job.payload and self._started:
+            text = _misses.describe(host, path, self._job.payload)
         if not text:
             return
         with contextlib.suppress(OSError):  # This machine's ranks may have made a library's file meanwhile.

@@ -45,6 +45,7 @@ class Surroundings:
     runs_once: bool = False
     tool_folders: list[str] = dataclasses.field(default_factory=list)  # for a PATH that isn't the starter's
     uv_shim: str = ""  # of _uv.py
+    git_variables: dict[str, str] = dataclasses.field(default_factory=dict)  # of _git.py
 
 
 def _is_unchanged(path: str, entry: Entry | None) -> bool:
@@ -206,7 +207,7 @@ class Mirror:
         if not around.has_network:
             offline = {name: value for name, value in _launch_libraries.VARIABLES.items() if name.endswith("_OFFLINE")}
             without_network = offline | {"WANDB_MODE": "offline"}
-        variables = without_network | paths | own | around.variables
+        variables = without_network | paths | own | around.git_variables | around.variables
         if around.uv_shim:
             variables["PATH"] = f"{self._scratch}/bin:{variables.get('PATH', os.environ['PATH'])}"
         return variables

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from mycel._base._program import program
-from mycel._ranks import _fences, _paths, _staging
+from mycel._ranks import _fences, _marks, _paths, _staging
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import plain
 from mycel._ranks._log import log
-from mycel._ranks._mount_notices import Kind, Notice, describe
+from mycel._ranks._mount_notices import SECRET_NEEDED, Kind, Notice, describe
 from mycel._ranks._mounts import Mounts
 from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
@@ -50,20 +50,23 @@ class MountServer:
     """The server's process.
 
     `payload` tells which paths the lenders lack. `fail` gets the cause if the server ends the job. `miss` gets
-    a host, a path that it has looked for outside of the mounts, and whether a visiting shell has done so.
+    a host, a path that it has looked for outside of the mounts, and whether a visiting shell has done so. For a
+    secret in the mounts, it also gets the message.
     """
 
     def __init__(self, clients: list[Client], restored: Restored, payload: Payload | None,
-                 fail: Callable[[str], None], miss: Callable[[str, str, bool], None]) -> None:
+                 fail: Callable[[str], None], miss: Callable[[str, str, bool, str], None]) -> None:
         self.faults: dict[Kind, str] = {}  # the first text of each kind that forbids the status 0
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
         self._miss = miss
+        self._indexes: list[str] = []
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
+        self._indexes = [f"{folder}/index" for folder in options.git.repository or ()]
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
         hosts = []
@@ -80,9 +83,12 @@ class MountServer:
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
                         "routes": _list_routes(options.mounts),
-                        "has_own_host": has_own_host, "partial": options.mounts.partial, "caches": options.mounts.caches,
+                        "has_own_host": has_own_host,
+                        "partial": options.mounts.partial, "caches": options.mounts.caches,
                         "unwatched": [os.fsencode(text).hex() for text in self._payload.unwatched.texts]
-                        if self._payload else []}
+                        if self._payload else [], "shows_git": options.git.is_shown,
+                        "marks": [] if self._clients[-1].is_local else _marks.list_marks(options),
+                        "without": [os.fsencode(text).hex() for text in options.without]}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
                 pass_fds=[listener.fileno(), *(descriptor for descriptor, _, _ in hosts)])
@@ -124,10 +130,15 @@ class MountServer:
             _staging.recover_in(os.path.dirname(notice.path))
             return
         if notice.kind == Kind.MISSED:
-            self._miss(notice.member, notice.path, bool(notice.error))
+            self._miss(notice.member, notice.path, bool(notice.error), "")
             return
         if notice.kind == Kind.OUTWARD_LINK and not self._is_missed(notice.member, notice.path):
             return
+        if notice.kind == Kind.SECRET and notice.error == SECRET_NEEDED:
+            self._miss(notice.member, notice.path, False, plain(describe(notice)))
+            return
+        if notice.kind == Kind.NOT_THAWED and notice.path in self._indexes:
+            return  # Git also tries that just to refresh it, and says so itself if it matters.
         if notice.kind == Kind.APPENDED:
             self.appended.add(notice.path)
             text = self._restored.describe_append(notice.member, notice.path)

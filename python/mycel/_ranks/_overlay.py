@@ -5,7 +5,7 @@ import resource
 
 FOLDER = "/task/.overlay"
 MARK, UPPER, MERGED = f"{FOLDER}/mark", f"{FOLDER}/upper", f"{FOLDER}/merged"
-RLIMIT_LOCKS, VISITORS_LOCK_LIMIT = 10, 1000000007  # as in node/job/mount_probes.c
+RLIMIT_LOCKS, VISITORS_LOCK_LIMIT = 10, 1000000007  # as in node/job/mount/fuse/callers.c
 
 
 def is_mounted() -> bool:

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterator
 from py_compile import PycInvalidationMode
 
-from mycel._base import _version
+from mycel._base import _secret_files, _version
 from mycel._base._library import library
 from mycel._mesh import Mesh
 from mycel._ranks import _caches, _environment, _settings, _transfer
@@ -134,7 +134,8 @@ class Payload:
 
         searched = []
         for path in itertools.chain(*code.values(), *named.values()):
-            if path.is_file() and not self.mounts.holds(str(path)):
+            is_named_secret = str(path) in self._list_sent() and _secret_files.describe_sent(path)
+            if path.is_file() and not self.mounts.holds(str(path)) and not is_named_secret:
                 searched.append(path)
         _launch_secrets.refuse_tokens(searched)
         self.warnings: list[str] = []
@@ -235,7 +236,8 @@ class Payload:
     def settings(self) -> dict[str, str]:
         """The copies of libraries' settings, by their paths."""
         texts = _settings.collect()
-        return {path: text for path, text in texts.items() if self.lacks(path) and not self.mounts.holds(path)}
+        texts = {path: text for path, text in texts.items() if self.lacks(path) and not self.mounts.holds(path)}
+        return texts | (self._options.git.copy_settings() if self.mounts else {})
 
     @functools.cached_property
     def unwatched(self) -> Patterns:
@@ -295,6 +297,7 @@ class Payload:
                 "path_variables": _launch_hub.variables() | _caches.collect_variables(),
                 "variables": shared | dict(reach.env), "unsent_variables": _environment.list_users_variables(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
+                "git_variables": self._options.git.list_variables(is_lender=True),
                 "caches": _caches.list_dropped(), "root_files": list(filter(os.path.isfile, _list_root())),
                 "settings": {self._relocate(path): text for path, text in self.settings.items()}}
 
@@ -341,6 +344,7 @@ class CommandPayload(Payload):
         if withheld:
             self.warnings.append(Alert(f"note: other hosts don't get {', '.join(withheld)}, since such names describe "
                                        "a machine; --env NAME passes one"))
+        options.git.prepare_for_lenders()
         self.tools = Tools(options)
         self.mounts.add_known_caches()
         self.tools.apply_findings(findings)

@@ -1,5 +1,7 @@
 // The client's calls about names and attributes.
+#include <fnmatch.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "core/path.h"
 #include "node/job/mount/client/state.h"
@@ -56,17 +58,60 @@ int folder_need_child(struct folder_client *c, struct folder_call *call, struct 
     return *child && (*child)->is_busy ? CALL_WAITS : 0;
 }
 
+static int finish_note(struct folder_client *c, const struct folder_question *q, const struct folder_message *reply)
+{
+    (void)c;
+    (void)q;
+    (void)reply;
+    return CALL_WAITS;
+}
+
+// The call waits, or the job could end well before the note has arrived.
+int folder_tell_dotenv(struct folder_client *c, struct folder_call *call, struct folder_node *node)
+{
+    struct folder_question q = {.finish = finish_note, .call = call};
+    q.request = (struct folder_message){.type = FOLDER_NOTE, .mode = NOTICE_SECRET};
+    if (call->has_told) return 0;
+    if (folder_caller_of(c, call) == CALLER_JOB) q.request.flags = SECRET_NEEDED;
+    call->has_told = true;
+    return folder_ask_about(c, node, NULL, q);
+}
+
+// A walk's stat looks like a test by name, so only one that no listing can have caused counts. Git has its names from
+// its index. All of them get the same answer as at home.
+static bool tests_dotenv(const struct folder_client *c, const struct folder_call *call)
+{
+    if (!(call->found->entry.flags & ENTRY_DOTENV) || call->node->listing->was_read) return false;
+    return folder_caller_of(c, call) == CALLER_JOB;
+}
+
 int folder_call_lookup(struct folder_client *c, struct folder_call *call)
 {
     // Libraries that log the project's commit expect that it may be missing, but not that it is forbidden.
     const bool is_hidden_repository = call->node->entry.flags & ENTRY_DENIED && strcmp(call->node->name, ".git") == 0;
     if (is_hidden_repository) return ENOENT;
-    const int result = folder_need_child(c, call, call->node, call->name, &call->found);
+    int result = folder_need_child(c, call, call->node, call->name, &call->found);
     if (result) return result;
-    if (call->found) return folder_need_attributes(c, call, call->found);
-    const struct folder_question probe = {.request = {.type = FOLDER_PROBE, .flags = PROBE_PARTIAL}};
-    if (c->mounts[call->node->mount]->is_partial) (void)folder_ask_about(c, call->node, call->name, probe);
-    return ENOENT;
+    if (!call->found) {
+        const struct folder_question probe = {.request = {.type = FOLDER_PROBE, .flags = PROBE_PARTIAL}};
+        if (c->mounts[call->node->mount]->is_partial) (void)folder_ask_about(c, call->node, call->name, probe);
+        return ENOENT;
+    }
+    if (tests_dotenv(c, call)) result = folder_tell_dotenv(c, call, call->found);
+    return result ? result : folder_need_attributes(c, call, call->found);
+}
+
+int folder_call_access(struct folder_client *c, struct folder_call *call)
+{
+    const struct folder_entry *entry = &call->node->entry;
+    if (call->node->is_detached) return ESTALE;
+    if (entry->flags & ENTRY_DOTENV && call->mode & R_OK) {
+        const int result = folder_tell_dotenv(c, call, call->node);
+        if (result) return result;
+    }
+    if (call->mode & W_OK && entry->flags & ENTRY_READ_ONLY) return EROFS;
+    const uint32_t allowed = entry->flags & ENTRY_DENIED ? 0 : (entry->mode & S_IRWXU) >> 6;
+    return call->mode & ~allowed ? EACCES : 0;
 }
 
 struct folder_node *folder_client_lookup_known(struct folder_client *c, struct folder_node *folder, const char *name)
@@ -95,6 +140,7 @@ int folder_call_open_folder(struct folder_client *c, struct folder_call *call)
 int folder_call_list(struct folder_client *c, struct folder_call *call)
 {
     if (!call->node->listing) return ENOTDIR;
+    call->node->listing->was_read = true;
     return call->node->listing->is_ordered && !call->node->is_detached ? 0 : ask_listing(c, call, call->node);
 }
 
@@ -282,7 +328,9 @@ int folder_call_rename(struct folder_client *c, struct folder_call *call)
     if (!q.node) return ENOENT;
     if (replaced && holds_draft(c, replaced)) return ENOTEMPTY;
     // On one host nobody can meet there, and the program may count on a rename that has returned.
-    const bool is_committed = folder_is_draft(q.node) && c->is_alone && folder_is_complete(q.node->file);
+    const bool is_finished = folder_is_draft(q.node) && c->is_alone && folder_is_complete(q.node->file);
+    // Git's lock file becomes the locked file, and the next writer must find that.
+    const bool is_committed = is_finished || fnmatch("*.lock", call->name, 0) == 0;
     const bool stays_private = folder_is_draft(q.node) && !is_committed && !(call->flags & RENAME_EXCLUSIVE);
     if (stays_private) {
         if (q.node->file->is_synced) folder_publish_closed(c, q.node);  // It takes its new path at once.

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -31,6 +32,21 @@ uint32_t folder_process_of(struct folder_caller *last, pid_t thread)
     const char *line = strstr(text, label);
     *last = (struct folder_caller){thread, line ? (uint32_t)strtoul(line + strlen(label), NULL, 10) : 0};
     return last->process;
+}
+
+// Linux ignores RLIMIT_LOCKS, but all descendants inherit it (python/mycel/_ranks/_overlay.py).
+bool folder_caller_is_visitor(pid_t thread)
+{
+    enum { VISITORS_LOCK_LIMIT = 1000000007 };
+    struct rlimit limit;
+    return thread && prlimit(thread, RLIMIT_LOCKS, NULL, &limit) == 0 && limit.rlim_cur == VISITORS_LOCK_LIMIT;
+}
+
+bool folder_caller_is_git(pid_t thread)
+{
+    char text[TEXT_SIZE];
+    read_thread_file(thread, "comm", text);
+    return strcmp(text, "git\n") == 0;
 }
 
 // proc_pid_stat(5) has the exit status by the time of the flushes.

@@ -61,6 +61,14 @@ static bool is_interrupted(void *context, const struct folder_call *call)
     return libfuse.req_interrupted(call->context);
 }
 
+static enum folder_caller_kind identify_caller(void *context, const struct folder_call *call)
+{
+    (void)context;
+    const pid_t thread = libfuse.req_ctx(call->context)->pid;
+    if (folder_caller_is_git(thread)) return CALLER_GIT;
+    return folder_caller_is_visitor(thread) ? CALLER_VISITOR : CALLER_JOB;
+}
+
 static bool has_ended(void *context, uint32_t process)
 {
     (void)context;
@@ -199,7 +207,8 @@ static const char *run(struct program *p)
                                            .answer = answer,
                                            .is_interrupted = is_interrupted,
                                            .has_ended = has_ended,
-                                           .revoke = revoke_node};
+                                           .revoke = revoke_node,
+                                           .identify_caller = identify_caller};
     if (!folder_fuse_load()) return "libfuse3 isn't installed";
     p->revoker = folder_revoker_start(drop_from_kernel);
     if (!p->revoker || !folder_fences_open(&p->fences, o->listener)) return strerror(errno);

@@ -29,10 +29,10 @@ void folder_probes_free(struct folder_server *s)
     free(s->partial_mount);
 }
 
-static bool is_unwatched(const struct folder_server *s, const char *path)
+bool folder_patterns_match(const struct writer *patterns, const char *path)
 {
-    for (size_t at = 0; at < s->unwatched.size;) {
-        const char *pattern = (const char *)s->unwatched.data + at;
+    for (size_t at = 0; at < patterns->size;) {
+        const char *pattern = (const char *)patterns->data + at;
         if (fnmatch(pattern, path, FNM_LEADING_DIR | FNM_NOESCAPE) == 0) return true;
         at += strlen(pattern) + 1;
     }
@@ -48,7 +48,7 @@ int folder_serve_probe(struct folder_server *s, struct folder_request *r)
         if (!s->partial_mount || !path_is_within(path, s->partial_mount)) return EINVAL;
         path += strlen(s->partial_mount);
     }
-    if (!path_is_clean(path) || is_unwatched(s, path) || stat(path, &st)) return ENOENT;
+    if (!path_is_clean(path) || folder_patterns_match(&s->unwatched, path) || stat(path, &st)) return ENOENT;
     const char *name = strrchr(path, '/') + 1;
     if (S_ISDIR(st.st_mode) && name[0] == '.' && mycel_secret_is_name(name)) return ENOENT;
     if (S_ISDIR(st.st_mode) && !(flags & (PROBE_LISTING | PROBE_PARTIAL))) return 0;

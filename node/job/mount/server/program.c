@@ -4,6 +4,8 @@
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
 //             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean,
 //             "unwatched": [pattern in hex..], "partial": path, "caches": [path..],
+//             "shows_git": boolean, "marks": [[path in hex, enum folder_mark_kind, ctime in ns]..],
+//             "without": [pattern in hex..],
 //             "routes": [[a path with links, its folder]..] in hex}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
@@ -98,6 +100,30 @@ static bool guard_restored(struct program *p, const json_t *rows)
     return true;
 }
 
+static bool add_marks(struct program *p, json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char path[PATH_MAX];
+        const char *digits;
+        int kind;
+        json_int_t ctime_ns;
+        if (json_unpack(json_array_get(rows, i), "[siI]", &digits, &kind, &ctime_ns)) return false;
+        if (!decode_path(digits, path) || kind < 0 || kind >= MARK_COUNT) return false;
+        folder_server_mark(p->server, path, (enum folder_mark_kind)kind, ctime_ns);
+    }
+    return true;
+}
+
+static bool add_patterns(struct program *p, const json_t *rows, void (*add)(struct folder_server *, const char *))
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        char pattern[PATH_MAX];
+        if (!decode_path(json_string_value(json_array_get(rows, i)), pattern)) return false;
+        add(p->server, pattern);
+    }
+    return true;
+}
+
 static bool guard_routes(struct program *p, const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -112,14 +138,11 @@ static bool guard_routes(struct program *p, const json_t *rows)
 
 static bool add_surroundings(struct program *p, const json_t *settings)
 {
-    const json_t *patterns = json_object_get(settings, "unwatched"), *caches = json_object_get(settings, "caches");
+    const json_t *caches = json_object_get(settings, "caches");
     const char *partial = json_string_value(json_object_get(settings, "partial"));
     if (partial && partial[0]) folder_server_mark_partial(p->server, partial);
-    for (size_t i = 0; i < json_array_size(patterns); i++) {
-        char pattern[PATH_MAX];
-        if (!decode_path(json_string_value(json_array_get(patterns, i)), pattern)) return false;
-        folder_server_unwatch(p->server, pattern);
-    }
+    if (!add_patterns(p, json_object_get(settings, "unwatched"), folder_server_unwatch)) return false;
+    if (!add_patterns(p, json_object_get(settings, "without"), folder_server_exempt)) return false;
     for (size_t i = 0; i < json_array_size(caches); i++) {
         const char *path = json_string_value(json_array_get(caches, i));
         if (!path) return false;
@@ -183,6 +206,7 @@ static const char *open_program(struct program *p, json_t *settings)
     if (ranks < 0 || ranks > FOLDER_RANKS_MAX) return invalid;
     options.own_ranks = (uint32_t)ranks;
     options.has_own_host = has_own_host;
+    options.shows_git = json_is_true(json_object_get(settings, "shows_git"));
     options.is_alone = !ranks && json_array_size(hosts) == 1;
     options.kept_umask = umask(0);
     p->server = folder_server_open(&options);
@@ -191,6 +215,7 @@ static const char *open_program(struct program *p, json_t *settings)
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
     if (!add_surroundings(p, settings)) return invalid;
+    if (!add_marks(p, json_object_get(settings, "marks"))) return invalid;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     if (!guard_routes(p, json_object_get(settings, "routes"))) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);

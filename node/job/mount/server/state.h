@@ -8,6 +8,7 @@
 #include "node/job/mount/memory.h"
 #include "node/job/mount/programs.h"
 #include "node/job/mount/server/fate.h"
+#include "node/job/mount/server/git.h"
 #include "node/job/mount/server/server.h"
 #include "node/job/mount/snapshot.h"
 
@@ -64,8 +65,9 @@ struct folder_watch {
     uint64_t id;        // on the disk
     uint64_t shown_id;  // for the hosts; it differs for a frozen folder, and for a replaced mount
     enum rule_access access;
-    uint64_t hosts;  // a bit for each that has listed it
-    void *changes;   // by name
+    unsigned git_depth;  // 1: it is a Git folder (git.h); 2: it lies right in one, and so on; 0: neither
+    uint64_t hosts;      // a bit for each that has listed it
+    void *changes;       // by name
     TAILQ_ENTRY(folder_watch) link;
 };
 
@@ -74,6 +76,7 @@ struct folder_frozen {
     char *path;
     struct folder_manifest_file file;  // without its path; a folder has only a mode and a time
     bool is_live;
+    bool is_gits;      // It is of Git's state, which may lie outside of the project.
     bool has_modules;  // frozen ones, at any depth
     SLIST_HEAD(, folder_frozen) children;
     SLIST_ENTRY(folder_frozen) sibling;
@@ -82,8 +85,8 @@ struct folder_frozen {
 struct folder_snapshot {
     struct folder_frozen *top;  // the project, which is an ordinary folder; NULL: nothing is frozen
     void *by_path;
-    int copies, thawed, void_folder;  // descriptors
-    uint64_t taken_bytes;             // of the file `thawed`
+    int copies, git_copies, thawed, void_folder;  // descriptors
+    uint64_t taken_bytes;                         // of the file `thawed`
 };
 
 enum folder_thaw { THAW_TO_WRITE, THAW_TO_APPEND, THAW_TO_CREATE, THAW_TO_REMOVE, THAW_TO_MOVE };
@@ -141,7 +144,8 @@ struct folder_handle {
     struct folder_host *host;
     int fd;
     bool is_writable;
-    bool may_write;                      // by the rules, even if it is open only for reading
+    bool may_write;  // by the rules, even if it is open only for reading
+    enum folder_mask mask;
     bool is_name_synced;                 // Its folder has been synced since it has got its path.
     bool extends_restored;               // Its next write causes NOTICE_APPENDED.
     bool writes_parts;                   // It hasn't written its file from the beginning, and without a gap.
@@ -206,7 +210,9 @@ struct folder_server {
     TAILQ_HEAD(, folder_wait) waits;
     STAILQ_HEAD(, folder_rule) rules;
     void *rules_by_path;
-    void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name.
+    void *marks;                    // by path
+    void *dotenv_ids;               // of the secrets that are .env files
+    void *secret_ids, *result_ids;  // Results are the hosts' own files with a secret's name, or a new index's.
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
     STAILQ_HEAD(, folder_route) routes;
@@ -220,10 +226,11 @@ struct folder_server {
     void *restored;                                // by path
     struct folder_removal removals[REMOVALS_MAX];  // a ring of the latest ones
     uint64_t removal_count;
-    struct writer unwatched;  // patterns, each with its zero
-    struct writer caches;     // mounts, each with its zero
-    int64_t caches_ns;        // Their files from before this time are read-only.
-    char *partial_mount;      // NULL: none
+    struct writer unwatched;            // patterns, each with its zero
+    struct writer exempted;             // the same
+    struct writer caches;               // mounts, each with its zero
+    int64_t caches_ns;                  // Their files from before this time are read-only.
+    char *partial_mount;                // NULL: none
     LIST_HEAD(, folder_handle) drafts;  // the wanted ones
     SLIST_HEAD(, folder_stage) stages;
     uint64_t numbered_names;        // so far
@@ -289,12 +296,31 @@ uint32_t folder_access_flags(struct folder_server *s, const struct folder_host *
 int folder_access_check(struct folder_server *s, const struct folder_spot *at, enum rule_access wanted,
                         struct folder_entry *found);
 
+// Sets the rights in a new watch, for the request's path. Its spot is open, unless it is a mount.
+void folder_access_prepare_watch(struct folder_server *s, const struct folder_request *r, struct folder_watch *watch);
+// May the request's host remove the name, or with `to` give its file that other name? After folder_access_check.
+int folder_access_check_removal(struct folder_server *s, const struct folder_spot *at);
+int folder_access_check_move(struct folder_server *s, const struct folder_spot *from, const struct folder_spot *to);
+int folder_access_check_symlink(struct folder_server *s, const struct folder_spot *at);
+enum folder_mask folder_access_mask(struct folder_server *s, const struct folder_host *host,
+                                    const struct folder_spot *at);
+bool folder_access_is_absent(const struct folder_server *s, const struct folder_host *host, const char *path);
+// True if the request reads a committed secret that has changed since it was marked.
+bool folder_access_has_lapsed(const struct folder_server *s, const struct folder_request *r, int fd);
+
 // The id of the folder that the disk has at a frozen folder's spot. 0: it has none, or a secret one.
 uint64_t folder_access_live_folder(struct folder_server *s, const struct folder_spot *at);
 
 // A host gives a file that it may read this name. If secrets have such names, the file is a result all the same.
 void folder_access_add_result(struct folder_server *s, const char *name, uint64_t id);
 void folder_access_drop_result(struct folder_server *s, const char *path);  // The starter has written to it.
+
+// ---- git_index.c ----
+int folder_git_index_replace(struct folder_server *s, struct folder_request *r, const struct folder_spot *to);
+
+// ---- masks.c ----
+int folder_mask_reply(struct folder_server *s, struct folder_request *r, int fd);  // that has just read from `fd`
+bool folder_mask_forbids(enum folder_mask mask, int fd, const struct folder_message *m);  // WRITE or SET
 
 // ---- roots.c ----
 void folder_root_add(struct folder_server *s, const char *path);
@@ -392,6 +418,7 @@ const char *folder_find_cache(const struct folder_server *s, const char *path); 
 bool folder_is_present_in_cache(const struct folder_server *s, const char *path, const struct folder_entry *entry);
 
 // ---- probes.c ----
+bool folder_patterns_match(const struct writer *patterns, const char *path);
 int folder_serve_probe(struct folder_server *s, struct folder_request *r);
 void folder_probes_free(struct folder_server *s);
 
