@@ -24,6 +24,9 @@ static const struct flag job_run_flags[] = {
     {"jobs", 'j', FLAG_COUNT, "N", "run at most N jobs of a sweep at a time (any)", false},
     {"halt", 0, FLAG_COUNT, "N", "begin no more of them once N have failed (never)", false},
     {"resume", 0, FLAG_SWITCH, NULL, "run only those that failed or are missing (all)", false},
+    {"sbatch", 0, FLAG_TEXT, "NAME=[VALUE]", "replace or drop an #SBATCH line; repeatable", true},
+    {"no-sbatch", 0, FLAG_SWITCH, NULL, "ignore the script's #SBATCH lines (follow them)", false},
+    {"no-modules", 0, FLAG_SWITCH, NULL, "skip its 'module load' on hosts without one (fail)", false},
     {"after", 0, FLAG_TEXT, "ID", "begin when that job has succeeded; repeatable", true},
     {"priority", 0, FLAG_NUMBER, "N", "go before your jobs with a lower number (0)", false},
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit, before 30 s for a last save (none)", false},
@@ -75,7 +78,8 @@ static const struct flag job_cancel_flags[] = {
      "With --per, the hosts share a private network, for MPI, JAX or any other distributed program " \
      "(docs/network.md).\n" \
      "A sweep makes a job for each text, with the placeholders of 'mycel task run'. Its jobs' IDs are ID.1, ID.2 " \
-     "and so on.", \
+     "and so on.\n" \
+     "A script's #SBATCH lines count as flags, unless the command has its own.", \
      command_job_run}, \
     {"job", "shell", "[ID]", 0, 1, true, FLAGS(job_run_flags), \
      "open your shell on a free GPU, or in your running job", \

@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "sched/gang.h"
 #include "tools/cli/verbs.h"
+#include "tools/job/batch_script.h"
 #include "tools/job/supervisor.h"
 
 static struct supervisor supervisor;
@@ -73,6 +74,7 @@ static json_t *read_flags(const struct args *args)
             json_object_set_new(flags, flag->name, value);
     }
     json_object_del(flags, "home");
+    json_object_del(flags, "list");  // Python doesn't need it, and a large array's would burden each job's order.
     return flags;
 }
 
@@ -183,9 +185,10 @@ static int report_done_jobs(struct call *call, bool detaches)
     return 0;
 }
 
-static int run_sweep(struct call *call)
+static int run_sweep(struct call *call, json_t *batch)
 {
-    const int status = sweep_open(&sweep, call, &supervisor.submission);
+    int status = sweep_open(&sweep, call, &supervisor.submission);
+    if (!status) status = batch_script_note_array(call, batch, &sweep.parts);
     const bool detaches = args_has(&call->args, "detach");
     if (status) return status;
     if (sweep.next == sweep.parts.count) return report_done_jobs(call, detaches);
@@ -214,9 +217,13 @@ static int read_access(struct call *call, json_t *flags)
 int command_job_run(struct call *call)
 {
     const struct args *args = &call->args;
+    json_t *batch;
+    int status = batch_script_follow(call, &batch);
+    if (status) return status;
     json_t *flags = read_flags(args);
+    if (batch) json_object_set_new(flags, "batch", batch);
     submission_init(&supervisor.submission, &job_real_system, call->home, "job", flags);
-    int status = read_access(call, flags);
+    status = read_access(call, flags);
     if (!status) status = check_flags(call);
     if (!status) status = read_shape(call, flags);
     if (!status) status = find_predecessors(call);
@@ -226,6 +233,6 @@ int command_job_run(struct call *call)
                             .max_restarts = (uint32_t)MIN(args_number(args, "max-restarts", 0), INT32_MAX),
                             .timeout_ms = 1000 * args_seconds(args, "timeout", 0)};
     json_object_set_new(flags, "freeze", json_boolean(is_frozen(args, sweep_is_asked(args))));
-    if (sweep_is_asked(args)) return run_sweep(call);
+    if (sweep_is_asked(args)) return run_sweep(call, batch);
     return supervise(call, (const char *const *)args->rest, args_has(args, "detach"));
 }

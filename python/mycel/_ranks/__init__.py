@@ -52,6 +52,9 @@ Shells, ports and ssh
 A network for the job's hosts
     _network                a package, with the attempt of `job run --per`, and parts in the agents
 
+Scripts with #SBATCH lines
+    _batch                  a package, with their variables, their output files, and `srun`
+
 Both ends of a line
     _line, _transfer        remote calls, and files
     _replica                one host's copy of a folder of --output

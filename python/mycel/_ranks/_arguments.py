@@ -146,7 +146,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
     parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0,
-                        after=[], per="")
+                        after=[], per="", batch=None, no_modules=False)
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 
@@ -190,7 +190,7 @@ def _check_script(options: Options) -> None:
         if not options.module and not os.path.exists(script):
             raise UsageError(f"script {script} not found")
         return
-    if shutil.which(script):
+    if shutil.which(script) or (options.batch and not options.batch["word"]):  # A batch script needs no x bit.
         return
     if options.runs_once and os.path.isfile(script):
         raise UsageError(f"{script} isn't an executable on PATH: name its interpreter, or its path after chmod +x")
@@ -308,6 +308,17 @@ def parse(words: list[str], usual_mounts: Sequence[str] = (), is_first: bool = T
     return _complete(options, usual_mounts)
 
 
+def _mount_batch_folder(options: Options, project: str) -> None:
+    """Adds the folder of a batch script's --chdir to the mounts, unless the job has it anyway."""
+    folder = os.path.realpath(options.batch["folder"])
+    if not os.path.isdir(folder):
+        raise UsageError(f"#SBATCH --chdir names {folder}, which is no folder; '--sbatch chdir=' drops that line")
+    present = [path.removesuffix(":rw").removesuffix(":ro") for path in [project, *options.mount, *options.folder]]
+    is_present = any(path and is_within(folder, os.path.realpath(os.path.expanduser(path))) for path in present)
+    if not is_present and _environment.may_mount_unasked(folder):
+        options.mount = [folder, *options.mount]
+
+
 def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[str] = (),
              is_first: bool = True) -> Options:
     """Takes the flags of `mycel job run`, which tools/job/run.c has read and checked.
@@ -316,12 +327,16 @@ def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[s
     """
     options = _make_parser("job run").parse_args([])
     vars(options).update({name.replace("-", "_"): value for name, value in flags.items()})
+    if options.batch and options.batch["is_array"]:  # tools/job/batch_script.h has the prefix.
+        options.batch["index"], command = int(command[1].partition("=")[2]), command[2:]
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
     options.nnodes = tuple(options.nnodes or (1, 1))
     if is_first and not flags.get("has_session") and _environment.has_input():
         say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     project = _environment.find_project()
+    if options.batch and "folder" in options.batch:
+        _mount_batch_folder(options, project)
     if project:
         options.mount = [project, *options.mount]
     if is_first or not options.freeze:  # After the submission, the snapshot has the files.

@@ -4,6 +4,7 @@ import os
 import re
 import string
 import sys
+from collections.abc import Callable
 
 from mycel._ranks import _recorder
 from mycel._ranks._arguments import Options
@@ -43,6 +44,7 @@ class Stream:
         self._terminal = sys.stdout if number == STDOUT else sys.stderr
         self._keeps_bytes = options.runs_once and not self._terminal.isatty()  # as in `job run -- tar c . > all.tar`
         self._log = self.prefix = ""
+        self.copy: Callable[[bytes], None] | None = None  # writes to a batch script's output file
         if is_logged:
             self._log = f"{logs}/{rank}/{LOG_NAMES[number]}"
         if is_teed:
@@ -64,6 +66,8 @@ class Stream:
     def write(self, data: bytes) -> None:
         """Logs and shows a piece of output. With a prefix, only whole lines are shown."""
         self.log(data)
+        if self.copy:
+            self.copy(data)
         text = plain(self._decoder.decode(data))
         self.tail = (self.tail + text)[-MAX_TAIL:]
         if not self.prefix:

@@ -1,6 +1,6 @@
 """Starts a job's Python, or this machine's agent, by this file's path: the user's Python needn't have mycel.
 
-    python _start.py planner|agent ARGUMENT..
+    python _start.py planner|agent|batch ARGUMENT..
 """
 import importlib
 import importlib.machinery
@@ -8,7 +8,7 @@ import importlib.util
 import pathlib
 import sys
 
-MODULES = {"planner": "_command", "agent": "_agent"}
+MODULES = {"planner": "_command", "agent": "_agent", "batch": "_batch._programs"}
 
 
 def _import_package() -> None:
