@@ -3,6 +3,7 @@
     the command   probe, look, offer, piece, settle, try_environment, interpreters    before the start, on a lender
                   verbose, name, start, halt, stop
                   start_command, close_output, launch_fence, launch_output    for `job run` (_run_once.py)
+                  provide_batch                        for a script with #SBATCH lines (_batch)
                   changes, apply                       the rounds of --output (mycel/_ranks/_output.py)
                   unmounted                            while the job runs (_unmounted.py)
                   last_fence, strays, fetch            at the end
@@ -11,6 +12,7 @@
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
                   login                                from a login by ssh (_access/_ssh_login.py)
+                  variables                            from a batch script's `srun` (_batch)
                   store, joined, gpu_use, report, stepped, missed, raised, collective_failed, warn, log
                                                        go on to the command
 """
@@ -87,6 +89,7 @@ class Agent:
             "interpreters": self._on_interpreters,
             "unmounted": self._on_unmounted,
             "start_command": self._on_start_command,
+            "provide_batch": self._on_provide_batch,
             "close_output": self._on_close_output,
             "launch_output": self._on_launch_output,
             "launch_fence": self._on_launch_fence,
@@ -183,6 +186,10 @@ class Agent:
         except OSError as error:
             cause = _processes.explain_failed_start(words[0], own, error)
             self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {cause}")
+
+    def _on_provide_batch(self, **fields: Any) -> None:  # noqa: ANN401
+        from mycel._ranks._batch import _service  # A plain job's start does without it.
+        _service.provide(self._scratch, **fields)
 
     def _on_close_output(self, stream: int) -> None:
         """Breaks the command's pipe, since the user's has broken."""
@@ -393,6 +400,8 @@ class Agent:
             return max(self._own_round, self._settled_round)
         if verb == "login":
             return self._access.describe_login(**fields)
+        if verb == "variables":
+            return dict(os.environ)
         if verb == "raised":
             self._distrust_drafts()
         if verb == "passed":

@@ -221,7 +221,7 @@ class Node:
     def list_words(self) -> list[str]:
         """Returns the command line. The agent puts its Python in the place of an empty first word."""
         options, payload = self._options, self._job.payload
-        words = []
+        words = ["mycel-batch"] if options.batch else []  # _batch/_programs.py
         if not options.no_python:
             words += ["", "-u"]
         if options.module:
@@ -278,6 +278,8 @@ class Node:
     def start_command(self, variables: dict[str, str]) -> None:
         """Has the agent start the command of `job run`. Its launchers get our hooks if there are any `variables`."""
         relayed = _console.logged_streams(self._options, 0) if self.host.is_local else STDOUT | STDERR
+        if self._options.batch:  # Its output may go to files, too.
+            relayed = STDOUT | STDERR
         self.line.tell("start_command", words=self.list_words(), variables=variables, relayed=relayed)
 
     def start_launched(self, job_id: str, nodes: list["Node"], words: list[str], restart: int,

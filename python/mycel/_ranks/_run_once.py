@@ -98,6 +98,12 @@ class CommandAttempt(Attempt):
         self._open_command(variables)
 
     def _open_command(self, variables: dict[str, str]) -> None:
+        if self._options.batch:
+            from mycel._ranks._batch._script import BatchScript  # A plain job's start does without it.
+            script = BatchScript(self._options, self._options.id or self.id, self._job.restarts)
+            script.prepare(self._nodes, self._streams, lambda cause: self._end(Outcome(1, cause, is_final=True)))
+        if self._outcome.done():
+            return
         if self._options.has_session or self._options.port:
             self._nodes[0].line.spawn(self._run_interactively(variables))
         else:

@@ -20,7 +20,6 @@ from mycel._scripts._launch import say
 
 LAST_LINES = 20  # of a failed process's errors, which the cause repeats
 LAST_COUNT_SECONDS = 0.5  # for the traffic's last counters
-JOB_NUMBER_DIGITS = 7  # of an ID, which give a number below 2**31
 
 
 class NetworkAttempt(CommandAttempt):
@@ -78,8 +77,7 @@ class NetworkAttempt(CommandAttempt):
             port = given.get("MASTER_PORT", str(_layout.MASTER_PORT))
             variables = _layout.describe_host_process(self._places, node.number, port)
         else:
-            job, _, in_sweep = (self._options.id or self.id).partition(".")
-            number = int(job[:JOB_NUMBER_DIGITS], 16) + int(in_sweep or 0)
+            number = _layout.make_job_number(self._options.id or self.id)
             variables = _layout.describe_gpu_process(self._places, node.number, local_rank, number)
         return variables | given
 

@@ -7,6 +7,7 @@ DEVICE, ADDRESS_PREFIX = "job0", "198.19.253."  # as in node/sandbox/job_device.
 NAME_DIGITS = 8  # as in node/job/worker.c
 HOSTS_FILE = "/etc/hosts"  # A sandbox has a copy of its own.
 MASTER_PORT = 29500  # PyTorch's default
+JOB_NUMBER_DIGITS = 7  # of an ID, which give a number below 2**31
 DNS_LABEL = re.compile(r"(?!localhost$|mycel-)[a-z][a-z0-9-]{0,62}", re.IGNORECASE)
 
 # A sandbox with --network has a second device, with the same address on all hosts.
@@ -87,6 +88,12 @@ def describe_host_process(places: list[Place], index: int, master_port: str) -> 
     if places[index].gpus:
         variables["PET_NPROC_PER_NODE"] = str(places[index].gpus)
     return variables
+
+
+def make_job_number(job_id: str) -> int:
+    """Returns the SLURM_JOB_ID of the job ID or ID.N."""
+    job, _, in_sweep = job_id.partition(".")
+    return int(job[:JOB_NUMBER_DIGITS], 16) + int(in_sweep or 0)
 
 
 def describe_gpu_process(places: list[Place], index: int, local_rank: int, job_number: int) -> dict[str, str]:
