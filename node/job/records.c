@@ -88,6 +88,7 @@ json_t *job_record_read(const char *home, const char *id)
 {
     const bool is_live = job_record_is_live(home, id);
     json_t *row = load_object(home, id, JOB_RECORD_ROW);
+    if (!row) row = load_object(home, id, JOB_RECORD_SPARE);
     if (!row || is_live || json_is_integer(json_object_get(row, "status"))) return row;
     json_object_update_new(row, json_pack("{s:s, s:i, s:s}", "state", "lost", "status", 1, "cause",
                                           "its command was killed, or its starter's machine went down"));

@@ -4,6 +4,7 @@
 //   HOME/job-logs/ID/lock          is locked while the supervisor lives
 //                    events        has a line for each change of the job's state (tools/job/events.h)
 //                    job.json      is their sum, as a row of `job ls --json` (docs/reference/json.md)
+//                    spare.json    is an earlier row of a sweep, synced, since a power cut may empty job.json
 //                    figures.json  has the latest figures of its ranks, and its curves
 //                    output.N      is a segment of its output (tools/job/output_log.h)
 //                    cancel        asks the supervisor to cancel the job, while no peer runs
@@ -21,6 +22,7 @@
 #define JOB_RECORD_LOCK    "lock"
 #define JOB_RECORD_CANCEL  "cancel"
 #define JOB_RECORD_ROW     "job.json"
+#define JOB_RECORD_SPARE   "spare.json"
 #define JOB_RECORD_FIGURES "figures.json"
 #define JOB_RECORD_JOBS    "jobs"
 

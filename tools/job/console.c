@@ -37,10 +37,10 @@ static void drop_pending(struct console_outlet *o)
 }
 
 // A pipe that can be written takes PIPE_BUF bytes without blocking.
-static void flush_outlet(struct console *c, struct console_outlet *o, bool waits)
+static void flush_outlet(struct console *c, struct console_outlet *o, int patience_ms)
 {
     while (o->sent < o->pending.size) {
-        if (poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, waits ? -1 : 0) == 0) return;
+        if (poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, patience_ms) == 0) return;
         const ssize_t written = write(o->fd, o->pending.data + o->sent, MIN(o->pending.size - o->sent, PIPE_BUF));
         if (written >= 0) o->sent += (size_t)written;
         if (written >= 0 || errno == EAGAIN || errno == EINTR) continue;
@@ -70,7 +70,7 @@ void console_write(struct console *c, enum console_side side, struct slice data)
         add_with_returns(&o->pending, data);
     else
         text_buffer_add(&o->pending, data);
-    flush_outlet(c, o, false);
+    flush_outlet(c, o, 0);
 }
 
 bool console_has_room(const struct console *c, enum console_side side)
@@ -83,9 +83,14 @@ struct pollfd console_poll(const struct console *c, enum console_side side)
     return (struct pollfd){.fd = console_has_room(c, side) ? -1 : c->outlets[side].fd, .events = POLLOUT};
 }
 
-void console_flush(struct console *c, bool waits)
+bool console_is_flushed(const struct console *c)
 {
-    for (int side = 0; side < CONSOLE_SIDES; side++) flush_outlet(c, &c->outlets[side], waits);
+    return console_has_room(c, CONSOLE_ERR) && console_has_room(c, CONSOLE_OUT);
+}
+
+void console_flush(struct console *c, int patience_ms)
+{
+    for (int side = 0; side < CONSOLE_SIDES; side++) flush_outlet(c, &c->outlets[side], patience_ms);
 }
 
 void console_leave(struct console *c)

@@ -10,6 +10,7 @@
 #include "tools/text/text_buffer.h"
 
 enum { CONSOLE_PENDING_BYTES = 64 << 20 };
+enum { CONSOLE_STOP_PATIENCE_MS = 2000 };  // with a reader, after a cancellation or a signal
 enum console_side { CONSOLE_ERR, CONSOLE_OUT, CONSOLE_SIDES };
 
 struct console {
@@ -36,7 +37,9 @@ void console_open(struct console *c, bool may_be_terminal);
 void console_write(struct console *c, enum console_side side, struct slice data);
 bool console_has_room(const struct console *c, enum console_side side);
 struct pollfd console_poll(const struct console *c, enum console_side side);
-void console_flush(struct console *c, bool waits);
+bool console_is_flushed(const struct console *c);
+// Writes the pending bytes, as long as the reader takes some every `patience_ms`. -1: however long it takes.
+void console_flush(struct console *c, int patience_ms);
 void console_leave(struct console *c);  // The standard streams become /dev/null.
 
 bool console_stream_open(const struct console *c, enum console_side side,

@@ -256,7 +256,7 @@ void job_reap(struct supervised_job *j, int ending)
     control_close(&j->line);
     places_remove_folder(&j->places);
     const int lost_output = job_access_end(&j->submission->access);
-    if (lost_output) j->submission->console.write_error = lost_output;
+    if (lost_output) j->submission->loss_error = lost_output;
     j->ending = ending;
     json_t *outcome = j->outcome, *words = json_object_get(outcome, "last_words");
     j->outcome = NULL;
@@ -427,7 +427,7 @@ static const char *explain_end(struct supervised_job *j)
     if (!m->status) return "";
     if (m->ending == JOB_BY_LOST_OUTPUT)
         snprintf(j->cause, sizeof j->cause, "the job has ended well, but its output couldn't be written: %s",
-                 strerror(j->submission->console.write_error));
+                 strerror(submission_output_error(j->submission)));
     if (j->cause[0]) return j->cause;
     if (m->ending == JOB_BY_TIMEOUT)
         snprintf(j->cause, sizeof j->cause, "the job has reached its time limit of %s (--timeout)",
@@ -445,7 +445,7 @@ static const char *explain_end(struct supervised_job *j)
 static void judge_output(struct supervised_job *j)
 {
     if (j->number) {
-        if (recorder_has_lost_output(j->record)) j->submission->console.write_error = ENOSPC;
+        if (recorder_has_lost_output(j->record)) j->submission->loss_error = ENOSPC;
     } else if (!j->machine.status && submission_finish_output(j->submission)) {
         step(j, JOB_OUTPUT_LOST);
     }

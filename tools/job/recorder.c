@@ -32,25 +32,34 @@ bool recorder_is_open(const struct recorder *r)
 }
 
 // Overwrites the file `draft`, which then replaces the file `name`. False with errno.
-static bool save(const struct recorder *r, const json_t *value, const char *draft, const char *name)
+static bool save_through(const struct recorder *r, const json_t *value, const char *draft, const char *name, bool syncs)
 {
     const int folder = r->log.folder, file = openat(folder, draft, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (file < 0) return false;
     char *text = json_dumps(value, JSON_COMPACT);
     const size_t size = text ? strlen(text) : 0;
     bool is_written = text && !file_write(file, (struct slice){(uint8_t *)text, size}) && !ftruncate(file, (off_t)size);
-    const bool is_last = strcmp(draft, RESERVE) == 0;
-    if (is_last && is_written) is_written = fsync(file) == 0;
+    if (syncs && is_written) is_written = fsync(file) == 0;
     is_written &= close(file) == 0;
     free(text);
-    return is_written && renameat(folder, draft, folder, name) == 0 && (!is_last || fsync(folder) == 0);
+    return is_written && renameat(folder, draft, folder, name) == 0 && (!syncs || fsync(folder) == 0);
+}
+
+static bool save(const struct recorder *r, const json_t *value, const char *name)
+{
+    return save_through(r, value, DRAFT, name, false);
+}
+
+bool recorder_keep(const struct recorder *r, const json_t *value, const char *name)
+{
+    return save_through(r, value, DRAFT, name, true);
 }
 
 static void save_figures(struct recorder *r)
 {
     if (!r->figures) return;
     json_object_set_new(r->figures, "curves", curves_json(&r->curves));
-    (void)save(r, r->figures, DRAFT, JOB_RECORD_FIGURES);
+    (void)save(r, r->figures, JOB_RECORD_FIGURES);
     r->save_ms = node_clock_ms() + SAVE_MS;
 }
 
@@ -84,7 +93,7 @@ static int open_files(struct recorder *r, const char *path)
     close(reserve);
     if (error) return error;
     (void)unlinkat(r->log.folder, JOB_RECORD_CANCEL, 0);
-    return save(r, r->row, DRAFT, JOB_RECORD_ROW) ? 0 : errno;
+    return save(r, r->row, JOB_RECORD_ROW) ? 0 : errno;
 }
 
 bool recorder_open(struct recorder *r, const char *home, json_t *row)
@@ -126,7 +135,7 @@ bool recorder_add_event(struct recorder *r, const char *event, json_t *fields)
 void recorder_update(struct recorder *r, json_t *fields)
 {
     json_object_update_new(r->row, fields);
-    if (recorder_is_open(r)) (void)save(r, r->row, DRAFT, JOB_RECORD_ROW);
+    if (recorder_is_open(r)) (void)save(r, r->row, JOB_RECORD_ROW);
 }
 
 void recorder_note_start(struct recorder *r, json_t *start)
@@ -168,7 +177,7 @@ void recorder_end(struct recorder *r, const char *state, int status, const char 
             r, "ended",
             json_pack("{s:s, s:i, s:O?}", "state", state, "status", status, "cause", json_object_get(r->row, "cause")));
         save_figures(r);
-        (void)save(r, r->row, RESERVE, JOB_RECORD_ROW);
+        (void)save_through(r, r->row, RESERVE, JOB_RECORD_ROW, true);
     }
     close_files(r);
     json_decref(r->row);

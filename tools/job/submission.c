@@ -89,7 +89,7 @@ void submission_detach(struct submission *s)
 {
     check(submission_id(s)[0]);
     s->detaches = false;
-    console_flush(&s->console, true);
+    console_flush(&s->console, -1);
     logout_warn_if_fatal();
     if (s->prints_json)
         output_json(json_pack("{s:s}", "id", submission_id(s)));
@@ -101,11 +101,17 @@ void submission_detach(struct submission *s)
     (void)job_process_leave_front();
 }
 
+int submission_output_error(const struct submission *s)
+{
+    return s->console.write_error ? s->console.write_error : s->loss_error;
+}
+
 int submission_finish_output(struct submission *s)
 {
-    console_flush(&s->console, true);
-    if (!s->console.write_error && recorder_has_lost_output(&s->record)) s->console.write_error = ENOSPC;
-    return s->console.write_error;
+    console_flush(&s->console, CONSOLE_STOP_PATIENCE_MS);
+    if (!console_is_flushed(&s->console)) s->loss_error = ECANCELED;
+    if (recorder_has_lost_output(&s->record)) s->loss_error = ENOSPC;
+    return submission_output_error(s);
 }
 
 void submission_write(struct submission *s, enum console_side side, struct slice data)

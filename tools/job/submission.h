@@ -26,6 +26,7 @@ struct submission {
     struct job_access access;
     struct registration registration;
     struct recorder record;
+    int loss_error;  // the errno by which output is lost elsewhere than in the console: in a record or a session
     bool detaches, prints_json;
     bool is_planned;                    // The first planner has no more words for the user.
     uint32_t placed;                    // jobs that hold places
@@ -40,7 +41,9 @@ const char *submission_id(const struct submission *s);  // "": it has none
 json_t *submission_register(struct submission *s, const json_t *note);
 // Prints the ID, and leaves the terminal. The job's output has been read.
 void submission_detach(struct submission *s);
-// Waits until all output is written. Returns 0, or the number of the error by which some of it is lost.
+// Returns 0, or the number of the error by which some output is lost so far.
+int submission_output_error(const struct submission *s);
+// The same for all of the output. Bytes that a stalled reader doesn't take are lost.
 int submission_finish_output(struct submission *s);
 void submission_write(struct submission *s, enum console_side side, struct slice data);  // also to the record
 __attribute__((format(printf, 2, 3))) void submission_say(struct submission *s, const char *format, ...);

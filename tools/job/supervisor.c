@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "core/check.h"
+#include "tools/job/job_output.h"
 #include "tools/job/process.h"
 
 enum { TICK_MS = 1000, QUICK_TICK_MS = 200, OWN_POLLS = CONSOLE_SIDES + 2 };
@@ -144,10 +145,22 @@ static void end(struct supervisor *s, int ending)
     s->ending = ending;
 }
 
+// A success counts only with all of its output. This wait hears signals and cancellations, which end it.
+static bool awaits_reader(const struct supervisor *s)
+{
+    return !s->stop_status && !console_is_flushed(&s->submission.console);
+}
+
+static bool is_over(const struct supervisor *s, const struct supervised_job *j)
+{
+    return j->machine.state == JOB_ENDED && (s->sweep || j->machine.status || !awaits_reader(s));
+}
+
 static void remove_ended_jobs(struct supervisor *s)
 {
     for (struct supervised_job **link = &s->jobs, *j; (j = *link);) {
-        const bool has_ended = j->machine.state == JOB_ENDED;
+        if (j->machine.state == JOB_ENDED) job_output_flush(j);
+        const bool has_ended = is_over(s, j);
         const int ending = has_ended ? job_finish(j) : 0;
         if (j->number) sweep_note_job(s->sweep, j);
         if (!has_ended) {
@@ -165,6 +178,7 @@ static void remove_ended_jobs(struct supervisor *s)
 static bool is_sweep_over(const struct supervisor *s)
 {
     const bool has_more = s->sweep->next < s->sweep->parts.count && !sweep_is_halted(s->sweep);
+    if (s->sweep->ledger.counts[SWEEP_DONE] == s->sweep->ledger.count && awaits_reader(s)) return false;
     return !s->jobs && (s->stop_status || !has_more);
 }
 
@@ -173,7 +187,7 @@ void supervisor_serve(struct supervisor *s)
 {
     struct submission *own = &s->submission;
     for (int number; (number = own->system->next_signal());) take_signal(s, number);
-    console_flush(&own->console, false);
+    console_flush(&own->console, 0);
     look_for_cancellation(s);
     for (struct supervised_job *j = s->jobs; j; j = j->next) job_serve(j);
     if (own->is_planned && s->sweep && !s->has_begun_sweep) begin_sweep(s);
@@ -204,7 +218,7 @@ static int find_patience_ms(const struct supervisor *s)
     const uint64_t now_ms = s->submission.system->clock_ms();
     uint64_t due_ms = now_ms + (s->sweep || s->after_count ? QUICK_TICK_MS : TICK_MS);
     for (const struct supervised_job *j = s->jobs; j; j = j->next) {
-        if (j->machine.state == JOB_ENDED) return 0;
+        if (is_over(s, j)) return 0;
         due_ms = MIN(due_ms, job_machine_due_ms(&j->machine));
     }
     return due_ms > now_ms ? (int)(due_ms - now_ms) : 0;
@@ -237,6 +251,6 @@ void supervisor_run(struct supervisor *s, const char *const *words, bool may_det
     if (submission_id(&s->submission)[0]) job_records_sweep(s->submission.home);
     job_process_restore();  // A signal ends the wait for a slow reader.
     signal(SIGPIPE, SIG_IGN);
-    console_flush(&s->submission.console, true);
+    console_flush(&s->submission.console, s->stop_status ? CONSOLE_STOP_PATIENCE_MS : -1);
     job_process_end_alike(s->ending);
 }

@@ -202,22 +202,13 @@ int sweep_open(struct sweep *w, struct call *call, struct submission *s)
     return status;
 }
 
-// The list must outlast a power cut, or --resume would run all jobs again.
-static bool save_list(const struct sweep *w)
-{
-    const int folder = w->submission->record.log.folder;
-    const int file = openat(folder, SWEEP_LIST ".draft", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    FILE *stream = file < 0 ? NULL : fdopen(file, "w");
-    if (!stream) return false;
-    bool is_written = json_dumpf(w->ledger.list, stream, JSON_COMPACT) == 0 && fflush(stream) == 0 && fsync(file) == 0;
-    is_written &= fclose(stream) == 0;
-    return is_written && renameat(folder, SWEEP_LIST ".draft", folder, SWEEP_LIST) == 0 && fsync(folder) == 0;
-}
-
+// The list and a row must outlast a power cut, or --resume would run all jobs again.
 bool sweep_begin(struct sweep *w)
 {
     struct recorder *record = &w->submission->record;
-    if ((mkdirat(record->log.folder, JOB_RECORD_JOBS, 0700) && errno != EEXIST) || !save_list(w)) return false;
+    if (mkdirat(record->log.folder, JOB_RECORD_JOBS, 0700) && errno != EEXIST) return false;
+    if (!recorder_keep(record, record->row, JOB_RECORD_SPARE) || !recorder_keep(record, w->ledger.list, SWEEP_LIST))
+        return false;
     const int list = openat(record->log.folder, SWEEP_CANCEL_LIST, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     w->cancellations = list < 0 ? NULL : fdopen(list, "r");
     if (!w->resumed[0]) return w->cancellations;
@@ -238,7 +229,7 @@ static const char *name_job(const struct sweep *w, uint32_t number, char id[JOB_
 
 bool sweep_is_halted(const struct sweep *w)
 {
-    return w->ledger_error || w->submission->console.write_error || (w->halt && w->failures >= w->halt);
+    return w->ledger_error || submission_output_error(w->submission) || (w->halt && w->failures >= w->halt);
 }
 
 // Its planner adds the command.
@@ -345,7 +336,7 @@ static int explain_failure(struct sweep *w, int status, const char *cause, char 
                    submission_id(w->submission),
                    names_all ? "the same command with --resume" : "--resume with all their settings");
     if (status) return status;
-    return counts[SWEEP_FAILED] || w->ledger_error || w->submission->console.write_error ? 1 : JOB_CANCELLED_STATUS;
+    return counts[SWEEP_FAILED] || w->ledger_error || submission_output_error(w->submission) ? 1 : JOB_CANCELLED_STATUS;
 }
 
 int sweep_end(struct sweep *w, int status, const char *cause)
@@ -353,14 +344,14 @@ int sweep_end(struct sweep *w, int status, const char *cause)
     struct submission *s = w->submission;
     char text[2 * SUBMISSION_CAUSE_SIZE], unwritten[SUBMISSION_CAUSE_SIZE];
     sweep_ledger_cancel_open(&w->ledger);
-    const int error = w->ledger_error ? w->ledger_error : s->console.write_error;
+    const int error = w->ledger_error ? w->ledger_error : submission_output_error(s);
     snprintf(unwritten, sizeof unwritten, "the sweep's %s can't be written: %s", w->ledger_error ? "record" : "output",
              strerror(error));
     if (w->ledger.counts[SWEEP_DONE] < w->ledger.count) {
         status = explain_failure(w, status, error ? unwritten : cause, text);
     } else if (submission_finish_output(s)) {
         snprintf(text, sizeof text, "all jobs are done, but their output couldn't be written: %s",
-                 strerror(s->console.write_error));
+                 strerror(submission_output_error(s)));
         submission_say(s, "%s", text);
         status = 1;
     } else {

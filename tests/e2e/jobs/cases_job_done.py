@@ -3,6 +3,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 
 from harness import GUARD, Peer, World, case, equal, expect, until
@@ -100,6 +101,28 @@ def done_jobs_outlast_a_power_cut(world: World) -> None:
     ends(start_job(world, anna, project, "--resume", *words))
     equal([len(pathlib.Path(project, f"result{n}").read_text().split()) for n in (1, 2, 3)], [1000] * 3, "the results")
     equal(pathlib.Path(world.path("rows")).read_text().split(), ["1", "2", "3", "3"], "the jobs that ran")
+
+
+@case
+def a_command_ends_although_nobody_reads(world: World) -> None:
+    """After Ctrl-C or a cancellation: while its jobs run, and while only its output holds it."""
+    anna = world.founder("anna")
+    # The output exceeds the reader's pipe, but the job's own pipe takes the rest.
+    script = 'seq 18000 | cut -c"1-$1"; touch $0; [ $0 != runs ] || sleep 1000'
+    for name, flags, width, status in (("runs", ("--list", "runs"), "2", 130), ("done", ("--list", "done"), "2", 1),
+                                       ("single", (), "9", 1)):
+        job = start_job(world, anna, world.folder, "--name", name, *flags, "--", "sh", "-c", script,
+                        "{}" if flags else name, width)
+        until(lambda name=name: os.path.exists(world.path(name)), "the job has written its output")
+        its = next(row["id"] for row in anna.json("job", "ls")["jobs"] if row["title"] == name)
+        if name != "runs":
+            children = ["pgrep", "-P", str(job.pid)]
+            until(lambda words=children: subprocess.run(words, capture_output=True, check=False).returncode, "it ends")
+        if name == "done":
+            anna.run("job", "cancel", its)
+        else:
+            job.send_signal(signal.SIGINT)
+        equal(job.wait(GUARD), status, f"the exit status of '{name}'")
 
 
 @case

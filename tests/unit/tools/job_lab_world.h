@@ -1,4 +1,4 @@
-// The state of the lab in job_lab.c, with its simulated hosts and peers.
+// The state of the lab in job_lab.c and job_faults.c, with its simulated hosts and peers.
 #ifndef TESTS_UNIT_TOOLS_JOB_LAB_WORLD_H
 #define TESTS_UNIT_TOOLS_JOB_LAB_WORLD_H
 
@@ -15,7 +15,7 @@
 enum { PEOPLE = 3, HOSTS = 3, JOBS_MAX = 64, COMMANDS_MAX = 16, LETTERS_MAX = 4096, CONNECTIONS_MAX = 256 };
 enum { STEP_MS = 100, START_MS = 1000000, TROUBLE_MS = START_MS + 12000, END_MS = START_MS + 1800000 };
 enum { QUIET_MS = 1000, STEADY_MS = 2000, NEWS_STEPS = 4, LAST_SAVE_MS = 500 };
-enum { FAILURE = 7, LOSS = 1, NO_PEER = 3 };  // exit statuses
+enum { FAILURE = 7, LOSS = 1, NO_PEER = 3, REFUSAL = 4 };  // exit statuses
 
 struct letter {
     uint32_t job, host;
@@ -84,6 +84,8 @@ static struct {
         uint32_t holdings[NEWS_STEPS];     // at the latest steps
     } people[PEOPLE];
     const char *home;
+    uint32_t earlier_commands;  // with that home, in other processes
+    bool resumes, disk_may_fill;
     struct lab_command commands[COMMANDS_MAX], *running;  // The second is the one whose supervisor has the processor.
     struct job jobs[JOBS_MAX];
     struct connection *connections[CONNECTIONS_MAX];  // the oldest first
