@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "core/check.h"
 #include "node/job/records.h"
@@ -60,9 +61,12 @@ static void take_event(struct sweep_ledger *l, const json_t *event)
         sweep_ledger_set(l, read_number(json_array_get(queued, i)), SWEEP_WAITING, 0);
 }
 
+// A supervisor may die between an event and its sync, and no reader may call a job done that a power cut would forget.
 void sweep_ledger_update(struct sweep_ledger *l)
 {
+    const uint32_t done = l->counts[SWEEP_DONE];
     for (json_t *event; l->events && (event = job_events_next(l->events)); json_decref(event)) take_event(l, event);
+    if (l->counts[SWEEP_DONE] > done) (void)fdatasync(fileno(l->events));
 }
 
 bool sweep_ledger_open(struct sweep_ledger *l, const char *home, const char *id)

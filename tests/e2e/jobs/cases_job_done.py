@@ -8,12 +8,14 @@ import subprocess
 
 from harness import GUARD, Peer, World, case, equal, expect, until
 from support.doctor import fill, small_disk
+from support.job_networks import await_mounts
 from support.mounts import allow_mounts
 from support.rank_jobs import hand_over, lends, stand_in
 
 COVERS = ("tools/job", "node/job/records.c", "python/mycel/_ranks/_disks.py")
 MAIN_CASES = ()
 GATE_CASES = ("a_sweep_has_the_state_of_all_its_jobs",)
+LONG_CASES = ("a_large_lender_runs_33_jobs_of_one_member",)
 
 
 def start_peer(world: World, home: str) -> Peer:
@@ -145,3 +147,28 @@ def a_lenders_job_ends_although_nobody_reads(world: World) -> None:
         anna.run("job", "wait", its, status=status)
         lines = job.communicate(timeout=GUARD)[0].split("\n")[:-1]
         equal((job.returncode, lines), (status, [str(n) for n in range(1, len(lines) + 1)]), "its end")
+
+
+@case
+def a_large_lender_runs_33_jobs_of_one_member(world: World) -> None:
+    """Its limit of 32 Python connections of a member doesn't count jobs."""
+    python = stand_in(world)
+    allow_mounts(world, for_jobs=True)
+    anna = world.founder("anna")
+    machine = {"HWLOC_SYNTHETIC": "package:1 [numa(memory=96GB)] core:96 pu:1"}
+    await_mounts(world.member("ben", anna, *lends(python), "--cpus", "48", env=machine))
+    project = pathlib.Path(world.path("project"))
+    project.mkdir()
+    hand_over(world, str(project))
+    world.env["PATH"] = f"{python}/bin:{os.environ['PATH']}"
+    sweep = start_job(world, anna, str(project), "--trust=ben", "--host=ben", "--cpus=1", "--each=1-33", "--halt=1",
+                      "--", "sh", "-c", "touch began$0; exec sleep 3000", "{}")
+
+    def count_failed() -> int:
+        return sum(row["sweep"]["failed"] for row in anna.json("job", "ls")["jobs"])
+
+    for number in range(1, 34):
+        until(lambda n=number: (project / f"began{n}").exists() or count_failed(), f"job {number} runs")
+    equal(count_failed(), 0, "the failed jobs")
+    sweep.send_signal(signal.SIGINT)
+    ends(sweep, 130)
