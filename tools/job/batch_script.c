@@ -20,7 +20,7 @@
 
 struct script {
     struct call *call;
-    size_t program, word;  // indexes in the command: behind `env` and its variables, and of the script itself
+    size_t program, word;  // indexes in the command: of the program behind its wrappers, and of the script itself
     json_t *options;       // of batch_header.h
     struct batch_request request;
     struct text_buffer shown;  // the added flags
@@ -29,13 +29,48 @@ struct script {
 
 // ---- finding it ----
 
+// As sbatch, it looks in the working folder, and then on PATH. False: there is no such file.
+static bool find_file(const char *name, char path[PATH_MAX], struct stat *st)
+{
+    const char *folders = strchr(name, '/') ? NULL : getenv("PATH");
+    snprintf(path, PATH_MAX, "%s", name);
+    while (stat(path, st) || !S_ISREG(st->st_mode)) {
+        if (!folders || !*folders) return false;
+        const size_t size = strcspn(folders, ":");
+        snprintf(path, PATH_MAX, "%.*s/%s", (int)size, folders, name);
+        folders += size + (folders[size] == ':');
+    }
+    return true;
+}
+
+static bool is_among(const char *program, const char *const *patterns)
+{
+    for (; *patterns; patterns++)
+        if (fnmatch(*patterns, basename(program), 0) == 0) return true;
+    return false;
+}
+
 static bool is_interpreter(const char *program)
 {
-    static const char *const names[] = {"sh",   "bash",   "dash",        "zsh",     "ksh",   "csh",
-                                        "tcsh", "python", "python[23]*", "Rscript", "julia", "perl"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (fnmatch(names[i], basename(program), 0) == 0) return true;
-    return false;
+    static const char *const names[] = {"sh",     "bash",        "dash",    "zsh",   "ksh",  "csh", "tcsh",
+                                        "python", "python[23]*", "Rscript", "julia", "perl", NULL};
+    return is_among(program, names);
+}
+
+// Returns the index of the program that a wrapper such as `env` or `uv run` starts; `count`: there is none.
+static size_t skip_wrappers(char *const *words, size_t count)
+{
+    static const char *const wrappers[] = {"env",  "nice",  "nohup", "stdbuf",     "time",   "timeout", "uv",
+                                           "pixi", "conda", "mamba", "micromamba", "poetry", NULL};
+    char path[PATH_MAX];
+    struct stat st;
+    if (!count || !is_among(words[0], wrappers)) return 0;
+    for (size_t at = 1; at < count; at++) {
+        if (is_among(words[at], wrappers)) continue;
+        const bool is_program = !strchr(words[at], '=') && find_file(words[at], path, &st) && st.st_mode & S_IXUSR;
+        if (is_program || is_interpreter(words[at])) return at;
+    }
+    return count;
 }
 
 // False: an interpreter gets a text or a module, or nothing.
@@ -43,8 +78,7 @@ static bool find_word(struct script *s)
 {
     char *const *words = s->call->args.rest;
     const size_t count = s->call->args.rest_count;
-    size_t at = count && strcmp(basename(words[0]), "env") == 0;
-    while (at && at < count && strchr(words[at], '=')) at++;
+    size_t at = skip_wrappers(words, count);
     s->program = s->word = at;
     if (at == count || !is_interpreter(words[at])) return at < count;
     for (at++; at < count && words[at][0] == '-'; at++) {
@@ -56,26 +90,12 @@ static bool find_word(struct script *s)
     return at < count;
 }
 
-// As sbatch, it looks in the working folder, and then on PATH. -1: there is no such file.
-static int open_script(const char *name, struct stat *st)
-{
-    char path[PATH_MAX];
-    const char *folders = strchr(name, '/') ? NULL : getenv("PATH");
-    snprintf(path, sizeof path, "%s", name);
-    while (stat(path, st) || !S_ISREG(st->st_mode)) {
-        if (!folders || !*folders) return -1;
-        const size_t size = strcspn(folders, ":");
-        snprintf(path, sizeof path, "%.*s/%s", (int)size, folders, name);
-        folders += size + (folders[size] == ':');
-    }
-    return open(path, O_RDONLY | O_CLOEXEC);
-}
-
 // Only the header's pages are read, also of a large program.
 static enum core_err read_header(struct script *s, char error[ARGS_ERROR_SIZE])
 {
     struct stat st;
-    const int file = open_script(s->call->args.rest[s->word], &st);
+    char path[PATH_MAX];
+    const int file = find_file(s->call->args.rest[s->word], path, &st) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (file < 0) return CORE_ERR_OK;
     void *text = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, file, 0);
     close(file);

@@ -55,7 +55,7 @@ def an_array_gets_its_indexes_and_files(world: World) -> None:
     equal([read(world, f"logs/{number} {index}.err") for index in (0, 4)], [f"{number}\n"] * 2, "their errors")
 
     flags = "--each", "4-4", "--memory", "50MiB", "--env", "COLOUR=red", "--sbatch", "error="
-    submit(world, anna, *flags, "--", "bash", "-e", "fit.slurm")
+    submit(world, anna, *flags, "--", "timeout", "1h", "bash", "-e", "fit.slurm")
     equal(sorted(re.sub(r"\d{5,}", "ID", read(world, "logs/fit-04.out")).splitlines()), ["4 of 1 1 50 red", "ID"],
           "the output by the command's flags")
     expect("one list of indexes" in submit(world, anna, "--list", "a,b", "--", "fit.slurm", status=2), "other sweeps")
@@ -85,7 +85,9 @@ def srun_and_module_never_fail_silently(world: World) -> None:
     expect("--no-modules" in run("module load python/3.8 2>/dev/null", status=2), "the remedy for modules")
     run("module load python/3.8", "--no-modules")
     expect("--multi-prog" in run("srun --multi-prog tasks.conf", status=2), "an option that srun lacks")
-    expect("calls sbatch" in run("sh -c true; sbatch next.sh", status=2), "a chain of jobs")
+    for start_of_mpi in ("echo cmd=init >&$PMI_FD", "cat $OMPI_MCA_mca_base_param_files"):  # MPICH's, and Open MPI's
+        expect("by mpirun" in run(f"srun bash -c '{start_of_mpi}; exit 1'", status=2), "the remedy for MPI")
+    expect("calls sbatch" in run("sbatch next.sh", status=2), "a chain of jobs")
 
 
 @case

@@ -265,7 +265,7 @@ static int await_child(pid_t pid)
 
 static void run_faulty_command(uint32_t size, bool is_last)
 {
-    const uint32_t calls = 40 + 50 * size;  // about those of a whole command
+    const uint32_t calls = 20 + 25 * size;  // about those of a whole command
     disk->is_full = false;
     disk->calls_to_kill = is_last || !draw(3) ? 0 : 1 + draw(draw(4) ? calls : 30);
     disk->calls_to_turn = is_last || draw(2) ? 0 : 1 + draw(calls);

@@ -100,7 +100,7 @@ static const struct content *choose_survivor(ino_t inode, bool is_folder, off_t 
     *size = chosen->size;
     const bool has_grown = !is_folder && chosen->size > synced->size;
     if (has_grown && memcmp(chosen->bytes, synced->bytes, (size_t)synced->size) == 0 && draw(2))
-        *size -= draw((uint32_t)(chosen->size - synced->size));
+        *size -= draw(2) ? 1 : draw((uint32_t)(chosen->size - synced->size));  // The last byte ends a line.
     return chosen;
 }
 

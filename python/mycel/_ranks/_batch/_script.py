@@ -1,7 +1,7 @@
 """A batch script in the job's command: its description for the agents, and the files of --output and --error.
 
 The option `batch` comes from tools/job/batch_script.c, and has these fields:
-    program, word           indexes in the command: of its program behind `env`, and of the script
+    program, word           indexes in the command: of its program behind any wrapper, and of the script
     tasks, cpus_per_task, gpus_per_task    0: the script names none
     output, error, folder   the patterns, and --chdir; each may be missing
     appends                 --open-mode=append

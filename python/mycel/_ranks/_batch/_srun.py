@@ -9,7 +9,9 @@ import json
 import os
 import pathlib
 import re
+import select
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -30,13 +32,30 @@ NAMES = [f"{name}=" for name in (
 SWITCHES = ["disable-status", "exact", "label", "no-kill", "overcommit", "overlap",
             "oversubscribe", "pty", "quiet", "unbuffered", "verbose", "whole"]
 WITH_OPTIONAL_VALUE = re.compile(r"-K\d?|--(kill-on-bad-exit|exclusive)(=.*)?")
-# Without Slurm's PMI, each task of an MPI program would take itself for the only rank, and end well. With these
-# variables, MPI_Init fails in Open MPI, and in MPICH and its relatives.
-WITHOUT_MPI = {"OMPI_MCA_pml": "use_mpirun_in_place_of_srun", "PMI_FD": "1000000"}
 
 
 class Unsupported(Exception):
     """The script asks for something that only Slurm can do."""
+
+
+class MpiTrap:
+    """Variables with which MPI_Init fails, and leaves a trace.
+
+    Without Slurm's PMI, each task of an MPI program would take itself for the only rank, and end well. MPICH and its
+    relatives greet the socket of PMI_FD. Open MPI reads its settings from a pipe, and finds no such component.
+    """
+
+    def __init__(self) -> None:
+        self._listener, self.tasks_end = socket.socketpair()
+        self._listener.shutdown(socket.SHUT_WR)
+        self._settings, writer = os.pipe()
+        os.write(writer, b"\n")
+        os.close(writer)
+        self.variables = {"PMI_FD": str(self.tasks_end.fileno()), "OMPI_MCA_pml": "use_mpirun_in_place_of_srun",
+                          "OMPI_MCA_mca_base_param_files": f"/proc/{os.getpid()}/fd/{self._settings}"}
+
+    def has_sprung(self) -> bool:
+        return bool(select.select([self._listener], [], [], 0)[0]) or not os.read(self._settings, 1)
 
 
 @dataclasses.dataclass
@@ -117,8 +136,6 @@ def _describe_task(step: Step, host: str, local_rank: int) -> dict[str, str]:
            "SLURM_NNODES": len(step.hosts), "SLURM_STEP_NUM_NODES": len(step.hosts), "SLURMD_NODENAME": host,
            "SLURM_STEP_NODELIST": ",".join(step.hosts), "SLURM_STEP_TASKS_PER_NODE": ",".join(map(str, step.shares))}
     variables = dict(os.environ) | {name: str(value) for name, value in own.items()}
-    if tasks > 1:
-        variables |= WITHOUT_MPI
     gpus = int(os.environ.get("SLURM_GPUS_ON_NODE") or 0)
     if tasks > 1 and 0 < step.gpus_per_task < gpus:
         from mycel._ranks._processes import show_cards  # It imports asyncio, which most steps can do without.
@@ -134,15 +151,21 @@ def _open_copy(data: bytes) -> IO[bytes]:
     return file
 
 
-def _start_tasks(step: Step, host: str, data: bytes) -> list[subprocess.Popen[bytes]]:
-    """Each task gets all of the input, as under Slurm."""
-    return [subprocess.Popen(step.words, env=_describe_task(step, host, local_rank), cwd=step.folder,
-                             stdin=_open_copy(data)) for local_rank in range(step.shares[step.hosts.index(host)])]
-
-
 def _await_all(children: list[subprocess.Popen[bytes]]) -> int:
     statuses = [child.wait() for child in children]
-    return max(128 - status if status < 0 else status for status in statuses)
+    return max((128 - status if status < 0 else status for status in statuses), default=0)
+
+
+def _run_tasks(step: Step, host: str, data: bytes) -> int:
+    """Runs this host's tasks. Each gets all of the input, as under Slurm."""
+    trap = MpiTrap()
+    further = trap.variables if sum(step.shares) > 1 else {}
+    status = _await_all([subprocess.Popen(step.words, env=_describe_task(step, host, local_rank) | further,
+                                          cwd=step.folder, stdin=_open_copy(data), pass_fds=[trap.tasks_end.fileno()])
+                         for local_rank in range(step.shares[step.hosts.index(host)])])
+    if status and trap.has_sprung():
+        raise Unsupported(f"srun can't connect the ranks of the MPI program {step.words[0]}; start it by mpirun")
+    return status
 
 
 def _take_exports(step: Step, settings: dict[str, Any]) -> None:
@@ -162,7 +185,7 @@ def run(folder: str, settings: dict[str, Any], words: list[str]) -> int:
     if words == [REMOTE_FLAG]:
         step = Step(**json.loads(sys.stdin.buffer.readline()))
         _take_exports(step, settings)
-        return _await_all(_start_tasks(step, here, sys.stdin.buffer.read()))
+        return _run_tasks(step, here, sys.stdin.buffer.read())
     if settings["runs_per_task"]:  # --per has started the script once for each task.
         command = _read_options(words)[1]
         os.execvp(command[0], command)
@@ -174,14 +197,11 @@ def run(folder: str, settings: dict[str, Any], words: list[str]) -> int:
     # The script's own input may never end. Under sbatch it is empty.
     has_input = identify_input() not in ("", pathlib.Path(folder, SCRIPTS_INPUT).read_text())
     data = sys.stdin.buffer.read() if has_input else b""
-    children = _start_tasks(step, here, data) if here in step.hosts else []
+    others = []
     for host in step.hosts:
         if host != here:
             message = json.dumps(dataclasses.asdict(step)).encode() + b"\n" + data
             ssh = [shutil.which("ssh", path=settings["variables"]["PATH"]) or "ssh", host, "srun", REMOTE_FLAG]
-            children.append(subprocess.Popen(ssh, stdin=_open_copy(message)))
-    status = _await_all(children)
-    if status and sum(step.shares) > 1:
-        print(f"srun: a task has ended with status {status}. If it is an MPI program, start it by mpirun",
-              file=sys.stderr)
-    return status
+            others.append(subprocess.Popen(ssh, stdin=_open_copy(message)))
+    status = _run_tasks(step, here, data) if here in step.hosts else 0
+    return max(status, _await_all(others))
