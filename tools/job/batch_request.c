@@ -66,8 +66,8 @@ static uint64_t read_memory(const struct option_reader *r, const char *name)
     const bool has_number = take_number(&text, NUMBER_MAX, &number);
     const char *unit = strchr(units, *text ? toupper((uint8_t)*text++) : 'M');
     const unsigned shift = unit ? 10 * (unsigned)(unit - units + 1) : 0;
-    if (has_number && unit && (!*text || strcasecmp(text, "B") == 0) && number <= MEMORY_MAX >> shift)
-        return number << shift;
+    const bool has_unit = unit && (!*text || strcasecmp(text, "B") == 0);
+    if (has_number && has_unit && number <= MEMORY_MAX >> shift) return number << shift;
     return refuse(r, name, "is invalid: expected a size such as 4000 (MB) or 16G");
 }
 

@@ -125,9 +125,9 @@ static bool sets_index(const struct script *s)
 static void apply_flags(struct script *s)
 {
     static const char *const replaced[][2] = {
-        {"gpus", "gpus"},   {"gpus", "gres"},      {"gpus", "gpus-per-node"}, {"gpus", "gpus-per-task"},
-        {"memory", "mem"},  {"timeout", "time"},   {"memory", "mem-per-cpu"}, {"memory", "mem-per-gpu"},
-        {"name", "job-name"}, {"host", "nodelist"}, {"after", "dependency"},  {"cpus", "cpus-per-task"}};
+        {"gpus", "gpus"},     {"gpus", "gres"},     {"gpus", "gpus-per-node"}, {"gpus", "gpus-per-task"},
+        {"memory", "mem"},    {"timeout", "time"},  {"memory", "mem-per-cpu"}, {"memory", "mem-per-gpu"},
+        {"name", "job-name"}, {"host", "nodelist"}, {"after", "dependency"},   {"cpus", "cpus-per-task"}};
     const struct args *args = &s->call->args;
     const char *text;
     char nodes[TEXT_SIZE];
@@ -255,7 +255,8 @@ static int follow(struct script *s, json_t **batch)
 {
     struct call *call = s->call;
     const char *script = call->args.rest[s->word];
-    const bool keeps_launchers = args_has(&call->args, "nnodes") && strcmp(field_text(s->options, "nodes", "1"), "1") == 0;
+    const bool keeps_launchers =
+        args_has(&call->args, "nnodes") && strcmp(field_text(s->options, "nodes", "1"), "1") == 0;
     char error[ARGS_ERROR_SIZE];
     apply_flags(s);
     if (batch_request_read(s->options, &s->request, error))
@@ -266,8 +267,10 @@ static int follow(struct script *s, json_t **batch)
     if (find_value(s, "job-name")) add_flag(s, "name", "%s", find_value(s, "job-name"));
     if (find_value(s, "export")) add_variables(s);
     if (find_value(s, "array") && !add_array(s))
-        return task_refuse(call, "an argument of %.100s has {}, which its array would replace by the index; if you "
-                                 "mean that, give the indexes by --each", script);
+        return task_refuse(call,
+                           "an argument of %.100s has {}, which its array would replace by the index; if you "
+                           "mean that, give the indexes by --each",
+                           script);
     if (s->lacks_room) return task_refuse(call, "the command and its #SBATCH lines have too many flags");
     tell_user(s, script);
     *batch = describe(s);

@@ -26,7 +26,7 @@ void recorder_add_output(struct recorder *r, struct slice data);
 bool recorder_add_event(struct recorder *r, const char *event, json_t *fields);  // as job_events_append
 // Saves a file of the record, so that it outlasts a power cut. False with errno.
 bool recorder_keep(const struct recorder *r, const json_t *value, const char *name);
-void recorder_update(struct recorder *r, json_t *fields);                        // of the row; it takes them
+void recorder_update(struct recorder *r, json_t *fields);     // of the row; it takes them
 void recorder_note_start(struct recorder *r, json_t *start);  // an attempt's hosts, GPUs and restarts
 void recorder_note_figures(struct recorder *r, json_t *figures, const json_t *curves);
 // True if output is missing that no console has got. It puts the rest on the disk.

@@ -61,16 +61,17 @@ static void times_are_rounded_up_to_minutes(void **state)
     static const struct {
         const char *line;
         uint64_t minutes;
-    } rows[] = {{"-t 90", 90},         {"-t 10:01", 11},        {"-t 72:30:00", 4350}, {"-t 2-12", 3600},
-                {"-t 1-00:30", 1470},  {"-t 1-1:1:1", 1502},    {"-t 0", 0},           {"-t UNLIMITED", 0}};
+    } rows[] = {{"-t 90", 90},        {"-t 10:01", 11},     {"-t 72:30:00", 4350}, {"-t 2-12", 3600},
+                {"-t 1-00:30", 1470}, {"-t 1-1:1:1", 1502}, {"-t 0", 0},           {"-t UNLIMITED", 0}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         assert_int_equal(request_of(rows[i].line).seconds, 60 * rows[i].minutes);
 }
 
 static void arrays_have_each_index_once(void **state)
 {
-    static const char *const rows[][2] = {{"-a 0-15:4", "0,4,8,12"}, {"-a 6,0,16-18", "0,6,16,17,18"}, {"-a 0", "0"},
-                                          {"-a 008-010,9", "8,9,10"}, {"-a [1-2]%1", "1,2"}, {"-a 4000000", "4000000"}};
+    static const char *const rows[][2] = {
+        {"-a 0-15:4", "0,4,8,12"}, {"-a 6,0,16-18", "0,6,16,17,18"}, {"-a 0", "0"}, {"-a 008-010,9", "8,9,10"},
+        {"-a [1-2]%1", "1,2"},     {"-a 4000000", "4000000"}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         (void)request_of(rows[i][0]);
         assert_string_equal(indexes, rows[i][1]);
@@ -105,23 +106,37 @@ static void sizes_add_up(void **state)
 
 static void other_lines_are_refused_by_name(void **state)
 {
-    static const char *const rows[][2] = {
-        {"-d afterok:7", "--after"},        {"--signal=USR1@90", "signal="}, {"--cpus=4", "cpus="},
-        {"-i data", "input="},              {"--time=${T}", "time="},        {"-t 1:2:3:4", "time="},
-        {"--mem=1.5G", "mem="},             {"-a 5-1", "array="},            {"-a 1-9:0", "array="},
-        {"-a 0-100000", "array="},          {"--gres=gpu:$N", "gres="},      {"-N 0", "nodes="},
-        {"--output=", "output="},           {"--time = 5", "line 2: '5'"},   {"-J 'a", "quotation"},
-        {"hetjob", "'hetjob' is no option"}, {"-Z", "-Z"},                   {"--mem", "lacks its value"}};
+    static const char *const rows[][2] = {{"-d afterok:7", "--after"},
+                                          {"--signal=USR1@90", "signal="},
+                                          {"--cpus=4", "cpus="},
+                                          {"-i data", "input="},
+                                          {"--time=${T}", "time="},
+                                          {"-t 1:2:3:4", "time="},
+                                          {"--mem=1.5G", "mem="},
+                                          {"-a 5-1", "array="},
+                                          {"-a 1-9:0", "array="},
+                                          {"-a 0-100000", "array="},
+                                          {"--gres=gpu:$N", "gres="},
+                                          {"-N 0", "nodes="},
+                                          {"--output=", "output="},
+                                          {"--time = 5", "line 2: '5'"},
+                                          {"-J 'a", "quotation"},
+                                          {"hetjob", "'hetjob' is no option"},
+                                          {"-Z", "-Z"},
+                                          {"--mem", "lacks its value"}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        if (!strstr(read_line(rows[i][0], &(struct batch_request){0}), rows[i][1])) fail_msg("%s: %s", rows[i][0], error);
+        if (!strstr(read_line(rows[i][0], &(struct batch_request){0}), rows[i][1]))
+            fail_msg("%s: %s", rows[i][0], error);
     (void)request_of("-p gpu -A lab --qos=long -w n1 -x n2 --mail-type=END --mail-user=a@b -C a100 -i /dev/null");
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(options_have_all_forms),          cmocka_unit_test(the_header_ends_at_the_first_command),
-        cmocka_unit_test(times_are_rounded_up_to_minutes), cmocka_unit_test(arrays_have_each_index_once),
-        cmocka_unit_test(sizes_add_up),                    cmocka_unit_test(other_lines_are_refused_by_name)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(options_have_all_forms),
+                                       cmocka_unit_test(the_header_ends_at_the_first_command),
+                                       cmocka_unit_test(times_are_rounded_up_to_minutes),
+                                       cmocka_unit_test(arrays_have_each_index_once),
+                                       cmocka_unit_test(sizes_add_up),
+                                       cmocka_unit_test(other_lines_are_refused_by_name)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

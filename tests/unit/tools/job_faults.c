@@ -21,7 +21,7 @@ enum { SWEEP_MAX = 8, FAULTY_COMMANDS = 5 };
 static struct truth {
     bool has_succeeded[SWEEP_MAX + 1], was_done[SWEEP_MAX + 1];
     uint32_t kills, cuts, full_endings, spared;  // The last are done jobs that a resumed sweep has left out.
-} *truth;
+} * truth;
 
 static char home[128];
 

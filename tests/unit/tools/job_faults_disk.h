@@ -14,7 +14,7 @@
 #include "test_folder.h"
 
 enum { INODES_MAX = 4096, CONTENT_MAX = 48 << 10, BLOCK_BYTES = 64 };  // Small blocks let most writes need a new one.
-enum { KILLED = 99 };                                                   // an exit status
+enum { KILLED = 99 };                                                  // an exit status
 
 struct name {
     char text[32];
@@ -43,7 +43,7 @@ static struct disk {
     bool is_watched;              // A supervisor is at work, so its calls count.
     bool is_full;
     uint32_t calls_to_kill, calls_to_turn;  // until its death, and until `is_full` changes; 0: never
-} *disk;
+} * disk;
 
 static struct content *find_content(struct image *image, ino_t inode, bool adds)
 {
@@ -110,7 +110,8 @@ static void restore(const char *path, ino_t inode, bool is_folder)
     const struct content *c = choose_survivor(inode, is_folder, &size);
     if (!is_folder) {
         FILE *file = fopen(path, "we");
-        require(file && fwrite(c->bytes, 1, (size_t)size, file) == (size_t)size && !fclose(file), "the test can't write");
+        require(file && fwrite(c->bytes, 1, (size_t)size, file) == (size_t)size && !fclose(file),
+                "the test can't write");
         return;
     }
     require(mkdir(path, 0700) == 0, "the test can't make a folder");

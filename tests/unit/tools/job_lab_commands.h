@@ -203,7 +203,8 @@ static void open_sweep(struct lab_command *c)
     static char mycel[] = "mycel", job[] = "job", run[] = "run", list[] = "--list", most[] = "--jobs", end[] = "--";
     static char number[] = "{}", resume[] = "--resume", keep[] = "--no-freeze";
     static char *lines[PEOPLE][11];
-    char *words[] = {mycel, job, run, list, c->list, most, c->most_live, world.resumes ? resume : keep, end, number, NULL};
+    char *words[] = {mycel, job,    run, list, c->list, most, c->most_live, world.resumes ? resume : keep,
+                     end,   number, NULL};
     for (uint32_t i = 1; i <= c->sweep_size; i++) {
         const size_t used = strlen(c->list);
         snprintf(c->list + used, sizeof c->list - used, i > 1 ? ",%u" : "%u", i);
