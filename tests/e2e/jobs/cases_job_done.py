@@ -6,8 +6,8 @@ import shutil
 import signal
 import subprocess
 
-from harness import GUARD, Peer, World, case, equal, expect, until
-from support.doctor import fill, small_disk
+from harness import GUARD, Peer, World, case, equal, expect, free_port, until
+from support.doctor import small_disk
 from support.job_networks import await_mounts
 from support.mounts import allow_mounts
 from support.rank_jobs import hand_over, lends, stand_in
@@ -40,6 +40,10 @@ def ends(job: subprocess.Popen, status: int = 0) -> str:
     return text
 
 
+def find_id(anna: Peer, name: str) -> str:
+    return next((row["id"] for row in anna.json("job", "ls")["jobs"] if row["title"] == name), "")
+
+
 @case
 def a_sweep_has_the_state_of_all_its_jobs(world: World) -> None:
     """Also if --resume names only some of them. Its output counts, too."""
@@ -65,21 +69,16 @@ def a_sweep_has_the_state_of_all_its_jobs(world: World) -> None:
 
 @case
 def a_full_disk_makes_no_job_run_again(world: World) -> None:
-    """The peer's disk fills up during the first job. The sweep's record still gets the end of each one."""
-    disk = small_disk(world, "small", 16 << 20, "ext4")
+    """Each job fills the peer's disk, as a growing cache would. The sweep's record still gets the end of each one."""
+    filler = os.path.join(small_disk(world, "small", 8 << 20, "ext4"), "filler")
     anna = start_peer(world, "small/anna")
-    script = "echo $0 >>rows; touch began; until [ -e go ]; do sleep 0.1; done; [ $0 != 60 ] || [ -e mended ]"
-    words = "--each", "1-60", "--jobs", "1", "--", "sh", "-c", script, "{}"
-    first = start_job(world, anna, world.folder, *words)
-    until(lambda: os.path.exists(world.path("began")), "the first job runs")
-    filler = fill(disk, 0)
-    world.file("go", "")
-    first.communicate(timeout=10 * GUARD)
-    equal(first.returncode, 1, "the status of the first command")
+    script = 'echo $0 >>rows; [ -e mended ] && exit; dd if=/dev/zero bs=1k >>"$1" 2>/dev/null; [ $0 != 9 ]'
+    words = "--each", "1-9", "--jobs", "1", "--", "sh", "-c", script, "{}", filler
+    expect("8 done, 1 failed" in ends(start_job(world, anna, world.folder, *words), 1), "the first command's counts")
     os.remove(filler)
     world.file("mended", "")
     ends(start_job(world, anna, world.folder, "--resume", *words))
-    equal(pathlib.Path(world.path("rows")).read_text().split(), [*map(str, range(1, 61)), "60"], "the jobs that ran")
+    equal(pathlib.Path(world.path("rows")).read_text().split(), list("1234567899"), "the jobs that ran")
 
 
 @case
@@ -116,12 +115,11 @@ def a_command_ends_although_nobody_reads(world: World) -> None:
         job = start_job(world, anna, world.folder, "--name", name, *flags, "--", "sh", "-c", script,
                         "{}" if flags else name, width)
         until(lambda name=name: os.path.exists(world.path(name)), "the job has written its output")
-        its = next(row["id"] for row in anna.json("job", "ls")["jobs"] if row["title"] == name)
         if name != "runs":
             children = ["pgrep", "-P", str(job.pid)]
             until(lambda words=children: subprocess.run(words, capture_output=True, check=False).returncode, "it ends")
         if name == "done":
-            anna.run("job", "cancel", its)
+            anna.run("job", "cancel", find_id(anna, name))
         else:
             job.send_signal(signal.SIGINT)
         equal(job.wait(GUARD), status, f"the exit status of '{name}'")
@@ -140,9 +138,10 @@ def a_lenders_job_ends_although_nobody_reads(world: World) -> None:
     for name, flags, status in (("limited", ("--timeout=3s",), 124), ("cancelled", (), 130)):
         job = start_job(world, anna, world.path("project"), "--trust=ben", "--host=ben", "--name", name, *flags, "--",
                         "sh", "-c", "seq 3000000 & sleep 1; touch $0; sleep 1000", name)
-        until(lambda name=name: os.path.exists(world.path("project", name)), "the job runs")
-        its = next(row["id"] for row in anna.json("job", "ls")["jobs"] if row["title"] == name)
+        until(lambda name=name: find_id(anna, name), "the job is submitted")
+        its = find_id(anna, name)
         if not flags:
+            until(lambda name=name: os.path.exists(world.path("project", name)), "the job runs")
             anna.run("job", "cancel", its)
         anna.run("job", "wait", its, status=status)
         lines = job.communicate(timeout=GUARD)[0].split("\n")[:-1]
@@ -156,7 +155,10 @@ def a_large_lender_runs_33_jobs_of_one_member(world: World) -> None:
     allow_mounts(world, for_jobs=True)
     anna = world.founder("anna")
     machine = {"HWLOC_SYNTHETIC": "package:1 [numa(memory=96GB)] core:96 pu:1"}
-    await_mounts(world.member("ben", anna, *lends(python), "--cpus", "48", env=machine))
+    ben = world.peer("ben")
+    ben.run("join", "-", "--name", "ben", "--listen", f"127.0.0.1:{free_port()}", "--detach", "--cpus", "48",
+            *lends(python), stdin=anna.json("invite")["token"], env=machine)
+    await_mounts(ben)
     project = pathlib.Path(world.path("project"))
     project.mkdir()
     hand_over(world, str(project))
