@@ -22,6 +22,7 @@ echo $SLURM_ARRAY_JOB_ID >&2
 ACROSS_HOSTS = """#!/bin/bash -l
 #SBATCH --nodes=2 --ntasks-per-node=2 --gres=gpu:a100:2 --gpus-per-task=1 --output=%j.log
 export CHOSEN=blue MASTER_ADDR=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | head -1)
+echo slots $(cut -d: -f2 "$HYDRA_HOST_FILE")
 mkdir inner && cd inner
 echo fed | srun sh -c 'echo RESULT $SLURM_PROCID/$SLURM_NTASKS $SLURM_NODEID $SLURM_LOCALID $CHOSEN $(cat) ${PWD##*/} \\
     $(echo $CUDA_VISIBLE_DEVICES | tr , " " | wc -w) $([ $MASTER_ADDR = $(hostname) ] && echo first)'
@@ -95,7 +96,7 @@ def srun_starts_tasks_on_all_hosts(world: World) -> None:
     """Each has its own GPU, and the script's variables, folder and input."""
     with open_lab(world, gpus=(0, 2, 2)) as lab:
         write(world, "across.sh", ACROSS_HOSTS)
-        lab.start("--cpus 1", "./across.sh").ends(7, "--gpus 4 --nnodes 2 --per job", "last 1")
+        lab.start("--cpus 1", "./across.sh").ends(7, "--gpus 4 --nnodes 2 --per job", "slots 2 2", "last 1")
         equal(find_results(next(lab.project.glob("*.log")).read_text()),
               ["RESULT 0/4 0 0 blue fed inner 1 first", "RESULT 1/4 0 1 blue fed inner 1 first",
                "RESULT 2/4 1 0 blue fed inner 1", "RESULT 3/4 1 1 blue fed inner 1"], "the tasks")

@@ -131,14 +131,15 @@ def a_lenders_job_ends_although_nobody_reads(world: World) -> None:
     python = stand_in(world)
     allow_mounts(world, for_jobs=True)
     anna = world.founder("anna")
-    world.member("ben", anna, *lends(python))
+    await_mounts(world.member("ben", anna, *lends(python)))
     os.mkdir(world.path("project"))
     hand_over(world, world.path("project"))
     world.env["PATH"] = f"{python}/bin:{os.environ['PATH']}"
     for name, flags, status in (("limited", ("--timeout=3s",), 124), ("cancelled", (), 130)):
         job = start_job(world, anna, world.path("project"), "--trust=ben", "--host=ben", "--name", name, *flags, "--",
                         "sh", "-c", "seq 3000000 & sleep 1; touch $0; sleep 1000", name)
-        until(lambda name=name: find_id(anna, name), "the job is submitted")
+        until(lambda job=job, name=name: find_id(anna, name) or job.poll() is not None, "the job is submitted")
+        expect(find_id(anna, name), "the job's row")
         its = find_id(anna, name)
         if not flags:
             until(lambda name=name: os.path.exists(world.path("project", name)), "the job runs")

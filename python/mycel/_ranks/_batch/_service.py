@@ -64,6 +64,10 @@ def provide(scratch: str, settings: dict[str, Any], index: int, gpus: list[int],
     for name in [name for name in os.environ if name.startswith("SLURM_")]:  # of a real job around the starter
         del os.environ[name]
     os.environ.update(variables | _describe_hosts(hosts, index, gpus, cpus, int(variables.get("SLURM_NTASKS", 0))))
+    if has_network and "SLURM_NTASKS" in variables:  # MPICH counts its ranks by this file, and Open MPI by variables.
+        shares = zip(hosts, os.environ["SLURM_TASKS_PER_NODE"].split(","), strict=True)
+        (folder / "machinefile").write_text("".join(f"{host}:{tasks}\n" for host, tasks in shares))
+        os.environ["HYDRA_HOST_FILE"] = given.get("HYDRA_HOST_FILE", f"{folder}/machinefile")
     (folder / "tmp").mkdir()
     os.environ["SLURM_TMPDIR"] = f"{folder}/tmp"  # Many clusters add it, and their scripts copy data there.
     os.environ.update({name: value for name, value in given.items() if name.startswith("SLURM")})
