@@ -19,6 +19,7 @@
 //  10. Each draft that can't take its path is named in a notice, unless neither it nor that path has a byte.
 //  11. With a snapshot, hosts see its files until one of them writes there (frozen.c, thawing.c).
 //  12. A provisional save gives its path back if its host reports a failure in time (provisional.c).
+//  13. Hosts see the folder that has a mount's path, or their use of the old one is named in a notice (routes.c).
 #ifndef NODE_JOB_MOUNT_SERVER_SERVER_H
 #define NODE_JOB_MOUNT_SERVER_SERVER_H
 
@@ -50,6 +51,8 @@ void folder_server_share(struct folder_server *s, const char *path, bool is_writ
 // Shows the frozen files of the snapshot in that folder (node/job/mount/snapshot.h). Before all hosts. Returns an errno
 // or 0.
 int folder_server_freeze(struct folder_server *s, const char *snapshot);
+// After all folders. Programs also reach the shared folder `target` by this path, which has links (routes.c).
+void folder_server_guard_route(struct folder_server *s, const char *path, const char *target);
 // An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
 void folder_server_guard_restored(struct folder_server *s, const char *path);
 // Hosts may add files to this mount, but not change those that it has by now (caches.c).
