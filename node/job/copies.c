@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/job/mount/snapshot.h"
@@ -70,6 +71,22 @@ uint64_t job_copies_add(struct job_copies *set, const char *record)
 void job_copies_free(struct job_copies *set)
 {
     tdestroy(set->hashes, free);
+}
+
+// The marker is emptied and not deleted, since the time of a record's folder is that of its job's end.
+void job_copies_release(const char *record)
+{
+    char marker[PATH_MAX], path[PATH_MAX];
+    struct stat st;
+    struct writer bytes;
+    struct folder_manifest manifest;
+    snprintf(marker, sizeof marker, "%s/" SNAPSHOT_ON_CHANGE, record);
+    if (stat(marker, &st) || !st.st_size) return;
+    snprintf(path, sizeof path, "%s/" SNAPSHOT_MANIFEST, record);
+    const bool is_read = !folder_snapshot_load(record, SNAPSHOT_MANIFEST, &bytes) &&
+                         folder_manifest_begin((struct slice){bytes.data, bytes.size}, &manifest);
+    if (is_read && truncate(path, (off_t)(bytes.size - manifest.rest.size)) == 0) (void)!truncate(marker, 0);
+    free(bytes.data);
 }
 
 static void add_all_records(struct job_copies *set, const char *home)

@@ -14,6 +14,8 @@ struct job_copies {
 // Adds the copies that the record in this folder uses. Returns the bytes of those that the set lacked.
 uint64_t job_copies_add(struct job_copies *set, const char *record);
 void job_copies_free(struct job_copies *set);
+// Gives up the copies of an ended job that was frozen on change. Its manifest then lists no file.
+void job_copies_release(const char *record);
 // Deletes the copies that no record uses. It does nothing during a submission, or while a manifest can't be read.
 void job_copies_sweep(const char *home);
 

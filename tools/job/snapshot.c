@@ -4,7 +4,9 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "core/file.h"
 #include "node/job/mount/memory.h"
 #include "node/job/mount/snapshot.h"
 #include "tools/cli/client.h"
@@ -12,13 +14,43 @@
 
 #define CHANGED "changed"  // in a record; each path has a zero at its end (python/mycel/_ranks/_edits.py)
 
-static json_t *compare_live_files(struct folder_manifest *manifest)
+enum { SHORT_FLAG_MAX = 8 };  // as in `bash -euxc`
+
+// ---- a sweep's words ----
+
+void job_words_add(struct job_words *w, const char *const *words)
+{
+    if (!w->seen) w->seen = json_object();
+    for (const char *before = ""; *words; before = *words++) {
+        if (json_object_get(w->seen, *words)) continue;
+        json_object_set_new_nocheck(w->seen, *words, json_true());
+        const char *flag = before[0] == '-' && strlen(before) <= SHORT_FLAG_MAX ? before : "";
+        folder_append(&w->texts, flag, strlen(flag) + 1);
+        folder_append(&w->texts, *words, strlen(*words) + 1);
+    }
+}
+
+bool job_words_save(struct job_words *w, int record)
+{
+    if (!w->seen) return true;
+    const int fd = openat(record, SNAPSHOT_WORDS, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const bool is_saved = fd >= 0 && !file_write(fd, (struct slice){w->texts.data, w->texts.size});
+    if (fd >= 0) close(fd);
+    json_decref(w->seen);
+    free(w->texts.data);
+    *w = (struct job_words){0};
+    return is_saved;
+}
+
+// ---- job ls ----
+
+static json_t *compare_live_files(struct folder_manifest *manifest, bool is_frozen)
 {
     struct folder_manifest_file file;
     json_t *paths = json_array();
     while (folder_manifest_next(manifest, &file)) {
         char joined[PATH_MAX];
-        if (file.kind == SNAPSHOT_FROZEN) continue;
+        if (is_frozen && file.kind == SNAPSHOT_FROZEN) continue;
         snprintf(joined, sizeof joined, "%s/%s", manifest->project, file.path);
         if (!folder_snapshot_matches(&file, AT_FDCWD, file.path[0] == '/' ? file.path : joined))
             json_array_append_new(paths, output_text(file.path));
@@ -48,7 +80,8 @@ void job_snapshot_describe(json_t *row, const char *snapshot, const char *record
     const int error = folder_snapshot_load(snapshot, SNAPSHOT_MANIFEST, &bytes);
     if (!error && folder_manifest_begin((struct slice){bytes.data, bytes.size}, &manifest)) {
         json_object_set_new(row, "changed",
-                            has_ended ? list_texts(record, CHANGED, "") : compare_live_files(&manifest));
+                            has_ended ? list_texts(record, CHANGED, "")
+                                      : compare_live_files(&manifest, field_true(row, "frozen")));
         json_object_set_new(row, "thawed", list_texts(snapshot, SNAPSHOT_THAWED, (char[]){THAWED_FILE, 0}));
     }
     free(bytes.data);

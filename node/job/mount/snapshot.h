@@ -1,19 +1,25 @@
 // Snapshots: a project's code and settings as they were at a job's submission. python/mycel/_ranks/_snapshot.py writes
 // them, and the server shows their frozen files (server/frozen.c). Any thread.
 //
-//   HOME/job-logs/ID/manifest     is written once, by a rename
-//                    folder       has the path of a frozen job's working folder
+//   HOME/job-logs/ID/manifest     is written by a rename
+//                    folder       has the path of the working folder, if the manifest has frozen files
+//                    on-change    marks a job that is frozen only after edits. Its copies go when it has ended
 //                    thawed       grows while jobs write to frozen paths; its writer holds its flock
+//                    written      grows while hosts change paths in the mounts, also in a job that isn't frozen
+//                    runs         has the job's attempts and predecessors (python/mycel/_ranks/_runs.py)
+//                    words        has a sweep's words until its planner has read them (tools/job/snapshot.h)
+//                    variables    has hashes of a sweep's variables (python/mycel/_ranks/_sweep_variables.py)
 //                 copies/HASH     is the content of a frozen file, or the target of a frozen link
 //                 copies/lock     A submission holds a shared flock on it until its manifest is in place.
 //
-// `manifest` and `thawed` are sequences of texts, each with a zero at its end.
+// `manifest`, `thawed` and `written` are sequences of texts, each with a zero at its end.
 //
 //   manifest   "mycel-snapshot-1" | the project's path | for each file "KIND MODE SIZE MTIME_NS HASH PATH"
 //   thawed     for each path its THAWED_ letter and the path
+//   written    for each path its WRITTEN_ letter and the absolute path
 //
 // Frozen files come first. MODE is octal, and HASH is BLAKE2b in hex.
-// A path begins in the project; only that of a live file may be absolute.
+// A path begins in the project; only that of a live file may be absolute, and those in `written` are.
 #ifndef NODE_JOB_MOUNT_SNAPSHOT_H
 #define NODE_JOB_MOUNT_SNAPSHOT_H
 
@@ -21,19 +27,24 @@
 
 #include "core/bytes.h"
 
-#define SNAPSHOT_MANIFEST "manifest"
-#define SNAPSHOT_THAWED   "thawed"
-#define SNAPSHOT_COPIES   "copies"  // beside the snapshot's folder
-#define SNAPSHOT_LOCK     "lock"    // in there
+#define SNAPSHOT_MANIFEST  "manifest"
+#define SNAPSHOT_THAWED    "thawed"
+#define SNAPSHOT_WRITTEN   "written"
+#define SNAPSHOT_WORDS     "words"
+#define SNAPSHOT_ON_CHANGE "on-change"
+#define SNAPSHOT_COPIES    "copies"  // beside the snapshot's folder
+#define SNAPSHOT_LOCK      "lock"    // in there
 
 enum { SNAPSHOT_HASH_BYTES = 20, SNAPSHOT_HASH_DIGITS = 2 * SNAPSHOT_HASH_BYTES, SNAPSHOT_FILE_MAX = 1 << 20 };
+enum { SNAPSHOT_WRITTEN_MAX = 16 << 20 };  // bytes
 
 enum folder_manifest_kind {
     SNAPSHOT_FROZEN = 'F',  // Jobs read its copy.
     SNAPSHOT_HASHED = 'H',  // Jobs read the live file, and its hash tells of a change.
     SNAPSHOT_TIMED = 'T',   // The same, but only its size and time tell.
 };
-enum { THAWED_FILE = 'F', THAWED_OTHER = 'N' };  // a frozen file; a folder, or a new module
+enum { THAWED_FILE = 'F', THAWED_OTHER = 'N' };   // a frozen file; a folder, or a new module
+enum { WRITTEN_PATH = 'P', WRITTEN_TREE = 'T' };  // A rename also changes all below its two paths.
 
 struct folder_manifest_file {
     enum folder_manifest_kind kind;

@@ -18,8 +18,10 @@ The command plans the job
     _environment            the user's project, Python and variables, for `job run`
     _tools, _tool_folder    the user's tools that come along, and the folder through which single files are mounted
     _shell, _pythons, _uv   the commands in a job's scripts, the environments that these use, and UV_NO_SYNC
-    _edits, _project        the code at the submission, and the warning of later edits; a project's code
-    _snapshot               that code's manifest, and the copies of its frozen files
+    _edits, _snapshot       the code at the submission, and the decision to freeze it; its manifest and copies
+    _project, _named        a project's code, and the files that a command names
+    _changes, _runs         changed files as results or edits, and the runs that may have written them
+    _sweep_variables        the variables that --resume must find unchanged
     _briefing               the lines that tell the user all this
 
 The command runs an attempt

@@ -1,5 +1,6 @@
 """A job's findings: all that its Pythons pass on to the next one. The supervisor keeps them as JSON (_order.py)."""
 import dataclasses
+import time
 
 
 @dataclasses.dataclass
@@ -22,6 +23,7 @@ class Findings:
     protected: list[str] = dataclasses.field(default_factory=list)  # environments that lenders mustn't write
 
     # Files
+    created_ns: int = dataclasses.field(default_factory=time.time_ns, compare=False)  # by the job's first Python
     restored: str = ""  # the paths that failed attempts have put back, as _restored.py encodes them
     has_wrong_append: bool = False  # An attempt has continued one of those.
     missed: list[str] = dataclasses.field(default_factory=list)  # paths outside of the mounts that the job has named

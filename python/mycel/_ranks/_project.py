@@ -23,6 +23,14 @@ def _is_skipped(name: str) -> bool:
     return name in SKIPPED_FOLDERS or name.startswith(KEPT_PREFIX) or bool(_staging.NAME.fullmatch(name))
 
 
+def is_passed_over(project: str, inside: str) -> bool:
+    """Tells whether a `Walk` leaves out this folder of the project."""
+    if not inside:
+        return False
+    above, name = os.path.split(inside)
+    return _is_skipped(name) or is_environment(f"{project}/{inside}") or is_passed_over(project, above)
+
+
 class Walk:
     """A search for a project's scripts, the nearest first. It follows no link, and ends after `most` names."""
 

@@ -9,9 +9,10 @@ import fcntl
 import functools
 import hashlib
 import os
+import pathlib
 import stat
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from mycel._base import _secret_files
@@ -19,6 +20,7 @@ from mycel._base._errors import LimitReached
 from mycel._scripts._launch import amount
 
 MAGIC, MANIFEST, COPIES, LOCK = "mycel-snapshot-1", "manifest", "copies", "lock"
+THAWED, THAWED_FILE, THAWED_OTHER = "thawed", "F", "N"
 FROZEN, HASHED, TIMED = "F", "H", "T"
 HASH_BYTES = 20
 NO_HASH = "00" * HASH_BYTES
@@ -37,6 +39,10 @@ class File(NamedTuple):
     mtime_ns: int
     hash: str
     path: str
+
+    @property
+    def is_live(self) -> bool:
+        return self.kind != FROZEN
 
 
 class Snapshot(NamedTuple):
@@ -73,7 +79,7 @@ def note_live(project: str, paths: list[str]) -> list[File]:
     """Returns the means to notice changes of these files. It leaves out other paths."""
     files: list[File] = []
     room = MAX_HASHED_BYTES
-    for path in paths[:MAX_FILES]:
+    for path in paths:
         whole = os.path.join(project, path)
         try:
             found = os.stat(whole)
@@ -92,25 +98,26 @@ def note_live(project: str, paths: list[str]) -> list[File]:
     return files
 
 
-def has_changed(snapshot: Snapshot, file: File) -> bool:
-    """Compares a live file with its line."""
+def has_changed(snapshot: Snapshot, file: File, submitted_ns: int) -> bool:
+    """Compares the disk's file with its line. It reads only files whose inodes have changed since `submitted_ns`."""
     path = snapshot.locate(file)
-    if file.kind != HASHED:
-        try:
-            found = os.lstat(path) if file.kind == FROZEN else os.stat(path)
-        except OSError:
+    try:
+        found = os.stat(path, follow_symlinks=file.is_live)
+        looks_same = (found.st_size, found.st_mtime_ns) == (file.size, file.mtime_ns)
+        if file.kind == TIMED or (looks_same and found.st_ctime_ns < submitted_ns):
+            return not looks_same
+        if stat.S_IFMT(found.st_mode) != stat.S_IFMT(file.mode):
             return True
-        if (found.st_size, found.st_mtime_ns) == (file.size, file.mtime_ns):
-            return False
-        if file.kind == TIMED or stat.S_ISLNK(file.mode):
-            return True
-    content = read_small(path)
+        content = os.readlink(os.fsencode(path)) if stat.S_ISLNK(file.mode) else read_small(path)
+    except OSError:
+        return True
     return content is None or _hash(content) != file.hash
 
 
 # ---- frozen files ----
 
-def _place(folder: str, name: str, content: bytes) -> None:
+def place(folder: str, name: str, content: bytes) -> None:
+    """Writes a file that appears whole."""
     descriptor, temporary = tempfile.mkstemp(dir=folder)
     try:
         with open(descriptor, "wb") as file:
@@ -121,11 +128,20 @@ def _place(folder: str, name: str, content: bytes) -> None:
         raise
 
 
+def _name_copies(snapshot_folder: str) -> str:
+    return f"{os.path.dirname(os.path.normpath(snapshot_folder))}/{COPIES}"
+
+
+def read_submitted(folder: str, snapshot: Snapshot, file: File) -> bytes | None:
+    """Returns a frozen file's copy, or a live file's present content."""
+    return read_small(snapshot.locate(file) if file.is_live else f"{_name_copies(folder)}/{file.hash}")
+
+
 class Copies:
     """The copies beside a snapshot's folder. Use it in `with`, and save the manifest in there."""
 
     def __init__(self, snapshot_folder: str, project: str) -> None:
-        self._folder, self._project = f"{os.path.dirname(os.path.normpath(snapshot_folder))}/{COPIES}", project
+        self._folder, self._project = _name_copies(snapshot_folder), project
         self._may_enter = functools.cache(self._judge_folder)
 
     def __enter__(self) -> "Copies":
@@ -151,7 +167,7 @@ class Copies:
     def _find_candidates(self, paths: list[str]) -> Iterator[tuple[str, os.stat_result]]:
         for path in paths:
             folder, name = os.path.split(path)
-            if _secret_files.is_name(name) or not self._may_enter(folder):
+            if os.path.isabs(path) or _secret_files.is_name(name) or not self._may_enter(folder):
                 continue
             with contextlib.suppress(OSError):
                 found = os.lstat(f"{self._project}/{path}")
@@ -164,23 +180,67 @@ class Copies:
             return os.readlink(os.fsencode(whole))
         return None if _secret_files.describe(whole) else read_small(whole)
 
-    def freeze(self, paths: list[str]) -> list[File]:
-        """Copies those of the project's files that can be frozen. Raises LimitReached before the first, or OSError."""
-        candidates = list(self._find_candidates(paths))
-        size = sum(found.st_size for _, found in candidates)
-        if len(candidates) > MAX_FILES or size > MAX_BYTES:
-            raise LimitReached(f"the project has {len(candidates):,} files with {amount(size)} to freeze, and the "
+    def _choose(self, needed: list[str], wanted: list[str], beside: Sequence[File]) -> dict[str, os.stat_result]:
+        chosen = dict(self._find_candidates(needed))
+        sizes = [found.st_size for found in chosen.values()] + [file.size for file in beside if not file.is_live]
+        count, size = len(sizes), sum(sizes)
+        if count > MAX_FILES or size > MAX_BYTES:
+            raise LimitReached(f"the project has {count:,} files with {amount(size)} to freeze, and the "
                                f"limits are {MAX_FILES:,} and {amount(MAX_BYTES)}; {REMEDY}")
+        for path, found in self._find_candidates([path for path in dict.fromkeys(wanted) if path not in chosen]):
+            count, size = count + 1, size + found.st_size
+            if count > MAX_FILES or size > MAX_BYTES:
+                break
+            chosen[path] = found
+        return chosen
+
+    def freeze(self, needed: list[str], wanted: list[str], beside: Sequence[File] = ()) -> list[File]:
+        """Copies the project's files that can be frozen: all `needed` ones, and as many `wanted` ones as fit.
+
+        The snapshot already has the files `beside`. Raises LimitReached before the first copy, or OSError.
+        """
         files = []
-        for path, found in candidates:
+        for path, found in self._choose(needed, wanted, beside).items():
             content = self._read(path, found.st_mode)
             if content is None:
                 continue
             name = _hash(content)
             if read_small(f"{self._folder}/{name}") != content:  # A crash may have damaged it.
-                _place(self._folder, name, content)
+                place(self._folder, name, content)
             files.append(File(FROZEN, found.st_mode, len(content), found.st_mtime_ns, name, path))
         return files
+
+
+# ---- thawed paths ----
+
+def read_thawed(folder: str) -> set[str]:
+    with contextlib.suppress(OSError):
+        return {text[1:] for text in os.fsdecode(pathlib.Path(f"{folder}/{THAWED}").read_bytes()).split("\0")[:-1]}
+    return set()
+
+
+def thaw(folder: str, files: list[str], others: list[str]) -> None:
+    """Makes paths live, as a server does (node/job/mount/server/thawing.c). `others` are folders and new modules."""
+    if not files and not others:
+        return
+    with open(f"{folder}/{THAWED}", "a+b") as log:
+        fcntl.flock(log, fcntl.LOCK_EX)
+        log.seek(0)
+        log.truncate(log.read().rfind(b"\0") + 1)  # A killed server may have torn the last text.
+        known = read_thawed(folder)
+        for letter, paths in ((THAWED_FILE, files), (THAWED_OTHER, others)):
+            log.write(b"".join(os.fsencode(f"{letter}{path}\0") for path in paths if path not in known))
+
+
+def list_emptied_folders(snapshot: Snapshot, thawed: set[str]) -> list[str]:
+    """Returns the folders that the disk lacks, and whose frozen files are all thawed."""
+    def list_folders(paths: set[str]) -> set[str]:
+        folders = {pathlib.PurePath(folder) for folder in set(map(os.path.dirname, paths))}
+        return {str(above) for folder in folders for above in (folder, *folder.parents)}
+
+    frozen = {file.path for file in snapshot.files if not file.is_live}
+    emptied = list_folders(frozen & thawed) - list_folders(frozen - thawed)
+    return sorted(folder for folder in emptied if not os.path.isdir(f"{snapshot.project}/{folder}"))
 
 
 # ---- the manifest ----
@@ -190,7 +250,7 @@ def save(folder: str, snapshot: Snapshot) -> None:
     texts = [MAGIC, snapshot.project]
     for file in snapshot.files:
         texts.append(f"{file.kind} {file.mode:o} {file.size} {file.mtime_ns} {file.hash} {file.path}")
-    _place(folder, MANIFEST, os.fsencode("\0".join(texts) + "\0"))
+    place(folder, MANIFEST, os.fsencode("\0".join(texts) + "\0"))
 
 
 def load(folder: str) -> Snapshot | None:

@@ -5,69 +5,15 @@ import re
 import signal
 import subprocess
 
-from harness import Peer, World, await_lending, case, equal, expect, files_with, until
+from harness import World, await_lending, case, equal, expect, files_with, until
+from support.frozen_project import HOSTS, SUBMITTED, WAIT, begin, id_of, make_project, read, row_of, shell
 from support.gpu_hosts import GIB, GpuHost
 from support.mounts import allow_mounts
-from support.rank_jobs import Job, hand_over, lends, mesh, stand_in, write
+from support.rank_jobs import Job, lends, mesh, stand_in, write
 
 COVERS = ("node/job/mount", "tools/job", "node/job", "python/mycel/_ranks")
 MAIN_CASES = ("results_thaw_their_files",)
 GATE_CASES = ("jobs_run_the_submitted_code", "other_jobs_name_their_edits")
-HOSTS = ("anna", "ben")
-WAIT = "echo is up; until [ -e {} ]; do sleep 0.1; done"
-TRAIN = """
-    import colorsys, os, pathlib, sys
-    import helper, model, untracked
-    from layers.deep import block
-    seen = [model.LAYERS, helper.NAME, block.WIDTH, untracked.SEED, pathlib.Path("config").read_text(),
-            hasattr(colorsys, "rgb_to_hsv"), os.path.exists(".git/HEAD")]
-    pathlib.Path("results", sys.argv[1]).write_text(repr(seen))
-    """
-SUBMITTED = repr([12, "first", 64, 7, "rate: 0.1", True, False])
-
-
-def shell(world: World, text: str) -> str:
-    """As the project's author."""
-    variables = {"GIT_CONFIG_COUNT": "3", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*",
-                 "GIT_CONFIG_KEY_1": "user.name", "GIT_CONFIG_VALUE_1": "anna",
-                 "GIT_CONFIG_KEY_2": "user.email", "GIT_CONFIG_VALUE_2": "anna@example.org"}
-    done = subprocess.run(["sh", "-ec", text], cwd=world.path("project"), env=world.env | variables,
-                          capture_output=True, text=True, check=False)
-    expect(not done.returncode, f"{text}: {done.stderr}")
-    hand_over(world, world.path("project"))
-    return done.stdout.strip()
-
-
-def read(world: World, name: str) -> str:
-    return pathlib.Path(world.path("project", name)).read_text()
-
-
-def make_project(world: World) -> str:
-    """Returns its commit."""
-    files = {"train.py": TRAIN, "model.py": "LAYERS = 12", "helper.py": "NAME = 'first'", "results/.gitkeep": "",
-             "layers/deep/block.py": "WIDTH = 64", "settings/a.yaml": "rate: 0.1", ".gitignore": "untracked.py"}
-    for name, text in files.items():
-        write(world, name, text)
-    write(world, "untracked.py", "SEED = 7")
-    return shell(world, "ln -s settings/a.yaml config; git init -q; git add .; git commit -qm one; git rev-parse HEAD")
-
-
-def begin(world: World):
-    python = stand_in(world)
-    allow_mounts(world, for_jobs=True)
-    anna, _ = mesh(world, 2, python)
-
-    def start(*words: str) -> Job:
-        return Job(world, anna, python, "--trust", "ben", *words, verb="job run")
-    return anna, start
-
-
-def id_of(job: Job) -> str:
-    return re.findall(r"mycel top (\w+)", job.text)[0]
-
-
-def row_of(peer: Peer, job: str) -> dict:
-    return peer.json("job", "ls", job)["jobs"][0]
 
 
 def run_through_edits(world: World, count: int) -> None:
@@ -258,7 +204,7 @@ def a_lost_mount_ends_the_starters_command(world: World) -> None:
 
 @case
 def frozen_jobs_refuse_what_they_cannot_run(world: World) -> None:
-    """A starter without FUSE is left out, and a damaged copy ends its job."""
+    """A starter without FUSE is left out, and restarts only unedited code. A damaged copy ends its job."""
     python = stand_in(world)
     allow_mounts(world)
     anna, _ = mesh(world, 2, python)
@@ -269,6 +215,12 @@ def frozen_jobs_refuse_what_they_cannot_run(world: World) -> None:
     make_project(world)
     job = Job(world, anna, python, "--freeze", "--", "true", verb="job run")
     job.ends(4, "left out: anna may not open /dev/fuse", "--no-freeze")
+    fails_once = "[ -e failed ] || { touch failed; echo is up; %s; exit 3; }; rm failed" % WAIT.format("on")
+    for edit, status, text in ((":", 0, "restart 1"), ("echo >>model.py", 1, "model.py has changed")):
+        shell(world, "rm -f on")
+        job = Job(world, anna, python, "--max-restarts=1", "--", "sh", "-c", fails_once, verb="job run").says("is up")
+        shell(world, f"{edit}; touch on")
+        job.ends(status, text)
     write(world, "large.py", "#" * 900_000)
     job = Job(world, anna, python, "--trust=ben", "--freeze", "--", "sh", "-c", WAIT.format("go") + "; cat large.py",
               verb="job run")

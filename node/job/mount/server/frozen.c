@@ -9,6 +9,8 @@
 //   2. No request changes the disk at a frozen file's path, or at a hidden one. It thaws that path first.
 //   3. A host gets only bytes with the manifest's hash. A damaged copy ends the job.
 //   4. A frozen folder that the disk lacks is the *void*, a deleted folder, until a host changes a name in it.
+//   5. In a job that is frozen on change, a host has a copy's bytes only if `was_read` is set. No cache of an earlier
+//      job serves it, and reading ahead leaves out the files that have changed.
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -84,14 +86,14 @@ static uint64_t hash_text(const char *text, uint64_t seed)
     return hash | 1;
 }
 
-// Equal files of two snapshots have one id and one version, so a lender's cache serves both.
-static void describe_frozen(const struct folder_frozen *node, struct folder_entry *entry)
+// Equal files of two snapshots have one id, and with one seed one version, so a lender's cache serves both.
+static void describe_frozen(const struct folder_frozen *node, uint64_t seed, struct folder_entry *entry)
 {
     const bool has_live_folder = S_ISDIR(node->file.mode) && S_ISDIR(entry->mode);
     if (!has_live_folder) {
         *entry = (struct folder_entry){.name = entry->name, .mode = node->file.mode, .size = node->file.size};
         entry->mtime_ns = entry->ctime_ns = node->file.mtime_ns;
-        entry->version = hash_text(node->file.hash, 0);
+        entry->version = hash_text(node->file.hash, seed);
         entry->flags = ENTRY_SETTLED;
     }
     entry->id = hash_text(node->path, hash_text(node->file.hash, 0));
@@ -103,8 +105,17 @@ int folder_spot_stat(const struct folder_server *s, const struct folder_spot *at
     *out = (struct folder_entry){.name = at->name};
     if (!node) return folder_is_hidden(s, at->path) ? 0 : folder_entry_stat(at->folder, at->name, out);
     if (S_ISDIR(node->file.mode)) (void)folder_entry_stat(at->folder, at->name, out);
-    describe_frozen(node, out);
+    describe_frozen(node, s->snapshot.seed, out);
     return 0;
+}
+
+bool folder_is_unchanged(struct folder_server *s, const char *path)
+{
+    char located[JOINED_SIZE];
+    const struct folder_frozen *node = folder_frozen_file(s, path);
+    const char *live = folder_locate(s, path, located);
+    return node ? folder_snapshot_matches(&node->file, AT_FDCWD, live)
+                : !folder_id_of(AT_FDCWD, live, AT_SYMLINK_NOFOLLOW);
 }
 
 // ---- copies ----
@@ -126,6 +137,10 @@ static int open_and_read(struct folder_server *s, const struct folder_host *host
 int folder_frozen_open(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node)
 {
     struct writer bytes = {0};
+    const struct folder_message *request = s->request->message;
+    const bool reads_ahead = request->type == FOLDER_READ && !node->was_read;  // A program's first read has a handle.
+    if (s->snapshot.is_on_change && reads_ahead && !folder_is_unchanged(s, node->path)) return -1;
+    folder_frozen_node(s, node->path)->was_read = true;
     const int fd = open_and_read(s, host, node, &bytes);
     free(bytes.data);
     return fd;
@@ -217,6 +232,9 @@ int folder_server_freeze(struct folder_server *s, const char *snapshot)
     if (!error && !add_files(s, (struct slice){manifest.data, manifest.size})) error = EBADMSG;
     free(manifest.data);
     if (error) return error;
+    snprintf(path, sizeof path, "%s/" SNAPSHOT_ON_CHANGE, snapshot);
+    s->snapshot.is_on_change = access(path, F_OK) == 0;
+    if (s->snapshot.is_on_change) randombytes_buf(&s->snapshot.seed, sizeof s->snapshot.seed);
     snprintf(path, sizeof path, "%s/../" SNAPSHOT_COPIES, snapshot);
     s->snapshot.copies = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (s->snapshot.copies < 0) return errno;

@@ -7,6 +7,7 @@
 //   1. A thaw is on the disk before its change. A server takes thaws after it has read events, and before it judges
 //      them, so it ignores no event of a live path.
 //   2. Only an append thaws a path that differs from the snapshot. So no job overwrites or removes a later edit.
+//      A job that is frozen on change may also replace or remove such a file, unless it has read the copy.
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -72,13 +73,13 @@ static int append_thaws(struct folder_server *s, struct slice texts)
 
 // ---- one thaw ----
 
-static bool is_unchanged(struct folder_server *s, const char *path)
+// A job whose user hasn't asked for frozen code overwrites files as at home, such as the results of the job before it.
+// If it has read the copy, its new version may be made from that, and would undo the later change.
+static bool may_replace(const struct folder_server *s, const struct folder_frozen *node, enum folder_thaw purpose)
 {
-    char located[JOINED_SIZE];
-    const struct folder_frozen *node = folder_frozen_file(s, path);
-    const char *live = folder_locate(s, path, located);
-    return node ? folder_snapshot_matches(&node->file, AT_FDCWD, live)
-                : !folder_id_of(AT_FDCWD, live, AT_SYMLINK_NOFOLLOW);
+    const struct folder_message *m = s->request->message;
+    const bool starts_anew = m->type == FOLDER_OPEN && m->flags & (OPEN_TRUNCATE | OPEN_DRAFT);
+    return s->snapshot.is_on_change && (starts_anew || purpose == THAW_TO_REMOVE) && !(node && node->was_read);
 }
 
 // Adds the texts for the path and for all frozen ones below it. False: one of them has changed, and is named.
@@ -87,7 +88,8 @@ static bool collect_thaws(struct folder_server *s, const char *path, enum folder
     const struct folder_frozen *node = folder_frozen_find(s, path);
     if (!node && !folder_is_hidden(s, path)) return true;
     const bool is_folder = node && S_ISDIR(node->file.mode);
-    if (!is_folder && purpose != THAW_TO_APPEND && !is_unchanged(s, path)) {
+    const bool may_differ = is_folder || purpose == THAW_TO_APPEND || may_replace(s, node, purpose);
+    if (!may_differ && !folder_is_unchanged(s, path)) {
         folder_server_note(s, s->request->host, NOTICE_NOT_THAWED, path, 0);
         return false;
     }
@@ -156,11 +158,11 @@ static bool has_frozen_child(const struct folder_frozen *folder)
 // ---- requests ----
 
 // False also if the path can't be reached. The request's own checks then give the error.
-static bool may_change(struct folder_server *s, const char *path)
+bool folder_may_change(struct folder_server *s, const char *path)
 {
     struct folder_spot at = {.folder = -1};
     struct folder_entry found;
-    if (!s->snapshot.top || folder_spot_open(s, path, &at)) return false;
+    if (folder_spot_open(s, path, &at)) return false;
     const bool is_allowed = !folder_spot_stat(s, &at, &found) && !folder_access_flags(s, s->request->host, &at, &found);
     close(at.folder);
     return is_allowed;
@@ -168,16 +170,15 @@ static bool may_change(struct folder_server *s, const char *path)
 
 bool folder_takes_only_appends(struct folder_server *s, const char *path)
 {
-    if (!folder_frozen_file(s, path) || !may_change(s, path) || is_unchanged(s, path)) return false;
+    if (!folder_frozen_file(s, path) || !folder_may_change(s, path) || folder_is_unchanged(s, path)) return false;
     folder_thaws_take(s);  // The change may be another job's.
     return folder_frozen_file(s, path);
 }
 
-int folder_thaw(struct folder_server *s, const char *path, enum folder_thaw purpose)
+static int thaw(struct folder_server *s, const char *path, enum folder_thaw purpose)
 {
     char above[PATH_MAX];
-    check(s->request);
-    if (!may_change(s, path)) return 0;
+    if (!s->snapshot.top || !folder_may_change(s, path)) return 0;
     const char *slash = strrchr(path, '/');
     const struct folder_frozen *node = folder_frozen_find(s, path);
     const bool is_hidden = folder_is_hidden(s, path), is_folder = node && S_ISDIR(node->file.mode);
@@ -193,16 +194,37 @@ int folder_thaw(struct folder_server *s, const char *path, enum folder_thaw purp
     return restore_folder(s, above);
 }
 
-int folder_thaw_for_rename(struct folder_server *s, const char *from, const char *to)
+// A script's `chmod +x` or `touch` doesn't make a file its result.
+int folder_thaw(struct folder_server *s, const char *path, enum folder_thaw purpose)
+{
+    check(s->request);
+    const struct folder_message *m = s->request->message;
+    const bool keeps_content = m->type == FOLDER_SET && !(m->flags & SET_SIZE);
+    const int error = thaw(s, path, purpose);
+    if (!error && !keeps_content) folder_written_add(s, WRITTEN_PATH, path);
+    return error;
+}
+
+static int thaw_for_rename(struct folder_server *s, const char *from, const char *to)
 {
     char path[JOINED_SIZE], located[JOINED_SIZE];
-    if (!may_change(s, from) || !may_change(s, to) || strcmp(from, to) == 0) return 0;
-    int error = folder_thaw(s, to, THAW_TO_REMOVE);
-    if (!error) error = folder_thaw(s, from, THAW_TO_MOVE);
+    if (!s->snapshot.top || !folder_may_change(s, from) || !folder_may_change(s, to)) return 0;
+    int error = thaw(s, to, THAW_TO_REMOVE);
+    if (!error) error = thaw(s, from, THAW_TO_MOVE);
     if (error) return error;
     // A package that a job has made under another name stays one.
     snprintf(path, sizeof path, "%s/" PACKAGE_FILE, from);
     if (!folder_id_of(AT_FDCWD, folder_locate(s, path, located), AT_SYMLINK_NOFOLLOW)) return 0;
     if (folder_is_hidden(s, path) || snprintf(path, sizeof path, "%s/" PACKAGE_FILE, to) >= PATH_MAX) return 0;
     return folder_is_hidden(s, path) ? thaw_under_lock(s, path, THAW_TO_CREATE) : 0;
+}
+
+int folder_thaw_for_rename(struct folder_server *s, const char *from, const char *to)
+{
+    if (strcmp(from, to) == 0) return 0;
+    const int error = thaw_for_rename(s, from, to);
+    if (error) return error;
+    folder_written_add(s, WRITTEN_TREE, from);
+    folder_written_add(s, WRITTEN_TREE, to);
+    return 0;
 }

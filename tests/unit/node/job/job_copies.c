@@ -101,11 +101,28 @@ static void shared_copies_count_once_toward_the_records_bytes(void **state)
     assert_true(has_copy(599) && !has_copy(600));
 }
 
+static void a_job_that_is_frozen_on_change_keeps_its_copies_only_until_it_ends(void **state)
+{
+    char path[PATH_MAX];
+    add_record(1, 1, 2, 0);
+    add_record(2, 2, 1, 0);
+    touch(job_record_path(path, home, id_of(1), "on-change"));
+    assert_int_equal(truncate(path, 1), 0);
+    const int lock = open(job_record_path(path, home, id_of(1), JOB_RECORD_LOCK), O_RDWR | O_CREAT, 0600);
+    assert_int_equal(flock(lock, LOCK_EX), 0);
+    job_records_sweep(home);
+    assert_true(has_copy(1));
+    close(lock);
+    job_records_sweep(home);
+    assert_true(has_record(1) && !has_copy(1) && has_copy(2));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_copy_goes_with_its_last_record_but_not_during_a_submission, begin, end),
         cmocka_unit_test_setup_teardown(shared_copies_count_once_toward_the_records_bytes, begin, end),
+        cmocka_unit_test_setup_teardown(a_job_that_is_frozen_on_change_keeps_its_copies_only_until_it_ends, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -79,6 +79,15 @@ static int try_write(struct lender *l, const char *name, uint32_t flags, const c
     return error;
 }
 
+static int change_mode(struct lender *l, const char *name)
+{
+    struct folder_call call = {.operation = CALL_SETATTR, .flags = SET_MODE, .mode = 0700};
+    struct folder_node *node;
+    expect(!walk(l, name, &call, &node) && node);
+    call.node = node;
+    return perform(l, &call, NULL);
+}
+
 // As another job of the sweep does it.
 static void thaw_elsewhere(const char *name)
 {
@@ -155,6 +164,47 @@ static void folders_move_and_go_only_with_unchanged_files(void **state)
     expect(change_name(ben, folder_removal, "results", NULL) == ENOTEMPTY);
     expect(!change_name(ben, removal, paths[5], NULL) && !change_name(ben, folder_removal, "results", NULL));
     expect(collective() && disk_lacks("results") && try_open(cleo, "results", O_RDONLY) == ENOENT);
+}
+
+// The other small files make the lender read ahead.
+static void a_job_that_is_frozen_on_change_replaces_the_changed_files_that_it_has_not_read(void **state)
+{
+    static const char *const others[] = {"a", "b", "c", "d", "e", "f", "g", "h"};
+    submit();
+    for (size_t i = 0; i < 8; i++) add_to_manifest(others[i]);
+    put(join(world.snapshot, SNAPSHOT_ON_CHANGE), 0, text("x"));
+    job_begin(LENDERS, 1 << 30);
+    expect(lender_has(ben, "train.py", text("train.py")));  // Its cache then has that copy.
+    job_end();
+    for (size_t i = 0; i < FILES; i++) disk_save(paths[i], text("later"));
+    job_begin(LENDERS, 1 << 30);
+    for (size_t i = 0; i < 8; i++) expect(lender_has(ben, others[i], text(others[i])));
+    expect(lender_has(ben, "train.py", text("train.py")) && try_write(ben, "train.py", O_TRUNC, "new") == EPERM);
+    expect(!try_write(ben, "best", O_TRUNC, "new") && !change_name(ben, removal, paths[4], NULL));
+    expect(change_mode(ben, paths[2]) == EPERM && lender_has(ben, paths[2], text(paths[2])));
+    expect(collective() && disk_has(world.project, "best", text("new")) && disk_lacks(paths[4]));
+    expect(disk_has(world.project, "train.py", text("later")));
+}
+
+static void the_log_has_each_changed_path_once(void **state)
+{
+    char expected[TEXT_MAX];
+    const char *p = world.project;
+    make_folder("fixed");
+    make_folder("old");
+    disk_save("script", text("read"));
+    job_begin(1, 1 << 30);
+    folder_server_log_writes(world.server, world.top);
+    expect(!try_write(ben, "best", O_TRUNC, "1") && !try_write(ben, "best", O_APPEND, "2"));
+    expect(lender_has(ben, "script", text("read")) && !change_mode(ben, "script"));
+    expect(try_write(ben, "fixed/a", O_TRUNC, "1") && !change_name(ben, renaming, "old", "new"));
+    const int size = snprintf(expected, sizeof expected, "P%s/best%cT%s/old%cT%s/new", p, 0, p, 0, p);
+    expect(disk_has(world.top, SNAPSHOT_WRITTEN, (struct slice){(uint8_t *)expected, (size_t)size + 1}));
+
+    struct stat log;
+    expect(truncate(join(world.top, SNAPSHOT_WRITTEN), SNAPSHOT_WRITTEN_MAX - 1) == 0);
+    expect(!try_write(ben, "last", O_TRUNC, "1") && !try_write(ben, "surplus", O_TRUNC, "1"));
+    expect(stat(join(world.top, SNAPSHOT_WRITTEN), &log) == 0 && log.st_size == SNAPSHOT_WRITTEN_MAX);
 }
 
 static void a_frozen_file_shares_the_live_ones_lock(void **state)
@@ -354,6 +404,8 @@ int main(void)
         IN_WORLD(a_save_outlasts_the_removal_of_its_folder),
         IN_WORLD(later_modules_and_bytecode_are_hidden),
         IN_WORLD(folders_move_and_go_only_with_unchanged_files),
+        IN_WORLD(a_job_that_is_frozen_on_change_replaces_the_changed_files_that_it_has_not_read),
+        IN_WORLD(the_log_has_each_changed_path_once),
         IN_WORLD(a_frozen_file_shares_the_live_ones_lock),
         IN_WORLD(only_the_starter_opens_secrets_and_writes_to_read_only_files),
         IN_WORLD(a_damaged_copy_ends_the_job),
