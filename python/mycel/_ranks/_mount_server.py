@@ -70,6 +70,7 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
+                        "record": os.fsencode(options.snapshot).hex(),
                         "has_own_host": has_own_host}
             self._process = await asyncio.create_subprocess_exec(
                 program(), "folder-server", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,

@@ -2,7 +2,8 @@
 //
 //   stdin    {"folders": [[path, is writable]..], "hosts": [[descriptor, name, ranks]..], "ranks": of this machine,
 //             "listener": descriptor, "base": path, "kept": name, "job": text, "prefetch": [path..],
-//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean}
+//             "restored": [path in hex..], "traces": boolean, "snapshot": path in hex, "has_own_host": boolean,
+//             "record": path in hex}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -158,6 +159,9 @@ static const char *open_program(struct program *p, json_t *settings)
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
+    char record[PATH_MAX];
+    if (decode_path(json_string_value(json_object_get(settings, "record")), record) && record[0])
+        folder_server_log_writes(p->server, record);
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;
     ask_to_prefetch(p, prefetch, options.has_own_host);
     p->polled[POLL_COMMAND] = (struct pollfd){.fd = STDIN_FILENO};

@@ -313,6 +313,7 @@ void folder_server_close(struct folder_server *s)
     folder_access_close(s);
     folder_restored_free(s);
     folder_frozen_close(s);
+    folder_written_close(s);
     if (s->base >= 0) close(s->base);
     close(s->events);
     free(s);

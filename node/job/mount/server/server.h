@@ -50,6 +50,8 @@ void folder_server_share(struct folder_server *s, const char *path, bool is_writ
 // Shows the frozen files of the snapshot in that folder (node/job/mount/snapshot.h). Before all hosts. Returns an errno
 // or 0.
 int folder_server_freeze(struct folder_server *s, const char *snapshot);
+// Logs the paths that hosts change, in that folder of a job's record.
+void folder_server_log_writes(struct folder_server *s, const char *record);
 // An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
 void folder_server_guard_restored(struct folder_server *s, const char *path);
 // After all folders, in the order of the hosts' ranks. The name is that of its folder for unpublished files.

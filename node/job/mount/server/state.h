@@ -72,6 +72,7 @@ struct folder_frozen {
     struct folder_manifest_file file;  // without its path; a folder has only a mode and a time
     bool is_live;
     bool has_modules;  // frozen ones, at any depth
+    bool was_read;     // A host has fetched bytes of its copy.
     SLIST_HEAD(, folder_frozen) children;
     SLIST_ENTRY(folder_frozen) sibling;
 };
@@ -81,6 +82,8 @@ struct folder_snapshot {
     void *by_path;
     int copies, thawed, void_folder;  // descriptors
     uint64_t taken_bytes;             // of the file `thawed`
+    bool is_on_change;                // The user hasn't asked for frozen code.
+    uint64_t seed;                    // of the files' versions
 };
 
 enum folder_thaw { THAW_TO_WRITE, THAW_TO_APPEND, THAW_TO_CREATE, THAW_TO_REMOVE, THAW_TO_MOVE };
@@ -210,8 +213,9 @@ struct folder_server {
     struct folder_root roots[FOLDER_MOUNTS_MAX];
     uint32_t root_count;
     struct folder_snapshot snapshot;
-    int base;    // a descriptor of the working folder
-    int events;  // inotify
+    struct folder_written *written;  // NULL: changes aren't logged
+    int base;                        // a descriptor of the working folder
+    int events;                      // inotify
     TAILQ_HEAD(, folder_watch) watches;
     void *watches_by_path, *watches_by_number;
     void *inodes;                                  // of files with several names, by id
@@ -299,11 +303,12 @@ bool folder_is_frozen_folder(const struct folder_server *s, const char *path);
 bool folder_is_hidden(const struct folder_server *s, const char *path);
 // As folder_entry_stat, for the name as hosts see it.
 int folder_spot_stat(const struct folder_server *s, const struct folder_spot *at, struct folder_entry *out);
-// A descriptor of its copy. -1: the server has failed.
+// A descriptor of its copy. -1: the server has failed, or refuses to let a host read ahead.
 int folder_frozen_open(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node);
 void folder_frozen_read_link(struct folder_server *s, const struct folder_host *host, const struct folder_frozen *node,
                              char out[PATH_MAX]);
 struct folder_frozen *folder_frozen_add(struct folder_server *s, const char *path);
+bool folder_is_unchanged(struct folder_server *s, const char *path);  // A hidden path must be missing on the disk.
 void folder_frozen_close(struct folder_server *s);
 
 // ---- thawing.c ---- these may drop watches, so open a spot after them
@@ -312,6 +317,11 @@ bool folder_takes_only_appends(struct folder_server *s, const char *path);  // I
 // Prepares the request's change of any path: thaws it, and makes the frozen folders above it that the disk lacks.
 int folder_thaw(struct folder_server *s, const char *path, enum folder_thaw purpose);
 int folder_thaw_for_rename(struct folder_server *s, const char *from, const char *to);
+bool folder_may_change(struct folder_server *s, const char *path);  // by the request's host
+
+// ---- written.c ----
+void folder_written_add(struct folder_server *s, char letter, const char *path);  // with a WRITTEN_ letter
+void folder_written_close(struct folder_server *s);
 
 // ---- watches.c ----
 // A descriptor; -1 and errno, ESTALE if it has moved within its mount. A frozen folder then gives the void.
