@@ -199,6 +199,7 @@ void job_records_sweep(const char *home)
     for (size_t i = 0; i < count; i++) {
         char path[PATH_MAX];
         if (job_record_is_live(home, list[i].id)) continue;
+        job_copies_release(job_record_path(path, home, list[i].id, ""));
         const uint64_t measured = job_record_measure(home, list[i].id);
         bytes += MIN(measured, most_counted);
         bytes += job_copies_add(&counted, job_record_path(path, home, list[i].id, ""));
