@@ -29,7 +29,7 @@ static const struct flag job_run_flags[] = {
     {"timeout", 0, FLAG_DURATION, "TIME", "time limit, before 30 s for a last save (none)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
-    {"freeze", 0, FLAG_SWITCH, NULL, "hide later edits of the code from it (in a sweep)", false},
+    {"freeze", 0, FLAG_SWITCH, NULL, "hide later edits also while it runs (in a sweep)", false},
     {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "folder beside the project that it sees; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that its hosts get ahead; repeatable", true},

@@ -13,6 +13,8 @@ static const struct flag torchrun_flags[] = {
     {"standalone", 0, FLAG_SWITCH, NULL, "stay on this machine (no)", false},
     {"max-restarts", 0, FLAG_NUMBER, "N", "restarts after a failure or a lost host (0)", false},
     {"grow", 0, FLAG_SWITCH, NULL, "restart for a host that has returned (no)", false},
+    {"freeze", 0, FLAG_SWITCH, NULL, "hide later edits also while it runs (no)", false},
+    {"no-freeze", 0, FLAG_SWITCH, NULL, "let the job see later edits of the code", false},
     {"mount", 0, FLAG_TEXT, "DIR[:ro]", "your folder, which all hosts then see; repeatable", true},
     {"output", 0, FLAG_TEXT, "DIR", "folder that all ranks share and write; repeatable", true},
     {"send", 0, FLAG_TEXT, "PATH", "file or folder that the other hosts get; repeatable", true},

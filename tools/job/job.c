@@ -151,6 +151,7 @@ static void take_place(struct supervised_job *j, const json_t *note)
     replace(&j->findings, json_object_get(note, "findings"));
     replace(&j->places.request, json_object_get(note, "place"));
     replace(&j->held_lines, json_object_get(note, "held_lines"));
+    j->keeps_code = field_true(note, "keeps_code");
     j->submission->is_planned = true;
     step(j, JOB_PLANNED);
 }
@@ -319,6 +320,10 @@ static void take_news(struct supervised_job *j, json_t *news)
     } else if (strcmp(state, "cancelled") == 0) {
         job_cancel(j, "");
     } else if (strcmp(state, "waiting") == 0 || (has_lost_peer && can_queue)) {
+        if (j->keeps_code && j->is_asking) {
+            tell_python(j, json_pack("{s:s}", "state", "waiting"));
+            return;
+        }
         tell_wait(j, has_ended ? "this machine's peer has stopped" : why);
         step(j, JOB_BUSY);
     } else if (has_ended && j->machine.places == JOB_PLACES_QUEUED) {

@@ -38,6 +38,7 @@ struct supervised_job {
     pid_t python;  // 0: none
     struct control_client line;
     bool is_asking;    // The places' session is this Python's.
+    bool keeps_code;   // Before a wait, this Python hears "waiting", copies the code, and asks again.
     bool has_started;  // the user's processes, in any attempt
     json_t *findings, *outcome;
     json_t *held_lines;  // of the plan, which the user gets if the job has to wait

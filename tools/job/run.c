@@ -225,7 +225,8 @@ int command_job_run(struct call *call)
         (struct job_policy){.takes_turns = true,
                             .max_restarts = (uint32_t)MIN(args_number(args, "max-restarts", 0), INT32_MAX),
                             .timeout_ms = 1000 * args_seconds(args, "timeout", 0)};
-    json_object_set_new(flags, "freeze", json_boolean(is_frozen(args, sweep_is_asked(args))));
+    if (sweep_is_asked(args) || args_has(args, "freeze") || args_has(args, "no-freeze"))  // Else edits freeze it.
+        json_object_set_new(flags, "freeze", json_boolean(is_frozen(args, sweep_is_asked(args))));
     if (sweep_is_asked(args)) return run_sweep(call);
     return supervise(call, (const char *const *)args->rest, args_has(args, "detach"));
 }

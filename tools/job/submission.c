@@ -76,7 +76,8 @@ json_t *submission_register(struct submission *s, const json_t *note)
     json_t *answer = registration_open(&s->registration, s->home, facts);
     if (!json_object_get(answer, "id")) return answer;
     copy_fields(s->order, answer, (const char *const[]){"id", "job_number", NULL});
-    if (recorder_open(&s->record, s->home, make_row(s, note, answer)))
+    if (recorder_open(&s->record, s->home, make_row(s, note, answer)) &&
+        job_words_save(&s->words, s->record.log.folder))
         json_object_set_new(s->order, "has_record", json_true());
     else if (errno == EWOULDBLOCK)
         json_object_set_new(answer, "error", json_string("another command has resumed it"));

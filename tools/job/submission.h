@@ -10,6 +10,7 @@
 #include "tools/job/console.h"
 #include "tools/job/recorder.h"
 #include "tools/job/registration.h"
+#include "tools/job/snapshot.h"
 
 enum { SUBMISSION_CAUSE_SIZE = 512 };
 
@@ -21,6 +22,7 @@ struct submission {
     json_t *row;          // further fields for the record's row, and for the peer; `job_number` names an earlier ID
     uint64_t created_ms;  // by the wall clock
     bool is_sweep;
+    struct job_words words;  // of a sweep, until it has a record
 
     struct console console;
     struct job_access access;

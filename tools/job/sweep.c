@@ -65,6 +65,7 @@ static json_t *make_keys(struct sweep *w)
         hash_begin(&state);
         for (const char *const *word = make_words(w, part); *word; word++) hash_add(&state, *word, strlen(*word) + 1);
         task_resume_add_key(keys, seen, &state);
+        job_words_add(&w->submission->words, w->words->words);
     }
     json_decref(seen);
     return keys;

@@ -22,7 +22,7 @@ UNNEEDED = ("rdzv-backend", "rdzv-endpoint", "rdzv-conf", "master-addr", "master
             "monitor-interval", "start-method", "exit-barrier-timeout", "numa-binding")
 UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "duplicate-stderr-filters",
                "print-completion")
-SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json")  # They never win an abbreviation of 1.6's.
+SINCE_1_7 = ("mount", "gpu_memory", "name", "detach", "grow", "json", "freeze")  # They win no abbreviation of 1.6.
 # Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
 ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0}
 Options = argparse.Namespace
@@ -145,7 +145,9 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     for name in ("--network", "--detach", "--grow", "--json"):
         parser.add_argument(name, action="store_true")
     parser.add_argument("--name")
-    parser.set_defaults(runs_once=False, gpus=0, host=[], freeze=False, cpus=0, memory=0, timeout=0, priority=0,
+    parser.add_argument("--freeze", action="store_true", default=None)
+    parser.add_argument("--no-freeze", "--no_freeze", action="store_false", dest="freeze", default=None)
+    parser.set_defaults(runs_once=False, gpus=0, host=[], cpus=0, memory=0, timeout=0, priority=0,
                         after=[], per="")
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
@@ -304,7 +306,8 @@ def parse(words: list[str], usual_mounts: Sequence[str] = (), is_first: bool = T
     if options.run_path:
         options.no_python = options.module = False
     _check_torchruns_flags(options, is_first)
-    _check_paths(options)
+    if is_first or options.freeze is False:  # After the submission, the snapshot has the files.
+        _check_paths(options)
     return _complete(options, usual_mounts)
 
 
@@ -324,7 +327,7 @@ def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[s
     project = _environment.find_project()
     if project:
         options.mount = [project, *options.mount]
-    if is_first or not options.freeze:  # After the submission, the snapshot has the files.
+    if is_first or options.freeze is False:  # After the submission, the snapshot has the files.
         _check_paths(options)
     return _complete(options, usual_mounts)
 
@@ -334,8 +337,10 @@ def _complete(options: Options, usual_mounts: Sequence[str]) -> Options:
     options.trust, options.host = _names.expand(options.trust), _names.expand(options.host)
     options.reach = _reach.asked(options.folder, options.env, options.network)
     options.id = options.shown_id = options.record = options.snapshot = ""  # _command.py sets them.
-    options.noted = None  # as _edits.py does this one
+    options.lacks_copies = False  # as _edits.py does this one
     for name, usual in ACCESS_DEFAULTS.items():
         vars(options).setdefault(name, usual)
+    options.freezes_on_change = options.freeze is None and not (options.has_session or options.port)
+    options.freeze = bool(options.freeze)
     _apply_mounts(options, usual_mounts)
     return options

@@ -110,9 +110,12 @@ def submit(options: Options, gpus: int) -> Message:
     return receive()
 
 
-def ask_for_places(request: Message, findings: Findings, held_lines: list[str]) -> None:
-    """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python ends."""
-    _send("place", place=request, findings=dataclasses.asdict(findings), held_lines=held_lines)
+def ask_for_places(request: Message, findings: Findings, held_lines: list[str], keeps_code: bool) -> None:
+    """Sends the fields of ranks_place. If the job must wait, the user gets `held_lines`, and this Python ends.
+
+    If it `keeps_code`, it hears "waiting" instead, and must ask again.
+    """
+    _send("place", place=request, findings=dataclasses.asdict(findings), held_lines=held_lines, keeps_code=keeps_code)
 
 
 def note_outcome(sequel: str, has_lost_peer: bool, findings: Findings, last_words: list[str]) -> None:
