@@ -21,7 +21,7 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
-from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _sizes
+from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _plan, _recorder, _remedies, _runs, _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -114,7 +114,9 @@ class Attempt:
         request["may_restart"] = self._job.restarts < options.max_restarts and not writes_lent_folder
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         _recorder.listen(self._hear_supervisor)
-        _recorder.ask_for_places(request, dataclasses.replace(self._job.findings, has_waited=True), held_lines)
+        findings = dataclasses.replace(self._job.findings, has_waited=True)
+        self._send_request = functools.partial(_recorder.ask_for_places, request, findings, held_lines)
+        self._send_request(keeps_code=options.lacks_copies)
 
     def _hear_supervisor(self, answer: dict[str, Any]) -> None:
         """Handles the order to stop, and each answer of this machine's peer about the places, up to their loss."""
@@ -122,6 +124,9 @@ class Attempt:
         match answer["state"]:
             case "placed" if not self._placed.done():
                 self._placed.set_result(answer)
+            case "waiting" if self._options.lacks_copies:
+                _edits.keep(self._options)
+                self._send_request(keeps_code=False)
             case "failed":
                 self._end(Outcome(text=answer["why"], lost=answer["lost"]))
                 for node in self._nodes:
@@ -157,11 +162,25 @@ class Attempt:
     def _tell_places(self, _hosts: list[Host], advice: str) -> None:
         say(advice)
 
+    def _prepare_code(self, hosts: list[Host]) -> bool:
+        """Freezes the code if it has changed. False: these hosts can't run it, and the attempt has ended."""
+        own = [host for host in hosts if host.is_local]
+        try:
+            _edits.prepare_start(self._options, self._job.findings, len(hosts) > len(own), bool(own))
+        except Error as error:
+            has_others = isinstance(error, _edits.Unfreezable) and len(self._plan.candidates) > self._plan.least
+            if has_others:
+                self._job.findings.unfit[own[0].id] = "can't run frozen code"
+            self._end(Outcome(text=str(error), is_final=not has_others))
+        return not self._outcome.done()
+
     def _take_places(self, answer: dict[str, Any]) -> None:
         """Makes a node for each host that the peer has granted, and numbers the ranks."""
         self.id, self._home = answer["job"], answer["home"]
         cards = {row["member"]: row["cards"] for row in answer["hosts"]}
         hosts = self._choose_hosts(cards)
+        if not self._prepare_code(hosts):
+            return
         warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
         for host in hosts:
             if warnings[host.id]:
@@ -382,6 +401,7 @@ class Attempt:
     async def _launch(self) -> None:
         """Waits for the places, prepares the hosts, starts the ranks, and watches them until `run` cancels it."""
         self._take_places(await self._placed)
+        keeping = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, _edits.keep, self._options)
         for node in self._nodes:  # A lender's peer checks its GPUs unasked.
             if node.host.is_local and self._plan.has_cards and (why := await _own_gpus.check(self._home)):
                 self._end(Outcome(text=f"{node.host.name} {why}"))
@@ -399,12 +419,15 @@ class Attempt:
             await preparing
         finally:
             slow.cancel()
+        keeping.cancel()
+        if not self._outcome.done() and (why := _edits.check_start(self._options, self._job.findings)):
+            self._end(Outcome(text=why))
         if self._outcome.done():
             return
         self._job.growth.note_start([node.host for node in self._nodes])
-        edits = _edits.note_start(self._options), _edits.name_outdated_copies(self._options)
-        for warning in filter(None, [self._job.growth.describe_loss(), *edits]):
+        if warning := self._job.growth.describe_loss():
             say(warning)
+        _edits.note_run(self._options, has_own_host=len(lenders) < len(self._nodes))
         self._started = time.time()
         self._access.listen(self.id, self._nodes)
         self._record_start()
@@ -590,6 +613,8 @@ class Attempt:
                 node.close()
             if self._mount_server:
                 await self._mount_server.stop()
+            if self._started:
+                _runs.note_end(self._options)
         self._judge_files(outcome)
         if outcome.has_run and not outcome.status:
             _disks.sync(self._options, has_run_here=any(node.host.is_local for node in self._nodes))

@@ -11,6 +11,7 @@ import time
 from mycel._base import _errors, _version
 from mycel._mesh import connect
 from mycel._ranks import _arguments, _briefing, _edits, _log, _payload, _plan, _recorder, _remedies, _survey
+from mycel._ranks import _sweep_variables
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._figures import Figures
 from mycel._ranks._findings import Findings
@@ -73,9 +74,12 @@ class Command:
                 raise _errors.Refused(f"{subject} needs a record of the job, but {answer['error']}")
             say(f"warning: the job gets no record, since {answer['error']}")
         _locate_record(options, order)
+        if order.is_sweep:
+            _sweep_variables.check(options, takes_new_code=options.freeze and not order.resumes)
         if not order.resumes:
             _recorder.note_facts(_edits.note_submission(options))
         elif options.freeze:
+            _edits.note_resumption(options)
             say(f"the sweep {options.shown_id} goes on with the code of its submission; --freeze would take today's")
         if options.detach:
             _briefing.tell_detaching(options)
@@ -100,8 +104,9 @@ class Command:
             reason = f"{lack}; " + "; ".join(f"{host.name} {host.why}" for host in absent)
             if reason != last_reason:
                 last_reason = reason
-                say(f"waiting: {reason}")
                 self._submit(plan)
+                _edits.keep(self._options)
+                say(f"waiting: {reason}")
                 _recorder.note_wait(reason)
             time.sleep(SURVEY_SECONDS)
             plan = self._planner.make_plan()
@@ -168,6 +173,8 @@ class Command:
         elif outcome.has_run and not outcome.grows:
             sequel = "restart"
             findings.lost.clear()
+        if sequel == "retry":
+            _edits.keep(self._options)
         if outcome.lost and not outcome.is_final:
             last_words.insert(0, _remedies.explain_loss(outcome.text))
         has_dropped_tool = not outcome.has_run and job.payload and job.payload.give_way(outcome.text)
@@ -189,9 +196,9 @@ def _check_working_folder() -> None:
 
 def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
     is_first = order.findings is None
+    if order.flags.get("freeze") is not False and not is_first:
+        _edits.enter_working_folder(f"{home}/job-logs/{order.id}")
     if verb == "job":
-        if order.flags.get("freeze") and not is_first:
-            _edits.enter_working_folder(f"{home}/job-logs/{order.id}")
         _check_working_folder()
         options = _arguments.read_job(order.flags, words, order.usual_mounts, is_first and not order.resumes)
     else:
