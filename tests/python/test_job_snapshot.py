@@ -12,8 +12,10 @@ from files import write
 from job_flags import parse_job
 
 from mycel import Error, LimitReached
-from mycel._ranks import _edits, _own_mount, _runs, _snapshot, _sweep_variables
+from mycel._ranks import _edits, _own_mount, _runs, _snapshot, _sweep_variables, _transfer
 from mycel._ranks._findings import Findings
+from mycel._ranks._mounts import Mounts
+from mycel._ranks._sent_code import SentCode
 
 
 def git(*words):
@@ -367,15 +369,32 @@ def test_a_predecessor_that_ended_before_the_submission_has_no_results(submit):
 def test_a_restart_sees_its_own_results_and_is_frozen_only_by_edits(submit, has_own_host):
     write_all("state.json model.py", "1")
     commit()
-    write("last.pt", "\0")
-    options = submit("--max-restarts", "--", "true", "--checkpoint=last.pt")
+    write_all("last.pt new.yaml", "1")
+    options = submit("--max-restarts", "--", "true", "--checkpoint=last.pt", "--config=new.yaml")
     with running(options, has_own_host, logged=["Pstate.json", "Plast.pt"]):
         write_all("state.json last.pt", "2")
     assert not start(options)
     with running(options, has_own_host):
-        write_all("state.json model.py", "3")
+        write_all("state.json model.py new.yaml", "3")
     assert start(options)
     assert thawed(options) == {"state.json", "last.pt"}
+
+
+def test_lenders_without_a_mount_get_the_submitted_files(submit, project):
+    write_all("train.py gone.py out/a.py private.txt", "1")
+    commit()
+    options = submit("--detach")
+    options.runs_once, options.mounts, options.outputs = False, Mounts([]), [f"{project}/out"]
+    write_all("train.py random.py", "22")
+    for name in ("gone.py", "private.txt"):
+        os.remove(name)
+    assert start(options, has_own_host=False)
+    entries = {str(path)[1:]: _transfer.file_entry(path.stat()) for path in project.glob("*.py")}
+    SentCode(options, entries)
+    assert {os.path.basename(name): entry.size for name, entry in entries.items()} == {"train.py": 1, "gone.py": 1}
+    write("out/a.py", "22")
+    with pytest.raises(Error, match=r"out/a.py.*would get the present files.*--mount \."):
+        start(options, has_own_host=False)
 
 
 def test_a_job_without_edits_follows_its_project_but_not_its_working_folder(submit, project):

@@ -22,6 +22,7 @@ The command plans the job
     _edits, _snapshot       the code at the submission, and the decision to freeze it; its manifest and copies
     _project, _named        a project's code, and the files that a command names
     _changes, _runs         changed files as results or edits, and the runs that may have written them
+    _sent_code              frozen code for lenders that get copies
     _sweep_variables        the variables that --resume must find unchanged
     _briefing               the lines that tell the user all this
 

@@ -6,7 +6,8 @@ that changed while none of them ran unobserved is an *edit*, and the job sees th
     the file is                                  changed during the job's own run    during a predecessor's
     source code that Git tracks                  edit                                edit
     other source code                            edit                                unknown
-    settings, or named JSON or plain text        unknown                             unknown
+    settings that the command names              edit                                unknown
+    other settings, named JSON or plain text     unknown                             unknown
     anything else, such as a log or checkpoint   result                              result
 """
 import contextlib
@@ -57,6 +58,8 @@ class Judge:
         suspects = self._history.find_suspects(whole, is_in_project=not os.path.isabs(file.path))
         if file.path.endswith(SOURCE_SUFFIXES):
             suspects = [run for run in suspects if run.job and file.path not in self._tracked]
+        elif file.path in self._named and file.path.endswith(_named.SETTINGS_SUFFIXES):
+            suspects = [run for run in suspects if run.job]
         if not suspects:
             changes.edits.append(file)
         elif file.path.endswith(SOURCE_SUFFIXES) or self._is_setting(file.path):

@@ -17,6 +17,7 @@ Invariants
 import contextlib
 import os
 import pathlib
+import stat
 
 from mycel._base import _secret_files
 from mycel._base._errors import Error, LimitReached, Refused
@@ -29,6 +30,7 @@ from mycel._ranks._paths import shorten
 from mycel._ranks._snapshot import REMEDY, File, Snapshot
 from mycel._ranks._wording import MAX_NAMED, list_some
 from mycel._scripts._launch import say
+from mycel._workers._world import is_within
 
 CHANGED = "changed"  # in a record, as in tools/job/snapshot.c
 WORKING_FOLDER, ON_CHANGE = "folder", "on-change"  # beside a manifest, as in node/job/mount/snapshot.h
@@ -305,15 +307,14 @@ class Comparison:
             _runs.note_judged(options)
 
 
-def _check_mounts(options: Options, project: str, has_lenders: bool, has_own_host: bool, cause: str) -> None:
-    """Raises Error unless all hosts can mount the frozen project. This machine alone may always do so."""
-    if not options.mounts.holds(project):
-        if has_lenders:
-            raise Error(f"{cause}, but other hosts get frozen code only in a mount. Submit the job again, with "
-                        f"--mount {shorten(project)}; {REMEDY}")
-        options.mounts.add(project, is_writable=True)
-    if has_own_host and (obstacle := _own_mount.find_obstacle()):
-        raise Unfreezable(f"{cause}, but this machine {obstacle}")
+def _can_send(options: Options, snapshot: Snapshot, edits: list[File], has_own_host: bool) -> bool:
+    """Tells whether lenders that don't mount the project can get its frozen code as copies (_sent_code.py)."""
+    if has_own_host and options.mounts:
+        return False  # This machine would need the project from the server that shares all its folders with them.
+    common = [os.path.realpath(top) for top in [*options.outputs, *(top for top, _ in options.reach.folders)]]
+    paths = [snapshot.project, *map(snapshot.locate, edits)]
+    is_shared_live = any(is_within(path, top) for path in paths for top in common)
+    return not is_shared_live and not any(stat.S_ISLNK(file.mode) for file in edits)
 
 
 def prepare_start(options: Options, findings: Findings, has_lenders: bool, has_own_host: bool) -> None:
@@ -325,9 +326,14 @@ def prepare_start(options: Options, findings: Findings, has_lenders: bool, has_o
     snapshot, edits = comparison.snapshot, comparison.changes.edits
     freezes_now = bool(edits) and not options.freeze
     cause = f"{_name(snapshot, edits)} since the job was submitted" if freezes_now else "the job's code is frozen"
-    if options.freeze or freezes_now:
-        _check_mounts(options, snapshot.project, has_lenders, has_own_host, cause)
-    comparison.thaw_results(is_frozen=options.freeze or freezes_now)
+    is_frozen = options.freeze or freezes_now
+    sends_code = is_frozen and has_lenders and not options.runs_once and not options.mounts.holds(snapshot.project)
+    if sends_code and not _can_send(options, snapshot, edits, has_own_host):
+        raise Error(f"{cause}, but the other hosts would get the present files. Submit the job again, with "
+                    f"--mount {shorten(snapshot.project)}; {REMEDY}")
+    if is_frozen and has_own_host and (obstacle := _own_mount.find_obstacle()):
+        raise Unfreezable(f"{cause}, but this machine {obstacle}")
+    comparison.thaw_results(is_frozen)
     if freezes_now:
         options.freeze = True
         say(f"{cause}, so it runs the submitted code, frozen")
@@ -349,11 +355,12 @@ def check_start(options: Options, findings: Findings) -> str:
 def note_run(options: Options, has_own_host: bool) -> None:
     """Records that the user's processes begin. `_runs.note_end` follows once their files are on this machine."""
     writes_unmounted = options.outputs or any(is_writable for _, is_writable in options.reach.folders)
-    sight = _runs.Sight.ALL
-    if has_own_host:
-        sight = _runs.Sight.PROJECT if options.freeze else _runs.Sight.NONE
-    elif writes_unmounted:
+    if (has_own_host and not options.freeze) or (writes_unmounted and not options.mounts.holds(".")):
+        sight = _runs.Sight.NONE
+    elif has_own_host or writes_unmounted:
         sight = _runs.Sight.PROJECT
+    else:
+        sight = _runs.Sight.ALL
     _runs.note_begin(options, sight)
     if sight == _runs.Sight.NONE:
         _runs.note_outputs(options, _named.list_outputs(options))

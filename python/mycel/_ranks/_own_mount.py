@@ -1,5 +1,6 @@
 """The mounts of a frozen job on the starter's own machine (node/job/mount_own.c)."""
 import contextlib
+import copy
 import functools
 import os
 import subprocess
@@ -25,6 +26,17 @@ def find_obstacle() -> str:
     return f"{done.stdout.strip() or 'has failed to mount'}, so it can't run frozen code; {_snapshot.REMEDY}"
 
 
+def add_project(options: Options) -> Options:
+    """Returns the options for this machine's mounts and their server. `torchrun` mounts the project only if asked."""
+    snapshot = None if options.runs_once or not options.freeze else _snapshot.load(options.snapshot)
+    if not snapshot or options.mounts.holds(snapshot.project):
+        return options
+    own = copy.copy(options)
+    own.mounts = copy.deepcopy(options.mounts)
+    own.mounts.add(snapshot.project, is_writable=True)
+    return own
+
+
 def _list_natives(options: Options, snapshot: _snapshot.Snapshot) -> list[str]:
     """Returns the environments and read-only folders without frozen files. The disk itself is faster for them."""
     folders = [folder for folder, is_writable in options.mounts.folders.items() if not is_writable]
@@ -42,12 +54,14 @@ def wrap(options: Options, home: str, channel: int, is_alone: bool) -> list[str]
     Beside lenders, this machine mounts all writable folders, since its fences then cover only its mounts.
     """
     snapshot = _snapshot.load(options.snapshot) or _snapshot.Snapshot(os.getcwd(), [])  # The server names the damage.
+    options = add_project(options)
     wanted = [snapshot.project]
     if not is_alone:
         wanted += [folder for folder, is_writable in options.mounts.folders.items() if is_writable]
     points = [point if any(is_within(folder, point) for folder in wanted) else "" for point in options.mounts.points]
     while points and not points[-1]:
         points.pop()
-    natives = [folder for folder in _list_natives(options, snapshot)
+    copied = [] if is_alone else list(map(os.path.realpath, options.outputs))  # Their rounds read the disk itself.
+    natives = [folder for folder in copied + _list_natives(options, snapshot)
                if any(point and is_within(folder, point) for point in points)]
     return [program(), VERB, str(channel), home, *points, "--", *natives, "--"]

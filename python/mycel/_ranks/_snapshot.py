@@ -133,8 +133,11 @@ def _name_copies(snapshot_folder: str) -> str:
 
 
 def read_submitted(folder: str, snapshot: Snapshot, file: File) -> bytes | None:
-    """Returns a frozen file's copy, or a live file's present content."""
-    return read_small(snapshot.locate(file) if file.is_live else f"{_name_copies(folder)}/{file.hash}")
+    """Returns a frozen file's copy, or a live file's present content. None: it is missing or damaged."""
+    if file.is_live:
+        return read_small(snapshot.locate(file))
+    content = read_small(f"{_name_copies(folder)}/{file.hash}")
+    return content if content is not None and _hash(content) == file.hash else None
 
 
 class Copies:

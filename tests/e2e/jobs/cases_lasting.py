@@ -196,9 +196,10 @@ def a_rank_runs_on_to_its_next_collective(world: World) -> None:
 
 
 @case
-def a_job_outlasts_its_starters_peer_and_names_edits(world: World) -> None:
-    """Each return of the peer takes a restart, and brings all hosts back."""
+def a_job_outlasts_its_starters_peer_and_hides_edits(world: World) -> None:
+    """Each return of the peer takes a restart, and brings all hosts back. The lender gets copies of the files."""
     python = stand_in(world)
+    allow_mounts(world, for_jobs=True)
     anna, _ = mesh(world, 2, python)
     write(world, "rates.yaml", "0.1")
     job = Job(world, anna, python, "--trust=ben", "--max-restarts=2", script(world, LOOPS), "--config=rates.yaml")
@@ -208,11 +209,11 @@ def a_job_outlasts_its_starters_peer_and_names_edits(world: World) -> None:
     job.says("to return")
     anna.up()
     expect("changed" not in job.says("of 2 is up after 1", 2).text, job.text)
-    script(world, LOOPS + "  # edited")
+    script(world, "    sys.exit(7)")
     write(world, "rates.yaml", "0.5")
     anna.kill()
     anna.up()
-    job.says("of 2 is up after 2", 2).says("script.py, rates.yaml have changed since the job was submitted")
+    job.says("of 2 is up after 2", 2).says("script.py, rates.yaml have changed since the job was submitted, so it")
     anna.kill()
     job.ends(1)
 

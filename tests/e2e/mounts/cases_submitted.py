@@ -63,26 +63,27 @@ def a_chain_sees_its_results_and_no_edits(world: World) -> None:
 
 @case
 def restarts_keep_their_code_and_their_results(world: World) -> None:
-    """With `job run` on either host, and with `torchrun` on this machine and on both."""
+    """With `job run` on either host, and with `torchrun` on this machine and on both, mounted or copied."""
     python = stand_in(world)
     allow_mounts(world, for_jobs=True)
     anna, _ = mesh(world, 2, python)
-    write(world, "state.json", "0")
+    write(world, "out/state.json", "0")
     write(world, "resume.py", """
         import os, pathlib, sys, time, model
-        state = pathlib.Path("state.json")
+        state = pathlib.Path("out/state.json")
         if state.read_text() == "01":
             print(f"rank {os.environ.get('RANK', 0)} goes on with {model.LAYERS} layers", flush=True)
             sys.exit()
         print("is up", flush=True)
-        while not os.path.exists("go") or os.environ.get("RANK") == "0" and os.environ["WORLD_SIZE"] == "2":
+        while not os.path.exists("go") or os.environ.get("RANK") == "1":
             time.sleep(0.05)
         with state.open("a") as file:
             file.write("1")
         sys.exit(3)""")
     make_project(world)
     for verb, ranks, words in (("job run", 1, "--host=anna -- python"), ("job run", 1, "--host=ben -- python"),
-                               ("torchrun", 1, "--standalone"), ("torchrun", 2, "--nnodes=2 --mount=.")):
+                               ("torchrun", 1, "--standalone"), ("torchrun", 2, "--nnodes=2 --mount=."),
+                               ("torchrun", 2, "--nnodes=2 --output=out")):
         shell(world, "git checkout -q .; rm -f go")
         job = Job(world, anna, python, "--trust=ben", "--max-restarts=1", *words.split(), "resume.py", verb=verb,
                   TORCH_ELASTIC_SHUTDOWN_TIMEOUT="1").says("is up", ranks)
