@@ -22,7 +22,7 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
 from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _misses, _own_gpus, _plan, _recorder, _remedies
-from mycel._ranks import _runs, _sizes
+from mycel._ranks import _own_mount, _runs, _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -407,7 +407,8 @@ class Attempt:
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local,
                           node.host.watches_homes) for node in nodes]
         server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts, self._judge_miss)
-        await server.start(self._options, self.id, self._home, own_ranks=nodes[0].ranks.start)
+        options = _own_mount.add_project(self._options) if nodes[-1].host.is_local else self._options
+        await server.start(options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 
     async def _prepare(self, node: Node) -> None:
@@ -568,7 +569,7 @@ class Attempt:
             if (node.host.is_local and not node.has_mounts) or node.host.id in outcome.lost:
                 continue
             try:
-                if self._mount_server:
+                if self._mount_server and node.has_mounts:
                     await node.line.ask("last_fence")
                 if node.host.is_local:
                     continue

@@ -18,6 +18,7 @@ from mycel._ranks._line import Handlers, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._order import Job
 from mycel._ranks._paths import name_member_folder, shorten
+from mycel._ranks._sent_code import SentCode
 from mycel._ranks._wording import MAX_NAMED, counted, list_some
 from mycel._scripts._launch import amount, say
 from mycel._workers._world import is_within
@@ -168,6 +169,7 @@ class Node:
         if not self._options.runs_once:
             self._judge(await self.line.ask("probe", has_cards=bool(self._cards)))
         entries = self._job.payload.entries()
+        code = SentCode(self._options, entries)
         copied = []  # the folders of --output of which it gets a copy
         folders = output.folders if output else []
         for folder in folders:
@@ -182,7 +184,7 @@ class Node:
         wanted = {name: entries[name] for name in names}
         self.activity = f"gets {amount(sum(entry.size for entry in wanted.values()))} of files"
         log.debug("%s %s: %d of %d paths", self.host.name, self.activity, len(wanted), len(entries))
-        sent = await _transfer.send(self.line, "/", wanted)
+        sent = await code.send(self.line, wanted)
         for name in wanted.keys() - sent:
             if not any(is_within(f"/{name}", path) for path in copied):  # a later round brings those
                 raise Error(f"/{name} has changed while it was being sent")
