@@ -96,6 +96,6 @@ def tell_detaching(options: Options) -> None:
         return
     edits = "Its code is frozen" if options.freeze else "It sees later edits"
     if options.freezes_on_change:
-        edits = "It starts with the submitted code"
+        edits = "It starts without later edits"
     say(f"the job outlives this login, but this machine and its peer must stay on. {edits}; to follow it: "
         f"mycel job logs -f {options.shown_id}")
