@@ -74,7 +74,7 @@ class Judge:
         return changes
 
     def list_new_modules(self, most_walked: int) -> list[str]:
-        """Returns the later scripts that a run may have made. A frozen job would not see them unless they are thawed."""
+        """Returns the later scripts that a run may have made. A frozen job sees them only once they are thawed."""
         if not self._history.runs:
             return []
         project, history = self._snapshot.project, self._history

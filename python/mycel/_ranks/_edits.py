@@ -102,7 +102,8 @@ def _note_frozen(options: Options, project: str) -> dict[str, object]:
 def _save_without_copies(options: Options, project: str, paths: list[str]) -> None:
     if options.snapshot:
         with contextlib.suppress(OSError):
-            _snapshot.save(options.snapshot, Snapshot(project, _snapshot.note_live(project, list(dict.fromkeys(paths)))))
+            files = _snapshot.note_live(project, list(dict.fromkeys(paths)))
+            _snapshot.save(options.snapshot, Snapshot(project, files))
 
 
 def _note_kept(options: Options, project: str) -> dict[str, object]:
@@ -342,7 +343,7 @@ def prepare_start(options: Options, findings: Findings, has_lenders: bool, has_o
 
 
 def check_start(options: Options, findings: Findings) -> str:
-    """Looks for edits that were made while the hosts prepared. Returns the reason to begin a new attempt, or nothing."""
+    """Looks for edits during the hosts' preparation. Returns the reason to begin a new attempt, or nothing."""
     if options.freeze or options.lacks_copies:
         return ""
     if not options.freezes_on_change:

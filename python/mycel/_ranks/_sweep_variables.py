@@ -69,5 +69,6 @@ def check(options: Options, takes_new_code: bool) -> None:
                           "other jobs take today's code and variables")
         say(f"note: {cause}")
     salt = os.urandom(16).hex()
+    content = json.dumps({"salt": salt, "hashes": _hash_variables(salt)}).encode()
     with contextlib.suppress(OSError):
-        _snapshot.place(options.snapshot, VARIABLES, json.dumps({"salt": salt, "hashes": _hash_variables(salt)}).encode())
+        _snapshot.place(options.snapshot, VARIABLES, content)
