@@ -23,7 +23,7 @@ static int end(void **state)
     return 0;
 }
 
-static void make_folder(const char *name)
+static inline void make_folder(const char *name)
 {
     expect(mkdir(join(world.project, name), 0755) == 0);
 }
