@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from harness import World, await_lending, case, equal, expect, files_with, until
-from support.frozen_project import HOSTS, SUBMITTED, WAIT, begin, id_of, make_project, read, row_of, shell
+from mounts.frozen_project import HOSTS, SUBMITTED, WAIT, begin, id_of, make_project, read, row_of, shell
 from support.gpu_hosts import GIB, GpuHost
 from support.mounts import allow_mounts
 from support.rank_jobs import Job, lends, mesh, stand_in, write
@@ -215,7 +215,7 @@ def frozen_jobs_refuse_what_they_cannot_run(world: World) -> None:
     make_project(world)
     job = Job(world, anna, python, "--freeze", "--", "true", verb="job run")
     job.ends(4, "left out: anna may not open /dev/fuse", "--no-freeze")
-    fails_once = "[ -e failed ] || { touch failed; echo is up; %s; exit 3; }; rm failed" % WAIT.format("on")
+    fails_once = f"[ -e failed ] || {{ touch failed; echo is up; {WAIT.format('on')}; exit 3; }}; rm failed"
     for edit, status, text in ((":", 0, "restart 1"), ("echo >>model.py", 1, "model.py has changed")):
         shell(world, "rm -f on")
         job = Job(world, anna, python, "--max-restarts=1", "--", "sh", "-c", fails_once, verb="job run").says("is up")

@@ -2,7 +2,7 @@
 import os
 
 from harness import World, case, equal, expect
-from support.frozen_project import HOSTS, SUBMITTED, WAIT, begin, id_of, make_project, read, row_of, shell
+from mounts.frozen_project import HOSTS, SUBMITTED, WAIT, begin, id_of, make_project, read, row_of, shell
 from support.mounts import allow_mounts
 from support.rank_jobs import Job, mesh, stand_in, write
 

@@ -79,7 +79,8 @@ static bool may_replace(const struct folder_server *s, const struct folder_froze
 {
     const struct folder_message *m = s->request->message;
     const bool starts_anew = m->type == FOLDER_OPEN && m->flags & (OPEN_TRUNCATE | OPEN_DRAFT);
-    return s->snapshot.is_on_change && (starts_anew || purpose == THAW_TO_REMOVE) && !(node && node->was_read);
+    if (!s->snapshot.is_on_change || (node && node->was_read)) return false;
+    return starts_anew || purpose == THAW_TO_REMOVE;
 }
 
 // Adds the texts for the path and for all frozen ones below it. False: one of them has changed, and is named.
