@@ -211,6 +211,14 @@ static enum gang_answer answer_and_book(struct ranks *all, const struct ranks_pl
     return gang_host_answer(&all->claims, &request, &view, occupied, now_ms);
 }
 
+bool ranks_place_is_awaited(const struct ranks *all, const struct gang_claim *held)
+{
+    const struct sched_gpu_locks *locks = &all->parts->devices->bookings.locks;
+    for (uint32_t i = 0; i < locks->count; i++)
+        if ((held->cards >> i & 1) && sched_gpu_locks_other_turn(locks, i)) return true;
+    return gang_host_is_awaited(&all->claims, held);
+}
+
 // A lender's ranks on processors take all of these. So do ranks with cards, where those are more than the processors.
 // Jobs that take turns share the processors instead. But a holder doesn't report the memory that they fill together.
 static void claim(struct ranks *all, struct ranks_place *p, const struct ranks_request *r, struct ranks_answer *out)

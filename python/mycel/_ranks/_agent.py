@@ -8,8 +8,10 @@
                   last_fence, strays, fetch            at the end
                   join_network, start_each, close_each, traffic, distrust    for `job run --per` (_network)
                   those of _access/_service.py         for shells, ports and the idle limit
+                  those of _input_feed.py              for the standard input
     a rank        publish, passed                      before and after a barrier
                   launch                               from a launcher in the command of `job run`
+                  missed_variable                      from any Python that reads a withheld one (_site.py)
                   login                                from a login by ssh (_access/_ssh_login.py)
                   store, joined, gpu_use, report, stepped, missed, raised, collective_failed, warn, log
                                                        go on to the command
@@ -29,8 +31,9 @@ from typing import Any
 
 from mycel._base import _version
 from mycel._ranks import _exports, _fences, _halt, _log, _overlay, _probe, _processes, _pythons, _rank, _strays
-from mycel._ranks import _transfer
+from mycel._ranks import _appends, _site, _transfer, _withheld
 from mycel._ranks._access._service import Service
+from mycel._ranks._input_feed import JOBS_INPUT, Feed
 from mycel._ranks._line import MAX_MESSAGE_BYTES, Line, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mirror import Mirror, Surroundings
@@ -61,6 +64,7 @@ class Agent:
         self._mirror: Mirror | None = None
         self._strays: dict[str, _strays.Stray] = {}  # at the end
         self._replicas: dict[str, Replica] = {}  # by the folders of --output
+        self._writes = _appends.Writes(scratch)
         self._shares_an_output = False  # with the command's disk, where only the command looks for changes
         self._ranks: list[_processes.RankProcess] = []
         self._command: _processes.RankProcess | None = None  # of `job run`
@@ -69,13 +73,16 @@ class Agent:
         self._python = sys.executable  # of the job's environment
         self._has_mounts = bool(os.environ.pop("MYCEL_RANKS_MOUNTED", ""))  # on a lender, or in a frozen job
         self._has_failure = False  # of a rank, in any launch
+        self._has_signalled = asyncio.Event()  # The job's end has reached its processes.
         self._publishing = asyncio.Lock()
         self._own_round = 0  # the latest round of --output that this agent has asked for
         self._settled_round = 0  # the latest one before a barrier that its ranks have passed
         self._torn: set[tuple[str, str]] = set()  # the folders and names of files whose writers were stopped
         self._access = Service(home, scratch, self._list_leaders, self._complete_variables)
-        self._line = self._access.streams.line = Line(reader, writer, {
+        self._input = Feed()
+        self._line = self._access.streams.line = self._input.line = Line(reader, writer, {
             **self._access.handlers,
+            **self._input.handlers,
             "verbose": self._on_verbose,
             "name": self._on_name,
             "probe": self._on_probe,
@@ -151,6 +158,7 @@ class Agent:
         os.environ.update(mirror.variables())
         if not around.runs_once:
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, folders))
+        _withheld.watch(self._scratch, [name for name in around.unsent_variables if name not in os.environ])
         log.debug("the files are in place; variables from the starter: %s", " ".join(sorted(around.variables)))
         self._replicas, self._has_mounts = mirror.make_replicas(), bool(around.mounts)
         return {"has_overlay": _overlay.is_mounted()}
@@ -180,7 +188,7 @@ class Agent:
         own = self._command_variables = {"PYTHONUNBUFFERED": "1"} | self._complete_variables(variables)  # for a pipe
         try:
             self._command = _processes.RankProcess(self._line, _processes.COMMAND, words, own, relayed,
-                                                   self._echo_prefix("job"))
+                                                   self._echo_prefix("job"), self._input.descriptor)
         except OSError as error:
             cause = _processes.explain_failed_start(words[0], own, error)
             self._line.tell("raised", local_rank=_processes.COMMAND, text=f"{words[0]}: {cause}")
@@ -196,6 +204,7 @@ class Agent:
         Each host's ranks take that host's Python, unless the command has activated another one.
         """
         del request["local_rank"]
+        request["stdin"] = self._input.judge_launcher(request["stdin"])
         request["exports"] = _exports.find(self._command_variables, request.pop("variables"))
         python_folder = os.path.dirname(request.pop("python"))
         if not os.path.samefile(python_folder, os.path.dirname(self._python)):
@@ -241,7 +250,7 @@ class Agent:
         _network.join(self._scratch, [Place(*row) for row in places], index, has_ssh, given)
 
     def _on_start_each(self, words: list[str], variables: list[dict[str, str]], gpus: list[str]) -> None:
-        self._ranks += _network.start_each(self._line, self._home, words, variables, gpus)
+        self._ranks += _network.start_each(self._line, self._home, words, variables, gpus, self._input.descriptor)
 
     def _on_close_each(self, stream: int) -> None:
         for rank in self._ranks:
@@ -262,11 +271,11 @@ class Agent:
         return {"MASTER_ADDR": "127.0.0.1", "MASTER_PORT": str(_free_port()), "MYCEL_RANKS_HOME": self._home,
                 "MYCEL_RANKS_AGENT": self._address, "MYCEL_RANKS_PARENT": str(os.getpid()),
                 "MYCEL_RANKS_FOLDERS": json.dumps(real),
-                "PYTHONPATH": os.pathsep.join(filter(None, [self._scratch, os.environ.get("PYTHONPATH")]))}
+                "PYTHONPATH": _withheld.extend_path(self._scratch)}
 
     def _on_start(self, words: list[str], variables: dict[str, str], ranks: list[tuple[int, int]],
                   cards: list[tuple[int, str]], is_virtual: bool, folders: dict[str, list[str]],
-                  folder: str | None = None, exports: _exports.Exports | None = None) -> None:
+                  folder: str | None = None, exports: _exports.Exports | None = None, stdin: str = JOBS_INPUT) -> None:
         """Starts this host's ranks.
 
         Args:
@@ -278,12 +287,14 @@ class Agent:
             folders: The starter's paths that all hosts have, by their kinds (`folders` in _rank.py).
             folder: The working folder of a launcher in `job run`.
             exports: The changes to the variables that were made before that launcher.
+            stdin: The kind of that launcher's input.
         """
         if self._mirror and not folder:
             words = list(map(self._mirror.locate, words))
         words[0] = words[0] or self._python
         self._shares_an_output = not set(folders["output"]).issubset(self._replicas)
         common = _exports.apply(exports or {}, os.environ | self._common_variables(folders)) | variables
+        descriptor = self._input.choose_descriptor(stdin)
         for local_rank, (rank, relayed) in enumerate(ranks):
             own = {"RANK": str(rank), "ROLE_RANK": str(rank), "LOCAL_RANK": str(local_rank),
                    "MYCEL_RANKS_LOCAL": str(local_rank),
@@ -301,7 +312,7 @@ class Agent:
                 command = [word.replace("${local_rank}", str(local_rank)) for word in words]
                 try:
                     self._ranks.append(_processes.RankProcess(self._line, local_rank, command, common | own, relayed,
-                                                              self._echo_prefix(f"rank {rank}"), folder))
+                                                              self._echo_prefix(f"rank {rank}"), descriptor, folder))
                 except OSError as error:
                     self._line.tell("raised", local_rank=local_rank, text=f"it can't be started: {error}")
         if self._replicas:
@@ -378,12 +389,23 @@ class Agent:
             self._access.adopt_orphans()
         interrupt(number)
         self._end_halt()
+        if not spares_command:
+            self._has_signalled.set()
         kill = asyncio.get_running_loop().call_later(seconds, interrupt, signal.SIGKILL)
         if not spares_command:
             await self._access.stop(number, seconds)
         for process in self._ranks + commands:
             await process.ended.wait()
         kill.cancel()
+
+    async def _refuse_variable(self, name: str, is_kernel: bool) -> None:
+        """Ends the job for a withheld variable, and returns once its reader has the signal.
+
+        In a notebook that somebody uses, only the cell fails, since the kernel's memory may be hours of work.
+        """
+        if not (is_kernel and self._access.is_interactive):
+            self._line.tell("raised", local_rank=0, text=_site.MESSAGE.format(name), is_refusal=True)
+            await self._has_signalled.wait()
 
     async def _answer_rank(self, verb: str, fields: dict[str, Any]) -> object:
         """Returns the answer to a rank's call. Most calls just go on to the command."""
@@ -394,6 +416,9 @@ class Agent:
             return max(self._own_round, self._settled_round)
         if verb == "login":
             return self._access.describe_login(**fields)
+        if verb == "missed_variable":
+            await self._refuse_variable(**fields)
+            return None
         if verb == "raised":
             self._distrust_drafts()
         if verb == "passed":
@@ -444,8 +469,9 @@ class Agent:
         sent = await _transfer.send(self._line, replica.root, changes)
         missed = list(replica.missed & sent.keys())
         replica.note(sent)
+        appended = self._writes.take_appended(replica.root, [name for name, entry in sent.items() if entry.size])
         log.debug("sent %d changes of --output", len(sent))
-        return {"rows": sent, "settled_round": self._settled_round, "missed": missed,
+        return {"rows": sent, "settled_round": self._settled_round, "missed": missed, "appended": appended,
                 "unreadable": list(replica.unreadable)}
 
     def _on_apply(self, folder: str, rows: _transfer.Rows) -> None:

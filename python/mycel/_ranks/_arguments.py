@@ -25,7 +25,7 @@ UNSUPPORTED = ("logs-specs", "event-log-handler", "duplicate-stdout-filters", "d
 # These never win an abbreviation of 1.6's.
 SINCE_1_7 = ("without", "mount", "gpu_memory", "name", "detach", "grow", "json", "freeze")
 # Of tools/job/access.h. With `has_session` the command's input and output are a stream, and may be the shell's.
-ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0}
+ACCESS_DEFAULTS = {"has_session": False, "is_shell": False, "port": (), "idle": 0, "awaited_idle": 0}
 Options = argparse.Namespace
 
 
@@ -323,8 +323,6 @@ def read_job(flags: dict[str, Any], command: list[str], usual_mounts: Sequence[s
     options.script, options.arguments = command[0], command[1:]
     options.runs_once = options.no_python = True
     options.nnodes = tuple(options.nnodes or (1, 1))
-    if is_first and not flags.get("has_session") and _environment.has_input():
-        say("warning: the command gets no standard input; let it read a file, as in: sh -c 'COMMAND < FILE'")
     project = _environment.find_project()
     if project:
         options.mount = [project, *options.mount]

@@ -10,8 +10,8 @@ import time
 
 from mycel._base import _errors, _version
 from mycel._mesh import connect
-from mycel._ranks import _arguments, _briefing, _edits, _log, _patterns, _payload, _plan, _recorder, _remedies, _survey
-from mycel._ranks import _sweep_variables
+from mycel._ranks import _arguments, _briefing, _edits, _input, _log, _patterns, _payload, _plan, _recorder, _remedies
+from mycel._ranks import _survey, _sweep_variables
 from mycel._ranks._attempt import Attempt
 from mycel._ranks._figures import Figures
 from mycel._ranks._findings import Findings
@@ -211,6 +211,7 @@ def _follow(order: Order, home: str, verb: str, words: list[str]) -> int:
         log.debug("mycel %s, Python %s, %s", _version.read(), platform.python_version(), platform.platform())
     os.environ.update(options.reach.env)
     findings = order.findings or Findings()
+    findings.input = findings.input or _input.describe()
     try:
         return Command(options, order, findings).run()
     except _errors.NoPeer:

@@ -1,6 +1,7 @@
 """A job's findings: all that its Pythons pass on to the next one. The supervisor keeps them as JSON (_order.py)."""
 import dataclasses
 import time
+from typing import Any
 
 
 @dataclasses.dataclass
@@ -24,6 +25,7 @@ class Findings:
 
     # Files
     created_ns: int = dataclasses.field(default_factory=time.time_ns, compare=False)  # by the job's first Python
+    input: dict[str, Any] = dataclasses.field(default_factory=dict)  # the standard input, as _input.py describes it
     restored: str = ""  # the paths that failed attempts have put back, as _restored.py encodes them
     has_wrong_append: bool = False  # An attempt has continued one of those.
     missed: list[str] = dataclasses.field(default_factory=list)  # paths that the job has warned of, and gone on

@@ -26,7 +26,7 @@ from mycel._ranks._patterns import Patterns
 from mycel._ranks._tools import Tools
 from mycel._ranks._wording import Alert
 from mycel._scheduler import _tasks
-from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets, _launch_variables
+from mycel._scripts import _launch, _launch_hub, _launch_modules, _launch_secrets
 from mycel._shipping import _imports, _packages
 from mycel._workers._world import is_within
 
@@ -293,8 +293,7 @@ class Payload:
         return {"working_folder": os.getcwd(), "import_folders": self._import_folders, "has_network": reach.network,
                 "lent_folders": [folder for folder, _ in reach.folders],
                 "path_variables": _launch_hub.variables() | _caches.collect_variables(),
-                "variables": shared | dict(reach.env), "stand_ins": _launch_secrets.variables(),
-                "unsent_variables": _launch_variables.list_unsent(),
+                "variables": shared | dict(reach.env), "unsent_variables": _environment.list_users_variables(),
                 "mounts": self._list_links(points), "real_home": os.path.realpath(os.path.expanduser("~")),
                 "caches": _caches.list_dropped(), "root_files": list(filter(os.path.isfile, _list_root())),
                 "settings": {self._relocate(path): text for path, text in self.settings.items()}}
@@ -357,7 +356,7 @@ class CommandPayload(Payload):
         variables = _environment.collect_variables(with_environment) | dict(self._options.reach.env)
         if self.tools.uv.skips_sync:
             variables["UV_NO_SYNC"] = "1"
-        own = {"variables": variables, "unsent_variables": [], "runs_once": True,
+        own = {"variables": variables, "unsent_variables": _environment.list_secret_variables(), "runs_once": True,
                "tool_folders": self.tools.path_folders, "uv_shim": self.tools.uv.shim}
         return super().surroundings(with_environment) | own
 
