@@ -34,8 +34,8 @@ def _hash_variables(salt: str) -> dict[str, str]:
 
 def _read_code(options: Options) -> Iterator[bytes]:
     yield from map(os.fsencode, options.arguments)
-    snapshot = _snapshot.load(options.snapshot)
-    for file in snapshot.files if snapshot else []:
+    snapshot = _snapshot.load(options.snapshot) or _snapshot.Snapshot("", [])
+    for file in snapshot.files:
         if file.path.endswith(SOURCE_SUFFIXES + SETTINGS_SUFFIXES):
             yield _snapshot.read_submitted(options.snapshot, snapshot, file) or b""
 
