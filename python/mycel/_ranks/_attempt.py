@@ -22,7 +22,7 @@ from typing import Any
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
 from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _misses, _own_gpus, _plan, _recorder, _remedies
-from mycel._ranks import _sizes
+from mycel._ranks import _own_mount, _runs, _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -118,7 +118,9 @@ class Attempt:
         request["may_restart"] = self._job.restarts < options.max_restarts and not writes_lent_folder
         log.debug("asking this machine's peer for places on %d to %d hosts", plan.least, plan.most)
         _recorder.listen(self._hear_supervisor)
-        _recorder.ask_for_places(request, dataclasses.replace(self._job.findings, has_waited=True), held_lines)
+        findings = dataclasses.replace(self._job.findings, has_waited=True)
+        self._send_request = functools.partial(_recorder.ask_for_places, request, findings, held_lines)
+        self._send_request(keeps_code=options.lacks_copies)
 
     def _hear_supervisor(self, answer: dict[str, Any]) -> None:
         """Handles the order to stop, and each answer of this machine's peer about the places, up to their loss."""
@@ -126,6 +128,9 @@ class Attempt:
         match answer["state"]:
             case "placed" if not self._placed.done():
                 self._placed.set_result(answer)
+            case "waiting" if self._options.lacks_copies:
+                _edits.keep(self._options)
+                self._send_request(keeps_code=False)
             case "failed":
                 self._end(Outcome(text=answer["why"], lost=answer["lost"]))
                 for node in self._nodes:
@@ -161,11 +166,25 @@ class Attempt:
     def _tell_places(self, _hosts: list[Host], advice: str) -> None:
         say(advice)
 
+    def _prepare_code(self, hosts: list[Host]) -> bool:
+        """Freezes the code if it has changed. False: these hosts can't run it, and the attempt has ended."""
+        own = [host for host in hosts if host.is_local]
+        try:
+            _edits.prepare_start(self._options, self._job.findings, len(hosts) > len(own), bool(own))
+        except Error as error:
+            has_others = isinstance(error, _edits.Unfreezable) and len(self._plan.candidates) > self._plan.least
+            if has_others:
+                self._job.findings.unfit[own[0].id] = "can't run frozen code"
+            self._end(Outcome(text=str(error), is_final=not has_others))
+        return not self._outcome.done()
+
     def _take_places(self, answer: dict[str, Any]) -> None:
         """Makes a node for each host that the peer has granted, and numbers the ranks."""
         self.id, self._home = answer["job"], answer["home"]
         cards = {row["member"]: row["cards"] for row in answer["hosts"]}
         hosts = self._choose_hosts(cards)
+        if not self._prepare_code(hosts):
+            return
         warnings = {row["member"]: row.get("warning") for row in answer["hosts"]}
         for host in hosts:
             if warnings[host.id]:
@@ -395,7 +414,8 @@ class Attempt:
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local,
                           node.host.watches_homes) for node in nodes]
         server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts, self._judge_miss)
-        await server.start(self._options, self.id, self._home, own_ranks=nodes[0].ranks.start)
+        options = _own_mount.add_project(self._options) if nodes[-1].host.is_local else self._options
+        await server.start(options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
 
     async def _prepare(self, node: Node) -> None:
@@ -412,6 +432,7 @@ class Attempt:
     async def _launch(self) -> None:
         """Waits for the places, prepares the hosts, starts the ranks, and watches them until `run` cancels it."""
         self._take_places(await self._placed)
+        keeping = asyncio.get_running_loop().call_later(SLOW_START_SECONDS, _edits.keep, self._options)
         for node in self._nodes:  # A lender's peer checks its GPUs unasked.
             if node.host.is_local and self._plan.has_cards and (why := await _own_gpus.check(self._home)):
                 self._end(Outcome(text=f"{node.host.name} {why}"))
@@ -429,12 +450,15 @@ class Attempt:
             await preparing
         finally:
             slow.cancel()
+        keeping.cancel()
+        if not self._outcome.done() and (why := _edits.check_start(self._options, self._job.findings)):
+            self._end(Outcome(text=why))
         if self._outcome.done():
             return
         self._job.growth.note_start([node.host for node in self._nodes])
-        edits = _edits.note_start(self._options), _edits.name_outdated_copies(self._options)
-        for warning in filter(None, [self._job.growth.describe_loss(), *edits]):
+        if warning := self._job.growth.describe_loss():
             say(warning)
+        _edits.note_run(self._options, has_own_host=len(lenders) < len(self._nodes))
         self._started = time.time()
         self._access.listen(self.id, self._nodes)
         self._record_start()
@@ -554,7 +578,7 @@ class Attempt:
             if (node.host.is_local and not node.has_mounts) or node.host.id in outcome.lost:
                 continue
             try:
-                if self._mount_server:
+                if self._mount_server and node.has_mounts:
                     await node.line.ask("last_fence")
                 if node.host.is_local:
                     continue
@@ -627,6 +651,8 @@ class Attempt:
                 node.close()
             if self._mount_server:
                 await self._mount_server.stop()
+            if self._started:
+                _runs.note_end(self._options)
         outcome.text = self._mount_failure or outcome.text
         self._judge_files(outcome)
         if outcome.has_run and not outcome.status:

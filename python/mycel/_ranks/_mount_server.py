@@ -82,6 +82,7 @@ class MountServer:
                         "job": job_id[:8], "prefetch": options.prefetched, "traces": bool(options.verbose),
                         "restored": [os.fsencode(path).hex() for path in self._restored.paths],
                         "snapshot": os.fsencode(options.snapshot).hex() if options.freeze else "",
+                        "record": os.fsencode(options.snapshot).hex(),
                         "routes": _list_routes(options.mounts),
                         "has_own_host": has_own_host,
                         "partial": options.mounts.partial, "caches": options.mounts.caches,

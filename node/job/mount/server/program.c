@@ -6,7 +6,7 @@
 //             "unwatched": [pattern in hex..], "partial": path, "caches": [path..],
 //             "shows_git": boolean, "marks": [[path in hex, enum folder_mark_kind, ctime in ns]..],
 //             "without": [pattern in hex..],
-//             "routes": [[a path with links, its folder]..] in hex}
+//             "routes": [[a path with links, its folder]..] in hex, "record": path in hex}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
 #include <errno.h>
@@ -214,6 +214,9 @@ static const char *open_program(struct program *p, json_t *settings)
     if (!p->server || !folder_fences_open(&p->fences, listener)) return strerror(errno);
     const char *problem = snapshot[0] ? freeze(p, snapshot) : NULL;
     if (problem) return problem;
+    char record[PATH_MAX];
+    if (decode_path(json_string_value(json_object_get(settings, "record")), record) && record[0])
+        folder_server_log_writes(p->server, record);
     if (!add_surroundings(p, settings)) return invalid;
     if (!add_marks(p, json_object_get(settings, "marks"))) return invalid;
     if (!add_folders(p, folders) || !guard_restored(p, restored) || !add_hosts(p, hosts)) return invalid;

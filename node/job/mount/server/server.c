@@ -323,6 +323,7 @@ void folder_server_close(struct folder_server *s)
     folder_probes_free(s);
     free(s->caches.data);
     folder_frozen_close(s);
+    folder_written_close(s);
     if (s->base >= 0) close(s->base);
     close(s->events);
     free(s);

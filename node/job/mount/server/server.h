@@ -67,6 +67,8 @@ void folder_server_exempt(struct folder_server *s, const char *pattern);
 // Shows the frozen files of the snapshot in that folder (node/job/mount/snapshot.h). Before all hosts. Returns an errno
 // or 0.
 int folder_server_freeze(struct folder_server *s, const char *snapshot);
+// Logs the paths that hosts change, in that folder of a job's record.
+void folder_server_log_writes(struct folder_server *s, const char *record);
 // After all folders. Programs also reach the shared folder `target` by this path, which has links (routes.c).
 void folder_server_guard_route(struct folder_server *s, const char *path, const char *target);
 // An earlier attempt has put this path back. A host that writes on in that version causes NOTICE_APPENDED.
