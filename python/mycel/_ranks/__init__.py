@@ -30,6 +30,7 @@ The command plans the job
 
 The command runs an attempt
     _attempt, _run_once     an attempt of `torchrun`, and its subclass for `job run`
+    _verdict                the misses that end it, and the faults of its files that forbid the status 0
     _outcome, _gpu_plan     an attempt's end, and the GPUs that a plan may count on
     _node, _own_gpus        one host of the attempt, and the confinement to the job's GPUs on this machine
     _input, _input_source   the job's standard input, and the user's descriptor that it comes from

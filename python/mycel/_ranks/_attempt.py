@@ -12,8 +12,6 @@ import asyncio
 import contextlib
 import dataclasses
 import functools
-import os
-import pathlib
 import signal
 import sys
 import time
@@ -21,8 +19,8 @@ from typing import Any
 
 from mycel._base import _refusals
 from mycel._base._errors import Error, MemberLost, Mismatch
-from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _misses, _own_gpus, _plan, _recorder, _remedies
-from mycel._ranks import _own_mount, _runs, _sizes
+from mycel._ranks import _disks, _edits, _endings, _gpu_plan, _own_gpus, _own_mount, _plan, _recorder, _remedies
+from mycel._ranks import _runs, _sizes
 from mycel._ranks._access import _watches
 from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
@@ -30,25 +28,21 @@ from mycel._ranks._input import Input
 from mycel._ranks._keys import Keys
 from mycel._ranks._line import Handlers, LineEnded
 from mycel._ranks._log import log
-from mycel._ranks._mount_notices import Kind
 from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
 from mycel._ranks._order import Job
 from mycel._ranks._outcome import Outcome
 from mycel._ranks._output import THIS_MACHINE, Output
-from mycel._ranks._paths import name_kept_folder, shorten
+from mycel._ranks._paths import name_kept_folder
 from mycel._ranks._payload import store_program
 from mycel._ranks._progress import GroupState, Progress, Report
-from mycel._ranks._restored import Restored
 from mycel._ranks._survey import Host
+from mycel._ranks._verdict import Verdict
 from mycel._scheduler._tasks import ending
 from mycel._scripts._launch import say
 
 TICK_SECONDS = 2
 SLOW_START_SECONDS, UNJOINED_SECONDS = 5, 300
-MAX_MISSED = 20  # paths that a job names while it goes on
-NOT_AT_PATH = "not all of its files are at their paths"
-APPENDED = "a restart has appended to a file that lacked the job's earlier bytes"
 
 
 class Attempt:
@@ -65,7 +59,6 @@ class Attempt:
         self._keys, self._progress = Keys(), Progress([])
         self._streams: dict[tuple[int, int], Stream] = {}  # by rank and number
         self._running: set[int] = set()
-        self._late_failure = ""  # a miss that forbids the status 0
         self._warnings: set[str] = set()
         self._failed_collectives: set[tuple[int, int]] = set()  # a rank, and an error's code
         self._started = 0.0
@@ -73,10 +66,9 @@ class Attempt:
         self._signal = 0
         self._is_stopped = self._is_peer_stopping = self._has_lost_peer = False
         self._drops = _endings.Drops()
-        self._restored = Restored(job.findings.restored)
+        self._verdict = Verdict(job, self._miss)
         self._access = Server(job.options, job.mesh)
         self._input = Input(job, self._miss)
-        self._has_restarted_ranks = False  # by a launcher in the command
 
     @property
     def _world_size(self) -> int:
@@ -210,10 +202,11 @@ class Attempt:
     def _handlers(self, node: Node) -> Handlers:
         """Returns the handlers for one agent's messages, by their verbs."""
         methods: Handlers = {
-            "output": self._on_output, "log": self._on_log, "warn": self._on_warn, "missed": self._on_missed,
+            "output": self._on_output, "log": self._on_log, "warn": self._on_warn,
             "joined": self._on_joined, "report": self._on_report, "stepped": self._on_stepped,
             "store": self._on_store, "publish": self._on_publish, "collective_failed": self._on_collective_failed,
             "raised": self._on_raised, "error_file": self._on_error_file, "exited": self._on_exited,
+            "missed": self._verdict.take_ranks_miss,
         }
         own = {verb: functools.partial(method, node) for verb, method in methods.items()}
         return {**own, **self._access.handlers(node), **self._input.handlers(node)}
@@ -236,12 +229,7 @@ class Attempt:
         self._failed_collectives.add((node.ranks[local_rank], int(code)))
 
     def _on_error_file(self, node: Node, local_rank: int, data: bytes) -> None:
-        """Keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs, as torchrun does."""
-        if self._options.log_dir or self._job.findings.logs:
-            self._job.make_logs()
-            folder = pathlib.Path(self._job.findings.logs, f"attempt_{self._job.restarts}", str(node.ranks[local_rank]))
-            folder.mkdir(parents=True, exist_ok=True)
-            (folder / "error.json").write_bytes(data)
+        self._job.keep_error_file(node.ranks[local_rank], data)
 
     def _explain(self, node: Node, rank: int, text: str) -> str:
         """Returns the likely causes and remedies to print after a rank's failure. `text` is its last output."""
@@ -295,32 +283,6 @@ class Attempt:
         if self._has_joined or self._world_size == 1:
             return ""
         return "warning: " + _remedies.NOT_JOINED.format(verb, self._world_size, len(self._nodes))
-
-    def _on_missed(self, node: Node, local_rank: int, path: str) -> None:
-        """Ends the job if a lender's rank has looked in vain for a file that this machine had before the start."""
-        payload = self._job.payload
-        if payload and payload.lacks(path) and path not in payload.unwatched and os.stat(path).st_ctime < self._started:
-            shown = plain(shorten(path))
-            self._miss(f"rank {node.ranks[local_rank]} on {node.host.name} has looked for {shown}, which only this "
-                       f"machine has: add {_remedies.name_flags(shown)}. --without {shown} lets the rank go on")
-
-    def _judge_miss(self, host: str, path: str, is_visitor: bool, text: str) -> None:
-        """Ends the job for a path that a lender lacks. A shell or a notebook has its user, and a state to lose."""
-        if not text and self._job.payload and self._started:
-            text = _misses.describe(host, path, self._job.payload)
-        if not text:
-            return
-        with contextlib.suppress(OSError):  # This machine's ranks may have made a library's file meanwhile.
-            if self._own_start and _misses.is_hidden(path) and os.stat(path).st_ctime >= self._own_start:
-                return
-        is_attended = is_visitor or self._options.is_shell
-        if not is_attended and not self._options.port:
-            self._miss(text)
-        elif len(missed := self._job.findings.missed) < MAX_MISSED and path not in missed:
-            missed.append(path)
-            say(f"warning: {text}")
-        if not is_attended:
-            self._late_failure = self._late_failure or text
 
     def _on_report(self, node: Node, local_rank: int, totals: list[float], groups: dict[str, list[Any]]) -> None:
         """Takes a rank's report of its waits in collectives (mycel/torch/_backend/waits.py)."""
@@ -413,7 +375,8 @@ class Attempt:
     async def _serve_mounts(self, nodes: list[Node]) -> None:
         clients = [Client(node.host.name, len(node.ranks), node.open_folder_channel(self.id), node.host.is_local,
                           node.host.watches_homes) for node in nodes]
-        server = MountServer(clients, self._restored, self._job.payload, self._lose_mounts, self._judge_miss)
+        server = MountServer(clients, self._verdict.restored, self._job.payload, self._lose_mounts,
+                             self._verdict.take_miss)
         options = _own_mount.add_project(self._options) if nodes[-1].host.is_local else self._options
         await server.start(options, self.id, self._home, own_ranks=nodes[0].ranks.start)
         self._mount_server = server
@@ -459,21 +422,17 @@ class Attempt:
         if warning := self._job.growth.describe_loss():
             say(warning)
         _edits.note_run(self._options, has_own_host=len(lenders) < len(self._nodes))
-        self._started = time.time()
+        self._started = self._verdict.started = time.time()
+        self._verdict.own_start = self._started if len(lenders) < len(self._nodes) else None
         self._access.listen(self.id, self._nodes)
         self._record_start()
         self._begin_ranks()
         self._input.begin(self._nodes)
         self._start_processes()
-        watches = [node.watch_unmounted(self._own_start) for node in lenders]
+        watches = [node.watch_unmounted(self._verdict.own_start) for node in lenders]
         if not self._options.per:  # Its programs listen for each other.
             watches.append(_watches.name_server(self._nodes, self._options))
         await asyncio.gather(self._watch(), self._spread_output(), self._grow(), *watches)
-
-    @property
-    def _own_start(self) -> float | None:
-        """The start of this machine's ranks, if it has any."""
-        return self._started if any(node.host.is_local for node in self._nodes) else None
 
     def _record_start(self) -> None:
         hosts = [{"peer": node.host.name, "id": node.host.id, "busy": len(node.ranks)} for node in self._nodes]
@@ -584,40 +543,13 @@ class Attempt:
                     continue
                 if self._output:
                     await self._output.publish(node.number, pushes=False)
-                await node.fetch_strays(name_kept_folder(self.id), self._own_start)
+                await node.fetch_strays(name_kept_folder(self.id), self._verdict.own_start)
             except (LineEnded, OSError) as error:
                 if not self._mount_failure:
                     say(f"the last files of {node.host.name} haven't come back: {plain(error)}")
                 outcome.status = outcome.status or 1
         if self._job.unmounted:
             self._job.unmounted.tell_lost()
-
-    def _judge_files(self, outcome: Outcome) -> None:
-        """Forbids the status 0 if a file isn't at its path, or if any attempt has continued the wrong version."""
-        faults = dict(self._mount_server.faults) if self._mount_server else {}
-        appended = self._mount_server.appended if self._mount_server else set()
-        if outcome.has_run and any(node.host.is_local and not node.has_mounts for node in self._nodes):
-            for path, is_certain in self._restored.find_own_appends():
-                if path in appended:
-                    continue
-                if is_certain:
-                    faults[Kind.APPENDED] = self._restored.describe_append("this machine", path)
-                    say(faults[Kind.APPENDED])
-                else:
-                    say("warning: " + self._restored.describe_append("this machine", path, "may have appended"))
-        self._job.findings.restored = self._restored.encode()
-        self._job.findings.has_wrong_append |= Kind.APPENDED in faults
-        if self._has_restarted_ranks:  # As after a restart of the job, the failed ranks' files are only named.
-            faults.pop(Kind.UNPUBLISHED, None)
-        if not outcome.status and (faults or self._job.findings.has_wrong_append):
-            outcome.status = 1
-            cause = APPENDED if self._job.findings.has_wrong_append else NOT_AT_PATH
-            outcome.text = f"the job has failed, since {cause}"
-            say(outcome.text)
-        cause = self._late_failure or self._job.findings.stray_results
-        if cause and not outcome.status and not self._options.is_shell:
-            outcome.status, outcome.text = 1, f"the job has failed, since {cause}"
-            say(outcome.text)
 
     async def run(self, held_lines: list[str]) -> Outcome:
         """Runs the attempt to its end. The user gets `held_lines` if the job has to wait."""
@@ -654,7 +586,7 @@ class Attempt:
             if self._started:
                 _runs.note_end(self._options)
         outcome.text = self._mount_failure or outcome.text
-        self._judge_files(outcome)
+        self._verdict.conclude(outcome, self._mount_server, self._nodes)
         if outcome.has_run and not outcome.status:
             _disks.sync(self._options, has_run_here=any(node.host.is_local for node in self._nodes))
         return outcome

@@ -5,6 +5,7 @@ gain fields: a new one gets a default, and an unknown one is ignored (tests/pyth
 `version` is the least VERSION of a package whose notes the supervisor understands.
 """
 import dataclasses
+import pathlib
 import tempfile
 from typing import Any, TypeVar
 
@@ -73,3 +74,11 @@ class Job:
             prefix = f"{self.run_id}_".replace("/", "_")
             self.findings.logs = tempfile.mkdtemp(prefix=prefix, dir=self.options.log_dir)
             say(f"the ranks' logs go to {self.findings.logs}")
+
+    def keep_error_file(self, rank: int, data: bytes) -> None:
+        """Keeps a rank's TORCHELASTIC_ERROR_FILE beside its logs, as torchrun does."""
+        if self.options.log_dir or self.findings.logs:
+            self.make_logs()
+            folder = pathlib.Path(self.findings.logs, f"attempt_{self.restarts}", str(rank))
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / "error.json").write_bytes(data)

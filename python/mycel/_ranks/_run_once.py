@@ -319,7 +319,7 @@ class CommandAttempt(Attempt):
         for node in working:
             node.start_launched(self.id, working, words, restart, launch)
         status = await self._launch_status
-        self._has_restarted_ranks |= bool(restart) and not status
+        self._verdict.has_restarted_ranks |= bool(restart) and not status
         if self._failed_node and not self._outcome.done():
             await self._let_others_run_on(self._failed_node)
         if not self._outcome.done():

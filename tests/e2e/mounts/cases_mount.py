@@ -50,7 +50,7 @@ def mounted_projects_are_read_and_written(world: World) -> None:
         hub = Path(os.environ.get("HF_HOME", ""))
         if rank:
             print("in", os.getcwd(), Path("config.yaml").read_text(), (hub / "hub/models--a--b/weights").read_text())
-            print("errors", error_of(open, ".netrc"), error_of(open, "data/a", "w"), error_of(open, "outward/b"),
+            print("errors", error_of(open, ".netrc"), error_of(open, "data/a", "w"),
                   error_of(open, hub / "token"), error_of(os.remove, hub / "hub/models--a--b/weights"),
                   error_of(os.makedirs, hub / "hub/.locks/x"), error_of(os.mkdir, hub / "datasets/x"))
             print("unpatched", type(os.listdir).__name__)
@@ -60,13 +60,14 @@ def mounted_projects_are_read_and_written(world: World) -> None:
         os.umask(0o002)
         Path(f"last-{rank}").write_text("end")
         """))
-    job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT ENOENT EROFS None None",
+    job.ends(0, f"in {world.path('project')} text text", "errors EACCES EROFS ENOENT EROFS None None",
              "has of 0",
              "has of 1", "unpatched builtin_function_or_method", "can read, change and delete all in", "without tokens",
-             f"add --mount {world.path('elsewhere')}", "ben may not open .netrc", "--send .netrc")
+             "ben may not open .netrc", "--send .netrc")
     equal(read(world, "last-1"), "end", "the file that came at the end")
     equal(oct(os.stat(world.path("project/last-1")).st_mode), "0o100664", "its mode under the rank's umask")
     expect("copies" not in job.text and "mycel-kept" not in job.text, job.text)
+    start(script(world, "rank and os.path.exists('outward/b')")).ends(1, f"add --mount {world.path('elsewhere')}")
     for flags, words in ((("--mount", "absent"), "is no folder"), (("--mount", "/usr"), "has its own files"),
                          (("--mount", "~/.ssh"), "ssh's keys"),
                          (("--mount", "data:ro", "--output", "data/o"), "read-only")):
