@@ -28,7 +28,7 @@ static struct slice text_slice(const char *text)
 static bool by_member(const struct keeper *k, struct session *s, const char *text, struct core_hash *root)
 {
     const char *slash = strchr(text, '/');
-    char member[64];
+    char member[CORE_ID_HEX];
     if ((size_t)(slash - text) >= sizeof member) {
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel peers' lists them", "peer not found");
         return false;

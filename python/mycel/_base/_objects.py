@@ -29,12 +29,13 @@ def named(mesh: "Mesh", prefix: str) -> list[Named]:
 
 def own(mesh: "Mesh", name: str) -> dict[str, Any] | None:
     """The object that this peer itself gave the name, as `store_show` describes it."""
-    myself = mesh.members()[0].id
+    members = mesh.members()
+    myself = members[0].id
     try:
         found = mesh.command("store_show", object=f"{myself}/{name}")
     except (NotFound, UsageError):
         return None
-    return None if any(member.name == myself for member in mesh.members()) else found  # a name would count before an id's beginning
+    return None if any(member.name == myself for member in members) else found  # a name would count before an id's beginning
 
 
 def own_names(mesh: "Mesh", prefix: str) -> list[str]:

@@ -80,6 +80,7 @@ def a_shared_name_permits_nothing(world: World) -> None:
     for words in (("mine", "ben"), ("council", "heirs", "ben"), ("store", "get", "ben/tool", "-o", "got")):
         refused = anna.run(*words, status=2)
         expect(ben_id[:8] in refused.err and other_id[:8] in refused.err, refused.err)
+    anna.run("store", "get", f"{other_id}/tool", "-o", "got")
     anna.run("ping", "ben", "--count", "1")
     until(lambda: "lends itself to others" in str(other.json("task", "ls")), lambda: f"anna refuses: {other.json('task', 'ls')}", guard=20)
     anna.run("down")
