@@ -51,6 +51,7 @@ RETIRED = {
     "amp", "minus", "prime",  # entities of HTML, which a generated table has now
     "continues", "has_waited", "job-waiter", "peak",  # the hand-over of a waiting job of 1.7
     "--without-warm-workers", "jobs-older", "member-outdated",  # they concerned members of older releases
+    "/tmp/mycel-missed",  # a path inside of a job's sandbox, which is mounted over the whole of /tmp now
 }
 
 

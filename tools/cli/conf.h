@@ -41,7 +41,7 @@ struct conf {
     char *text[CONF_FROM_COUNT];                      // text that `lines` points into; freed by conf_close
 };
 
-extern const struct flag conf_mount;  // folders that all of a person's jobs mount
+extern const struct flag conf_mount;    // folders that all of a person's jobs mount
 extern const struct flag conf_without;  // paths that they may miss
 
 // The keys: flags of up, join and init, the flags of all commands that control the amount of output, and those two.

@@ -75,8 +75,8 @@ struct timespec folder_time_of(int64_t time_ns)
 const char *folder_type_name(enum folder_type type)
 {
     static const char *const names[FOLDER_TYPE_COUNT] = {
-        "list",   "stat",     "open",    "read",   "write",  "fsync", "close", "set",   "make", "remove",
-        "rename", "show",     "publish", "lock",   "unlock", "space", "await", "fence", "note", "ack",
+        "list",   "stat",     "open",    "read",   "write",  "fsync", "close", "set",    "make", "remove",
+        "rename", "show",     "publish", "lock",   "unlock", "space", "await", "fence",  "note", "ack",
         "hello",  "prefetch", "listing", "update", "sync",   "reply", "link",  "settle", "probe"};
     check(type < FOLDER_TYPE_COUNT && names[type]);
     return names[type];

@@ -35,7 +35,7 @@ def own(mesh: "Mesh", name: str) -> dict[str, Any] | None:
         found = mesh.command("store_show", object=f"{myself}/{name}")
     except (NotFound, UsageError):
         return None
-    return None if any(member.name == myself for member in members) else found  # a name would count before an id's beginning
+    return None if any(member.name == myself for member in members) else found  # A name would count before an id.
 
 
 def own_names(mesh: "Mesh", prefix: str) -> list[str]:

@@ -137,4 +137,6 @@ def list_dropped() -> list[str]:
 def collect_variables() -> dict[str, str]:
     """Returns the variables by which a lender's programs find these files. Its TMPDIR isn't the starter's."""
     variables = {name: os.environ[name] for name, _ in XDG_VARIABLES.values() if name in os.environ}
-    return variables | {"TIKTOKEN_CACHE_DIR": path for path in find_present([TOKENIZERS])}
+    for path in find_present([TOKENIZERS]):
+        variables["TIKTOKEN_CACHE_DIR"] = path
+    return variables

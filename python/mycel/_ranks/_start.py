@@ -2,6 +2,7 @@
 
     python _start.py planner|agent|batch ARGUMENT..
 """
+import gc
 import importlib
 import importlib.machinery
 import importlib.util
@@ -30,6 +31,10 @@ if __name__ == "__main__":
                  "job again")
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]
+    gc.disable()  # What imports make stays until the end, so looking for garbage in it only delays the job.
     if "mycel" not in sys.modules:
         _import_package()
-    sys.exit(importlib.import_module(f"mycel._ranks.{MODULES[sys.argv[1]]}").main(sys.argv[2:]))
+    program = importlib.import_module(f"mycel._ranks.{MODULES[sys.argv[1]]}")
+    gc.freeze()
+    gc.enable()
+    sys.exit(program.main(sys.argv[2:]))

@@ -87,7 +87,8 @@ def results_in_a_lenders_tmp_come_back(world: World) -> None:
     folder = f"tmp/model-of-{os.path.basename(world.folder)}"
     save = f"mktemp; mkdir /{folder}; cd /{folder}; mkfifo pipe; echo trained > weights"
     for status in (0, 3):
-        start("--host", "ben", "--", "sh", "-ec", f"{save}; exit {status}").ends(status or 1, f"wrote /{folder}/weights,")
+        job = start("--host", "ben", "--", "sh", "-ec", f"{save}; exit {status}")
+        job.ends(status or 1, f"wrote /{folder}/weights,")
         kept, = pathlib.Path(world.path("project")).glob("mycel-kept-*")
         files = {str(path.relative_to(kept)): path.read_text() for path in kept.rglob("*") if not path.is_dir()}
         equal(files, {f"ben/{folder}/weights": "trained\n"}, "the kept files")

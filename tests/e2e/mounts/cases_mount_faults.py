@@ -121,7 +121,7 @@ def usual_file_operations_work_or_are_named(world: World) -> None:
         with open("out/model", "wb") as file:
             file.write(os.urandom(500000))
         subprocess.run(["tar", "-I", "sh -c 'sleep 1; gzip'", "-cf", "out.tgz", "out"], check=True)
-        subprocess.run(["sh", "-c", "tar -c . | tar -C $TMPDIR -x ./out && tar -c --no-recursion . | tar -x"], check=True)
+        subprocess.run("tar -c . | tar -C $TMPDIR -x ./out && tar -c --no-recursion . | tar -x", shell=True, check=True)
         sqlite3.connect("base").execute("create table rows (loss)").connection.close()
         reader = sqlite3.connect("file:base?mode=ro", uri=True)
         reader.execute("select * from rows").fetchall()

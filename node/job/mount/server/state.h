@@ -88,8 +88,8 @@ struct folder_snapshot {
     void *by_path;
     int copies, git_copies, thawed, void_folder;  // descriptors
     uint64_t taken_bytes;                         // of the file `thawed`
-    bool is_on_change;                // The user hasn't asked for frozen code.
-    uint64_t seed;                    // of the files' versions
+    bool is_on_change;                            // The user hasn't asked for frozen code.
+    uint64_t seed;                                // of the files' versions
 };
 
 enum folder_thaw { THAW_TO_WRITE, THAW_TO_APPEND, THAW_TO_CREATE, THAW_TO_REMOVE, THAW_TO_MOVE };

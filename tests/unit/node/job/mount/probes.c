@@ -22,7 +22,8 @@ static void a_host_learns_only_which_of_its_guesses_are_folders(void **state)
 {
     make_surroundings();
     assert_int_equal(probe(join(world.top, "runs"), 0), 0);
-    for (const char *const *name = (const char *const[]){"nowhere", ".ssh", "cache-1", "cache-1/wheel", "runs/..", NULL};
+    for (const char *const *name =
+             (const char *const[]){"nowhere", ".ssh", "cache-1", "cache-1/wheel", "runs/..", NULL};
          *name; name++)
         assert_int_equal(probe(join(world.top, *name), 0), ENOENT);
     assert_int_equal(probe(join(world.top, "runs/model"), PROBE_WRITER), ENOENT);
