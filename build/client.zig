@@ -10,7 +10,7 @@ const version = @import("version.zig");
 
 // python/wheel_builder.py reads these names, too.
 const own_folders = [_][]const u8{ "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader", "hip/arrays/queue", "hip/toolkit" }; // beside client/
-const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/pool.c" };
+const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/file.c", "core/pool.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/exchange_vectors.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
 const of_kernels = [_][]const u8{ "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/hit_program.c", "hip/user/launch.c", "hip/user/ordered_run.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c", "sched/spread_ranges.c" };
 const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };

@@ -16,6 +16,7 @@
 #include "client/home_path.h"
 #include "core/blake2b.h"
 #include "core/bytes.h"
+#include "core/file.h"
 
 // ---- the socket's places ----
 
@@ -111,9 +112,11 @@ static enum core_err connect_at(struct control_client *c, const char path[CONTRO
     return CORE_ERR_OK;
 }
 
-// The owner of an inherited runtime folder could listen there in the daemon's place.
-static bool is_trusted(int fd, const char *home)
+// The owner of an inherited runtime folder could listen there in the daemon's place. A job's socket is mounted into its
+// sandbox, which no stranger can do, and there the peer's user may have no id.
+static bool is_trusted(int fd, const char *path, const char *home)
 {
+    if (file_is_mounted(path)) return true;
     struct ucred other;
     socklen_t size = sizeof other;
     struct stat st;
@@ -131,7 +134,7 @@ enum core_err control_connect(struct control_client *c, const char *home)
         const enum core_err err = connect_at(c, a.path);
         const int number = errno;
         control_address_close(&a);
-        if (!err && is_trusted(c->fd, home)) return CORE_ERR_OK;
+        if (!err && is_trusted(c->fd, a.path, home)) return CORE_ERR_OK;
         if (err == CORE_ERR_TIMED_OUT) return err;
         control_close(c);
         // A folder that can't be entered says nothing about the daemon, unless it is that of the machine's peer.

@@ -81,3 +81,10 @@ void file_close_range(unsigned first, unsigned last)
     const unsigned end = getrlimit(RLIMIT_NOFILE, &most) || most.rlim_max > MOST ? MOST : (unsigned)most.rlim_max;
     for (unsigned fd = first; fd <= last && fd < end; fd++) close((int)fd);
 }
+
+bool file_is_mounted(const char *path)
+{
+    enum { MOUNT_ROOT = 0x2000 };  // STATX_ATTR_MOUNT_ROOT, which older headers lack
+    struct statx st;
+    return !statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, 0, &st) && st.stx_attributes & MOUNT_ROOT;
+}

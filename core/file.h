@@ -22,5 +22,7 @@ void file_write_out(int fd, uint64_t offset, uint64_t size);
 // Closes the descriptors from `first` to `last`. Linux before 5.9 has no system call for this, and glibc before 2.34 no
 // function.
 void file_close_range(unsigned first, unsigned last);
+// Tells whether a file or folder is mounted at `path`, which isn't followed. Linux before 5.8 always says no.
+bool file_is_mounted(const char *path);
 
 #endif

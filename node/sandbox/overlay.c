@@ -12,13 +12,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "core/file.h"
+
 #define LAYERS "/task" OVERLAY_FOLDER
 #define LOWER  LAYERS "/lower"
 #define UPPER  LAYERS "/upper"
 #define WORK   LAYERS "/work"
 #define MERGED LAYERS "/merged"
-
-enum { MOUNT_ROOT = 0x2000 };  // STATX_ATTR_MOUNT_ROOT, which older headers lack
 
 bool overlay_mount_lower(const struct lower_layer *lower, int device)
 {
@@ -46,7 +46,7 @@ static bool describe_entry(const char *path, struct entry *out)
 {
     struct statx st;
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE, &st)) return false;
-    const bool is_mount = st.stx_attributes & MOUNT_ROOT && strcmp(path, "/tmp") != 0;
+    const bool is_mount = file_is_mounted(path) && strcmp(path, "/tmp") != 0;
     *out = (struct entry){.path = path, .mode = st.stx_mode, .is_entered = S_ISDIR(st.stx_mode) && !is_mount};
     return true;
 }

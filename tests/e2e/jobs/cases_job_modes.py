@@ -143,8 +143,9 @@ def hosts_without_a_network_are_left_out(world: World) -> None:
         "cleo has no /dev/net/tun (modprobe tun")
     anna.run("lend", "tasks", "--rest", "never")
     await_mounts(anna)
+    is_outside = f"os.readlink('/proc/self/ns/pid') == {os.readlink('/proc/self/ns/pid')!r}"
     text = Job(world, anna, python, *flags, "--nnodes=2", "--", "python3", "-c",
-               f"import os; print('RESULT', os.path.exists({anna.home!r}))", verb="job run").ends(0)
+               f"import os; print('RESULT', {is_outside})", verb="job run").ends(0)
     equal(find_results(text), ["[anna] RESULT False", "[ben] RESULT False"], f"both are in a sandbox:\n{text}")
 
 
