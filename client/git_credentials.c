@@ -125,6 +125,8 @@ static bool is_secret_setting(struct span setting)
     skip(&setting, " \t#;");
     const struct span name = take_name(&setting);
     const bool is_key = ends_with(name, "key") && !starts_with(name, "signingkey") && !starts_with(name, "singlekey");
+    // A proxy's address needs no scheme, so find_login would miss its login.
+    if (ends_with(name, "proxy") && memchr(setting.begin, '@', size_of(setting))) return true;
     return is_key || ends_with(name, "pass") || has_any(name, in_names) || has_any(setting, in_values);
 }
 

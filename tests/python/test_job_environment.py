@@ -133,7 +133,8 @@ def test_a_setting_travels_whatever_its_name(name, value):
 @pytest.mark.parametrize("name, value", [("HF_TOKEN", "1"), ("WANDB_API_KEY", "1"), ("PGPASSWORD", "1"),
                                          ("DB_PASSWORD", ""), ("db_password", "true"), ("DB_PASS", "rose"),
                                          ("MYSQL_PWD", "1234"), ("SHOP_KEY", "0123abcd"), ("SSH_KEY", "AAAA/BBBB"),
-                                         ("AWS_SECRET_ACCESS_KEY", "1"), ("DATABASE", "postgres://anna:word@db/x")])
+                                         ("AWS_SECRET_ACCESS_KEY", "1"), ("DATABASE", "postgres://anna:word@db/x"),
+                                         ("OPTIONS", "--password=rose"), ("SLACK_WEBHOOK", "https://example.org/a")])
 def test_secrets_stay_and_are_named(name, value):
     os.environ[name] = value
     assert name not in _environment.collect_variables(with_environment=True)

@@ -77,3 +77,14 @@ def test_exceptions_are_paths_or_patterns(tmp_path, monkeypatch):
     assert f"{tmp_path}/old" not in excused
     with pytest.raises(UsageError, match="needs a path"):
         _patterns.read_without([""], [])
+
+
+def test_a_kernel_with_a_token_is_copied_without_it(tmp_path, monkeypatch):
+    monkeypatch.setenv("JUPYTER_DATA_DIR", str(tmp_path))
+    kernel = tmp_path / "kernels/lab/kernel.json"
+    kernel.parent.mkdir(parents=True)
+    kernel.write_text('{"argv": ["python"], "env": {"RATE": "3"}}')
+    assert str(tmp_path / "kernels") in _settings.list_mountable_caches()
+    kernel.write_text(f'{{"argv": ["python"], "env": {{"OPENAI_API_KEY": "{SECRET}"}}}}')
+    assert str(tmp_path / "kernels") not in _settings.list_mountable_caches()
+    assert json.loads(_settings.collect()[str(kernel)]) == {"argv": ["python"], "env": {"OPENAI_API_KEY": ""}}

@@ -19,7 +19,8 @@ HUB_VARIABLES = ("HF_HUB_CACHE", "HF_DATASETS_CACHE", "HF_MODULES_CACHE")
 XDG_VARIABLES = {"config": ("XDG_CONFIG_HOME", ".config"), "data": ("XDG_DATA_HOME", ".local/share"),
                  "state": ("XDG_STATE_HOME", ".local/state")}
 BYTECODE = "__pycache__"
-KERNELS = "{jupyter}/kernels"
+KERNELS = "{jupyter}/kernels"  # It is COPIED instead if a kernel's variables have a token.
+KERNEL_FILES = f"{KERNELS}/*/kernel.json"
 TOKENIZERS = "$TIKTOKEN_CACHE_DIR:{tmp}/data-gym-cache"
 
 SHARED = f"""
@@ -37,7 +38,7 @@ SHARED = f"""
     {{home}}/.fonts {{data}}/fonts
 """.split()
 
-COPIED = """
+COPIED = [KERNEL_FILES] + """
     {hub}/accelerate/* {keras}/keras.json {config}/matplotlib/matplotlibrc {config}/matplotlib/stylelib/*.mplstyle
     {config}/Ultralytics/settings.* {config}/dask/*.yaml {config}/wandb/settings {config}/dvc/config
     {home}/.theanorc {home}/.pytensorrc {home}/.fastai/config.ini {home}/.guild/config.yml
@@ -64,7 +65,8 @@ REFILLED = """
 
 # Shells, editors and notebooks keep their state there. Their settings in the user's home aren't missed, either.
 REFILLED += """
-    {home}/.bash* {home}/.profile {home}/.z*rc {home}/.zshenv {home}/.zprofile {home}/.zcompdump* {home}/.inputrc
+    {home}/.bashrc {home}/.bash_profile {home}/.bash_log* {home}/.bash_completion
+    {home}/.profile {home}/.z*rc {home}/.zshenv {home}/.zprofile {home}/.zcompdump* {home}/.inputrc
     {home}/.terminfo {home}/.lesshst {home}/.lesskey {home}/.vim* {home}/.nanorc {home}/.tmux.conf {home}/.*_history
     {home}/.pdbrc {home}/.ipython {home}/.jupyter {home}/.wget-hsts {home}/.vscode* {home}/.vscodium-server
     {home}/.cursor-server {jupyter} {state}/lesshst {data}/fish {config}/fish {config}/procps {config}/htop

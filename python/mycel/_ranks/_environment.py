@@ -49,7 +49,7 @@ KEY_VARIABLE = re.compile(r"(.*_)?(KEY|TOKEN|PAT)", re.IGNORECASE)
 SERVICE_KEY_VARIABLE = re.compile(r"(.*_)?(API_?KEY|(ACCESS|PRIVATE)_KEY|(HF|HUB|API|AUTH|ACCESS)_TOKEN)",
                                   re.IGNORECASE)
 SWITCH_VALUE = re.compile(r"|\d{1,3}|true|false|none|yes|no|on|off", re.IGNORECASE)
-SECRET_VALUE = re.compile(r"://[^/\s]+@|" + _launch_secrets.SHAPE.decode())
+SECRET_VALUE = re.compile(r"://[^/\s]+@|(?i:password)=\S|" + _launch_secrets.SHAPE.decode())
 # A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
 UNIT_TOOLS = re.compile(rb"MYU1.{8}(/[^\0]+)\0.{4}([^\0]*)\0", re.DOTALL)
 
@@ -160,6 +160,8 @@ def judge_libc(version: str) -> str:
 
 def _looks_secret(name: str, value: str) -> bool:
     if PASSWORD_VARIABLE.fullmatch(name) or SERVICE_KEY_VARIABLE.fullmatch(name) or SECRET_VALUE.search(value):
+        return True
+    if "WEBHOOK" in name.upper() and "://" in value:  # The address is the whole credential.
         return True
     if LOGIN_SECRET_VARIABLE.fullmatch(name):
         return not SWITCH_VALUE.fullmatch(value)

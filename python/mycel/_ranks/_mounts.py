@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from mycel._base import _secret_files
 from mycel._base._errors import LimitReached, UsageError
-from mycel._ranks import _caches, _tool_folder
+from mycel._ranks import _caches, _settings, _tool_folder
 from mycel._ranks._paths import shorten
 from mycel._scripts import _launch_hub
 from mycel._workers._world import is_within
@@ -147,7 +147,7 @@ class Mounts:
 
     def add_known_caches(self) -> None:
         """Adds the user's caches as tools. One that holds a writable mount, such as the project, is left out."""
-        for path in _caches.find_present(_caches.SHARED):
+        for path in _settings.list_mountable_caches():
             real = os.path.realpath(path)
             if not os.path.isdir(real) or is_system(real) or holds_home(real) or not real.isprintable():
                 continue

@@ -138,7 +138,7 @@ def find_kernels(commands: list[Command], is_shell: bool) -> list[str]:
     if not is_shell and not any(NOTEBOOK_WORD.search(word) for command in commands for word in command.words):
         return []
     programs = []
-    for path in _caches.find_present([f"{_caches.KERNELS}/*/kernel.json"]):
+    for path in _caches.find_present([_caches.KERNEL_FILES]):
         with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
             programs.append(str(json.loads(pathlib.Path(path).read_bytes())["argv"][0]))
     return list(filter(None, map(_find_around, filter(os.path.isabs, programs))))

@@ -29,14 +29,22 @@ def remove_tokens(text: str) -> str:
     return re.sub(_launch_secrets.SHAPE.decode(), "", text)
 
 
+def _read(rows: list[str]) -> dict[str, str]:
+    """Returns the rows' files as Latin-1, by their paths. A large one is cut one byte beyond MAX_BYTES."""
+    texts = {}
+    for path in filter(os.path.isfile, _caches.find_present(rows)):
+        with contextlib.suppress(OSError), open(path, encoding="latin-1", newline="") as file:
+            texts[path] = file.read(MAX_BYTES + 1)
+    return texts
+
+
+def list_mountable_caches() -> list[str]:
+    """Returns the user's shared caches, without Jupyter's kernels if one of these has a token."""
+    has_token = any(remove_tokens(text) != text for text in _read([_caches.KERNEL_FILES]).values())
+    return _caches.find_present([row for row in _caches.SHARED if row != _caches.KERNELS or not has_token])
+
+
 def collect() -> dict[str, str]:
     """Returns the files' bytes as Latin-1, by their paths. A file that is too large stays at home."""
-    texts = {}
-    for path in _caches.find_present(_caches.COPIED):
-        if not os.path.isfile(path) or _secret_files.describe(path):
-            continue
-        with contextlib.suppress(OSError), open(path, encoding="latin-1", newline="") as file:
-            text = file.read(MAX_BYTES + 1)
-            if len(text) <= MAX_BYTES:
-                texts[path] = remove_tokens(text)
-    return texts
+    return {path: remove_tokens(text) for path, text in _read(_caches.COPIED).items()
+            if len(text) <= MAX_BYTES and not _secret_files.describe(path)}

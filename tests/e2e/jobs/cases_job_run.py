@@ -99,7 +99,8 @@ def results_in_a_lenders_tmp_come_back(world: World) -> None:
     job = start("--host", "ben", "--", "sh", "-e", "save.sh").says("saved")
     pathlib.Path(same_path).write_text("anna")
     write(world, "go", "")
-    job.ends(0, "only ranks on ben wrote")
+    job.ends(1, "only ranks on ben wrote")
+    equal(pathlib.Path(same_path).read_text(), "anna", "the starter's file")
 
 
 @case

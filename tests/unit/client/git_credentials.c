@@ -26,6 +26,7 @@ static void settings_lose_only_their_credentials(void **state)
         {"[Credential \"a]\"]\n helper = s3\n[user]\nname = A", "[Credential \"a]\"]\n            \n[user]\nname = A"},
         {"\xef\xbb\xbf[credential]\nusername=s3", "\xef\xbb\xbf[credential]\n           "},
         {"# smtpPass = s3\nsecret_access_key = s3", "               \n                      "},
+        {"proxy = me:s3@host:80\n", "                     \n"},
         {"url = https://host/?private_token=s3\n", "                                    \n"},
     };
     static const char harmless[] = "[user]\n\temail = a@b.org\n\tsigningKey = 1\n# a token\n[branch \"token\"]\n"
