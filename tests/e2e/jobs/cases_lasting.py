@@ -284,8 +284,8 @@ def a_command_lasts_as_ranks_do(world: World) -> None:
     write(world, "train.sh", f"""
         [ -n "$NPROC_PER_NODE" ] || {{ echo by itself; exec sleep 9999; }}
         python -m torch.distributed.run --nproc-per-node 2 {copy(world, PROGRAM)} train""")
-    job = Job(world, anna, python, "--trust=ben", "--nnodes=1:2", "--grow", "--max-restarts=2", "--", "sh", "train.sh",
-              verb="job run").says("progress")
+    job = Job(world, anna, python, "--trust=ben", "--nnodes=1:2", "--grow", "--max-restarts=2", "--no-freeze", "--",
+              "sh", "train.sh", verb="job run").says("progress")
     ben.run("lend", "pause")
     job.says("by itself").says("has shrunk from 2 to 1 host")
     anna.kill()
