@@ -168,9 +168,9 @@ def a_linked_home_is_watched(world: World) -> None:
 def the_plan_names_what_a_job_gets_and_lacks(world: World) -> None:
     """Withheld variables, the risk of a mounted home, and the mounts of mycel.conf."""
     home = Home(world)
-    text = home.start("--dry-run", "--", "true", TEMP="0.7", USE_PROXY="1", SSH_TTY="/dev/pts/0").ends()
-    expect("TEMP, USE_PROXY" in text and "SSH_TTY" not in text and "wandb" in text and ".kube" not in text, text)
-    home.shell('echo "at $TEMP"', "--env", "TEMP", TEMP="0.7").ends(0, "at 0.7")
+    text = home.start("--dry-run", "--", "true", USE_PROXY="a:1", SSH_TTY="/dev/pts/0").ends()
+    expect("USE_PROXY" in text and "SSH_TTY" not in text and "wandb" in text and ".kube" not in text, text)
+    home.shell('echo "at $TEMP by $USE_PROXY"', "--env", "USE_PROXY", TEMP="0.7", USE_PROXY="a:1").ends(0, "0.7 by a:1")
     text = home.start("--dry-run", "--mount", "~", "--", "true", WANDB_MODE="disabled").ends()
     expect(".kube/config" in text and ".bashrc" in text and "wandb" not in text, text)
 

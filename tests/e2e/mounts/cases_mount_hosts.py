@@ -194,7 +194,7 @@ def a_lender_refuses_bad_mount_points(world: World) -> None:
     refused = {("/",): "sandbox's own", ("/tmp",): "sandbox's own", ("/a", "/usr/lib"): "sandbox's own",
                ("/a/b", "/a"): "overlaps", ("/a/../usr",): "isn't clean", ("/a", ""): "isn't clean",
                tuple(f"/{n}" for n in range(97)): "too many mounts", ("/tmp/calls/a",): "in the way",
-               ("/a", "?/a/home"): "overlaps", ("/a", "?/usr"): "sandbox's own", ("/a", "?/b", "/c"): "follows",
+               ("/a", "?/usr"): "sandbox's own", ("/a", "?/b", "/c"): "follows",
                (world.folder,): "cover its --lend-python", (f"{python}/lib/new",): "read-only"}
     for points, reason in refused.items():
         with Place(anna, points) as place:

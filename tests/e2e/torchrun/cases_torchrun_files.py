@@ -175,7 +175,7 @@ def copies_keep_modes_and_name_conflicts(world: World) -> None:
 
 @case
 def unreadable_files_end_no_job(world: World) -> None:
-    """They are named, on either side. A folder that becomes unreadable doesn't count as deleted."""
+    """They are named, on either side; only the stray fails. A folder that becomes unreadable isn't deleted."""
     python = stand_in(world)
     anna, _ = mesh(world, 2, python)
     closed = [write(world, "out/theirs", "x"), write(world, "out/lost+found/a", "x").parent, write(world, "data/b", "")]
@@ -188,7 +188,7 @@ def unreadable_files_end_no_job(world: World) -> None:
             Path("out/locked").touch(0)
             Path("stray").touch(0)
         barrier()""")
-    text = Job(world, anna, python, "--trust=ben", "--output=out", "--send=data", name).ends()
+    text = Job(world, anna, python, "--trust=ben", "--output=out", "--send=data", name).ends(1, "/stray outside")
     closed[1].chmod(0o700)
     equal(sorted(re.findall(r"([^/]+) can't be read on ben", text)), ["locked", "results"], "ben's")
     expect("only ranks on ben wrote stray" in text, text)
