@@ -28,7 +28,7 @@ static bool ask_starter(void *context, const struct lower_question *question)
     if (folder_caller_is_visitor(question->thread)) flags |= PROBE_VISITOR;
     if (!question->is_listing && folder_caller_creates(question->thread)) flags |= PROBE_WRITER;
     const struct iovec packet[] = {{&flags, 1}, {(char *)question->path, strlen(question->path)}};
-    // Without the client, the supervisor is about to kill the caller, which mustn't take the path for missing meanwhile.
+    // Without the client, the supervisor is about to kill the caller, which mustn't take the path for missing first.
     while (writev(p->client, packet, 2) < 0 || read(p->client, &is_folder, 1) != 1) (void)pause();
     return is_folder;
 }
