@@ -116,12 +116,12 @@ static enum core_err connect_at(struct control_client *c, const char path[CONTRO
 // sandbox, which no stranger can do, and there the peer's user may have no id.
 static bool is_trusted(int fd, const char *path, const char *home)
 {
-    if (file_is_mounted(path)) return true;
     struct ucred other;
     socklen_t size = sizeof other;
     struct stat st;
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &other, &size)) return false;
-    return other.uid == getuid() || other.uid == 0 || (stat(home, &st) == 0 && st.st_uid == other.uid);
+    if (other.uid == getuid() || other.uid == 0) return true;
+    return (stat(home, &st) == 0 && st.st_uid == other.uid) || file_is_mounted(path);
 }
 
 enum core_err control_connect(struct control_client *c, const char *home)

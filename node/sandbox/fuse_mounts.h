@@ -32,8 +32,8 @@ struct fuse_devices {
     uint32_t user, group;  // the program's, as the user namespace of the mounts knows them
     uint32_t count;
     struct lower_layer lower;
-    int descriptors[FUSE_MOUNTS_MAX +
-                    1];  // in the order of the mount points, and then the lower layer's, if it has a size
+    // in the order of the mount points, and then the lower layer's, if it has a size
+    int descriptors[FUSE_MOUNTS_MAX + 1];
 };
 
 // ---- False: `why` continues a sentence that begins with this machine's name ----

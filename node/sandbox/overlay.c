@@ -46,8 +46,8 @@ static bool describe_entry(const char *path, struct entry *out)
 {
     struct statx st;
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE, &st)) return false;
-    const bool is_mount = file_is_mounted(path) && strcmp(path, "/tmp") != 0;
-    *out = (struct entry){.path = path, .mode = st.stx_mode, .is_entered = S_ISDIR(st.stx_mode) && !is_mount};
+    const bool is_entered = S_ISDIR(st.stx_mode) && (strcmp(path, "/tmp") == 0 || !file_is_mounted(path));
+    *out = (struct entry){.path = path, .mode = st.stx_mode, .is_entered = is_entered};
     return true;
 }
 

@@ -80,7 +80,7 @@ def _is_needed(path: str, payload: Payload) -> bool:
         return False
     if os.path.isdir(path):
         return not is_login_file(path)
-    is_credential = is_login_file(path) and not os.path.basename(path).startswith(".env")
+    is_credential = is_login_file(path) and not _secret_files.is_dotenv(os.path.basename(path))
     return os.path.isfile(path) and not is_credential and not _secret_files.describe(path)
 
 

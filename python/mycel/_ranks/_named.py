@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from mycel._ranks import _project, _snapshot
 from mycel._ranks._arguments import Options
-from mycel._ranks._mounts import SYSTEM_PARENTS, is_system
+from mycel._ranks._mounts import is_sandboxs_own
 
 WORDS = "words"  # in a sweep's record, as tools/job/snapshot.h describes it
 MAX_VISITED = 1000  # files of a sent folder, which may be a data set
@@ -108,7 +108,7 @@ def _is_small_input(path: str) -> bool:
 def _is_installed(project: str, folder: str) -> bool:
     """Tells whether a folder, as a manifest has it, belongs to the system, to an environment or to Git."""
     if os.path.isabs(folder):
-        return folder not in SYSTEM_PARENTS and is_system(folder)
+        return is_sandboxs_own(folder)
     return _project.is_passed_over(project, folder)
 
 

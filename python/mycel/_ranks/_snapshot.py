@@ -130,8 +130,9 @@ def place(folder: str, name: str, content: bytes) -> None:
 
 def place_copy(folder: str, content: bytes) -> str:
     """Writes a copy under its hash, and returns that."""
-    place(folder, _hash(content), content)
-    return _hash(content)
+    name = _hash(content)
+    place(folder, name, content)
+    return name
 
 
 def _name_copies(snapshot_folder: str) -> str:
