@@ -55,6 +55,7 @@ pub const runtime = [_]Module{
     // Training of any model: the arithmetic of updates, and the protocol of rounds (runs/train/trainer.h).
     .{ .name = "runs/train/update", .sees = &.{ "core", "hip/math" }, .libs = &.{"m"} },
     .{ .name = "runs/train", .parts = &.{"program"}, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs", "runs/train/update" }, .libs = &.{"m"} },
+    .{ .name = "runs/train/public", .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs", "runs/train/update", "runs/train" }, .libs = &.{"m"} },
     .{ .name = "sched/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched" } },
     // Users' own kernels.
     .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
@@ -170,7 +171,7 @@ pub const llm = [_]Module{
     .{
         .name = "llm/record",
         .threads = true,
-        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "runs/council" },
+        .sees = &.{ "core", "gossip", "gossip/reduce", "mesh", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "runs/task", "runs/council" },
         .libs = &.{ "sodium", "jansson" },
     },
     // What several kinds of work use, and then the kinds: none sees another (node/driver.h).
@@ -199,7 +200,7 @@ pub const llm = [_]Module{
         .parts = &.{ "lesson", "program" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
         .libs = &.{"m"},
     },
     // Has node/task/scripts start the scripts of programs' runs.
@@ -227,7 +228,7 @@ pub const llm = [_]Module{
         .name = "llm/node/record",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/council", "llm/record", "node", "llm/node/models", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "runs/council", "llm/record", "node", "llm/node/models", "node/runs" },
     },
     // The application's commands, and its table for the runtime (tools/application.h).
     .{
@@ -235,7 +236,7 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "data", "hub", "record", "serve", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "llm/record", "node/sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node/sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
         .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
     },
 };
@@ -258,11 +259,11 @@ pub fn isLlm(path: []const u8) bool {
 
 /// Folders inside `tools/` and `bench/` that link modules directly and are called by the command line.
 pub const programs = [_]Module{
-    .{ .name = "bench/sim/peers", .light = true, .sees = &.{ "core", "bench/sim", "gossip", "gossip/reduce", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "sched/steps", "runs/group", "runs/council" } },
+    .{ .name = "bench/sim/peers", .light = true, .sees = &.{ "core", "bench/sim", "gossip", "gossip/reduce", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "runs/task", "sched/steps", "runs/group", "runs/council" } },
     .{
         .name = "bench",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "hip/user", "runs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "runs/task", "hip/user", "runs/council", "node" },
         .libs = &.{ "jansson", "zmq" },
     },
 };

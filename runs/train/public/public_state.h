@@ -1,0 +1,93 @@
+// The state of a public run between two rounds: its guests, their claims that can still matter, and the cases that
+// wait for a replay. It follows from the chain and its lists (public_round.h). Each manifest names it as an object, so
+// that a steward can begin there. Pure; one owner.
+#ifndef RUNS_TRAIN_PUBLIC_PUBLIC_STATE_H
+#define RUNS_TRAIN_PUBLIC_PUBLIC_STATE_H
+
+#include "runs/train/public/public_seal.h"
+
+enum {
+    PUBLIC_LAPSE_ROUNDS = 3,   // rounds without a confirmed result after which a place lapses
+    PUBLIC_GUESTS_MAX = 16384,  // in the state; beyond them, those without a place are forgotten, the oldest first
+    PUBLIC_CHALLENGES_MOST = 64,  // with so many open challenges, a round has only the stewards' unit
+    PUBLIC_CASE_CLAIMS = 16,      // claims that stay for each side of a challenge, once its round is old
+    PUBLIC_STATE_LIMIT = 16 << 20,  // bytes
+};
+
+// A key that the state doesn't list is on trial, too.
+enum public_standing { PUBLIC_ON_TRIAL, PUBLIC_COUNTED, PUBLIC_EXCLUDED, PUBLIC_STANDINGS };
+
+// What became of a guest's result.
+enum public_outcome {
+    PUBLIC_NO_OUTCOME,
+    PUBLIC_CONFIRMED,    // it equals a counted or judged unit's, and earned credit
+    PUBLIC_DIFFERS,      // it differs from the stewards' own
+    PUBLIC_DISPUTED,     // it waits for a replay
+    PUBLIC_UNCONFIRMED,  // its unit is missing, or it came late
+    PUBLIC_NO_PLACE,     // confirmed on trial, but the run or the guest's address block has no place for it
+    PUBLIC_OUTCOMES,
+};
+
+struct public_guest {
+    struct core_id id;
+    uint64_t block;  // the tag of the block in which it passed its trial
+    char name[PUBLIC_NAME_SIZE];
+    enum public_standing standing;
+    enum public_outcome outcome;
+    uint64_t outcome_round;
+    uint64_t confirmed_round;  // the last round in which a result of it was confirmed
+    uint64_t excluded_ms;      // EXCLUDED: when; for a day its key and its block get no place
+    uint64_t credit;           // in tokens: the copies of a unit divide its tokens
+};
+
+enum public_claim_kind {
+    PUBLIC_SEALED,      // not opened yet
+    PUBLIC_CONFIRMING,  // opened in time, for a unit that counted
+    PUBLIC_CONTESTING,  // for a disputed unit, or opened late against a counted one
+    PUBLIC_CLAIM_KINDS,
+};
+
+// A counted guest's seal.
+struct public_claim {
+    struct core_id guest;
+    uint64_t round;
+    enum public_claim_kind kind;
+    struct core_hash commitment;  // SEALED
+    uint32_t unit;                // the others
+    struct public_result result;
+    uint64_t credit;  // CONFIRMING: what it has earned
+};
+
+// A unit that the stewards replay. A *dispute* kept it out of its round, and is dropped after PUBLIC_LATE_ROUNDS. A
+// *challenge* is against a counted unit, and stays until it is judged.
+struct public_case {
+    uint64_t round;
+    uint32_t unit;
+    bool is_challenge;
+};
+
+struct public_state {
+    uint32_t guest_count, claim_count, case_count;
+    struct public_guest *guests;  // malloc'd, as the others; ascending by id
+    struct public_claim *claims;  // ascending by guest and round
+    struct public_case *cases;    // ascending by round and unit
+};
+
+void public_state_free(struct public_state *state);  // leaves the empty state, which is that of round 0
+struct public_guest *public_guest_find(const struct public_state *state, const struct core_id *id);  // NULL: none
+struct public_claim *public_claim_find(const struct public_state *state, const struct core_id *id, uint64_t round);
+struct public_case *public_case_find(const struct public_state *state, uint64_t round, uint32_t unit);
+enum public_standing public_standing_of(const struct public_state *state, const struct core_id *id);
+// Is a seal still unopened that could prove a counted unit wrong?
+bool public_state_awaits_openings(const struct public_state *state);
+
+size_t public_state_size(const struct public_state *state);  // at least that of its bytes
+void public_state_encode(struct writer *w, const struct public_state *state);
+// UNKNOWN_VERSION, TRUNCATED, MALFORMED, NO_MEMORY. Free the state in any case.
+CORE_MUST_USE enum core_err public_state_decode(struct slice bytes, struct public_state *state);
+
+// For JSON: "on_trial", "counted", "excluded"; NULL, "confirmed", "differs", "disputed", "unconfirmed", "no_place".
+const char *public_standing_name(enum public_standing standing);
+const char *public_outcome_name(enum public_outcome outcome);
+
+#endif
