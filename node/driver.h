@@ -126,6 +126,12 @@ struct driver {
     // Does it run work that would end with another share of the host (node/host_share.h)?
     bool (*needs_share)(const void *own);
 
+    // ---- links between a steward and a guest, which never reach `linked` and `gone` ----
+    // Such a link has come up or gone down: a guest's link on a steward, a steward's link on a guest.
+    void (*public_link)(void *own, const struct core_id *id, bool is_up);
+    // May the other end of such a link have this chunk or index? Unless a driver says so, the answer is "not found".
+    bool (*offers)(void *own, const struct core_id *to, const struct core_hash *chunk_or_index);
+
     // ---- apps ----
     void (*cancelled)(void *own, struct app *app, uint64_t call);  // it wants no answer to the call any more
     void (*detached)(void *own, struct app *app);                  // it has ended

@@ -37,6 +37,8 @@ static void write_body(struct writer *w, const struct certificate *c)
 static bool may_issue(const struct charter *charter, const struct core_id *issuer, const struct core_id *key,
                       uint32_t roles)
 {
+    if (charter_is_public(charter))
+        return id_equal(issuer, key) && (roles == (ROLE_MEMBER | ROLE_STEWARD) || roles == ROLE_GUEST);
     if (charter_is_cluster(charter) && roles == (ROLE_MEMBER | ROLE_EPHEMERAL)) return true;
     if (charter_is_cluster(charter) && (roles & ~(uint32_t)ROLE_EPHEMERAL) == ROLE_ENROLMENT)
         return charter_is_founder(charter, issuer);
@@ -61,7 +63,7 @@ enum core_err certificate_issue(const struct charter *charter, const struct core
     if (!may_issue(charter, &issuer->id, &what->key, what->roles)) return CORE_ERR_REFUSED;
     struct certificate c = *what;
     c.issuer = issuer->id;
-    if (charter_is_founder(charter, &issuer->id)) {
+    if (charter_is_founder(charter, &issuer->id) || charter_is_public(charter)) {
         chain = (struct slice){0};
     } else {
         struct certificate own;
@@ -79,6 +81,18 @@ enum core_err certificate_issue(const struct charter *charter, const struct core
     if (w.overflowed) return CORE_ERR_TOO_LARGE;
     *size = w.size;
     return CORE_ERR_OK;
+}
+
+enum core_err certificate_issue_own(const struct charter *charter, const struct core_key *key, const char *name,
+                                    bool is_steward, uint64_t now_s, uint8_t out[CERTIFICATE_MAX], size_t *size)
+{
+    if (!charter_name_valid(name)) return CORE_ERR_USAGE;
+    struct certificate c = {.mesh = charter->id,
+                            .key = key->id,
+                            .roles = is_steward ? ROLE_MEMBER | ROLE_STEWARD : ROLE_GUEST,
+                            .issued_s = now_s};
+    memcpy(c.name, name, strlen(name));
+    return certificate_issue(charter, key, (struct slice){0}, &c, out, size);
 }
 
 // Also says how many bytes the signature is over.
@@ -120,6 +134,7 @@ static enum core_err verify_one(struct slice bytes, const struct charter *charte
     if (err) return err;
     if (!hash_equal(&out->mesh, &charter->id)) return CORE_ERR_WRONG_MESH;
     if (!may_issue(charter, &out->issuer, &out->key, out->roles)) return CORE_ERR_REFUSED;
+    if (charter_is_public(charter) && (out->issuer_certificate.size || out->expires_s)) return CORE_ERR_MALFORMED;
     if (!sign_valid(&out->issuer, domain, bytes.data, body, &out->signature)) return CORE_ERR_BAD_SIGNATURE;
     if (revoked && revocations_has(revoked, &out->key)) return CORE_ERR_REVOKED;
     if (out->expires_s != 0 && now_s >= out->expires_s) return CORE_ERR_EXPIRED;
@@ -130,6 +145,7 @@ static enum core_err verify_one(struct slice bytes, const struct charter *charte
 static enum core_err verify_signer(const struct core_id *issuer, struct slice chain, const struct charter *charter,
                                    const struct revocations *revoked, uint64_t now_s)
 {
+    if (charter_is_public(charter)) return CORE_ERR_REFUSED;  // no single key admits or revokes another
     if (charter_is_founder(charter, issuer)) return chain.size == 0 ? CORE_ERR_OK : CORE_ERR_MALFORMED;
     if (chain.size == 0) return CORE_ERR_REFUSED;
     struct certificate signer;
@@ -177,6 +193,21 @@ static enum core_err verify_enrolled(const struct certificate *c, const struct c
     return counts ? CORE_ERR_OK : CORE_ERR_REVOKED;
 }
 
+enum core_err certificate_verify_guest(struct slice bytes, const struct charter *charter, struct certificate *out)
+{
+    const enum core_err err = verify_one(bytes, charter, NULL, 0, out);
+    if (err) return err;
+    return out->roles == ROLE_GUEST ? CORE_ERR_OK : CORE_ERR_REFUSED;
+}
+
+static bool is_steward(const struct core_id *key, const struct charter *charter, const struct revocations *revoked)
+{
+    if (!revoked || !revoked->roster.count) return has(charter->founders, charter->founder_count, key);
+    for (uint32_t i = 0; i < revoked->roster.count; i++)
+        if (id_equal(&revoked->roster.stewards[i].id, key)) return true;
+    return false;
+}
+
 enum core_err certificate_verify(struct slice bytes, const struct charter *charter, const struct revocations *revoked,
                                  uint64_t now_s, struct certificate *out)
 {
@@ -184,6 +215,7 @@ enum core_err certificate_verify(struct slice bytes, const struct charter *chart
     enum core_err err = verify_one(bytes, charter, revoked, now_s, out);
     if (err) return err;
     if (!(out->roles & ROLE_MEMBER)) return CORE_ERR_REFUSED;
+    if (charter_is_public(charter)) return is_steward(&out->key, charter, revoked) ? CORE_ERR_OK : CORE_ERR_REVOKED;
     if (certificate_enrolment(out, &enrolment)) return verify_enrolled(out, charter, revoked);
     err = verify_signer(&out->issuer, out->issuer_certificate, charter, revoked, now_s);
     if (err) return err;

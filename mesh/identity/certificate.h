@@ -1,7 +1,8 @@
 // Certificates and revocations. A certificate states that a key belongs to a member. Its issuer is a founder, or a
 // member that a founder made a sponsor (ROLE_SPONSOR), or a cluster's enrolment key (ROLE_ENROLMENT). Unless a founder
 // signed it, it contains the issuer's own certificate, so that the charter is enough to verify it. A chain has at most
-// two links. Byte tables: docs/specs/wire-format.md. Pure; any thread.
+// two links. In a public mesh every key signs its own certificate: a steward's counts while the roster has its key,
+// and a guest's always. Byte tables: docs/specs/wire-format.md. Pure; any thread.
 #ifndef MESH_IDENTITY_CERTIFICATE_H
 #define MESH_IDENTITY_CERTIFICATE_H
 
@@ -14,6 +15,7 @@
 #include "core/hash.h"
 #include "core/sign.h"
 #include "mesh/identity/charter.h"
+#include "mesh/identity/roster.h"
 
 enum {
     CERTIFICATE_VERSION = 1,
@@ -29,6 +31,9 @@ enum certificate_role {
     // Only under a cluster's charter:
     ROLE_ENROLMENT = 1u << 3,  // a key that certifies members, but is no member and revokes nobody
     ROLE_EPHEMERAL = 1u << 4,  // with ROLE_MEMBER: an ephemeral member; with ROLE_ENROLMENT: it certifies only those
+    // Only under a public charter, which knows no other roles:
+    ROLE_STEWARD = 1u << 5,  // with ROLE_MEMBER
+    ROLE_GUEST = 1u << 6,    // alone: a guest is no member
 };
 
 struct certificate {
@@ -76,6 +81,7 @@ struct revocations {
     uint64_t rotated_s;
     struct core_id enrolled[REVOCATIONS_ENROLLED_MAX];
     uint32_t enrolled_count;
+    struct roster roster;  // a public mesh's present stewards; while it is empty, the charter's founders count
 };
 
 // Signs `what` (mesh, key, name, roles, times; issuer, signature and chain are filled in) as `issuer`, whose own
@@ -91,6 +97,14 @@ CORE_MUST_USE enum core_err certificate_decode(struct slice bytes, struct certif
 CORE_MUST_USE enum core_err certificate_verify(struct slice bytes, const struct charter *charter,
                                                const struct revocations *revoked, uint64_t now_s,
                                                struct certificate *out);
+// The certificate that a steward or a guest of a public mesh signs for itself. It never expires. Errors as for
+// certificate_issue.
+CORE_MUST_USE enum core_err certificate_issue_own(const struct charter *charter, const struct core_key *key,
+                                                  const char *name, bool is_steward, uint64_t now_s,
+                                                  uint8_t out[CERTIFICATE_MAX], size_t *size);
+// Verifies a guest's certificate, which certificate_verify refuses, since a guest is no member. Errors as above.
+CORE_MUST_USE enum core_err certificate_verify_guest(struct slice bytes, const struct charter *charter,
+                                                     struct certificate *out);
 // Verifies the certificate of an enrolment key, whatever its dates. Errors as above.
 CORE_MUST_USE enum core_err certificate_verify_enrolment(struct slice bytes, const struct charter *charter,
                                                          struct certificate *out);

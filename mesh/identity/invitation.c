@@ -5,57 +5,17 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "mesh/identity/token_text.h"
 
-// The token's bytes: u16 size of all of them, mesh, sponsor, secret, u64 expiry, u8 uses, address list, 4 bytes of
-// their hash. The size at the front tells a token that was cut short from one that was mistyped.
-enum { CHECKSUM = 4, BINARY_MAX = 2 + 32 + 32 + INVITATION_SECRET_SIZE + 8 + 1 + ADDRESS_LIST_BYTES + CHECKSUM };
+// The token's body: mesh, sponsor, secret, u64 expiry, u8 uses, address list.
+enum { BODY_MAX = 32 + 32 + INVITATION_SECRET_SIZE + 8 + 1 + ADDRESS_LIST_BYTES };
 
 enum { EPHEMERAL = 128 };  // added to the uses
 
-static const char prefix[] = "mycel1";
-static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz234567";
+static const struct token_form form = {.prefix = "mycel1", .noun = "token", .body_max = BODY_MAX};
 
-_Static_assert(sizeof prefix + (BINARY_MAX * 8 + 4) / 5 <= INVITATION_TEXT_MAX, "token text");
-
-// ---- base32 (RFC 4648, lower case, no padding) ----
-
-static size_t base32_encode(char *out, const uint8_t *data, size_t size)
-{
-    uint32_t bits = 0, held = 0;
-    size_t at = 0;
-    for (size_t i = 0; i < size; i++) {
-        held = held << 8 | data[i];
-        for (bits += 8; bits >= 5; bits -= 5) out[at++] = alphabet[held >> (bits - 5) & 31];
-    }
-    if (bits) out[at++] = alphabet[held << (5 - bits) & 31];
-    out[at] = '\0';
-    return at;
-}
-
-static int base32_value(char c)
-{
-    if (c >= 'a' && c <= 'z') return c - 'a';
-    if (c >= 'A' && c <= 'Z') return c - 'A';  // a QR reader or a caps lock
-    if (c >= '2' && c <= '7') return 26 + c - '2';
-    return -1;
-}
-
-// Returns the number of whole bytes; `bad` is the index of the first wrong character, or `length`.
-static size_t base32_decode(uint8_t *out, const char *text, size_t length, size_t *bad)
-{
-    uint32_t bits = 0, held = 0;
-    size_t at = 0;
-    for (*bad = 0; *bad < length; ++*bad) {
-        int value = base32_value(text[*bad]);
-        if (value < 0) break;
-        held = (held << 5 | (uint32_t)value) & 0xfff;
-        bits += 5;
-        if (bits < 8) continue;
-        bits -= 8;
-        out[at++] = (uint8_t)(held >> bits);
-    }
-    return at;
-}
+_Static_assert(TOKEN_TEXT_SIZE(BODY_MAX) <= INVITATION_TEXT_MAX, "token text");
+_Static_assert((int)TOKEN_WHY_MAX == INVITATION_WHY_MAX, "a token's error");
 
 // ---- the token ----
 
@@ -83,22 +43,18 @@ struct core_hash invitation_id(const uint8_t secret[INVITATION_SECRET_SIZE])
 
 size_t invitation_encode(const struct invitation *in, char out[INVITATION_TEXT_MAX])
 {
-    uint8_t raw[BINARY_MAX], list[ADDRESS_LIST_BYTES];
+    uint8_t raw[BODY_MAX], list[ADDRESS_LIST_BYTES];
     check(in->uses > 0 && in->uses <= INVITATION_USES_MAX);
     size_t list_size = address_long_list_encode(&in->addresses, list);
     struct writer w = writer_over(raw, sizeof raw);
-    write_u16(&w, (uint16_t)(2 + 32 + 32 + INVITATION_SECRET_SIZE + 8 + 1 + list_size + CHECKSUM));
     write_bytes(&w, in->mesh.bytes, CORE_HASH_SIZE);
     write_bytes(&w, in->sponsor.bytes, CORE_ID_SIZE);
     write_bytes(&w, in->secret, INVITATION_SECRET_SIZE);
     write_u64(&w, in->expires_s);
     write_u8(&w, (uint8_t)(in->uses | (in->ephemeral ? EPHEMERAL : 0)));
     write_bytes(&w, list, list_size);
-    struct core_hash sum = hash_bytes(raw, w.size);
-    write_bytes(&w, sum.bytes, CHECKSUM);
     check(!w.overflowed);
-    memcpy(out, prefix, sizeof prefix - 1);
-    size_t length = sizeof prefix - 1 + base32_encode(out + sizeof prefix - 1, raw, w.size);
+    const size_t length = token_text_encode(&form, (struct slice){raw, w.size}, out);
     sodium_memzero(raw, sizeof raw);
     return length;
 }
@@ -107,8 +63,7 @@ size_t invitation_encode(const struct invitation *in, char out[INVITATION_TEXT_M
 
 static enum core_err read_raw(const uint8_t *raw, size_t size, struct invitation *out)
 {
-    struct reader r = reader_over(raw, size - CHECKSUM);
-    read_u16(&r);
+    struct reader r = reader_over(raw, size);
     read_bytes(&r, out->mesh.bytes, CORE_HASH_SIZE);
     read_bytes(&r, out->sponsor.bytes, CORE_ID_SIZE);
     read_bytes(&r, out->secret, INVITATION_SECRET_SIZE);
@@ -121,93 +76,16 @@ static enum core_err read_raw(const uint8_t *raw, size_t size, struct invitation
     return address_long_list_decode(list, &out->addresses);
 }
 
-static enum core_err decode_body(const char *text, size_t length, struct invitation *out, char why[INVITATION_WHY_MAX])
-{
-    uint8_t raw[BINARY_MAX + 1];
-    size_t bad, skipped = sizeof prefix - 1;
-    if (length > (BINARY_MAX * 8 + 4) / 5)
-        return BECAUSE(CORE_ERR_MALFORMED, "the token is too long (%zu characters)", length);
-    size_t size = base32_decode(raw, text, length, &bad);
-    if (bad < length)
-        return BECAUSE(CORE_ERR_MALFORMED,
-                       "invalid character in the token at position %zu: expected letters and 2 to 7",
-                       skipped + bad + 1);
-    size_t whole = size < 2 ? 0 : (size_t)(raw[0] | raw[1] << 8);
-    size_t characters = (whole * 8 + 4) / 5;
-    // A wrong character among the first four also ends here: the size is then out of bounds, or the checksum is wrong.
-    if (size < 2) return BECAUSE(CORE_ERR_TRUNCATED, "the token is truncated");
-    if (whole <= CHECKSUM || whole > BINARY_MAX)
-        return BECAUSE(CORE_ERR_MALFORMED, "the token is corrupt: its checksum is wrong");
-    if (length < characters)
-        return BECAUSE(CORE_ERR_TRUNCATED, "the token is truncated: %zu of %zu characters", skipped + length,
-                       skipped + characters);
-    if (length > characters)
-        return BECAUSE(CORE_ERR_MALFORMED, "the token has %zu characters too many", length - characters);
-    struct core_hash sum = hash_bytes(raw, whole - CHECKSUM);
-    if (memcmp(sum.bytes, raw + whole - CHECKSUM, CHECKSUM) != 0)
-        return BECAUSE(CORE_ERR_MALFORMED, "the token is corrupt: its checksum is wrong");
-    enum core_err err = read_raw(raw, whole, out);
-    sodium_memzero(raw, sizeof raw);
-    return err ? BECAUSE(err, "the token is malformed") : CORE_ERR_OK;
-}
-
-static bool is_space(char c)
-{
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-// Characters that end a token in a pasted sentence.
-static bool is_around(char c)
-{
-    return (signed char)c <= ' ' || strchr("\"'`.,;:()<>[]*_", c) != NULL;
-}
-
-// Where the text goes on behind an end of a line and the marks of a quoted answer; NULL: it doesn't.
-static const char *next_line(const char *at)
-{
-    at += strspn(at, " \t");
-    if (*at != '\r' && *at != '\n') return NULL;
-    at += strspn(at, "\r\n> \t");
-    return is_around(*at) ? NULL : at;
-}
-
-// A token somewhere in a text, on as many lines as a mail program made of it.
-static enum core_err decode_pasted(const char *from, struct invitation *out, char why[INVITATION_WHY_MAX])
-{
-    char token[INVITATION_TEXT_MAX + 1];
-    size_t length = 0;
-    enum core_err err = CORE_ERR_TRUNCATED;
-    while (from && err == CORE_ERR_TRUNCATED) {
-        for (; !is_around(*from); from++) {
-            if (length == sizeof token) return BECAUSE(CORE_ERR_MALFORMED, "the token is too long");
-            token[length++] = *from;
-        }
-        err = decode_body(token + sizeof prefix - 1, length - (sizeof prefix - 1), out, why);
-        from = next_line(from);
-    }
-    sodium_memzero(token, sizeof token);
-    return err;
-}
-
 enum core_err invitation_decode(const char *text, struct invitation *out, char why[INVITATION_WHY_MAX])
 {
+    uint8_t raw[BODY_MAX];
+    size_t size;
     *out = (struct invitation){0};
-    why[0] = '\0';
-    const char *pasted = strstr(text, prefix);
-    if (pasted) return decode_pasted(pasted, out, why);
-    while (is_space(*text)) text++;
-    size_t length = strlen(text);
-    while (length > 0 && is_space(text[length - 1])) length--;
-    if (length == 0) return BECAUSE(CORE_ERR_TRUNCATED, "the token is empty");
-    size_t head = sizeof prefix - 1;
-    if (length < head && strncmp(text, prefix, length) == 0)
-        return BECAUSE(CORE_ERR_TRUNCATED, "the token is truncated");
-    // "mycel" and another digit: a later version of tokens.
-    if (length >= head && strncmp(text, prefix, head - 1) == 0 && text[head - 1] >= '0' && text[head - 1] <= '9' &&
-        text[head - 1] != prefix[head - 1])
-        return BECAUSE(CORE_ERR_UNKNOWN_VERSION, "unsupported token version %c; this mycel reads version 1",
-                       text[head - 1]);
-    return BECAUSE(CORE_ERR_MALFORMED, "invalid token: a token starts with \"%s\"", prefix);
+    enum core_err err = token_text_decode(&form, text, raw, &size, why);
+    if (err) return err;
+    err = read_raw(raw, size, out);
+    sodium_memzero(raw, sizeof raw);
+    return err ? BECAUSE(err, "the token is malformed") : CORE_ERR_OK;
 }
 
 enum core_err invitation_check(const struct invitation *in, uint64_t now_s, const struct core_hash *mesh,

@@ -1,5 +1,5 @@
-// Invitations. The token is one line of text: "mycel1" and base32 (RFC 4648, lower case, no padding) of mesh id,
-// sponsor's id and addresses, secret, expiry, uses and a checksum. The sponsor records its tokens in a ledger of fixed
+// Invitations. The token is one line of text (token_text.h) with the mesh id, the sponsor's id and
+// addresses, a secret, its expiry and its uses. The sponsor records its tokens in a ledger of fixed
 // size, which `node` persists. Pure; one owner a ledger.
 #ifndef MESH_IDENTITY_INVITATION_H
 #define MESH_IDENTITY_INVITATION_H

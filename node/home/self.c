@@ -255,6 +255,16 @@ enum core_err self_invitations_save(const struct self *self, const struct home *
     return err;
 }
 
+bool self_is_guest(const struct self *self)
+{
+    return self->own.roles & ROLE_GUEST;
+}
+
+bool self_is_steward(const struct self *self)
+{
+    return self->own.roles & ROLE_STEWARD;
+}
+
 bool self_shows_load(const struct self *self)
 {
     return self->options->shows_load || charter_is_cluster(&self->charter);

@@ -73,6 +73,10 @@ void self_close(struct self *self);  // deletes the key from memory; the home st
 // Writes HOME/invitations.
 CORE_MUST_USE enum core_err self_invitations_save(const struct self *self, const struct home *home);
 
+// The peer's role in a public mesh; both are false in any other. The present stewards are in `revoked.roster`.
+bool self_is_guest(const struct self *self);
+bool self_is_steward(const struct self *self);
+
 // May other members see this machine's load?
 bool self_shows_load(const struct self *self);
 

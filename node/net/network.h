@@ -102,6 +102,8 @@ bool node_link_is_needed(struct network *net, const struct core_id *id, bool is_
 void node_link_note(struct network *net, const struct link_event *e);
 void node_link_forget(struct network *net, const struct core_id *id);
 struct node_link *node_link_find(struct network *net, const struct core_id *id);
+// The address block of a linked guest, on a steward (mesh/address_block.h). False: it has no link.
+bool node_link_block(const struct network *net, const struct core_id *id, uint8_t out[32]);
 bool node_linked(const struct network *net);  // to any peer
 // Ends the work with a peer that doesn't answer. A pinned link stays up for its job, and any other is closed.
 void node_link_give_up(struct network *net, const struct core_id *id);
