@@ -163,6 +163,7 @@ bool job_member(const struct job *j)
 bool job_obeys(const struct job *j, const struct core_id *member, enum run_command_kind kind)
 {
     const struct job_options *o = j->options;
+    if (j->obeys_only_votes) return false;
     if (id_equal(j->kind->maker ? j->kind->maker(j->own) : &j->origin.maker, member)) return true;
     if (!j->kind->maker && !job_ephemeral(j, member)) return true;
     return o->may_command && o->may_command(o->context, &j->run, member, kind);

@@ -219,6 +219,7 @@ struct job {
     struct core_hash run;
     bool outlasts_drops;       // A member isn't gone while its link is pinned. The kind's `open` sets it.
     bool waits_for_slow;       // Nor while it is only slow, since its work can't move. `open` sets it, too.
+    bool obeys_only_votes;     // It takes no member's command, as in a public mesh. `open` sets it, too.
     struct slice description;  // malloc'd
     struct job_origin origin;
     struct chain *chain;

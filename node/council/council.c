@@ -186,10 +186,13 @@ static void about_what(const struct council_part *c, json_t *o, const struct cou
         about_run(c, o, p->description);
         json_object_set_new(o, "run", json_hash(&p->object));  // the new run is known once that one has ended
         break;
+    case COUNCIL_HONEST:
+    case COUNCIL_BACK:
     case COUNCIL_END: json_object_set_new(o, "run", json_hash(&p->object)); break;
     case COUNCIL_ADOPT: json_object_set_new(o, "object", json_hash(&p->object)); break;
     case COUNCIL_TAKE: about_invited(c, o, p); __attribute__((fallthrough));
     case COUNCIL_SHUT:
+    case COUNCIL_REPLACE:
     case COUNCIL_ROLE:
         json_object_set_new(o, "member", json_id(&p->member));
         json_object_set_new(o, "name", json_string(member_name(c->protocol->peer, &p->member, name)));

@@ -30,6 +30,8 @@
 // MISSED_MAX proposals that ran out of time; once it is back, it gets a seat with the next proposal. Without a quorum
 // nothing is decided until enough members are back. If they never return, the founders begin the council's next turn
 // (speech.h), in which they vote first again.
+//
+// A public mesh's council differs in its seats, its majority and its proposals: see stewards.c.
 #include "runs/council/council.h"
 
 #include <stdlib.h>
@@ -55,7 +57,7 @@ static bool plan_close(struct council *c, uint64_t now_ms, struct council_value 
     for (uint32_t i = 0; i < c->item_count; i++) {
         const struct council_item *item = c->items[i];
         if (item->closed) continue;
-        const bool settled = council_is_won(item->count, item->yes) || council_is_lost(item->count, item->no);
+        const bool settled = council_is_won(c, item->count, item->yes) || council_is_lost(c, item->count, item->no);
         const uint64_t unix_now_ms = council_unix_ms(c, now_ms);
         if (!settled && unix_now_ms < item->closes_ms) {
             const uint64_t at_ms = now_ms + item->closes_ms - unix_now_ms;
@@ -98,6 +100,23 @@ static bool plan_change(const struct council *c, bool due, struct council_value 
     return v->count && !council_same_seats(c, v->seats, v->count);
 }
 
+// The stewards' first waiting proposal that can be opened. Its voting time never begins before it was made.
+static bool plan_stewards_open(const struct council *c, uint64_t unix_ms, struct council_value *v)
+{
+    struct statement statement;
+    struct council_proposal p;
+    for (uint32_t i = 0; i < c->waiting_count; i++) {
+        const bool sound = !statement_read(c->waiting[i], &statement) && !council_proposal_read(statement.body, &p);
+        check(sound);  // take_proposal has checked it
+        if (p.made_ms > unix_ms + CLOCKS_MS / 2 || council_open_of(c, &statement.author) >= OPEN_EACH) continue;
+        v->kind = COUNCIL_OPENS;
+        v->statement = c->waiting[i];
+        v->closes_ms = (p.made_ms > unix_ms ? p.made_ms : unix_ms) + p.lasts_ms;
+        if (stewards_may_open(c, &statement.author, &p, v->closes_ms)) return true;
+    }
+    return false;
+}
+
 static bool plan_value(struct council *c, uint64_t now_ms, struct council_value *v)
 {
     struct statement statement;
@@ -105,6 +124,7 @@ static bool plan_value(struct council *c, uint64_t now_ms, struct council_value 
     struct council_proposal p;
     *v = (struct council_value){.height = chain_height(c->job->chain)};
     if (plan_close(c, now_ms, v)) return true;
+    if (c->is_public) return plan_stewards_open(c, council_unix_ms(c, now_ms), v);
     const bool next = plan_next(c, &bytes, &statement),
                seated = next && council_has(c->seats, c->count, &statement.author);
     if (plan_change(c, next && (!c->seated || !seated), v)) return true;
@@ -200,13 +220,13 @@ static bool take_proposal(struct council *c, const struct statement *statement)
     return true;
 }
 
-static bool take_vote(struct council *c, const struct statement *statement)
+bool council_take_vote(struct council *c, const struct statement *statement)
 {
     struct council_item *item = council_open_item(c, statement->place);
     struct council_vote vote;
     const uint32_t at = item ? council_find(item->voters, item->count, &statement->author) : 0;
     if (!item || at == item->count || council_vote_read(statement->body, &vote)) return false;
-    if (item->votes[at].size && vote.said_ms <= item->said_ms[at]) return false;
+    if (item->votes[at].size && (c->is_public || vote.said_ms <= item->said_ms[at])) return false;
     council_drop(&item->votes[at]);
     item->votes[at] = council_copy(statement->bytes);
     item->said_ms[at] = vote.said_ms;
@@ -231,7 +251,9 @@ static bool take_paper(struct council *c, const struct statement *statement)
     struct council_item *item = NULL;
     for (uint32_t i = 0; i < c->item_count && !item; i++)
         if (c->items[i]->opened == statement->place) item = c->items[i];
-    if (!item || item->outcome != COUNCIL_ADOPTED || !may_sign(c, item, &statement->author)) return false;
+    if (!item || item->outcome != COUNCIL_ADOPTED) return false;
+    if (item->what.act == COUNCIL_REPLACE) stewards_take_signature(item, statement);
+    if (!may_sign(c, item, &statement->author)) return false;
     const bool role = item->what.act == COUNCIL_ROLE || item->what.act == COUNCIL_TAKE;
     const bool ours =
         item->what.act == COUNCIL_ADMIT ? id_equal(&item->author, self) : role && id_equal(&item->what.member, self);
@@ -245,7 +267,7 @@ static bool take_statement(struct council *c, const struct statement *statement)
 {
     switch (statement->what) {
     case COUNCIL_PROPOSES: return take_proposal(c, statement);
-    case COUNCIL_VOTES: return take_vote(c, statement);
+    case COUNCIL_VOTES: return council_take_vote(c, statement);
     case COUNCIL_SIGNS: return take_paper(c, statement);
     default: return false;
     }
@@ -327,6 +349,9 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     job->own = c;
     job->model = spec.model;
     c->job = job;
+    job->obeys_only_votes = spec.is_public;
+    c->mesh = spec.mesh;
+    c->is_public = spec.is_public;
     c->turn = spec.turn;
     c->count = spec.founder_count;
     memcpy(c->seats, spec.founders, c->count * sizeof *c->seats);

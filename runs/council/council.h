@@ -12,7 +12,8 @@ enum council_outcome {
     COUNCIL_OPEN,
     COUNCIL_ADOPTED,
     COUNCIL_REFUSED,  // it closed without a majority of yes votes
-    COUNCIL_VOID,     // adopted, but the name was taken meanwhile, or no founder signs the decision any more
+    // adopted, but the name was taken meanwhile, or no founder signs the decision any more, or it doesn't fit the seats
+    COUNCIL_VOID,
 };
 
 // An opened proposal, as this peer knows it.
@@ -31,6 +32,11 @@ struct council_item {
     struct slice statement;                  // malloc'd
     // malloc'd: the body of a COUNCIL_SIGNS statement for this peer, once it has arrived
     struct slice paper;
+    // ---- in a public council ----
+    bool is_misfit;       // START: the run is another mesh's, or its stewards weren't the seats at the opening
+    struct core_hash run;  // START
+    uint64_t signers;     // REPLACE: the set of voters that have sent a signature; nobody has checked these
+    struct core_sig signatures[COUNCIL_FOUNDERS_MAX];
 };
 
 // The council in force: the latest turn that has decided anything, else the first turn. NULL: there is none yet.
@@ -49,5 +55,29 @@ uint32_t council_turn(const struct job *job);
 uint32_t council_waiting(const struct job *job);
 // The limit of waiting proposals that another one of this author would exceed; 0: there is room.
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author);
+
+// ---- the council of a public mesh (stewards.c) ----
+
+// An adopted proposal that steers a public run.
+struct council_motion {
+    enum council_act act;          // HONEST, BACK, END or REPLACE
+    uint64_t serial;               // the height at which it closed
+    uint64_t value;                // HONEST, BACK: as in the proposal
+    struct core_id leaves, joins;  // REPLACE
+};
+
+bool council_is_public(const struct job *job);
+// Have the stewards adopted the run? `serial` may be NULL; it gets the height at which the run's START closed.
+bool council_approves(const struct job *job, const struct core_hash *run, uint64_t *serial);
+// Gets the first motion for an adopted run whose serial is above `serial`: a proposal that names the run, or a
+// replacement that closed after the run's START was opened. False: there is none.
+bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial,
+                          struct council_motion *out);
+// The adopted replacement with this number, counted from 1 in the order of closing. Its voters are the stewards before
+// it. NULL: there are fewer.
+const struct council_item *council_replacement(const struct job *job, uint32_t number);
+// Has this author used up the COUNCIL_DAILY_MAX proposals that it may open within a day?
+enum { COUNCIL_DAILY_MAX = 64 };
+bool council_is_spent(const struct job *job, const struct core_id *author, uint64_t unix_ms);
 
 #endif

@@ -1,5 +1,5 @@
 // Internals of a council, for this folder's files only: council.c has the design, the proposals and members'
-// statements; decide.c decides which values are valid, and applies them.
+// statements; decide.c decides which values are valid, and applies them; stewards.c has the rules of a public mesh.
 #ifndef RUNS_COUNCIL_COUNCIL_PARTS_H
 #define RUNS_COUNCIL_COUNCIL_PARTS_H
 
@@ -18,6 +18,8 @@ enum {
 
 struct council {
     struct job *job;
+    struct core_hash mesh;
+    bool is_public;
     uint32_t turn;
     uint32_t founder_count;
     struct core_id founders[COUNCIL_FOUNDERS_MAX];
@@ -45,8 +47,9 @@ bool council_was_opened(const struct council *c, const struct core_hash *id);
 void council_forget_waiting(struct council *c, uint32_t at);
 bool council_fits(const struct council *c, const struct core_id *author, const struct council_proposal *p);
 bool council_is_signed(const struct council *c, const struct core_id *founder);
-bool council_is_won(uint32_t voters, uint64_t yes);
-bool council_is_lost(uint32_t voters, uint64_t no);
+bool council_is_won(const struct council *c, uint32_t voters, uint64_t yes);
+bool council_is_lost(const struct council *c, uint32_t voters, uint64_t no);
+bool council_take_vote(struct council *c, const struct statement *statement);
 bool council_leaves(const struct council *c, const struct core_id *id);
 uint32_t council_able(const struct council *c, struct core_id ids[LEDGER_MEMBERS_MAX]);
 uint32_t council_plan_seats(const struct council *c, struct core_id out[LEDGER_MEMBERS_MAX]);
@@ -57,5 +60,15 @@ bool council_follows(void *own, uint64_t height, struct slice value);
 void council_decided(void *own, uint64_t height, struct slice value, const struct core_hash *hash, uint64_t now_ms,
                      struct outbox *out);
 uint32_t council_electorate(void *own, struct slice value, struct core_id members[LEDGER_MEMBERS_MAX]);
+
+// ---- stewards.c ----
+bool stewards_may_propose(const struct council_proposal *p);
+bool stewards_may_open(const struct council *c, const struct core_id *author, const struct council_proposal *p,
+                       uint64_t closes_ms);
+void stewards_opened(const struct council *c, struct council_item *item);
+bool stewards_is_void(const struct council *c, const struct council_item *item);
+uint32_t stewards_after(const struct council_item *replacement, struct core_id seats[LEDGER_MEMBERS_MAX]);
+void stewards_replace(struct council *c, const struct council_item *replacement);
+void stewards_take_signature(struct council_item *item, const struct statement *statement);
 
 #endif

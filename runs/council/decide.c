@@ -65,6 +65,8 @@ bool council_was_opened(const struct council *c, const struct core_hash *id)
 // role, since the charter names them.
 bool council_fits(const struct council *c, const struct core_id *author, const struct council_proposal *p)
 {
+    if (c->is_public) return council_has(c->seats, c->count, author) && stewards_may_propose(p);
+    if (p->act >= COUNCIL_HONEST) return false;
     if (p->act == COUNCIL_TRUST) return council_has(c->founders, c->founder_count, author);
     const bool against = p->act == COUNCIL_SHUT || p->act == COUNCIL_TAKE;
     return !against || !council_has(c->founders, c->founder_count, &p->member);
@@ -94,14 +96,19 @@ static bool is_out(const struct council *c, const struct core_id *id)
     return false;
 }
 
-bool council_is_won(uint32_t voters, uint64_t yes)
+static uint32_t votes_needed(const struct council *c, uint32_t voters)
 {
-    return 2 * (uint32_t)__builtin_popcountll(yes) > voters;
+    return c->is_public ? ledger_quorum(LEDGER_BYZANTINE, voters) : voters / 2 + 1;
 }
 
-bool council_is_lost(uint32_t voters, uint64_t no)
+bool council_is_won(const struct council *c, uint32_t voters, uint64_t yes)
 {
-    return 2 * (uint32_t)__builtin_popcountll(no) >= voters;
+    return (uint32_t)__builtin_popcountll(yes) >= votes_needed(c, voters);
+}
+
+bool council_is_lost(const struct council *c, uint32_t voters, uint64_t no)
+{
+    return (uint32_t)__builtin_popcountll(no) + votes_needed(c, voters) > voters;
 }
 
 // ---- seats ----
@@ -186,7 +193,8 @@ static bool opens_follows(const struct council *c, const struct council_value *v
     return read_word(c, v->statement, COUNCIL_PROPOSES, &statement) &&
            council_has(c->seats, c->count, &statement.author) && !council_proposal_read(statement.body, &p) &&
            council_fits(c, &statement.author, &p) && !council_was_opened(c, &id) &&
-           council_open_of(c, &statement.author) < OPEN_EACH;
+           council_open_of(c, &statement.author) < OPEN_EACH &&
+           (!c->is_public || stewards_may_open(c, &statement.author, &p, v->closes_ms));
 }
 
 // Counts the votes in a value and checks their signatures. False: some are invalid.
@@ -212,7 +220,7 @@ static bool closes_follows(const struct council *c, const struct council_value *
     const struct council_item *item = council_open_item(c, v->opened);
     uint64_t yes, no;
     return item && count_votes(c, item, v, &yes, &no) &&
-           (v->late || council_is_won(item->count, yes) || council_is_lost(item->count, no));
+           (v->late || council_is_won(c, item->count, yes) || council_is_lost(c, item->count, no));
 }
 
 static bool seats_follow(const struct council *c, const struct council_value *v)
@@ -226,7 +234,7 @@ static bool value_follows(const struct council *c, uint64_t height, struct slice
 {
     if (!council_value_read(value, v) || v->height != height) return false;
     switch (v->kind) {
-    case COUNCIL_SEATS: return seats_follow(c, v);
+    case COUNCIL_SEATS: return !c->is_public && seats_follow(c, v);
     case COUNCIL_OPENS: return opens_follows(c, v);
     case COUNCIL_CLOSES: return closes_follows(c, v);
     }
@@ -259,7 +267,7 @@ enum consensus_validity council_judge(void *own, uint64_t height, struct slice v
     if (v.kind == COUNCIL_OPENS) known = time_fits(c, &v);
     if (v.kind == COUNCIL_CLOSES && v.late) {
         const struct council_item *item = council_open_item(c, v.opened);
-        known = council_unix_ms(c, c->job->now_ms) >= item->closes_ms && !council_is_won(item->count, item->yes);
+        known = council_unix_ms(c, c->job->now_ms) >= item->closes_ms && !council_is_won(c, item->count, item->yes);
     }
     return known ? CONSENSUS_VALID : CONSENSUS_DOUBTED;
 }
@@ -309,6 +317,7 @@ static void enter_proposal(struct council *c, const struct council_value *v, uin
         item->count = c->count;
         memcpy(item->voters, c->seats, c->count * sizeof *c->seats);
     }
+    if (c->is_public) stewards_opened(c, item);
     c->seated = false;
     for (uint32_t i = c->waiting_count; i > 0; i--) {
         const struct core_hash id = hash_bytes(c->waiting[i - 1].data, c->waiting[i - 1].size);
@@ -351,9 +360,9 @@ static void close_proposal(struct council *c, const struct council_value *v, uin
     struct council_item *item = council_open_item(c, v->opened);
     const bool sound = item && count_votes(c, item, v, &item->yes, &item->no);
     check(sound);  // `follows` has checked it
-    const bool adopted = council_is_won(item->count, item->yes);
+    const bool adopted = council_is_won(c, item->count, item->yes);
     const bool unsigned_now = council_is_about_members(item->what.act) && !council_is_signed(c, NULL);
-    const bool is_void = unsigned_now || name_is_taken(c, &item->what);
+    const bool is_void = unsigned_now || name_is_taken(c, &item->what) || stewards_is_void(c, item);
     item->outcome = !adopted ? COUNCIL_REFUSED : is_void ? COUNCIL_VOID : COUNCIL_ADOPTED;
     item->closed = height;
     for (uint32_t i = 0; i < item->count; i++) {
@@ -365,6 +374,7 @@ static void close_proposal(struct council *c, const struct council_value *v, uin
         else if (v->late && c->missed[seat] < MISSED_MAX)
             c->missed[seat]++;
     }
+    if (item->outcome == COUNCIL_ADOPTED && item->what.act == COUNCIL_REPLACE) stewards_replace(c, item);
 }
 
 void council_decided(void *own, uint64_t height, struct slice value, const struct core_hash *hash, uint64_t now_ms,
@@ -382,9 +392,15 @@ void council_decided(void *own, uint64_t height, struct slice value, const struc
 
 uint32_t council_electorate(void *own, struct slice value, struct core_id members[LEDGER_MEMBERS_MAX])
 {
-    (void)own;
+    const struct council *c = own;
     struct council_value v;
-    if (!council_value_read(value, &v) || v.kind != COUNCIL_SEATS) return 0;
+    if (!council_value_read(value, &v)) return 0;
+    for (uint32_t i = 0; v.kind == COUNCIL_CLOSES && i < c->item_count; i++) {
+        const struct council_item *item = c->items[i];
+        if (item->closed == v.height && item->outcome == COUNCIL_ADOPTED && item->what.act == COUNCIL_REPLACE)
+            return stewards_after(item, members);
+    }
+    if (v.kind != COUNCIL_SEATS) return 0;
     memcpy(members, v.seats, v.count * sizeof *v.seats);
     return v.count;
 }

@@ -6,7 +6,7 @@
 #include "core/text.h"
 
 enum { VERSION = 1 };
-enum field { FIELD_MESH = 1, FIELD_MODEL = 2, FIELD_TURN = 3, FIELD_FOUNDERS = 4 };
+enum field { FIELD_MESH = 1, FIELD_MODEL = 2, FIELD_TURN = 3, FIELD_FOUNDERS = 4, FIELD_PUBLIC = 5 };
 
 // ---- description ----
 
@@ -30,6 +30,7 @@ void council_describe(struct writer *w, const struct council_spec *spec, struct 
     description_put_number(w, FIELD_TURN, spec->turn);
     description_put(w, FIELD_FOUNDERS,
                     (struct slice){spec->founders[0].bytes, spec->founder_count * sizeof spec->founders[0]});
+    if (spec->is_public) description_put_number(w, FIELD_PUBLIC, 1);
     description_end(w, &key, run);
 }
 
@@ -47,6 +48,8 @@ static enum core_err read_fields(struct description *d, struct council_spec *spe
         } else if (tag == FIELD_FOUNDERS && value.size <= sizeof spec->founders) {
             spec->founder_count = (uint32_t)(value.size / sizeof spec->founders[0]);
             memcpy(spec->founders, value.data, value.size);
+        } else if (tag == FIELD_PUBLIC) {
+            spec->is_public = description_number(d, value);
         } else {
             return CORE_ERR_UNKNOWN_VERSION;
         }
@@ -62,6 +65,7 @@ enum core_err council_described(struct slice bytes, struct council_spec *spec, s
     if (!err) err = read_fields(&d, spec);
     if (err) return err;
     if (spec->model > LEDGER_BYZANTINE || !spec->turn || !spec->founder_count) return CORE_ERR_MALFORMED;
+    if (spec->is_public && (spec->model != LEDGER_BYZANTINE || spec->turn != 1)) return CORE_ERR_MALFORMED;
     uint8_t same[DESCRIPTION_LIMIT];
     struct writer w = writer_over(same, sizeof same);
     struct core_hash id;
@@ -101,6 +105,16 @@ void council_proposal_write(struct writer *w, const struct council_proposal *p)
         write_u8(w, p->on);
         write_slice(w, p->name);
         break;
+    case COUNCIL_HONEST:
+    case COUNCIL_BACK:
+        write_hash(w, &p->object);
+        write_u64(w, p->value);
+        break;
+    case COUNCIL_REPLACE:
+        write_id(w, &p->member);
+        write_id(w, &p->joins);
+        write_slice(w, p->card);
+        break;
     }
 }
 
@@ -131,6 +145,16 @@ static bool read_act(struct reader *r, struct council_proposal *p)
         p->on = read_bool(r);
         p->name = read_slice(r, COUNCIL_NAME_MAX);
         return true;
+    case COUNCIL_HONEST:
+    case COUNCIL_BACK:
+        p->object = read_hash(r);
+        p->value = read_u64(r);
+        return true;
+    case COUNCIL_REPLACE:
+        p->member = read_id(r);
+        p->joins = read_id(r);
+        p->card = read_slice(r, COUNCIL_CARD_MAX);
+        return true;
     }
     return false;
 }
@@ -147,6 +171,8 @@ enum core_err council_proposal_read(struct slice body, struct council_proposal *
     if (!reader_finished(&r) || p->lasts_ms < COUNCIL_LASTS_MIN_MS || p->lasts_ms > COUNCIL_LASTS_MAX_MS)
         return CORE_ERR_MALFORMED;
     if (p->stay.size % CORE_ID_SIZE) return CORE_ERR_MALFORMED;
+    if (p->act == COUNCIL_HONEST && p->value > COUNCIL_HONEST_MAX) return CORE_ERR_MALFORMED;
+    if (p->act == COUNCIL_BACK && p->value == UINT64_MAX) return CORE_ERR_MALFORMED;
     const bool named = p->act == COUNCIL_ADOPT || p->act == COUNCIL_ADMIT || p->act == COUNCIL_DROP;
     if (named && (!p->name.size || !text_is_plain((const char *)p->name.data, p->name.size))) return CORE_ERR_MALFORMED;
     const bool described = p->act == COUNCIL_START || p->act == COUNCIL_CHANGE;

@@ -13,6 +13,9 @@ enum {
     COUNCIL_FOUNDERS_MAX = 16,
     COUNCIL_NAME_MAX = 64,
     COUNCIL_STAY_MAX = 96,
+    COUNCIL_HONEST_MAX = 4096,      // PUBLIC_PLACES of runs/train/public
+    COUNCIL_REPLACEMENTS_MAX = 48,  // ROSTER_REPLACEMENTS_MAX of mesh/identity/roster.h
+    COUNCIL_CARD_MAX = 2048,
     COUNCIL_VALUE_LIMIT = 16 * 1024,
 };
 
@@ -24,6 +27,7 @@ struct council_spec {
     uint32_t turn;  // counts from 1; founders begin a later turn where the present one is stuck for good
     uint32_t founder_count;
     struct core_id founders[COUNCIL_FOUNDERS_MAX];  // the first voters
+    bool is_public;                                 // the mesh is public: its seats are the stewards
 };
 
 void council_describe(struct writer *w, const struct council_spec *spec, struct core_hash *run);
@@ -49,19 +53,26 @@ enum council_act {
     COUNCIL_CHANGE = 8,  // changes a run's settings: it goes on as another run, whose description names the old one
     COUNCIL_TAKE = 9,    // a sponsor loses that role
     COUNCIL_DROP = 10,   // frees a name of the mesh
+    // A public mesh has only START, END and these:
+    COUNCIL_HONEST = 11,   // sets the number of honest guests that a run counts on
+    COUNCIL_BACK = 12,     // a run goes back to before a round
+    COUNCIL_REPLACE = 13,  // the holder of a card takes a steward's seat
 };
 
 struct council_proposal {
     enum council_act act;
     uint64_t lasts_ms, made_ms;  // how long voting is open; Unix time of the proposal
-    struct core_hash object;     // END, CHANGE: the run; ADOPT: the object
+    struct core_hash object;     // END, CHANGE, HONEST, BACK: the run; ADOPT: the object
     uint64_t size;               // ADOPT: size in bytes, ..
     uint8_t what;                // .. and enum inventory_what of the store
     struct slice name;           // ADOPT, DROP: the name; ADMIT: name of the newcomer, for the voters
     struct slice description;    // START, CHANGE
-    struct core_id member;       // SHUT, ROLE, TAKE
+    struct core_id member;       // SHUT, ROLE, TAKE; REPLACE: the steward that leaves
     struct slice stay;           // TAKE: ids of the members that it has invited and that stay
     bool on;                     // TRUST: starts or stops; ADMIT: as a sponsor
+    uint64_t value;              // HONEST: their number; BACK: the first round that becomes void, counted from 0
+    struct core_id joins;        // REPLACE: the newcomer, ..
+    struct slice card;           // .. and its card, which the voters' peers check
 };
 
 // Does it need a founder's signature?
@@ -88,7 +99,7 @@ void council_vote_write(struct writer *w, const struct council_vote *v);
 CORE_MUST_USE enum core_err council_vote_read(struct slice body, struct council_vote *v);
 
 // The body of a COUNCIL_SIGNS statement is a certificate (ROLE, TAKE), or an invitation that only the proposal's author
-// can read (ADMIT). Its place is the height at which the proposal was opened.
+// can read (ADMIT), or a steward's signature of the replacement (REPLACE, mesh/identity/roster.h). Its place is the height at which the proposal was opened.
 
 // ---- decided values ----
 
