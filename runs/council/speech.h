@@ -14,8 +14,8 @@ enum {
     COUNCIL_NAME_MAX = 64,
     COUNCIL_STAY_MAX = 96,
     COUNCIL_HONEST_MAX = 4096,      // PUBLIC_PLACES of runs/train/public
-    COUNCIL_REPLACEMENTS_MAX = 48,  // ROSTER_REPLACEMENTS_MAX of mesh/identity/roster.h
-    COUNCIL_CARD_MAX = 2048,
+    COUNCIL_REPLACEMENTS_MAX = 96,  // ROSTER_REPLACEMENTS_MAX of mesh/identity/roster.h
+    COUNCIL_CARD_MAX = 512,
     COUNCIL_VALUE_LIMIT = 16 * 1024,
 };
 
