@@ -19,7 +19,7 @@
 
 // TOGETHER: as many chunks as AVX2 hashes at once. TIMEOUT_MS: a chunk may take long on a busy line, and sending it
 // twice would make that worse.
-enum { TOGETHER = 4, GATHER_MS = 20, TIMEOUT_MS = 40000 };
+enum { TOGETHER = 4, GATHER_MS = 20, TIMEOUT_MS = 40000, ALONE_RETRY_MS = 200 };
 
 static enum fetch_have have_chunk(void *context, uint32_t place, const struct core_hash *hash, uint32_t size)
 {
@@ -126,9 +126,9 @@ static void settle(struct transfers *all)
 // Finds a transfer of the same object into the store; NULL: there is none.
 static struct transfer *same(struct transfers *all, const struct core_hash *root, const struct transfer *as)
 {
-    for (int i = 0; i < TRANSFERS_MAX && !as->file && !as->only; i++) {
+    for (int i = 0; i < TRANSFERS_MAX && !as->file && !as->only && !as->alone; i++) {
         struct transfer *t = &all->items[i];
-        if (t->fetch && !t->file && !t->only && hash_equal(&t->root, root)) return t;
+        if (t->fetch && !t->file && !t->only && !t->alone && hash_equal(&t->root, root)) return t;
     }
     return NULL;
 }
@@ -153,7 +153,8 @@ static enum core_err start(struct transfers *all, const struct core_hash *root, 
             return CORE_ERR_OK;
         }
         const struct fetch_options options = {.have = as->file ? have_block : have_chunk,
-                                              .speaks = speaks,
+                                              .speaks = as->alone ? NULL : speaks,
+                                              .retry_ms = as->alone ? ALONE_RETRY_MS : 0,
                                               .size_limit = as->size_limit,
                                               .context = t,
                                               .self = all->network->self->key.id,
@@ -174,8 +175,8 @@ static enum core_err start(struct transfers *all, const struct core_hash *root, 
         t->all = all;
         t->root = *root;
         struct core_id peers[FETCH_PEERS_MAX];
-        uint32_t count = candidates(all, first, firsts, peers);
-        fetch_start(t->fetch, root, peers, count, all->rt->now_ms, &all->protocol->out);
+        const uint32_t count = as->alone ? as->alone_count : candidates(all, first, firsts, peers);
+        fetch_start(t->fetch, root, as->alone ? as->alone : peers, count, all->rt->now_ms, &all->protocol->out);
         return CORE_ERR_OK;
     }
     transfer_file_drop(as->file);
@@ -207,6 +208,19 @@ enum core_err transfers_start_some(struct transfers *all, const struct core_hash
                                    void *context)
 {
     return start(all, root, first, 1, &(struct transfer){.only = only, .done = done, .context = context});
+}
+
+enum core_err transfers_start_alone(struct transfers *all, const struct core_hash *root, const struct core_id *sources,
+                                    uint32_t count, uint64_t size_limit, const struct chunk_set *only,
+                                    void (*done)(void *context, enum core_err err), void *context)
+{
+    const struct transfer as = {.only = only,
+                                .size_limit = size_limit,
+                                .alone = sources,
+                                .alone_count = count,
+                                .done = done,
+                                .context = context};
+    return start(all, root, NULL, 0, &as);
 }
 
 enum core_err transfers_start_file(struct transfers *all, const struct core_hash *root, const struct core_id *first,
@@ -497,7 +511,7 @@ enum core_err transfers_told(struct transfers *all, const struct core_id *from, 
 {
     bool right = true;
     for (int i = 0; i < TRANSFERS_MAX; i++)
-        if (all->items[i].fetch)
+        if (all->items[i].fetch && !all->items[i].alone)
             right &= fetch_told(all->items[i].fetch, from, m, all->rt->now_ms, &all->protocol->out);
     return right ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
@@ -510,8 +524,9 @@ void transfers_gone(struct transfers *all, const struct core_id *peer)
 
 void transfers_back(struct transfers *all, const struct core_id *peer)
 {
-    for (int i = 0; i < TRANSFERS_MAX; i++)
-        if (all->items[i].fetch) fetch_candidate(all->items[i].fetch, peer, all->rt->now_ms, &all->protocol->out);
+    for (const struct transfer *t = all->items; t < all->items + TRANSFERS_MAX; t++)
+        if (t->fetch && (!t->alone || is_among(t->alone, t->alone_count, peer)))
+            fetch_candidate(t->fetch, peer, all->rt->now_ms, &all->protocol->out);
 }
 
 void transfers_tick(struct transfers *all)

@@ -59,6 +59,8 @@ struct transfer {
     struct transfer_file *file;    // NULL: it goes into the store
     const struct chunk_set *only;  // chunks to fetch; NULL: all
     uint64_t size_limit;           // of the object, in bytes; 0: any
+    const struct core_id *alone;   // the only peers that it asks; NULL: any member
+    uint32_t alone_count;
     struct transfers *all;
     struct core_hash root;
     // OK: everything is in the store; else it failed. The transfer is free afterwards.
@@ -95,6 +97,12 @@ CORE_MUST_USE enum core_err transfers_start(struct transfers *all, const struct 
 CORE_MUST_USE enum core_err transfers_start_some(struct transfers *all, const struct core_hash *root,
                                                  const struct core_id *first, const struct chunk_set *only,
                                                  void (*done)(void *context, enum core_err err), void *context);
+// The same from `sources` alone, which needn't be members, and are told nothing else. They and `only` (NULL: all
+// chunks) stay the caller's until the end. It gives up within a second if none of them has the object.
+CORE_MUST_USE enum core_err transfers_start_alone(struct transfers *all, const struct core_hash *root,
+                                                  const struct core_id *sources, uint32_t count, uint64_t size_limit,
+                                                  const struct chunk_set *only,
+                                                  void (*done)(void *context, enum core_err err), void *context);
 // The same into a file, which the transfer takes over, even on an error.
 CORE_MUST_USE enum core_err transfers_start_file(struct transfers *all, const struct core_hash *root,
                                                  const struct core_id *first, uint32_t count,

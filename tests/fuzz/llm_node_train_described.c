@@ -13,8 +13,8 @@
 #include "llm/node/models/base_models.h"
 #include "node/compute/compute.h"
 #include "node/store/shared_files.h"
-#include "llm/node/train/inner_steps.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/inner_steps.h"
+#include "llm/node/models/held_out.h"
 #include "unit/sched/synthetic.h"
 
 enum { BASES = 3, STEPS_MAX = 2, ROWS_MAX = 512, TEXT_MAX = 4096, MEMORY = 96 << 20 };

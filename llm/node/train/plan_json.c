@@ -8,7 +8,7 @@
 #include "llm/model/trainer.h"
 #include "node/control/names.h"
 #include "llm/node/models/runs.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 #include "llm/node/train/run_json.h"
 
 static uint64_t memory_of(const struct run_spec *spec)

@@ -14,7 +14,7 @@
 #include "node/home/self.h"
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
-#include "llm/node/train/inner_steps.h"
+#include "llm/node/models/inner_steps.h"
 #include "llm/node/train/residual_fetch.h"
 #include "mesh/store/object.h"
 #include "llm/node/models/model_kernels.h"

@@ -10,7 +10,7 @@
 #define LLM_NODE_TRAIN_REPLAY_H
 
 #include "runs/train/update_code.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 #include "node/parts.h"
 
 struct replay;

@@ -16,7 +16,7 @@
 #include "node/runtime.h"
 #include "node/store/catalog.h"
 #include "node/store/shared_store.h"
-#include "llm/node/train/inner_steps.h"
+#include "llm/node/models/inner_steps.h"
 #include "llm/node/train/residual_fetch.h"
 #include "llm/node/train/work.h"
 #include "llm/node/models/model_kernels.h"

@@ -12,7 +12,7 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "llm/node/models/run_names.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 #include "llm/node/train/train_adapter.h"
 #include "llm/node/models/models.h"
 #include "node/protocol.h"

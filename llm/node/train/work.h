@@ -4,7 +4,7 @@
 #define LLM_NODE_TRAIN_WORK_H
 
 #include "runs/train/work.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 #include "node/parts.h"
 
 struct protocol;

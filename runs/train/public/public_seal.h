@@ -9,7 +9,7 @@ enum {
     PUBLIC_NAME_SIZE = 64,  // with the final NUL
     PUBLIC_SEAL_LIMIT = CORE_ID_SIZE + CORE_HASH_SIZE + PUBLIC_NAME_SIZE + CORE_SIG_SIZE,
     PUBLIC_OPENING_SIZE = CORE_ID_SIZE + 8 + CORE_HASH_SIZE + 1 + CORE_HASH_SIZE + 8,
-    PUBLIC_TRIALS_MAX = 4096,                             // seals of guests on trial in one list
+    PUBLIC_TRIALS_MAX = 4096,                              // seals of guests on trial in one list
     PUBLIC_SEALS_MAX = PUBLIC_PLACES + PUBLIC_TRIALS_MAX,  // in one list
     PUBLIC_OPENINGS_MAX = PUBLIC_SEALS_MAX + PUBLIC_PLACES,
     PUBLIC_LIST_LIMIT = 2 << 20,  // bytes

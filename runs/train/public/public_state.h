@@ -7,10 +7,10 @@
 #include "runs/train/public/public_seal.h"
 
 enum {
-    PUBLIC_LAPSE_ROUNDS = 3,   // rounds without a confirmed result after which a place lapses
-    PUBLIC_GUESTS_MAX = 16384,  // in the state; beyond them, those without a place are forgotten, the oldest first
-    PUBLIC_CHALLENGES_MOST = 64,  // with so many open challenges, a round has only the stewards' unit
-    PUBLIC_CASE_CLAIMS = 16,      // claims that stay for each side of a challenge, once its round is old
+    PUBLIC_LAPSE_ROUNDS = 3,        // rounds without a confirmed result after which a place lapses
+    PUBLIC_GUESTS_MAX = 16384,      // in the state; beyond them, those without a place are forgotten, the oldest first
+    PUBLIC_CHALLENGES_MOST = 64,    // with so many open challenges, a round has only the stewards' unit
+    PUBLIC_CASE_CLAIMS = 16,        // claims that stay for each side of a challenge, once its round is old
     PUBLIC_STATE_LIMIT = 16 << 20,  // bytes
 };
 

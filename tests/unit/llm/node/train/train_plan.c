@@ -4,7 +4,7 @@
 #include "unit_test.h"
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 
 static struct run_spec adapter(void)
 {

@@ -18,7 +18,7 @@
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/inference/generate.h"
 #include "node/parts.h"
-#include "llm/node/train/inner_steps.h"
+#include "llm/node/models/inner_steps.h"
 #include "node/compute/measure.h"
 #include "llm/node/train/replay.h"
 #include "unit/llm/model/tiny_bytes.h"

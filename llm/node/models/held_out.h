@@ -1,6 +1,6 @@
 // Held-out evaluation of a run's model, and its memory need.
-#ifndef LLM_NODE_TRAIN_HELD_OUT_H
-#define LLM_NODE_TRAIN_HELD_OUT_H
+#ifndef LLM_NODE_MODELS_HELD_OUT_H
+#define LLM_NODE_MODELS_HELD_OUT_H
 
 #include "llm/model/trainer.h"
 #include "llm/node/models/runs.h"

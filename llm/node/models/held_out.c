@@ -1,4 +1,4 @@
-#include "llm/node/train/held_out.h"
+#include "llm/node/models/held_out.h"
 
 #include "llm/model/trainer.h"
 #include "llm/node/models/base_models.h"

@@ -1,4 +1,4 @@
-#include "llm/node/train/inner_steps.h"
+#include "llm/node/models/inner_steps.h"
 
 #include <unistd.h>
 

@@ -1,6 +1,6 @@
 // Runs a trainer's inner steps (llm/record/inner_steps.h) on this peer's device, at the pace that its owner allows.
-#ifndef LLM_NODE_TRAIN_INNER_STEPS_H
-#define LLM_NODE_TRAIN_INNER_STEPS_H
+#ifndef LLM_NODE_MODELS_INNER_STEPS_H
+#define LLM_NODE_MODELS_INNER_STEPS_H
 
 #include "llm/record/inner_steps.h"
 

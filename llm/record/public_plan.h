@@ -1,0 +1,20 @@
+// The plan of a public run: the figures that follow from its description and a number of honest guests. A proposal, a
+// steward, a guest and a record all show these. Pure; any thread.
+#ifndef LLM_RECORD_PUBLIC_PLAN_H
+#define LLM_RECORD_PUBLIC_PLAN_H
+
+#include <jansson.h>
+
+#include "runs/train/public/public_spec.h"
+
+// Bytes of a model's parameters and momentum.
+uint64_t public_model_bytes(const struct run_spec *training);
+// Memory that a guest or a steward needs, without a frozen model, whose file is mapped.
+uint64_t public_memory_bytes(const struct run_spec *training, bool is_steward);
+// Is the held-out loss measured after so many outer steps?
+bool public_measures_after(const struct run_spec *training, uint32_t trained);
+
+// The object `plan` of docs/reference/json.md, "Public runs".
+json_t *public_plan_json(const struct public_spec *spec, uint32_t honest);
+
+#endif
