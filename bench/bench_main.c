@@ -14,6 +14,7 @@
 #include "bench/report.h"
 #include "bench/tasks.h"
 #include "bench/tokens.h"
+#include "bench/units.h"
 #include "bench/user_kernels.h"
 #if __has_include("bench/step.h")
 #include "bench/step.h"
@@ -52,6 +53,7 @@ static const struct entry table[] = {
     {"learn", bench_learn, false, NULL},
 #endif
     {"tokens", bench_tokens, false, BENCH_TOKENS_PARTS},
+    {"units", bench_units, false, BENCH_UNITS_PARTS},
     {"answer", bench_answer, false, BENCH_ANSWER_PARTS},
     {"kernel", bench_user_kernels, false, BENCH_USER_KERNELS_NAMES " " BENCH_USER_KERNELS_ISAS},
     {"map", bench_map, false, BENCH_MAP_PARTS},

@@ -263,7 +263,7 @@ pub const programs = [_]Module{
     .{
         .name = "bench",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "runs/task", "hip/user", "runs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "runs/task", "hip/user", "runs/council", "node" },
         .libs = &.{ "jansson", "zmq" },
     },
 };

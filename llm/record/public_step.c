@@ -21,15 +21,12 @@ struct scale {
     uint8_t shift, peak;
 };
 
+// `mycel bench units` finds these. Many units gain by momentum, since a rate of 1 overshoots where a unit's steps have
+// already converged.
 void public_plan_outer(struct run_spec *training)
 {
-    hyper_outer_carries(&training->hyper);
-}
-
-struct public_outer public_outer_of(const struct hyper_parameters *hyper, uint32_t units)
-{
-    check(units >= 1 && units <= PUBLIC_UNITS_MAX);
-    return (struct public_outer){hyper->outer_rate, hyper->outer_momentum};
+    training->hyper.outer_rate = 0.7f;
+    training->hyper.outer_momentum = 0.7f;
 }
 
 static int32_t largest_magnitude(const int8_t *elements, uint64_t count)
@@ -205,11 +202,10 @@ enum core_err public_step_apply(const struct run_spec *training, struct slice st
     uint32_t units;
     enum core_err err = public_step_check(training, step, &units);
     if (err) return err;
-    const struct public_outer rule = public_outer_of(&training->hyper, units);
     const struct outer_step outer = {.config = config,
-                                     .rate = rule.rate,
-                                     .momentum = rule.momentum,
-                                     .weight = units,
+                                     .rate = training->hyper.outer_rate,
+                                     .momentum = training->hyper.outer_momentum,
+                                     .weight = units + 1,
                                      .exponents = model->exponents,
                                      .cpu = cpu};
     err = step_tensors(training, step, &outer, params, momentum);

@@ -15,7 +15,9 @@
 //
 // Applying it
 //   1. The parameters and the momentum take the step of runs/train/update/outer.h, with sum = element * 2^shift,
-//      weight = n, the old model's exponents, and the rate and momentum of public_outer_of.
+//      weight = n + 1, the old model's exponents, and the description's outer rate and momentum. So one noisy update
+//      moves the model half as far as the mean of many. An update's share is settled before it enters the momentum,
+//      and no later change of n amplifies it.
 //   2. A tensor's exponent grows by the least integer d with 2 * peak <= limit * 2^d, or by -1 if its peak is 0, and is
 //      clamped to -60..20. So the scale fits a single update, which is far larger than the mean of many. It at most
 //      doubles in a round, and a minority of the updates can't move it beyond what the others ask for.
@@ -28,12 +30,6 @@ struct hip_stream;
 
 // Sets the default outer rate and momentum of a public run.
 void public_plan_outer(struct run_spec *training);
-
-struct public_outer {
-    float rate, momentum;
-};
-// The rate and momentum of a step that sums `units` updates. The momentum is 0 only if the description's is.
-struct public_outer public_outer_of(const struct hyper_parameters *hyper, uint32_t units);
 
 // Are all of these elements within the run's limit? They may be any part of an update.
 bool public_update_in_range(const struct run_spec *training, const int8_t *elements, uint64_t count);

@@ -346,7 +346,7 @@ static const struct command commands[] = {
      "the peers' state must not grow.",
      command_bench},
     {"bench", NULL, "WHAT", 0, 8, false, FLAGS(bench_flags), "run benchmarks",
-     "WHAT: gemm, kernels, step (these three: all), learn, tokens, answer, kernel, map, mesh, tasks, link or "
+     "WHAT: gemm, kernels, step (these three: all), learn, tokens, units, answer, kernel, map, mesh, tasks, link or "
      "aggregate.",
      command_bench},
     {"conf", NULL, "", 0, 0, false, FLAGS(conf_flags), "show the settings and where they come from",
