@@ -7,6 +7,7 @@
 
 enum { PUBLIC_VERDICTS_MAX = 16, PUBLIC_MANIFEST_LIMIT = 12 * 1024 };
 #define PUBLIC_NO_ROUND UINT64_MAX
+#define PUBLIC_LOSS_MAX 1e9
 
 // Each round has four heights of the chain, in this order.
 enum public_phase { PUBLIC_MANIFEST, PUBLIC_SEALS, PUBLIC_OPENINGS, PUBLIC_CUT, PUBLIC_PHASES };

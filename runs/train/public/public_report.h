@@ -5,7 +5,7 @@
 
 #include "runs/train/public/public_manifest.h"
 
-enum { PUBLIC_REPORT_LIMIT = 1280, PUBLIC_REPORTS_LIMIT = 2 + PUBLIC_STEWARDS_MAX * (4 + PUBLIC_REPORT_LIMIT) };
+enum { PUBLIC_REPORT_LIMIT = 1280, PUBLIC_REPORTS_LIMIT = 3 + PUBLIC_STEWARDS_MAX * (4 + PUBLIC_REPORT_LIMIT) };
 
 struct public_report {
     struct core_hash run;

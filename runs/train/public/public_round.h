@@ -62,8 +62,8 @@ CORE_MUST_USE enum core_err public_round_take_seals(struct public_round *round, 
                                                     const struct public_list *lists);
 CORE_MUST_USE enum core_err public_round_take_openings(struct public_round *round, const struct public_reports *reports,
                                                        const struct public_list *lists);
-// Changes the state, and writes the next manifest without `state`. If public_manifest_steps(next), `model` is still the
-// opener's: sum the counted updates, and call public_manifest_set_step. NOT_FOUND: the history lacks a manifest. After
+// Changes the state, and writes the next manifest without `state`. If public_manifest_steps(next), `model` still has the
+// opener's parameters: sum the counted updates, and call public_manifest_set_step. NOT_FOUND: the history lacks a manifest. After
 // an error the state is unusable.
 CORE_MUST_USE enum core_err public_round_take_cut(struct public_round *round, const struct public_reports *reports,
                                                   struct public_manifest *next);

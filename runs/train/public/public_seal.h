@@ -11,8 +11,8 @@ enum {
     PUBLIC_OPENING_SIZE = CORE_ID_SIZE + 8 + CORE_HASH_SIZE + 1 + CORE_HASH_SIZE + 8,
     PUBLIC_TRIALS_MAX = 4096,                              // seals of guests on trial in one list
     PUBLIC_SEALS_MAX = PUBLIC_PLACES + PUBLIC_TRIALS_MAX,  // in one list
-    PUBLIC_OPENINGS_MAX = PUBLIC_SEALS_MAX + PUBLIC_PLACES,
-    PUBLIC_LIST_LIMIT = 2 << 20,  // bytes
+    PUBLIC_OPENINGS_MAX = PUBLIC_SEALS_MAX + PUBLIC_LATE_ROUNDS * PUBLIC_PLACES,
+    PUBLIC_LIST_LIMIT = 3 << 20,  // bytes
 };
 
 struct public_seal {
@@ -43,6 +43,8 @@ void public_seal_sign(struct public_seal *seal, const struct core_hash *run, uin
                       const struct core_key *guest);
 bool public_seal_is_signed(const struct public_seal *seal, const struct core_hash *run, uint64_t round);
 // The readers fail for a malformed one. A seal travels without `block`.
+void public_name_write(struct writer *w, const char name[PUBLIC_NAME_SIZE]);
+void public_name_read(struct reader *r, char name[PUBLIC_NAME_SIZE]);
 void public_seal_write(struct writer *w, const struct public_seal *seal);
 void public_seal_read(struct reader *r, struct public_seal *seal);
 void public_opening_write(struct writer *w, const struct public_opening *opening);

@@ -7,7 +7,7 @@
 #include "runs/train/public/public_seal.h"
 
 enum {
-    PUBLIC_LAPSE_ROUNDS = 3,        // rounds without a confirmed result after which a place lapses
+    PUBLIC_LAPSE_ROUNDS = 3,        // rounds without a result opened in time, after which a place lapses
     PUBLIC_GUESTS_MAX = 16384,      // in the state; beyond them, those without a place are forgotten, the oldest first
     PUBLIC_CHALLENGES_MOST = 64,    // with so many open challenges, a round has only the stewards' unit
     PUBLIC_CASE_CLAIMS = 16,        // claims that stay for each side of a challenge, once its round is old
@@ -35,7 +35,7 @@ struct public_guest {
     enum public_standing standing;
     enum public_outcome outcome;
     uint64_t outcome_round;
-    uint64_t confirmed_round;  // the last round in which a result of it was confirmed
+    uint64_t punctual_round;   // the last round in which it opened a result in time
     uint64_t excluded_ms;      // EXCLUDED: when; for a day its key and its block get no place
     uint64_t credit;           // in tokens: the copies of a unit divide its tokens
 };
@@ -77,6 +77,10 @@ void public_state_free(struct public_state *state);  // leaves the empty state, 
 struct public_guest *public_guest_find(const struct public_state *state, const struct core_id *id);  // NULL: none
 struct public_claim *public_claim_find(const struct public_state *state, const struct core_id *id, uint64_t round);
 struct public_case *public_case_find(const struct public_state *state, uint64_t round, uint32_t unit);
+// For qsort, in the order of the state.
+int public_guest_compare(const void *a, const void *b);
+int public_claim_compare(const void *a, const void *b);
+int public_case_compare(const void *a, const void *b);
 enum public_standing public_standing_of(const struct public_state *state, const struct core_id *id);
 // Is a seal still unopened that could prove a counted unit wrong?
 bool public_state_awaits_openings(const struct public_state *state);
