@@ -197,3 +197,17 @@ bool public_round_is_void(const struct public_history *history, uint64_t round, 
         if (history->manifest_at(history->context, later, &m) && m.back_round <= round) return true;
     return false;
 }
+
+const char *public_stage_name(enum public_stage stage)
+{
+    static const char *const names[] = {
+        [PUBLIC_TRAINING] = "training", [PUBLIC_SETTLING] = "settling", [PUBLIC_FINISHED] = "finished"};
+    return names[stage];
+}
+
+const char *public_ending_name(enum public_ending ending)
+{
+    static const char *const names[] = {
+        [PUBLIC_COMPLETE] = "complete", [PUBLIC_STOPPED] = "stopped", [PUBLIC_DIVERGED] = "diverged"};
+    return names[ending];
+}

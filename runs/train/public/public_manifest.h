@@ -108,6 +108,9 @@ struct core_hash public_manifest_hash(const struct public_manifest *m);
 double public_manifest_loss(const struct public_manifest *m);
 // Has the run gone back to `round` or an earlier one since, up to the manifest of `head`?
 bool public_round_is_void(const struct public_history *history, uint64_t round, uint64_t head);
+// For JSON: "training", "settling", "finished"; "complete", "stopped", "diverged".
+const char *public_stage_name(enum public_stage stage);
+const char *public_ending_name(enum public_ending ending);
 
 bool public_result_equal(const struct public_result *a, const struct public_result *b);
 void public_result_write(struct writer *w, const struct public_result *result);
