@@ -35,6 +35,14 @@ Ed25519 signature of 64 bytes, and `BYTES` are bytes or text. Unless its descrip
 | type | name | channel | body | bulk |
 |---|---|---|---|---|"""
 
+PUBLIC_HEAD = """### Messages that a public mesh allows
+
+After HELLO, any other message ends a link of a public mesh.
+
+| link | messages |
+|---|---|"""
+PUBLIC_WAYS = ("from a guest to a steward", "from a steward to a guest", "between stewards")
+
 ARRAYS_HEAD = """## Of loops over arrays
 
 [The protocol of arrays](array-protocol.md) specifies the order of these messages, and `hip/arrays/common/messages.h` \
@@ -46,6 +54,7 @@ SECTION = re.compile(r"// ---- (.+?)(?:: (.+))? ----")
 FIELDS = re.compile(r"#define FIELDS_(\w+)\(F\)(.*)")
 FIELD = re.compile(r"F\(\w+, (\w+), (\w+)\)")
 PEER_ROW = re.compile(r"MESSAGE\((0x\w+), \w+, (\w+), (\w+), (\d+), (\d+)\)")
+PUBLIC_ROW = re.compile(r"ROW\((\w+), +([01]), ([01]), ([01]), ([01])\)")
 ARRAY_ROW = re.compile(r"MESSAGE\((\w+), \w+, (\w+), (.+)\)")
 SPECIFICATION = r"docs/specs/(?P<target>(?P<page>[\w-]+\.md)(?:#[\w-]+)?)"
 SOURCE = r"(?P<source>(?:\w+/)*\w+\.(?:c|h|md)\b|(?:\w+/)+(?!\w))"
@@ -103,6 +112,14 @@ def peer_paragraphs(table: str) -> Iterator[str]:
             yield f"**{numbers[name]} `{name}`**: {fields}. {comment}"
 
 
+def public_paragraphs(table: str) -> Iterator[str]:
+    def names(column: int, value: str) -> str:
+        return ", ".join(f"`{name.lower()}`" for name, *ways in PUBLIC_ROW.findall(table) if ways[column] == value)
+
+    yield "\n".join([PUBLIC_HEAD, *(f"| {way} | {names(column, '1')} |" for column, way in enumerate(PUBLIC_WAYS))])
+    yield f"A private mesh refuses {names(len(PUBLIC_WAYS), '0')}."
+
+
 def array_paragraphs(table: str) -> Iterator[str]:
     yield ARRAYS_HEAD
     number = 0  # The first message has the type 1.
@@ -123,7 +140,7 @@ def main() -> int:
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if the page is stale")
     only_checks = parser.parse_args().check
     peers, arrays = ((ROOT / name).read_text(encoding="utf-8") for name in (PEERS, ARRAYS))
-    text = "\n\n".join([HEAD, *peer_paragraphs(peers), *array_paragraphs(arrays)]) + "\n"
+    text = "\n\n".join([HEAD, *peer_paragraphs(peers), *public_paragraphs(peers), *array_paragraphs(arrays)]) + "\n"
     page = ROOT / PAGE
     if not only_checks:
         page.write_text(text, encoding="utf-8")

@@ -59,6 +59,16 @@ static enum link_reason reason_of(enum core_err err)
     }
 }
 
+// A steward's key is never a guest's, so that an id has one role on a peer.
+static enum core_err verify_certificate(struct slice bytes, const struct charter *charter,
+                                        const struct revocations *revoked, uint64_t now_s, struct certificate *out)
+{
+    const bool is_guest = !certificate_decode(bytes, out) && out->roles & ROLE_GUEST;
+    if (!is_guest) return certificate_verify(bytes, charter, revoked, now_s, out);
+    const enum core_err err = certificate_verify_guest(bytes, charter, out);
+    return !err && certificate_key_is_steward(&out->key, charter, revoked) ? CORE_ERR_REFUSED : err;
+}
+
 enum link_reason hello_verify(const struct hello_self *self, const struct message *m, const uint8_t curve[32],
                               const struct revocations *revoked, uint64_t now_s, struct certificate *certificate)
 {
@@ -69,7 +79,7 @@ enum link_reason hello_verify(const struct hello_self *self, const struct messag
     if (h->channel >= CHANNEL_COUNT) return LINK_MALFORMED;
     struct address_list list;
     if (h->addresses.size && address_list_decode(h->addresses, &list)) return LINK_MALFORMED;
-    enum link_reason reason = reason_of(certificate_verify(h->certificate, self->charter, revoked, now_s, certificate));
+    enum link_reason reason = reason_of(verify_certificate(h->certificate, self->charter, revoked, now_s, certificate));
     if (reason) return reason;
     if (self->excludes && self->excludes(&certificate->key)) return LINK_NOT_ALLOWED;
     // The certificate is for the key that the connection proved, not merely a valid one.

@@ -10,7 +10,7 @@
 #include "core/check.h"
 #include "mesh/links_internal.h"
 
-enum { GRANT_FRACTION = 4, IO_THREADS = 1, LOOK_MS = 500, USUAL_LINKS_MOST = 128 };
+enum { GRANT_FRACTION = 4, IO_THREADS = 1, LOOK_MS = 500, USUAL_LINKS_MOST = 128, HINTS = 1 << 16 };
 
 // A dialled channel has three sockets, a link has two channels or a race, and closed sockets linger.
 enum { ZMQ_SOCKETS_LEAST = 4096, ZMQ_SOCKETS_A_LINK = 8 };
@@ -50,24 +50,6 @@ void links_emit(struct links *l, const struct link_event *event)
     if (l->handle) l->handle(l->handle_context, &e);
 }
 
-struct link *links_find(const struct links *l, const struct core_id *id)
-{
-    for (struct link *link = l->links; link < l->links + l->link_count; link++)
-        if (link->id.bytes[0] == id->bytes[0] && link->state != LINK_STATE_FREE && id_equal(&link->id, id)) return link;
-    return NULL;
-}
-
-struct link *links_take(struct links *l, const struct core_id *id)
-{
-    struct link *link = l->links;
-    while (link < l->links + l->link_count && link->state != LINK_STATE_FREE) link++;
-    if (link == l->links + l->options.max_links) return NULL;
-    if (link == l->links + l->link_count) l->link_count++;
-    *link = (struct link){.state = LINK_STATE_DIALLING, .id = *id, .parked = NO_CONN};
-    link->channels[CHANNEL_CONTROL].conn = link->channels[CHANNEL_BULK].conn = NO_CONN;
-    return link;
-}
-
 // The first connection is made by links_process, so that every outcome comes as an event.
 static enum core_err order_dial(struct links *l, const struct core_id *id, const struct dial_order *order)
 {
@@ -98,6 +80,8 @@ void links_refuse(struct links *l, enum link_reason reason, const uint8_t *curve
     innocent |= link_reason_is_release(reason);  // It may be upgraded at any moment.
     // A cluster's machine may have a new certificate for its key at any moment.
     innocent |= charter_is_cluster(l->options.charter) && (reason == LINK_REVOKED || reason == LINK_EXPIRED);
+    // A new steward may be known here a moment later.
+    innocent |= charter_is_public(l->options.charter) && reason == LINK_REVOKED;
     if (curve && !innocent) gate_ban(l->gate, curve, (uint64_t)l->options.penalty_ms);
     links_emit(l,
                &(struct link_event){.kind = LINK_EVENT_REFUSED, .reason = reason, .curve = curve, .address = address});
@@ -136,7 +120,7 @@ void links_down(struct links *l, struct link *link, enum link_reason reason, con
     struct core_id id = link->id;
     char address[ADDRESS_TEXT_MAX];
     memcpy(address, link->address, sizeof address);
-    bool ours = link->ours;
+    const bool ours = link->ours, with_guest = guests_is_link(l, link);
     const struct address far = link->far;
     const uint16_t from = link->far_from;
     if (was_up && hangup) say_bye(l, link);
@@ -157,6 +141,7 @@ void links_down(struct links *l, struct link *link, enum link_reason reason, con
                                        .address = address,
                                        .far = was_up && far.port ? &far : NULL,
                                        .far_from = from,
+                                       .with_guest = with_guest,
                                        .dialled_by_us = ours});
     if (redial_fails)
         links_emit(l, &(struct link_event){.kind = LINK_EVENT_DIAL_FAILED, .id = id, .reason = LINK_LIMIT});
@@ -183,11 +168,12 @@ void links_up(struct links *l, struct link *link, const struct message *hello, c
     link->their_nonce = h->nonce;
     link->credit = link->most_credit = 0;
     link->ungranted = 0;
-    link->up_since_ms = link->used_ms = l->now_ms;
+    link->up_since_ms = link->used_ms = link->heard_ms = link->pinged_ms = l->now_ms;
     race_close(l, link);
     memory_note_end(l, &link->id, false);
     link->deadline_ms = 0;
-    link->same_host = !hash_is_zero(&h->host) && hash_equal(&h->host, &l->options.host);
+    // A stranger shares no memory with this peer, whatever host it names.
+    link->same_host = !guests_is_link(l, link) && !hash_is_zero(&h->host) && hash_equal(&h->host, &l->options.host);
     limits_begin(l, link);
     relay_know(link, h->addresses);
     int fd;
@@ -201,6 +187,7 @@ void links_up(struct links *l, struct link *link, const struct message *hello, c
                                        .id = link->id,
                                        .address = link->address,
                                        .dialled_by_us = link->ours,
+                                       .with_guest = guests_is_link(l, link),
                                        .certificate = certificate,
                                        .certificate_bytes = h->certificate,
                                        .addresses = h->addresses,
@@ -234,12 +221,12 @@ static void grant(struct links *l, struct link *link, uint64_t bytes)
 void links_bulk_opened(struct links *l, struct link *link)
 {
     link->deadline_ms = 0;
-    grant(l, link, l->options.bulk_window_bytes);
+    grant(l, link, guests_bulk_window(l, link));
 }
 
 static void grant_due(struct links *l, struct link *link)
 {
-    if (l->hold || link->ungranted < l->options.bulk_window_bytes / GRANT_FRACTION) return;
+    if (l->hold || link->ungranted < guests_bulk_window(l, link) / GRANT_FRACTION) return;
     uint64_t bytes = link->ungranted;
     link->ungranted = 0;
     grant(l, link, bytes);
@@ -283,8 +270,11 @@ static enum core_err open_all(struct links *l, const struct links_options *optio
                                          .handshake_ms = l->options.hello_timeout_ms,
                                          .connect_ms = 0,  // links_race.c says why the limit is ours
                                          .linger_ms = CLOSE_DELAY_MS};
-    l->conn_capacity = 2 * (l->options.max_links + l->options.max_strangers);
-    l->links = calloc(l->options.max_links, sizeof *l->links);
+    struct certificate own;
+    l->is_guest = !certificate_decode(options->certificate, &own) && own.roles & ROLE_GUEST;
+    if (options->max_guests && !(l->hints = calloc(HINTS, sizeof *l->hints))) return CORE_ERR_NO_MEMORY;
+    l->conn_capacity = 2 * (l->options.max_links + l->options.max_guests + l->options.max_strangers);
+    l->links = calloc(l->options.max_links + l->options.max_guests, sizeof *l->links);
     l->conns = calloc(l->conn_capacity, sizeof *l->conns);
     l->scratch = malloc(WIRE_HEAD_MAX);
     l->context = zmq_ctx_new();
@@ -343,6 +333,7 @@ void links_close(struct links *l)
     neighbour_cache_close(&l->networks);
     free(l->memory.lessons);
     free(l->links);
+    free(l->hints);
     free(l->conns);
     free(l->scratch);
     free(l);
@@ -480,6 +471,7 @@ void links_process(struct links *links, links_handle *handle, void *context)
             for (uint32_t j = 0; j < LINK_CLASS_COUNT; j++) channel_flush(links, link, (enum link_class)j);
             if (link->queues[LINK_CLASS_BULK].count || link->behind.count) bulk_begin(links, link);
             stall_review(links, link, look);
+            if (look) guests_review(links, link);
             part_process(links, link);
         }
         if (link->state != LINK_STATE_FREE && link->closing) links_down(links, link, link->closing_reason, "");
@@ -531,6 +523,7 @@ static enum core_err send_message(struct links *links, const struct core_id *id,
     check(message_info(m->type));
     struct link *link = links_find(links, id);
     if (!link || !link_is_usable(link)) return CORE_ERR_UNREACHABLE;
+    if (!guests_allow(links, link, m->type, false)) return CORE_ERR_REFUSED;
     link->used_ms = links->now_ms;
     struct frame f;
     enum core_err err = frame_make(links, m, bulk, &f);

@@ -11,6 +11,7 @@
 //   table    it grows with the need; beyond `usual_links`, unused links end without a loss (links_part.c).
 //   crossing if two peers dial each other, the connection that the lower id dialled stays.
 //   relays   a link may go through a third member, which forwards its connections without reading them (links_relay.c)
+//   guests   a public mesh's steward also accepts guests (links_guests.c). link_rules.h says what may pass each link.
 //   bulk     the receiver grants bytes (CREDIT); the sender keeps the rest in a bounded queue and says WOULD_BLOCK.
 //   window   control and casts have a credit, too, which the receiver renews as it reads (links_window.c).
 //   classes  control, casts and bulk have queues of their own, so that control never waits behind casts; all are
@@ -33,6 +34,7 @@
 #include "core/message.h"
 #include "core/sign.h"
 #include "mesh/address.h"
+#include "mesh/address_block.h"
 #include "mesh/bulk/neighbour.h"
 #include "mesh/identity/certificate.h"
 #include "mesh/identity/charter.h"
@@ -121,6 +123,7 @@ struct links_options {
     struct core_hash host;              // equal for all peers of one machine
     uint64_t incarnation;               // sent in HELLO
     uint32_t max_links;                 // their memory is touched only when they exist; 0: 64
+    uint32_t max_guests;                // guests' links on a steward, besides those
     uint32_t usual_links;               // beyond this, unused links are closed; 0: half of max_links, at most 128
     uint32_t max_handshakes;            // of this peer's dials at once; 0: 16
     uint32_t max_strangers;             // connections that haven't authenticated yet; 0: 512
@@ -171,6 +174,7 @@ struct link_event {
     const char *text;     // details of the reason from the peer's REFUSED; "" for none
     const char *address;  // "127.0.0.1" of a peer that dialled us, "host:port" of one that we dialled; "" if unknown
     bool dialled_by_us;
+    bool with_guest;           // UP, DOWN, MESSAGE: one end of the link is a guest, this peer or the other
     const char *host;          // UP: numeric address of the other end; "" if unknown or relayed
     int fd;                    // UP: the socket of the connection; -1 if unknown
     enum neighbour where;      // UP: distance of that address
@@ -247,7 +251,8 @@ void links_hangup(struct links *links, const struct core_id *id);
 // both ends, which is no sign of a death. Meanwhile it isn't up, and a dial of the member begins when it has ended.
 void links_part(struct links *links, const struct core_id *id);
 // Queues a message (copies it). CORE_ERR_UNREACHABLE where no link is up, CORE_ERR_WOULD_BLOCK when the channel's queue
-// is full (counted), CORE_ERR_TOO_LARGE. Messages of one class arrive in order, once, or the link goes down.
+// is full (counted), CORE_ERR_TOO_LARGE, CORE_ERR_REFUSED where link_rules.h forbids it.
+// Messages of one class arrive in order, once, or the link goes down.
 CORE_MUST_USE enum core_err links_send(struct links *links, const struct core_id *id, const struct message *m);
 // As links_send, for a message whose bulk lies in `bulk`: keeps the buffer in place of a copy until it is sent. A
 // sealed slab is not copied on its way to a peer of the same host.
@@ -264,6 +269,9 @@ CORE_MUST_USE enum core_err links_send_behind(struct links *links, const struct 
                                               struct buffer *bulk);
 // Answers a LINK_EVENT_ADMIT and then closes the connection. CORE_ERR_NOT_FOUND if it is closed already.
 CORE_MUST_USE enum core_err links_answer(struct links *links, uint64_t ticket, const struct message *m);
+// The same with several messages.
+CORE_MUST_USE enum core_err links_answer_all(struct links *links, uint64_t ticket, const struct message *m,
+                                             uint32_t count);
 // ADMIT is passed on only while this is true (default false); otherwise it is refused: LINK_NO_INVITATION.
 void links_admit_open(struct links *links, bool open);
 // For a cluster's peer: opens the bulk port, and answers there as a seed (mesh/discovery/seed.h), with this rotation
@@ -281,6 +289,11 @@ void links_set_certificate(struct links *links, struct slice certificate);
 void links_set_incarnation(struct links *links, uint64_t incarnation);
 
 bool links_is_up(const struct links *links, const struct core_id *id);
+// A steward holds so many links of guests from one address block, at most.
+enum { LINKS_BLOCK_GUESTS = 16 };
+// The address block of a linked guest; false for any other id. On a steward that listens on loopback alone, each guest
+// is a block of its own.
+bool links_guest_block(const struct links *links, const struct core_id *id, uint8_t out[ADDRESS_BLOCK_SIZE]);
 struct connection links_connection(const struct links *links, const struct core_id *id);
 
 // A pinned link outlasts a network drop. Where another link closes as silent or slow, it is *stalled*, for
@@ -322,7 +335,8 @@ enum links_bulk_seen { LINKS_BULK_UNKNOWN, LINKS_BULK_REACHED, LINKS_BULK_MISSED
 struct links_stats {
     uint64_t refused[LINK_REASON_COUNT];  // bytes and connections of others that were refused, by reason
     uint64_t refused_total;
-    uint32_t up;
+    uint32_t up;      // without guests
+    uint32_t guests;  // linked to this steward
     uint32_t dialling;
     uint32_t capacity;                 // max_links
     uint32_t strangers;                // connections that haven't authenticated yet
@@ -347,7 +361,7 @@ void links_stats(const struct links *links, struct links_stats *out);
 // Opens the bulk channel of a link that came from beyond the router, although nothing is to be sent:
 // links_stats.bulk_seen then tells whether the port for bulk data is open there.
 void links_try_bulk(struct links *links, const struct core_id *id);
-// The `index`-th link (up or dialling); false past the last.
+// The `index`-th link (up or dialling) of which neither end is a guest; false past the last.
 bool links_stats_at(const struct links *links, uint32_t index, struct link_stats *out);
 bool links_stats_of(const struct links *links, const struct core_id *id, struct link_stats *out);
 

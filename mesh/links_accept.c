@@ -237,6 +237,13 @@ static void park(struct links *l, struct link *link, struct conn *c, struct sock
 static void hello_control(struct links *l, struct conn *c, struct socket_message *raw, const struct message *m,
                           const struct certificate *certificate)
 {
+    uint8_t block[ADDRESS_BLOCK_SIZE] = {0};
+    const bool is_guest = certificate->roles & ROLE_GUEST;
+    const enum link_reason refusal = is_guest ? guests_admit(l, c, &certificate->key, block) : LINK_NONE;
+    if (refusal) {
+        conn_refuse(l, c, refusal);
+        return;
+    }
     struct link *link = links_find(l, &certificate->key);
     if (link && link->state == LINK_STATE_UP) {
         if (!link->closing && !is_newer(l, link, &m->hello)) {
@@ -249,7 +256,8 @@ static void hello_control(struct links *l, struct conn *c, struct socket_message
         link = links_find(l, &certificate->key);  // the owner may have dialled at once
     }
     if (link) {
-        if (!link->closing && dial_has_begun(link) && id_compare(&l->self.key->id, &certificate->key) < 0) {
+        if (!is_guest && !link->closing && dial_has_begun(link) &&
+            id_compare(&l->self.key->id, &certificate->key) < 0) {
             park(l, link, c, raw);
             return;
         }
@@ -261,6 +269,8 @@ static void hello_control(struct links *l, struct conn *c, struct socket_message
         return;
     }
     memcpy(link->curve, c->curve, sizeof link->curve);
+    memcpy(link->block, block, sizeof block);
+    link->is_guest = is_guest;
     link->closing = false;
     take_control(l, link, c, m, certificate);
 }
@@ -305,7 +315,8 @@ static void receive_hello(struct links *l, struct conn *c, struct socket_message
         conn_refuse(l, c, reason);
         return;
     }
-    gate_know(l->gate, c->curve, c->display_host);
+    // Anybody is a guest, so a guest keeps a stranger's limits at the gate.
+    if (!(certificate.roles & ROLE_GUEST)) gate_know(l->gate, c->curve, c->display_host);
     if (m->hello.channel == CHANNEL_CONTROL)
         hello_control(l, c, raw, m, &certificate);
     else
@@ -330,14 +341,19 @@ static void receive_admit(struct links *l, struct conn *c, const struct message 
 
 enum core_err links_answer(struct links *l, uint64_t ticket, const struct message *m)
 {
+    return links_answer_all(l, ticket, m, 1);
+}
+
+enum core_err links_answer_all(struct links *l, uint64_t ticket, const struct message *m, uint32_t count)
+{
     for (uint32_t i = 0; i < l->conn_count; i++) {
         struct conn *c = &l->conns[i];
         if (c->state != CONN_JOINER || c->ticket != ticket || c->closed) continue;
-        if (m->type == MESSAGE_ADMITTED) {
+        if (m->type == MESSAGE_ADMITTED && !charter_is_public(l->options.charter)) {
             gate_know(l->gate, c->curve, c->display_host);
             relay_recommend(l, c);
         }
-        conn_send(l, c, m);
+        for (uint32_t k = 0; k < count; k++) conn_send(l, c, &m[k]);
         conn_shun(l, c, JOINER_MS);  // the joiner closes once it has read this
         return CORE_ERR_OK;
     }

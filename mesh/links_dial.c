@@ -240,6 +240,7 @@ static void receive_greeting(struct links *l, struct link *link, uint32_t index,
     if (!err && m.type != MESSAGE_HELLO) reason = LINK_NOT_ALLOWED;
     if (!reason) reason = hello_verify(&l->self, &m, link->curve, l->options.revoked, links_clock_s(), &certificate);
     if (!reason && (!id_equal(&certificate.key, &link->id) || m.hello.channel != index)) reason = LINK_WRONG_KEY;
+    if (!reason && certificate.roles & ROLE_GUEST) reason = LINK_NOT_ALLOWED;  // nobody dials a guest
     if (reason) {
         struct message no;  // for the peer, the link is up, and would close without a reason
         links_refusal(reason, &no);

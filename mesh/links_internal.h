@@ -30,6 +30,7 @@
 #include "mesh/discovery/seed.h"
 #include "mesh/gate.h"
 #include "mesh/hello.h"
+#include "mesh/link_rules.h"
 #include "mesh/links.h"
 #include "mesh/socket.h"
 #include "mesh/wire.h"
@@ -181,11 +182,12 @@ struct link {
     enum link_state state;
     struct core_id id;
     uint8_t curve[IDENTITY_CURVE_SIZE];
-    bool ours;     // we dialled
-    bool waiting;  // links_dial was called, but the dial hasn't had its turn yet
-    bool probed;   // .. and its probe has begun
-    uint8_t news;  // bits of enum link_news
-    bool closing;  // close at the end of this links_process, or of the next one
+    bool is_guest;  // the other end is a guest
+    bool ours;      // we dialled
+    bool waiting;   // links_dial was called, but the dial hasn't had its turn yet
+    bool probed;    // .. and its probe has begun
+    uint8_t news;   // bits of enum link_news
+    bool closing;   // close at the end of this links_process, or of the next one
     enum link_reason closing_reason;
     struct channel channels[CHANNEL_COUNT];
     struct queue queues[LINK_CLASS_COUNT];
@@ -227,7 +229,9 @@ struct link {
     struct parting parting;
     struct dial_order *redial;  // asked for while it was parting
     bool is_pinned;
-    uint64_t stalled_ms;  // since when only its pin keeps it up; 0: it isn't stalled
+    uint64_t stalled_ms;                // since when only its pin keeps it up; 0: it isn't stalled
+    uint8_t block[ADDRESS_BLOCK_SIZE];  // of a guest
+    uint64_t heard_ms, pinged_ms;       // links_guests.c
 };
 
 struct dial_memory {
@@ -250,6 +254,8 @@ struct links {
     uint16_t port;
     uint16_t bulk_outer;  // links_set_bulk_outer
     struct link *links;
+    uint32_t *hints;  // of a steward: for the first two bytes of an id, where its link was last found
+    bool is_guest;    // this peer is one
     struct conn *conns;
     uint32_t link_count, conn_count, conn_capacity;  // invariant 6
     int epoll;
@@ -465,6 +471,18 @@ void window_take_report(struct link *link, uint64_t read);
 bool window_is_exceeded(const struct links *l, const struct channel *channel, uint64_t received);
 // Counts a message of a connection that is no channel, and shuts the connection down after a window of them.
 void window_ignore(struct links *l, struct conn *c);
+
+// ---- links_guests.c ----
+bool guests_is_link(const struct links *l, const struct link *link);  // Is either end a guest?
+// May such a message pass the link, in any kind of mesh?
+bool guests_allow(const struct links *l, const struct link *link, enum message_type type, bool is_incoming);
+// LINK_NONE if there is room for the guest, whose address block is then in `block`.
+enum link_reason guests_admit(const struct links *l, const struct conn *c, const struct core_id *id,
+                              uint8_t block[ADDRESS_BLOCK_SIZE]);
+uint64_t guests_bulk_window(const struct links *l, const struct link *link);  // the credit that any link gets
+// Notes a sign of life. True: the message was only that.
+bool guests_take_upkeep(struct links *l, struct link *link, const struct message *m);
+void guests_review(struct links *l, struct link *link);
 
 // ---- links_stall.c ----
 // Closes a link over which nothing passes, unless its pin keeps it. Only a turn that `looks` asks the system.

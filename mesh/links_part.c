@@ -102,6 +102,7 @@ static int by_use(const void *a, const void *b)
 
 void part_offer_unused(struct links *l)
 {
+    if (charter_is_public(l->options.charter)) return;  // all its links are needed
     if (l->link_count <= l->options.usual_links || l->now_ms < l->offered_ms + LOOK_MS) return;
     l->offered_ms = l->now_ms;
     uint32_t staying = count_usable(l), count = 0;

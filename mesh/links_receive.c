@@ -24,12 +24,15 @@ static void deliver(struct links *l, struct link *link, const struct message *m,
                                        .id = link->id,
                                        .message = m,
                                        .bulk = bulk,
+                                       .with_guest = guests_is_link(l, link),
                                        .address = link->address,
                                        .dialled_by_us = link->ours});
 }
 
-static enum link_reason misplaced(const struct message *m, uint32_t channel)
+static enum link_reason misplaced(const struct links *l, const struct link *link, const struct message *m,
+                                  uint32_t channel)
 {
+    if (!guests_allow(l, link, m->type, true)) return LINK_NOT_ALLOWED;
     if (m->type == MESSAGE_HELLO || m->type == MESSAGE_ADMIT || m->type == MESSAGE_ADMITTED) return LINK_NOT_ALLOWED;
     return message_info(m->type)->channel == channel || m->type == MESSAGE_REFUSED ? LINK_NONE : LINK_NOT_ALLOWED;
 }
@@ -66,7 +69,7 @@ void links_message(struct links *l, struct link *link, uint32_t index, const str
     channel->rx_bytes += bytes;
     channel->rx_messages++;
     l->totals.rx_bytes[index] += bytes;
-    enum link_reason reason = err ? links_reason_of(err) : misplaced(&m, index);
+    enum link_reason reason = err ? links_reason_of(err) : misplaced(l, link, &m, index);
     if (reason) {
         links_refuse(l, reason, link->curve, link->address);
         links_down(l, link, reason, "");
@@ -75,7 +78,7 @@ void links_message(struct links *l, struct link *link, uint32_t index, const str
     if (link->closing) return;
     if (index == CHANNEL_BULK) link->ungranted += bytes;
     if (m.type == MESSAGE_CREDIT) window_take_report(link, m.credit.read);  // also over the limit: none is repeated
-    if (!is_allowed(l, link, &m, index, bytes)) return;
+    if (!is_allowed(l, link, &m, index, bytes) || guests_take_upkeep(l, link, &m)) return;
     switch (m.type) {
     case MESSAGE_CREDIT: receive_credit(l, link, m.credit.bytes); return;
     case MESSAGE_LANE_WANT:

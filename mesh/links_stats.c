@@ -166,7 +166,8 @@ static void stats_of(const struct link *link, struct link_stats *out)
 bool links_stats_at(const struct links *links, uint32_t index, struct link_stats *out)
 {
     for (uint32_t i = 0; i < links->link_count; i++) {
-        if (links->links[i].state == LINK_STATE_FREE || index-- > 0) continue;
+        if (links->links[i].state == LINK_STATE_FREE || guests_is_link(links, &links->links[i])) continue;
+        if (index-- > 0) continue;
         stats_of(&links->links[i], out);
         return true;
     }
@@ -192,6 +193,10 @@ void links_stats(const struct links *links, struct links_stats *out)
     out->refused[LINK_NO_HELLO] += unknown;
     out->refused_total += unknown;
     for (uint32_t i = 0; i < links->link_count; i++) {
+        if (links->links[i].is_guest) {
+            out->guests += links->links[i].state == LINK_STATE_UP;
+            continue;
+        }
         if (links->links[i].state == LINK_STATE_UP) out->ways[way_of(&links->links[i])]++;
         out->up += links->links[i].state == LINK_STATE_UP;
         out->relayed += links->links[i].state == LINK_STATE_UP && is_carried(&links->links[i]);

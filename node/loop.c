@@ -84,8 +84,10 @@ static void each_second(struct node *n)
     disk_space_second(&n->rt, &n->drivers, &n->keeper);
     DRIVERS_EACH(&n->drivers, second, row->second(own));
     node_links_tick(&n->network);
-    reachability_second(&n->reachability);
-    relays_second(&n->network);
+    if (!charter_is_public(&n->self.charter)) {  // it has no relays
+        reachability_second(&n->reachability);
+        relays_second(&n->network);
+    }
     discovery_tick(&n->discovery, outside_is_lost(&n->outside));
 }
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "mesh/identity/heirs.h"
+#include "mesh/link_rules.h"
 #include "node/app_message.h"
 #include "node/clock.h"
 #include "node/daemon.h"
@@ -15,6 +16,7 @@ static bool certificate_valid(void *context, const struct core_id *id, struct sl
 {
     struct node *n = context;
     struct certificate c;
+    if (self_is_guest(&n->self)) return id_equal(id, &n->self.key.id);  // its gossip knows nobody else
     if (certificate_verify(certificate, &n->self.charter, &n->self.revoked, node_wall_s(), &c)) return false;
     return id_equal(&c.key, id) && strlen(c.name) == name.size && memcmp(c.name, name.data, name.size) == 0;
 }
@@ -116,8 +118,21 @@ static bool decision(void *context, const struct core_hash *run, uint64_t height
     return d->runs->decision(d->own_runs, run, height, value, certificate);
 }
 
+// A public mesh knows no other kinds of jobs than the council and public runs, so no steward can start one.
+static void keep_public_kinds(struct drivers *d)
+{
+    enum { COUNCIL_KIND = 5, PUBLIC_RUN_KIND = 7 };  // job_kind.number, which is permanent
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < d->kind_count; i++)
+        if (d->kinds[i]->number == COUNCIL_KIND || d->kinds[i]->number == PUBLIC_RUN_KIND)
+            d->kinds[count++] = d->kinds[i];
+    d->kind_count = count;
+}
+
 enum core_err node_protocol_open(struct node *n, struct node_failure *why)
 {
+    const bool is_public = charter_is_public(&n->self.charter);
+    if (is_public) keep_public_kinds(&n->drivers);
     sign_remember(GOSSIP_SIGNATURES);
     uint64_t seed;
     random_bytes(&seed, sizeof seed);
@@ -159,6 +174,7 @@ enum core_err node_protocol_open(struct node *n, struct node_failure *why)
         .context = n,
         .observe = n->self.helper,
         .refused = refused,
+        .topics = is_public ? LINK_STEWARD_TOPICS : 0,
         .runs_max = RUNS_MAX,
         .jobs_max = JOBS_MAX};
     options.copied = n->vote_handover.copied;

@@ -8,6 +8,16 @@
 #include "node/net/outside.h"
 #include "node/net/relays.h"
 
+// Anybody gets a public mesh's charter and the replacements of its stewards, and verifies both by the mesh id.
+static void admit_anybody(struct node *n, const struct link_event *e)
+{
+    uint8_t charter[CHARTER_MAX];
+    const struct message answer[] = {
+        {.type = MESSAGE_ADMITTED, .admitted.charter = {charter, charter_encode(&n->self.charter, charter)}},
+        {.type = MESSAGE_ROSTER, .roster.replacements = {n->self.roster_history, n->self.roster_history_size}}};
+    (void)!links_answer_all(n->network.links, e->ticket, answer, sizeof answer / sizeof *answer);
+}
+
 static void admit(struct node *n, const struct link_event *e)
 {
     struct admission_sponsor sponsor = {.charter = &n->self.charter,
@@ -70,16 +80,24 @@ static enum core_err take_told(struct node *n, const struct core_id *from, const
     }
 }
 
-static void take_message(struct node *n, const struct core_id *from, const struct message *m, struct buffer *bulk)
+static void pass_to_driver(struct node *n, uint32_t reader, const struct link_event *e)
 {
+    const struct driver *row = n->drivers.rows[reader];
+    if (row->bulk_message) row->bulk_message(n->drivers.own[reader], &e->id, e->message, e->bulk);
+    const enum core_err err = row->message ? row->message(n->drivers.own[reader], &e->id, e->message) : CORE_ERR_OK;
+    if (err) node_strike(&n->network, &e->id, e->message->type, err);
+}
+
+static void take_message(struct node *n, const struct link_event *e)
+{
+    const struct core_id *from = &e->id;
+    const struct message *m = e->message;
+    struct buffer *bulk = e->bulk;
     const uint32_t reader = drivers_reader(&n->drivers, m->type);
     uint64_t rtt_us = 0;
     if (reader < n->drivers.count) {
         peer_heard(n->protocol.peer, from, n->rt.now_ms);
-        const struct driver *row = n->drivers.rows[reader];
-        if (row->bulk_message) row->bulk_message(n->drivers.own[reader], from, m, bulk);
-        const enum core_err err = row->message ? row->message(n->drivers.own[reader], from, m) : CORE_ERR_OK;
-        if (err) node_strike(&n->network, from, m->type, err);
+        pass_to_driver(n, reader, e);
         return;
     }
     switch (m->type) {
@@ -143,10 +161,59 @@ void node_tell_missed(struct node *n)
         DRIVERS_EACH(&n->drivers, gone, row->gone(own, &peer));
 }
 
-void node_link_event(void *context, const struct link_event *e)
+// ---- links between a steward and a guest, which only the drivers and the transfers see ----
+
+static bool is_offered(const struct drivers *d, const struct core_id *to, const struct core_hash *hash)
 {
-    struct node *n = context;
-    n->rt.now_ms = node_clock_ms();
+    DRIVERS_EACH(d, offers, if (row->offers(own, to, hash)) return true);
+    return false;
+}
+
+// The links have checked that the message is one of those that may come (mesh/link_rules.h).
+static void take_public_message(struct node *n, const struct link_event *e)
+{
+    const struct message *m = e->message;
+    const uint32_t reader = drivers_reader(&n->drivers, m->type);
+    if (reader < n->drivers.count)
+        pass_to_driver(n, reader, e);
+    else if (m->type == MESSAGE_CHUNK)
+        transfers_chunk(&n->transfers, &e->id, m, e->bulk);
+    else if (m->type == MESSAGE_CHUNK_GET && is_offered(&n->drivers, &e->id, &m->chunk_get.hash))
+        catalog_serve(&n->catalog, &e->id, &m->chunk_get.hash);
+    else if (m->type == MESSAGE_CHUNK_GET)
+        send_queue_send(&n->network, &e->id, &(struct message){.type = MESSAGE_CHUNK, .chunk.hash = m->chunk_get.hash});
+}
+
+static void take_public_event(struct node *n, const struct link_event *e)
+{
+    const bool is_up = e->kind == LINK_EVENT_UP;
+    if (e->kind == LINK_EVENT_MESSAGE) {
+        take_public_message(n, e);
+        return;
+    }
+    // A steward's log has nothing of its guests' comings and goings.
+    if (self_is_guest(&n->self)) {
+        dial_history_event(&n->network.dials, e, n->rt.now_ms);
+        if (is_up)
+            event_emit(&n->rt.events, "link.up", EV_ID("peer", &e->id), EV_TEXT("name", e->certificate->name),
+                       EV_TEXT("address", e->address), EV_U64("dialled", e->dialled_by_us));
+        else if (e->kind == LINK_EVENT_DOWN)
+            event_emit(&n->rt.events, "link.down", EV_ID("peer", &e->id), EV_TEXT("why", link_reason_text(e->reason)));
+        else if (e->kind == LINK_EVENT_DIAL_FAILED)
+            event_emit(&n->rt.events, "link.dial_failed", EV_ID("peer", &e->id),
+                       EV_TEXT("why", link_reason_text(e->reason)));
+    }
+    if (!is_up && e->kind != LINK_EVENT_DOWN) return;
+    if (!is_up) transfers_gone(&n->transfers, &e->id);
+    if (is_up && self_is_guest(&n->self)) transfers_back(&n->transfers, &e->id);
+    DRIVERS_EACH(&n->drivers, public_link, row->public_link(own, &e->id, is_up));
+}
+
+// ---- links between members ----
+
+static void take_member_event(struct node *n, const struct link_event *e)
+{
+    const bool is_public = charter_is_public(&n->self.charter);
     dial_history_event(&n->network.dials, e, n->rt.now_ms);
     other_release_event(&n->network, e);
     switch (e->kind) {
@@ -157,9 +224,9 @@ void node_link_event(void *context, const struct link_event *e)
                    EV_TEXT("name", e->certificate ? e->certificate->name : ""), EV_TEXT("address", e->address),
                    EV_U64("dialled", e->dialled_by_us));
         peer_link_up(n->protocol.peer, &e->id, n->rt.now_ms, &n->protocol.out);
-        reachability_link_up(&n->reachability, e);
+        if (!is_public) reachability_link_up(&n->reachability, e);
         discovery_link_up(&n->discovery, e);
-        relays_link_up(&n->network, e);
+        if (!is_public) relays_link_up(&n->network, e);
         outside_link_up(&n->outside, e);
         send_queue_link_up(&n->network, &e->id);
         transfers_back(&n->transfers, &e->id);
@@ -168,15 +235,15 @@ void node_link_event(void *context, const struct link_event *e)
         break;
     case LINK_EVENT_DOWN:
         node_link_forget(&n->network, &e->id);
-        relays_link_down(&n->network, e);
+        if (!is_public) relays_link_down(&n->network, e);
         event_emit(&n->rt.events, "link.down", EV_ID("peer", &e->id), EV_TEXT("why", link_reason_text(e->reason)));
         peer_link_down(n->protocol.peer, &e->id, n->rt.now_ms, &n->protocol.out);
         transfers_gone(&n->transfers, &e->id);
         own_machines_gone(&n->own_machines, &e->id);
         DRIVERS_EACH(&n->drivers, gone, row->gone(own, &e->id));
         break;
-    case LINK_EVENT_MESSAGE: take_message(n, &e->id, e->message, e->bulk); break;
-    case LINK_EVENT_ADMIT: admit(n, e); break;
+    case LINK_EVENT_MESSAGE: take_message(n, e); break;
+    case LINK_EVENT_ADMIT: (is_public ? admit_anybody : admit)(n, e); break;
     case LINK_EVENT_ADDRESS_FAILED:
         event_emit(&n->rt.events, "link.address_failed", EV_ID("peer", &e->id), EV_TEXT("address", e->address),
                    EV_TEXT("why", link_reason_text(e->reason)));
@@ -194,9 +261,20 @@ void node_link_event(void *context, const struct link_event *e)
         if (!links_is_up(n->network.links, &e->id)) (void)!send_queue_dial(&n->network, &e->id, (struct slice){0});
         break;
     case LINK_EVENT_REFUSED:
-        event_emit(&n->rt.events, "link.refused", EV_TEXT("from", e->address),
+        // In a public mesh the address may be a guest's.
+        event_emit(&n->rt.events, "link.refused", EV_TEXT("from", is_public ? "" : e->address),
                    EV_TEXT("why", link_reason_text(e->reason)));
         break;
     }
+}
+
+void node_link_event(void *context, const struct link_event *e)
+{
+    struct node *n = context;
+    n->rt.now_ms = node_clock_ms();
+    if (e->with_guest || self_is_guest(&n->self))
+        take_public_event(n, e);
+    else
+        take_member_event(n, e);
     node_perform(n);
 }

@@ -33,12 +33,23 @@ enum {
     OUTBOX_BYTES = 32 << 20,
     BLOBS_MAX = 8192,
     DESCRIPTORS = 4 * CONTROL_DESCRIPTORS,  // half of them for the slots of a large host
+    DESCRIPTORS_OF_STEWARD = 4 * NODE_GUESTS_MAX,
     JOIN_MS = 10000
 };
 enum { BRIEF_S = 5 };      // lifetime of a certificate with MYCEL_FAULT=brief
 enum { HASTY_MS = 1000 };  // a day's length with MYCEL_FAULT=hasty
 
 // ---- links ----
+
+// Links, sessions and memory shared with peers of this host need a descriptor each: raises the limit, as far as the
+// system allows.
+static void allow_descriptors(rlim_t wanted)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_cur >= wanted) return;
+    limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
+    if (setrlimit(RLIMIT_NOFILE, &limit)) return;
+}
 
 // Is the id a member's? Two ids can have the same X25519 key, and links refuse the one that isn't.
 static bool knows(void *context, const struct core_id *id)
@@ -67,22 +78,24 @@ static uint32_t bulk_ways(void)
     return fault && !strcmp(fault, "curve") ? 1u << LINK_WAY_CURVE : 0;
 }
 
-static enum core_err open_links(struct node *n, struct node_failure *why)
+// A public mesh has no relays and isn't searched for. A guest only dials, whatever its machine's settings say.
+static void fit_public_mesh(struct node *n)
 {
-    struct address listen;
-    const char *text = n->self.options->listen ? n->self.options->listen : n->self.settings.listen;
-    if (settings_listen(text, "", &listen)) {
-        node_failure_set(why, "give HOST:PORT, such as 0.0.0.0:6173", "invalid listen address '%s'", text);
-        return CORE_ERR_USAGE;
+    if (!charter_is_public(&n->self.charter)) return;
+    n->options.no_relay = true;
+    n->options.find = NULL;
+    if (!self_is_guest(&n->self)) {
+        allow_descriptors(DESCRIPTORS_OF_STEWARD);
+        return;
     }
-    // A port that somebody named may be the one that a router forwards: then it is refused instead.
-    if (!n->self.options->listen && listener_is_usual(&listen)) n->self.port_taken = listener_move(&listen);
-    struct address_list first;
-    if (n->self.options->find && !notices_first(n->self.options->find, &first)) {
-        node_failure_set(why, "give dht, or dht=HOST:PORT,.. with up to 8 nodes to begin with (IPv4)",
-                         "invalid --find '%s'", n->self.options->find);
-        return CORE_ERR_USAGE;
-    }
+    n->options.listen = "127.0.0.1:0";  // nothing listens there
+    n->options.listen_kept = n->options.map_port = false;
+    n->options.advertise_count = 0;
+}
+
+// Connects the parts of the network to each other.
+static void wire_network(struct node *n)
+{
     struct runtime *rt = &n->rt;
     struct self *self = &n->self;
     struct protocol *protocol = &n->protocol;
@@ -103,6 +116,27 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
     n->members = (struct members_file){.rt = rt, .self = self, .protocol = protocol, .network = network};
     n->bulk_inbox = (struct bulk_inbox){.rt = rt, .protocol = protocol, .network = network, .blobs = &n->blobs};
     n->dialback = (struct dialback){.rt = rt, .self = self, .protocol = protocol, .network = network};
+}
+
+static enum core_err open_links(struct node *n, struct node_failure *why)
+{
+    struct address listen;
+    const bool is_guest = self_is_guest(&n->self);
+    const char *text = n->self.options->listen ? n->self.options->listen : n->self.settings.listen;
+    if (settings_listen(text, "", &listen)) {
+        node_failure_set(why, "give HOST:PORT, such as 0.0.0.0:6173", "invalid listen address '%s'", text);
+        return CORE_ERR_USAGE;
+    }
+    // A port that somebody named may be the one that a router forwards: then it is refused instead.
+    if (!n->self.options->listen && listener_is_usual(&listen)) n->self.port_taken = listener_move(&listen);
+    struct address_list first;
+    if (n->self.options->find && !notices_first(n->self.options->find, &first)) {
+        node_failure_set(why, "give dht, or dht=HOST:PORT,.. with up to 8 nodes to begin with (IPv4)",
+                         "invalid --find '%s'", n->self.options->find);
+        return CORE_ERR_USAGE;
+    }
+    struct self *self = &n->self;
+    wire_network(n);
     const struct address typed = listen;
     listener_literal(&listen, &self->network);
     // A fixed port, so that the owner can open it in a router.
@@ -114,9 +148,11 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .revoked = &n->self.revoked,
                                     .certificate = {n->self.certificate, n->self.certificate_size},
                                     .listen = listen,
-                                    .host = n->self.host,
+                                    .no_listener = is_guest,
+                                    .host = is_guest ? (struct core_hash){0} : n->self.host,
                                     .incarnation = n->self.incarnation,
                                     .max_links = node_links_most(),
+                                    .max_guests = self_is_steward(self) ? node_guests_most() : 0,
                                     .bulk_port = n->self.bulk_port,
                                     .bulk_ways = bulk_ways(),
                                     .upload = n->self.options->upload_bits / 8,
@@ -127,7 +163,7 @@ static enum core_err open_links(struct node *n, struct node_failure *why)
                                     .needs = needs,
                                     .excludes = closed_lab_entered() ? closed_lab_excludes : NULL,
                                     .knows_context = n};
-    enum core_err err = node_links_open(network);
+    enum core_err err = node_links_open(&n->network);
     if (!err) err = links_open(&n->network.links, &options);
     if (err) return listener_failed(why, err, text, listen.port);
     if (n->self.options->listen_kept) err = self_listen_keep(&n->self, &n->rt.home, &typed, why);
@@ -282,6 +318,7 @@ static enum core_err open_all(struct node *n, const struct node_program *program
     if (!err) own_machines_open(&n->own_machines, &n->work);
     if (!err && !chosen_network_parse(n->options.network, &n->self.network))
         err = node_fail(why, CORE_ERR_USAGE, "invalid network", CHOSEN_NETWORK_REMEDY);
+    if (!err) fit_public_mesh(n);
     if (!err) err = open_links(n, why);
     n->devices.kernels = program->kernels;
     if (!err) err = open_devices(n, why);
@@ -312,16 +349,6 @@ static enum core_err open_all(struct node *n, const struct node_program *program
     err = lending_started(&n->lending, &n->work);
     return err ? node_fail(why, err, "cannot write to the home", "free some space, or check its permissions")
                : CORE_ERR_OK;
-}
-
-// Links, sessions and memory shared with peers of this host need a descriptor each: raises the limit, as far as the
-// system allows.
-static void allow_descriptors(void)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_cur >= DESCRIPTORS) return;
-    limit.rlim_cur = limit.rlim_max < DESCRIPTORS ? limit.rlim_max : DESCRIPTORS;
-    if (setrlimit(RLIMIT_NOFILE, &limit)) return;
 }
 
 static enum core_err refuse_few_files(struct node_failure *why)
@@ -419,7 +446,7 @@ static enum core_err run_here(const struct node_options *o, const struct node_pr
     // hwloc's plugins detect graphics cards and other devices that aren't used here, and load 3 MiB of X11 and XML
     // libraries.
     setenv("HWLOC_PLUGINS_PATH", "/dev/null", 0);
-    allow_descriptors();
+    allow_descriptors(DESCRIPTORS);
     // With an arena for each thread, each would keep the memory that its thread has freed; two are enough for the
     // parallel work.
     mallopt(M_ARENA_MAX, 2);

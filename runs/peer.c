@@ -24,6 +24,7 @@ static bool payload_valid(void *context, const struct core_id *origin, enum cast
     struct run_enter enter;
     struct run_command command;
     struct statement statement;
+    if (!peer_has_topic(p, topic)) return false;
     switch (topic) {
     case TOPIC_RUN: return !description_level(payload) && !peer_description_read(p, payload, &kind, &run);
     case TOPIC_JOB:
@@ -590,6 +591,7 @@ uint32_t peer_members_forget(struct peer *p, const struct core_id *ids, uint32_t
 enum core_err peer_cast(struct peer *p, enum cast_topic topic, struct slice payload, uint64_t now_ms,
                         struct outbox *out)
 {
+    if (!peer_has_topic(p, topic)) return CORE_ERR_REFUSED;
     enum core_err err = gossip_cast(p->gossip, topic, payload, now_ms, peer_step_begin(p, now_ms));
     peer_step_finish(p, now_ms, out);
     return err;

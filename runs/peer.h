@@ -74,6 +74,7 @@ struct peer_options {
     bool observe;                          // never trains, never asks to take part
     // throughput of this peer's line in bytes a millisecond, as measured before this start; 0: unknown
     uint64_t line;
+    uint32_t topics;        // a bit for each topic that is broadcast in this mesh; 0: all
     uint32_t runs_max;      // one maker's unfinished runs of the kinds that queue; 0: 64
     uint32_t jobs_max;      // one maker's unfinished jobs of all kinds; 0: runs_max
     uint32_t resend_ms;     // delay before the first retry of an unanswered message; 0: 500

@@ -149,6 +149,7 @@ void peer_forgotten_heard(struct job *j, const struct core_id *from);
 // Outbox for the inner state machines during a step; peer_step_finish moves the remaining effects to the caller's.
 struct outbox *peer_step_begin(struct peer *p, uint64_t now_ms);
 void peer_step_finish(struct peer *p, uint64_t now_ms, struct outbox *out);
+bool peer_has_topic(const struct peer *p, uint32_t topic);  // by peer_options.topics
 // Adds a run that another member began; later, if the disk is full.
 void peer_job_heard(struct peer *p, struct slice bytes, uint64_t now_ms);
 // Adds a new run. `mine`: this peer created it and announces it to all. Errors as peer_job_add.

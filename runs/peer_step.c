@@ -99,6 +99,12 @@ static void forward(const struct effect *e, struct outbox *out)
     }
 }
 
+bool peer_has_topic(const struct peer *p, uint32_t topic)
+{
+    _Static_assert(TOPIC_COUNT <= 32, "a bit for each topic");
+    return !p->options.topics || (topic < TOPIC_COUNT && p->options.topics >> topic & 1);
+}
+
 void peer_step_finish(struct peer *p, uint64_t now_ms, struct outbox *out)
 {
     if (p->step_outbox.count == 0 && p->active_count > 1 && p->started)
@@ -107,7 +113,9 @@ void peer_step_finish(struct peer *p, uint64_t now_ms, struct outbox *out)
     for (size_t i = 0; i < p->step_outbox.count; i++) {
         const struct effect *e = &p->step_outbox.effects[i];
         if (e->kind == EFFECT_CAST) {
-            enum core_err err = gossip_cast(p->gossip, e->kind_of, e->payload, now_ms, &p->step_outbox);
+            const bool is_sent = peer_has_topic(p, e->kind_of);
+            enum core_err err =
+                is_sent ? gossip_cast(p->gossip, e->kind_of, e->payload, now_ms, &p->step_outbox) : CORE_ERR_OK;
             check(!err);
         } else if (e->kind == EFFECT_DELIVER) {
             heard(p, e, now_ms, out);

@@ -1,4 +1,4 @@
-// init, up, join: create a home and run its peer in this process. leave, down and invite send requests to it.
+// init, up, join: create a home and run its peer in this process. leave and down send requests to it.
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 
 #include "core/bytes.h"
 #include "core/defaults.h"
+#include "mesh/identity/public_link.h"
 #include "node/home/lock.h"
 #include "node/machine.h"
 #include "node/node.h"
@@ -20,11 +21,12 @@
 #include "tools/lend.h"
 #include "tools/login.h"
 #include "tools/peer_wait.h"
+#include "tools/public_mesh.h"
 #include "tools/rename.h"
 #include "tools/running_flags.h"
 #include "tools/service.h"
 
-enum { TOKEN_MAX = 4096, LEAVE_PATIENCE_MS = 120000, SILENT_MS = 3000, END_PATIENCE_MS = 60000, AGAIN_MS = 50 };
+enum { TOKEN_MAX = 16384, LEAVE_PATIENCE_MS = 120000, SILENT_MS = 3000, END_PATIENCE_MS = 60000, AGAIN_MS = 50 };
 
 static int failed(struct call *call, enum core_err err, const struct node_failure *why)
 {
@@ -42,6 +44,14 @@ static void say_port(const struct call *call, double taken, double port)
         output_note(&call->out, "Port %.0f is in use by another program, so this peer takes port %.0f.", taken, port);
 }
 
+// Flags from the command line are stored in the home; settings in a file apply while they are there.
+static bool was_typed(const struct call *call, const char *flag)
+{
+    for (size_t i = 0; i < call->given; i++)
+        if (strcmp(call->args.set[i].flag->name, flag) == 0) return true;
+    return false;
+}
+
 int command_init(struct call *call)
 {
     const struct args *args = &call->args;
@@ -57,6 +67,10 @@ int command_init(struct call *call)
     struct node_created created;
     struct node_failure why = {0};
     enum core_err err = machine_as_owner(call->home, false);
+    if (!err && (args_has(args, "public") || args_has(args, "with") || was_typed(call, "advertise"))) {
+        err = public_mesh_init(call, &options, &why);
+        return err ? failed(call, err, &why) : 0;
+    }
     if (!err) err = node_init(&options, &created, &why);
     if (err) return failed(call, err, &why);
     say_port(call, created.port_taken, created.port);
@@ -91,14 +105,6 @@ int command_init(struct call *call)
 static enum node_store store_mode(const char *text)
 {
     return strcmp(text, "none") == 0 ? NODE_STORE_NONE : strcmp(text, "mine") == 0 ? NODE_STORE_MINE : NODE_STORE_ALL;
-}
-
-// Flags from the command line are stored in the home; settings in a file apply while they are there.
-static bool was_typed(const struct call *call, const char *flag)
-{
-    for (size_t i = 0; i < call->given; i++)
-        if (strcmp(call->args.set[i].flag->name, flag) == 0) return true;
-    return false;
 }
 
 static enum node_origin origin_of_flag(const void *context, const char *flag)
@@ -409,6 +415,7 @@ int command_join(struct call *call)
                      "on a member prints one");
         return core_error_exit(CORE_ERR_MALFORMED);
     }
+    const bool is_link = public_link_is_in(token);
     hide_token(args->words[0]);
     struct node_join_options options = {
         .home = call->home,
@@ -430,8 +437,9 @@ int command_join(struct call *call)
     run_options(&peer, call);
     enum core_err err = peer_wait_for_addresses(call, &peer, true, &why);  // before the token is used
     if (!err) err = machine_as_owner(call->home, false);
-    if (!err) err = node_join(&options, &created, &why);
+    if (!err) err = is_link ? public_mesh_join(call, &options, &created, &why) : node_join(&options, &created, &why);
     if (err) return failed(call, err, &why);
+    if (is_link) return run_peer(call, args_has(args, "if-needed"), !created.before);
     char mesh[CORE_ID_HEX];
     hex_encode(mesh, created.mesh.bytes, sizeof created.mesh.bytes);
     if (created.before)
@@ -489,99 +497,4 @@ int command_down(struct call *call)
     else if (!changed)
         output_note(&call->out, "No peer runs in %s.", call->home);
     return 0;
-}
-
-// Prints from where the token can't be used, with a remedy.
-static void say_reach(const struct call *call, const json_t *answer)
-{
-    const char *reach = field_text(answer, "reach", "");
-    if (strcmp(reach, "host") == 0)
-        output_note(&call->out,
-                    "It leads to this machine's loopback alone, so only peers on this machine can join by it: "
-                    "'mycel conf' shows where the peer listens, 'up --advertise HOST:PORT' tells another address.");
-    if (strcmp(reach, "network") == 0)
-        output_note(&call->out, "It works only within this network. For machines outside, start this peer with "
-                                "'mycel up --map-port', which asks the router to forward a port, or name an "
-                                "address by --advertise HOST:PORT.");
-    const char *lone = field_text(answer, "lone_address", "");
-    if (*lone)
-        output_note(&call->out,
-                    "All of the mesh are met at %s alone. Should that change, as most "
-                    "homes' addresses do, they lose each other, unless each peer runs with --find dht.",
-                    lone);
-}
-
-int command_invite(struct call *call)
-{
-    const struct args *args = &call->args;
-    const bool mine = args_has(args, "mine");
-    json_t *answer,
-        *fields =
-            json_pack("{s:s,s:s,s:I,s:I,s:b}", "action", "create", "role", args_text(args, "role", "member"), "ttl_s",
-                      (json_int_t)args_seconds(
-                          args, "ttl", mine ? DEFAULT_OWN_INVITATION_MINUTES * 60 : DEFAULT_INVITATION_HOURS * 3600),
-                      "uses", (json_int_t)args_number(args, "uses", DEFAULT_INVITATION_USES), "mine", (int)mine);
-    json_object_set_new(fields, "ephemeral", json_boolean(args_has(args, "ephemeral")));
-    int status = client_ask(call, "invite", fields, CLIENT_PATIENCE_MS, &answer);
-    if (!answer) return status;
-    if (call->out.json) {
-        output_json(answer);
-        return status;
-    }
-    // On a terminal the line to type, which holds the token; for a script the token alone.
-    const bool shown = isatty(STDOUT_FILENO) && !call->out.quiet;
-    const double uses = field_number(answer, "uses", DEFAULT_INVITATION_USES);
-    const char *line = field_text(answer, "join", "");
-    if (!shown) printf("%s\n", field_text(answer, "token", ""));
-    output_note(&call->out, "On the other machine, until %s, for %.0f peer%s:\n%s%s",
-                field_text(answer, "expires", "?"), uses, uses == 1 ? "" : "s", shown ? "" : "  ", shown ? "" : line);
-    if (shown) printf("  %s\n", line);
-    output_note(&call->out, mine ? "\nWhoever has it gets answers from your models: use it on your own machine only."
-                                 : "\nWhoever has it can join: send it over a channel that you trust.");
-    say_reach(call, answer);
-    json_decref(answer);
-    return status;
-}
-
-int command_invite_ls(struct call *call)
-{
-    json_t *answer;
-    int status = client_ask(call, "invite", json_pack("{s:s}", "action", "ls"), CLIENT_PATIENCE_MS, &answer);
-    if (!answer) return status;
-    if (call->out.json) {
-        output_json(answer);
-        return status;
-    }
-    static const struct table_column columns[] = {
-        {"ID", false, 16}, {"LEFT", true, 0}, {"USES", true, 0}, {"EXPIRES", false, 0}};
-    struct table table;
-    table_open(&table, columns, 4);
-    size_t i;
-    json_t *row;
-    json_array_foreach(json_object_get(answer, "invitations"), i, row)
-    {
-        table_add(&table, TINT_NONE, "%.8s", field_text(row, "id", ""));
-        table_add(&table, TINT_NONE, "%.0f", field_number(row, "uses_left", 0));
-        table_add(&table, TINT_NONE, "%.0f", field_number(row, "uses", 0));
-        table_add(&table, TINT_NONE, "%s", field_text(row, "expires", ""));
-    }
-    table_print(&table, &call->out);
-    if (i == 0) output_note(&call->out, "No invitation is open; 'mycel invite' makes one.");
-    json_decref(answer);
-    return status;
-}
-
-int command_invite_revoke(struct call *call)
-{
-    json_t *answer;
-    json_t *fields = json_pack("{s:s,s:s}", "action", "revoke", "id", call->args.words[0]);
-    int status = client_ask(call, "invite", fields, CLIENT_PATIENCE_MS, &answer);
-    if (!answer) return status;
-    if (call->out.json) {
-        output_json(answer);
-        return status;
-    }
-    output_note(&call->out, "Closed invitation %.8s.", field_text(answer, "id", call->args.words[0]));
-    json_decref(answer);
-    return status;
 }

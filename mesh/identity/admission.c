@@ -163,7 +163,6 @@ struct join {
     struct relay *relay;  // opened for the first member that may forward the request
     const struct admission_order *order;
     struct admission_result *out;
-    uint8_t server[IDENTITY_CURVE_SIZE];
     struct socket_options sockets;
     struct resolver *resolver;
     void *context;
@@ -219,6 +218,7 @@ static enum core_err take_answer(struct join *j, struct socket_message *raw, boo
                  wire_is_newer(head) ? "a newer" : "an older");
         return err;
     }
+    if (!err && j->order->stewards && m.type != MESSAGE_REFUSED) return j->order->read(j->order->context, &m);
     if (!err && m.type == MESSAGE_RELAY_CALL) {  // the answer follows
         j->out->passed_by = m.relay_call.from;
         j->out->passed_address.port = m.relay_call.port <= UINT16_MAX ? (uint16_t)m.relay_call.port : 0;
@@ -340,8 +340,11 @@ static bool attempt_over(struct join *j, struct attempt *t, uint64_t now_ms, boo
     uint64_t limit_ms = (uint64_t)j->order->timeout_ms;
     if (!t->connected && limit_ms > SILENT_MS) limit_ms = SILENT_MS;
     t->over = true;
-    if (socket_receive(t->socket, &raw)) {
+    // The limit also holds for a steward that never stops sending.
+    const bool is_late = j->order->stewards && now_ms >= t->begun_ms + limit_ms;
+    if (!is_late && socket_receive(t->socket, &raw)) {
         t->err = take_answer(j, &raw, final);
+        if (j->order->stewards) *final = !t->err;  // a steward may lie, so only a right answer is the last
         t->over = t->err != CORE_ERR_WOULD_BLOCK;
         socket_message_close(&raw);
     } else if (t->ended) {
@@ -360,7 +363,10 @@ static void attempt_begin(struct join *j, struct attempt *t, uint32_t index, uin
     char name[32];
     snprintf(name, sizeof name, "join-%u", index);
     t->begun_ms = now_ms;
-    t->err = socket_dial(j->context, &j->sockets, &t->at, j->server, name, &t->socket, &t->monitor);
+    uint8_t server[IDENTITY_CURVE_SIZE];
+    const struct core_id *stewards = j->order->stewards;
+    t->err = identity_curve_public(stewards ? &stewards[t->address_index] : &j->order->token->sponsor, server);
+    if (!t->err) t->err = socket_dial(j->context, &j->sockets, &t->at, server, name, &t->socket, &t->monitor);
     if (!t->err && !send_request(j, t->socket)) t->err = CORE_ERR_IO;
     t->over = t->err != CORE_ERR_OK;
 }
@@ -370,6 +376,7 @@ static void try_pass(struct join *j, struct token_addresses *l, uint32_t index)
 {
     const struct relay_options options = {.connect_ms = SILENT_MS};
     struct attempt *t = &l->attempts[index];
+    if (j->order->stewards) return;  // a public mesh has no relays
     if (t->shown || t->passed || t->secured || !t->connected || address_is_private(&t->at) || l->found == TRIES_MAX)
         return;
     t->shown = true;
@@ -506,8 +513,9 @@ enum core_err admission_join(const struct admission_order *order, struct admissi
     }
     struct identity_curve curve;
     struct join j = {.order = order, .out = out};
-    if (identity_curve_public(&order->token->sponsor, j.server) || identity_curve_pair(order->key, &curve))
-        return CORE_ERR_MALFORMED;
+    uint8_t sponsor[IDENTITY_CURVE_SIZE];
+    if (!order->stewards && identity_curve_public(&order->token->sponsor, sponsor)) return CORE_ERR_MALFORMED;
+    if (identity_curve_pair(order->key, &curve)) return CORE_ERR_MALFORMED;
     // libzmq's own timeouts are longer than ours, which can report the reason.
     j.sockets = (struct socket_options){.curve = &curve,
                                         .handshake_ms = order->timeout_ms + GRACE_MS,

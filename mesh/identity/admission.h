@@ -1,6 +1,6 @@
 // Admission: a joiner with a new key dials the sponsor that its token names, and CURVE authenticates the sponsor first.
 // ADMIT then carries a proof that the joiner knows the token's secret; ADMITTED returns the charter and the
-// certificates.
+// certificates. A public mesh's stewards answer anybody, with the charter in ADMITTED and then a ROSTER.
 #ifndef MESH_IDENTITY_ADMISSION_H
 #define MESH_IDENTITY_ADMISSION_H
 
@@ -52,6 +52,10 @@ struct admission_order {
     void *context;
     resolver_lookup *lookup;  // looks up host names among the addresses
     void *lookup_context;
+    // For a public mesh, whose token has neither sponsor nor secret: the steward at each address, and the reader of
+    // their answers. It returns OK, WOULD_BLOCK to get the next message, or an error, which ends only that attempt.
+    const struct core_id *stewards;
+    enum core_err (*read)(void *context, const struct message *m);
 };
 
 // Joins a mesh. Blocks for at most `timeout_ms` an address, and 4 s if it takes no connection or its name isn't

@@ -200,12 +200,11 @@ enum core_err certificate_verify_guest(struct slice bytes, const struct charter 
     return out->roles == ROLE_GUEST ? CORE_ERR_OK : CORE_ERR_REFUSED;
 }
 
-static bool is_steward(const struct core_id *key, const struct charter *charter, const struct revocations *revoked)
+bool certificate_key_is_steward(const struct core_id *key, const struct charter *charter,
+                                const struct revocations *revoked)
 {
     if (!revoked || !revoked->roster.count) return has(charter->founders, charter->founder_count, key);
-    for (uint32_t i = 0; i < revoked->roster.count; i++)
-        if (id_equal(&revoked->roster.stewards[i].id, key)) return true;
-    return false;
+    return roster_has(&revoked->roster, key);
 }
 
 enum core_err certificate_verify(struct slice bytes, const struct charter *charter, const struct revocations *revoked,
@@ -215,13 +214,21 @@ enum core_err certificate_verify(struct slice bytes, const struct charter *chart
     enum core_err err = verify_one(bytes, charter, revoked, now_s, out);
     if (err) return err;
     if (!(out->roles & ROLE_MEMBER)) return CORE_ERR_REFUSED;
-    if (charter_is_public(charter)) return is_steward(&out->key, charter, revoked) ? CORE_ERR_OK : CORE_ERR_REVOKED;
+    if (charter_is_public(charter))
+        return certificate_key_is_steward(&out->key, charter, revoked) ? CORE_ERR_OK : CORE_ERR_REVOKED;
     if (certificate_enrolment(out, &enrolment)) return verify_enrolled(out, charter, revoked);
     err = verify_signer(&out->issuer, out->issuer_certificate, charter, revoked, now_s);
     if (err) return err;
     const bool counts =
         !revocations_took_role(revoked, &out->issuer) || has(revoked->stay, revoked->stay_count, &out->key);
     return counts ? CORE_ERR_OK : CORE_ERR_REVOKED;
+}
+
+enum core_err certificate_verify_own(struct slice bytes, const struct charter *charter, uint64_t now_s,
+                                     struct certificate *out)
+{
+    if (charter_is_public(charter)) return verify_one(bytes, charter, NULL, now_s, out);
+    return certificate_verify(bytes, charter, NULL, now_s, out);
 }
 
 // ---- revocations ----

@@ -105,6 +105,12 @@ CORE_MUST_USE enum core_err certificate_issue_own(const struct charter *charter,
 // Verifies a guest's certificate, which certificate_verify refuses, since a guest is no member. Errors as above.
 CORE_MUST_USE enum core_err certificate_verify_guest(struct slice bytes, const struct charter *charter,
                                                      struct certificate *out);
+// Verifies a home's own certificate by the charter alone: a member's, a guest's, or a steward's whatever the roster.
+CORE_MUST_USE enum core_err certificate_verify_own(struct slice bytes, const struct charter *charter, uint64_t now_s,
+                                                   struct certificate *out);
+// Is the key a present steward's, under a public charter? `revoked` may be NULL.
+bool certificate_key_is_steward(const struct core_id *key, const struct charter *charter,
+                                const struct revocations *revoked);
 // Verifies the certificate of an enrolment key, whatever its dates. Errors as above.
 CORE_MUST_USE enum core_err certificate_verify_enrolment(struct slice bytes, const struct charter *charter,
                                                          struct certificate *out);

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "node/control/verbs_public.h"
 #include "node/control/verbs_store.h"
 #include "node/driver.h"
 #include "node/home/self.h"
@@ -93,7 +94,7 @@ void verbs_handle(void *context, struct session *s, const char *verb)
         session_fail(s, CORE_ERR_REFUSED, "use torch.distributed", "a rank reaches only its own job's groups");
         return;
     }
-    if (!admit(p, s, verb)) return;
+    if (verbs_public_refuse(p->self, s, verb) || !admit(p, s, verb)) return;
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
         if (strcmp(verbs[i].name, verb)) continue;
         verbs[i].handle(p, s);

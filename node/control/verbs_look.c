@@ -123,6 +123,7 @@ static json_t *addresses_json(struct slice encoded)
 static const char *role_text(const struct work_parts *p, const struct certificate *c)
 {
     const uint32_t roles = certificate_roles(c, &p->self->revoked);
+    if (roles & (ROLE_STEWARD | ROLE_GUEST)) return roles & ROLE_GUEST ? "guest" : "steward";
     return roles & ROLE_FOUNDER ? "founder" : roles & ROLE_SPONSOR ? "sponsor" : "member";
 }
 
@@ -192,6 +193,14 @@ static void set_ephemeral(json_t *o, const struct work_parts *p)
     json_object_set_new(o, "objects_to_copy", json_integer(coming));
 }
 
+// Null in a private mesh.
+static json_t *public_links_json(const struct work_parts *p, const struct links_stats *stats)
+{
+    if (!charter_is_public(&p->self->charter)) return json_null();
+    return json_pack("{s:i, s:i, s:i}", "stewards", (int)p->self->revoked.roster.count, "stewards_linked",
+                     (int)steward_links_up(p->network), "guests_linked", (int)stats->guests);
+}
+
 void verb_status(const struct work_parts *p, struct session *s)
 {
     bool healthy;
@@ -256,6 +265,7 @@ void verb_status(const struct work_parts *p, struct session *s)
     json_object_set_new(o, "refused_by", refused_json(p->network, &stats));
     json_object_set_new(o, "dropped", dropped_json(p->network, &stats));
     json_object_set_new(o, "links", links_json(&stats));
+    json_object_set_new(o, "public_links", public_links_json(p, &stats));
     json_object_set_new(o, "gossip", gossip_json(p->protocol->peer));
     json_object_set_new(o, "process", process_json());
     json_object_set_new(o, "disk", json_string(p->rt->disk.full ? "full" : "ok"));

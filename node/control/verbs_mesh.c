@@ -10,6 +10,7 @@
 #include "node/control/digits.h"
 #include "node/control/names.h"
 #include "node/control/verbs.h"
+#include "node/control/verbs_public.h"
 #include "node/net/discovery.h"
 #include "node/inviters.h"
 #include "node/own_certificate.h"
@@ -228,6 +229,7 @@ static void invite_revoke(const struct work_parts *p, struct session *s)
 void verb_invite(const struct work_parts *p, struct session *s)
 {
     const char *action = session_text(s, "action");
+    if (verbs_public_invite(p->self, s)) return;
     if (!action || strcmp(action, "create") == 0)
         invite_create(p, s);
     else if (strcmp(action, "ls") == 0)

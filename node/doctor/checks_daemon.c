@@ -58,13 +58,23 @@ static enum checks_internet internet(const struct work_parts *p, const struct ch
     return n->heard_ms && p->rt->now_ms - n->heard_ms < newest_ms ? INTERNET_ANSWERS : INTERNET_NOT_ASKED;
 }
 
+static void stewards_of_guest(const struct work_parts *p, struct checks *c)
+{
+    const uint32_t linked = steward_links_up(p->network);
+    if (!linked && p->rt->now_ms >= p->self->started_ms + MEET_MS)
+        checks_add(c, TROUBLE_MESH_NOBODY, NULL, NULL);
+    else if (!checks_has(c, CHECK_MESH))
+        checks_pass(c, CHECK_MESH, "%u of %u stewards are linked", linked, p->self->revoked.roster.count);
+}
+
 static void members(const struct work_parts *p, struct checks *c)
 {
     const struct gossip *g = peer_gossip(p->protocol->peer);
     uint32_t total = gossip_member_count(g);
     struct checks_member *list = calloc(total + 1, sizeof *list);
-    struct checks_members_facts facts = {
-        .members = list, .sponsor_unmet = !id_is_zero(&p->self->sponsor), .up_ms = p->rt->now_ms - p->self->started_ms};
+    struct checks_members_facts facts = {.members = list,
+                                         .sponsor_unmet = !id_is_zero(&p->self->sponsor) || self_is_steward(p->self),
+                                         .up_ms = p->rt->now_ms - p->self->started_ms};
     if (!list) return;
     for (uint32_t i = 0; i < total; i++) {
         struct gossip_member m;
@@ -222,7 +232,7 @@ void checks_of_node(const struct work_parts *p, struct checks *c)
     dials(p, c);
     checks_releases(c, p->protocol->peer);
     checks_alone(p, c);
-    members(p, c);
+    (self_is_guest(p->self) ? stewards_of_guest : members)(p, c);
     json_t *words = borrowers_of_programs(p->borrowers);
     borrowers_check(p->borrowers, words, c);
     json_decref(words);

@@ -65,7 +65,7 @@ static void read_certificate(const struct home *h, const struct core_key *key, s
     f->certificate = home_read(h, "certificate", CERTIFICATE_MAX, &bytes, &size);
     if (!f->certificate) {
         f->certificate_decoded = certificate_decode((struct slice){bytes, size}, &own) == CORE_ERR_OK;
-        f->certificate = certificate_verify((struct slice){bytes, size}, &charter, NULL, f->now_s, &own);
+        f->certificate = certificate_verify_own((struct slice){bytes, size}, &charter, f->now_s, &own);
     }
     if (f->certificate_decoded) {
         f->issued_s = own.issued_s;

@@ -14,6 +14,21 @@
 #include "node/runtime.h"
 #include "sched/rest.h"
 
+static enum core_err read_roster(struct self *self, const struct home *home, struct node_failure *why)
+{
+    if (!charter_is_public(&self->charter)) return CORE_ERR_OK;
+    enum core_err err = CORE_ERR_OK;
+    if (home_has(home, "roster"))
+        err = home_read(home, "roster", ROSTER_HISTORY_MAX, &self->roster_history, &self->roster_history_size);
+    const struct slice history = {self->roster_history, self->roster_history_size};
+    if (!err) err = roster_build(&self->revoked.roster, &self->charter, history);
+    if (err) return node_fail(why, err, "cannot read the roster of stewards", "copy HOME/roster from a steward's home");
+    if (self_is_guest(self) || roster_has(&self->revoked.roster, &self->key.id)) return CORE_ERR_OK;
+    node_failure_set(why, "to train as a guest, run `mycel join LINK` with another --home",
+                     "this peer is no steward any more: a quorum of stewards has replaced it");
+    return CORE_ERR_REVOKED;
+}
+
 static enum core_err open_home(struct self *self, struct home *home, struct node_failure *why)
 {
     enum core_err err = home_open(home, self->options->home);
@@ -44,6 +59,13 @@ static enum core_err open_home(struct self *self, struct home *home, struct node
     }
     if (err)
         return node_fail(why, err, "cannot read the key", "restore it from a backup, or join again with a new home");
+    if (home_has(home, "card") && !home_has(home, "charter")) {
+        node_failure_set(why,
+                         "found the mesh by `mycel init NAME --public --with CARD ..` with all stewards' cards; to "
+                         "replace a steward, run `mycel join LINK` after the vote",
+                         "%s has a steward's card, but no mesh yet", self->options->home);
+        return CORE_ERR_NOT_FOUND;
+    }
     uint8_t *bytes;
     size_t size;
     err = home_read(home, "charter", CHARTER_MAX, &bytes, &size);
@@ -54,8 +76,8 @@ static enum core_err open_home(struct self *self, struct home *home, struct node
                          "restore it from a backup, or join again with a new home");
     err = home_read(home, "certificate", CERTIFICATE_MAX, &self->certificate, &self->certificate_size);
     if (!err)
-        err = certificate_verify((struct slice){self->certificate, self->certificate_size}, &self->charter, NULL,
-                                 node_wall_s(), &self->own);
+        err = certificate_verify_own((struct slice){self->certificate, self->certificate_size}, &self->charter,
+                                     node_wall_s(), &self->own);
     if (!err && !id_equal(&self->own.key, &self->key.id)) err = CORE_ERR_VERIFY_FAILED;
     if (err)
         return node_fail(why, err, "this peer's certificate is invalid",
@@ -212,6 +234,7 @@ enum core_err self_open(struct self *self, struct home *home, struct node_failur
 {
     check(self->options);
     enum core_err err = open_home(self, home, why);
+    if (!err) err = read_roster(self, home, why);
     if (!err) err = set_ephemeral(self, home, why);
     if (!err) err = set_site(self, home, why);
     if (!err) err = set_rest(self, home, why);
@@ -242,6 +265,7 @@ void self_close(struct self *self)
 {
     free(self->certificate);
     free(self->rotation);
+    free(self->roster_history);
     identity_forget(&self->key, sizeof self->key);
 }
 

@@ -26,6 +26,8 @@ struct self {
     struct revocations revoked;
     uint8_t *rotation;  // a cluster's latest (mesh/identity/rotation.h), encoded; NULL: none
     size_t rotation_size;
+    uint8_t *roster_history;  // a public mesh's replacements, as in HOME/roster (mesh/identity/roster.h); NULL: none
+    size_t roster_history_size;
     struct invitations invitations;
     struct core_hash host;
     uint64_t incarnation, saved_incarnation;

@@ -111,7 +111,7 @@ bool setup_read_member(const char *path, struct charter *charter, struct certifi
         home_has(&home, "key") && home_read(&home, "charter", CHARTER_MAX, &bytes[0], &size[0]) == CORE_ERR_OK &&
         home_read(&home, "certificate", CERTIFICATE_MAX, &bytes[1], &size[1]) == CORE_ERR_OK &&
         charter_decode((struct slice){bytes[0], size[0]}, charter) == CORE_ERR_OK &&
-        certificate_verify((struct slice){bytes[1], size[1]}, charter, NULL, (uint64_t)time(NULL), own) == CORE_ERR_OK;
+        certificate_verify_own((struct slice){bytes[1], size[1]}, charter, (uint64_t)time(NULL), own) == CORE_ERR_OK;
     if (member) {
         *created = (struct node_created){.mesh = charter->id, .id = own->key, .before = true};
         created->runs = home_holder(path) > 0;
@@ -188,15 +188,9 @@ enum core_err node_init(const struct node_init_options *o, struct node_created *
     return err;
 }
 
-struct join_report {
-    const struct node_join_options *options;
-    uint32_t tried;
-    bool again;  // the failures were reported by an earlier attempt
-};
-
-static void report(void *context, const char *address, enum core_err err, const char *text)
+static void report_address(void *context, const char *address, enum core_err err, const char *text)
 {
-    struct join_report *r = context;
+    struct setup_report *r = context;
     r->tried++;
     if (!r->options->progress || (err && r->again)) return;
     char line[512];
@@ -387,16 +381,19 @@ static void explain_failure(struct node_failure *why, enum core_err err, const s
                      result->why[0] ? result->why : core_error_text(err), cause);
 }
 
-// Tries again while the sponsor does not answer; a refusal is final.
-static enum core_err ask_sponsor(struct admission_order *order, uint64_t wait_s, struct admission_result *result)
+enum core_err setup_ask(struct admission_order *order, struct setup_report *r, struct admission_result *result)
 {
-    struct join_report *r = order->context;
-    const uint64_t end_ms = node_clock_ms() + wait_s * 1000;
+    const uint64_t end_ms = node_clock_ms() + r->options->wait_s * 1000;
+    order->timeout_ms = (int)(r->options->timeout_ms ? r->options->timeout_ms : JOIN_TIMEOUT_MS);
+    order->report = report_address;
+    order->context = r;
     for (;; r->again = true, r->tried = 0) {
         const enum core_err err = admission_join(order, result);
         const uint64_t now_ms = node_clock_ms();
         if ((err != CORE_ERR_UNREACHABLE && err != CORE_ERR_TIMED_OUT) || now_ms >= end_ms) return err;
-        if (!r->again && r->options->progress) r->options->progress(r->options->context, "Waiting for the sponsor.");
+        if (!r->again && r->options->progress)
+            r->options->progress(r->options->context,
+                                 order->stewards ? "Waiting for a steward." : "Waiting for the sponsor.");
         if (end_ms - now_ms + JOIN_LAST_MS < (uint64_t)order->timeout_ms)
             order->timeout_ms = (int)(end_ms - now_ms + JOIN_LAST_MS);
         nanosleep(&(struct timespec){.tv_sec = JOIN_AGAIN_S}, NULL);
@@ -432,11 +429,9 @@ enum core_err node_join(const struct node_join_options *o, struct node_created *
     }
     struct core_key key = sign_key_random();
     static struct admission_result result;
-    struct join_report context = {.options = o};
-    int timeout_ms = (int)(o->timeout_ms ? o->timeout_ms : JOIN_TIMEOUT_MS);
-    struct admission_order order = {
-        .token = &token, .key = &key, .name = s.name, .timeout_ms = timeout_ms, .report = report, .context = &context};
-    err = ask_sponsor(&order, o->wait_s, &result);
+    struct setup_report context = {.options = o};
+    struct admission_order order = {.token = &token, .key = &key, .name = s.name};
+    err = setup_ask(&order, &context, &result);
     if (seems_over && (err == CORE_ERR_REFUSED || err == CORE_ERR_UNREACHABLE || err == CORE_ERR_TIMED_OUT)) {
         err = CORE_ERR_EXPIRED;
         snprintf(result.why, sizeof result.why, "%s", reason);

@@ -110,6 +110,9 @@ static enum core_err list_addresses(struct discovery *d, struct address_list *li
     const enum core_err unread = own_addresses_read(&d->own, d->self);
     const enum core_err err = advertised(d, list, why);
     if (err) return err;
+    const struct roster_steward *steward = roster_find(&d->self->revoked.roster, &d->self->key.id);
+    for (uint32_t i = 0; steward && i < steward->addresses.count; i++)
+        (void)!address_list_add(list, &steward->addresses.items[i]);
     const bool by_hand = list->count > 0;
     mapped_address(d, list);
     d->advertises_own = !by_hand && address_is_any(&d->listen);
@@ -135,6 +138,7 @@ enum core_err discovery_addresses(struct discovery *d, struct node_failure *why)
 {
     struct address_list list = {0};
     uint8_t bytes[ADDRESS_LIST_BYTES];
+    if (self_is_guest(d->self)) return CORE_ERR_OK;  // it has none
     const enum core_err err = list_addresses(d, &list, why);
     if (err) return err;
     size_t size;
@@ -321,7 +325,9 @@ bool discovery_is_own(const struct discovery *d, const struct address *a)
 
 static void lan_begin(struct discovery *d)
 {
-    if (d->self->options->no_lan)
+    if (charter_is_public(&d->self->charter))
+        d->lan_why = "the mesh is public";
+    else if (d->self->options->no_lan)
         d->lan_why = "--no-lan";
     else if (address_is_loopback(&d->listen))
         d->lan_why = "it listens on loopback only";

@@ -24,6 +24,18 @@ uint32_t node_links_most(void)
     return most < NODE_LINKS_MAX ? (uint32_t)most : NODE_LINKS_MAX;
 }
 
+uint32_t node_guests_most(void)
+{
+    enum { FILES_A_GUEST = 2 };  // its two channels; half of the files stay for other work
+    const uint64_t most = open_files_limit() / 2 / FILES_A_GUEST;
+    return most < NODE_GUESTS_MAX ? (uint32_t)most : NODE_GUESTS_MAX;
+}
+
+bool node_link_block(const struct network *net, const struct core_id *id, uint8_t out[ADDRESS_BLOCK_SIZE])
+{
+    return links_guest_block(net->links, id, out);
+}
+
 struct node_link *node_link_find(struct network *net, const struct core_id *id)
 {
     for (uint32_t i = 0; i < net->link_count; i++)
@@ -88,7 +100,10 @@ void node_strike(struct network *net, const struct core_id *id, enum message_typ
                EV_TEXT("why", core_error_name(err)));
     struct node_link *link = node_link_find(net, id);
     if (err != CORE_ERR_MALFORMED && err != CORE_ERR_BAD_SIGNATURE && err != CORE_ERR_VERIFY_FAILED) return;
-    if (link && ++link->strikes >= NODE_STRIKES_MAX) links_ban(net->links, id, STRIKE_BAN_MS);
+    uint8_t block[ADDRESS_BLOCK_SIZE];
+    // A guest has only one strike.
+    if (link ? ++link->strikes >= NODE_STRIKES_MAX : node_link_block(net, id, block))
+        links_ban(net->links, id, STRIKE_BAN_MS);
 }
 
 void node_link_give_up(struct network *net, const struct core_id *id)
@@ -161,5 +176,7 @@ void node_links_tick(struct network *net)
     give_up_stalled(net);
     find_mesh(net);
     send_queue_tick(net);
-    links_admit_open(net->links, invitations_open(&net->self->invitations, node_wall_s()));
+    steward_links_second(net);
+    links_admit_open(net->links,
+                     self_is_steward(net->self) || invitations_open(&net->self->invitations, node_wall_s()));
 }

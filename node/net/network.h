@@ -10,8 +10,10 @@
 #include "mesh/links.h"
 #include "node/net/dial_history.h"
 #include "node/net/send_queue.h"
+#include "node/net/steward_links.h"
 
 enum { NODE_LINKS_MAX = 1024, NODE_STRIKES_MAX = 16, NODE_TYPES = 128, NODE_MISSED = 32 };
+enum { NODE_GUESTS_MAX = 8192 };  // links of guests on a steward, which have no `struct node_link`
 // Messages sent within this time before a link went down may not have arrived. An idle link stays longer than that.
 enum { NODE_LOST_MS = 9000 };
 
@@ -69,6 +71,7 @@ struct network {
     uint32_t link_count;
     uint64_t linked_ms;  // when the last link ended; 0: there was none
     struct send_queue outbound;
+    struct steward_links stewards;
     struct sum_traffic *sum_traffic;  // node/net/sum_traffic.h
     struct dial_history dials;
     struct {
@@ -96,6 +99,7 @@ struct network {
 CORE_MUST_USE enum core_err node_links_open(struct network *net);
 // The number of links that this process's limit of open files allows.
 uint32_t node_links_most(void);
+uint32_t node_guests_most(void);  // the same for a steward's guests
 // As links_options.needs.
 bool node_link_is_needed(struct network *net, const struct core_id *id, bool is_pressed);
 // Handles a link that has come up or gone down.
@@ -103,7 +107,7 @@ void node_link_note(struct network *net, const struct link_event *e);
 void node_link_forget(struct network *net, const struct core_id *id);
 struct node_link *node_link_find(struct network *net, const struct core_id *id);
 // The address block of a linked guest, on a steward (mesh/address_block.h). False: it has no link.
-bool node_link_block(const struct network *net, const struct core_id *id, uint8_t out[32]);
+bool node_link_block(const struct network *net, const struct core_id *id, uint8_t out[ADDRESS_BLOCK_SIZE]);
 bool node_linked(const struct network *net);  // to any peer
 // Ends the work with a peer that doesn't answer. A pinned link stays up for its job, and any other is closed.
 void node_link_give_up(struct network *net, const struct core_id *id);

@@ -97,7 +97,8 @@ static enum core_err send_linked(struct network *net, const struct core_id *to, 
 static void send_now(struct network *net, const struct core_id *to, const struct message *m)
 {
     enum core_err err = send_linked(net, to, m);
-    if (err && err != CORE_ERR_UNREACHABLE)
+    // REFUSED: a public mesh doesn't allow the message, and its peers do without the part that sent it.
+    if (err && err != CORE_ERR_UNREACHABLE && err != CORE_ERR_REFUSED)
         event_emit(&net->rt->events, "link.not_sent", EV_ID("peer", to), EV_TEXT("type", message_info(m->type)->name),
                    EV_TEXT("why", core_error_name(err)));
 }
@@ -170,6 +171,13 @@ static bool keep(struct network *net, const struct core_id *to, const struct mes
     return true;
 }
 
+// In a public mesh a message makes only a steward dial, and only another steward.
+static bool may_dial(const struct network *net, const struct core_id *peer)
+{
+    const struct self *self = net->self;
+    return !charter_is_public(&self->charter) || (self_is_steward(self) && roster_has(&self->revoked.roster, peer));
+}
+
 void send_queue_send(struct network *net, const struct core_id *to, const struct message *m)
 {
     runtime_on_loop(net->rt);
@@ -180,6 +188,7 @@ void send_queue_send(struct network *net, const struct core_id *to, const struct
         send_now(net, to, m);
         return;
     }
+    if (!may_dial(net, to)) return;
     if (failed_lately(net, to) || !send_queue_dial(net, to, (struct slice){0}) || !keep(net, to, m))
         send_queue_miss(&net->outbound, to);
 }
@@ -285,6 +294,7 @@ static size_t order_addresses(const struct network *net, const struct core_id *p
 bool send_queue_dial(struct network *net, const struct core_id *peer, struct slice addresses)
 {
     struct link_stats link;
+    if (!may_dial(net, peer)) return false;
     if (links_stats_of(net->links, peer, &link) && !link.up_since_ms) return true;  // it is being dialled
     struct gossip_member member;
     bool known = gossip_member_find(peer_gossip(net->protocol->peer), peer, &member);
@@ -293,8 +303,8 @@ bool send_queue_dial(struct network *net, const struct core_id *peer, struct sli
     bool same_host = !known || hash_equal(&member.host, &net->self->host);
     size_t size = order_addresses(net, peer, addresses, same_host, ordered);
     struct links_relay ways[LINKS_RELAYS_MAX];
-    bool before;
-    const uint32_t count = net->ways(net, peer, ways, &before);
+    bool before = false;
+    const uint32_t count = charter_is_public(&net->self->charter) ? 0 : net->ways(net, peer, ways, &before);
     if (size == 0 && count == 0) return false;
     enum core_err err = links_dial_by(net->links, peer, (struct slice){ordered, size}, ways, count, before);
     return err == CORE_ERR_OK || err == CORE_ERR_EXISTS;

@@ -124,7 +124,9 @@ static void say_done(struct worker_job *job)
         inventories_written(&k->inventories, b.bytes, k->rt->now_ms);
         if (k->inventories.silent) continue;
         enum core_err err = peer_cast(k->protocol->peer, TOPIC_INVENTORY, b.bytes, k->rt->now_ms, &k->protocol->out);
-        if (err) event_emit(&k->rt->events, "problem.store", EV_TEXT("why", core_error_name(err)));
+        // A public mesh refuses the topic, so each of its peers keeps its own objects.
+        if (err && err != CORE_ERR_REFUSED)
+            event_emit(&k->rt->events, "problem.store", EV_TEXT("why", core_error_name(err)));
     }
     free(j);
     measure_room(k);  // copies have begun since the batches were written

@@ -33,9 +33,9 @@ struct council_item {
     // malloc'd: the body of a COUNCIL_SIGNS statement for this peer, once it has arrived
     struct slice paper;
     // ---- in a public council ----
-    bool is_misfit;       // START: the run is another mesh's, or its stewards weren't the seats at the opening
+    bool is_misfit;        // START: the run is another mesh's, or its stewards weren't the seats at the opening
     struct core_hash run;  // START
-    uint64_t signers;     // REPLACE: the set of voters that have sent a signature; nobody has checked these
+    uint64_t signers;      // REPLACE: the set of voters that have sent a signature; nobody has checked these
     struct core_sig signatures[COUNCIL_FOUNDERS_MAX];
 };
 

@@ -105,7 +105,8 @@ static const struct command commands[] = {
      "Creates the mesh's charter, and this peer's key and certificate, in the home. Then 'mycel up' starts the "
      "peer, and 'mycel invite' lets others in. --fault-model byzantine tolerates lies by fewer than a third of a "
      "run's members. For that, each member sends its update to all others and sums all updates itself, so models "
-     "must be small.",
+     "must be small.\n"
+     "A public mesh has 4 to 16 stewards. Each prints its card by --public, and repeats the command with all cards.",
      command_init},
     {"up", NULL, "", 0, 0, false, FLAGS(up_flags), "run this peer",
      "The peer returns to its mesh and its runs, also after a crash. Ctrl-C stops it and tells the others. It "
@@ -125,7 +126,8 @@ static const struct command commands[] = {
      "Tries every address in the token and reports each result. With - the token is read from standard input, so "
      "it stays out of the shell's history. Later, start the peer by 'mycel up'. You can also repeat this command, "
      "for example with another --listen, and need no new token. A member that has lost the others, since their "
-     "addresses changed, finds them by a new token or by --sponsor, also while its peer runs.",
+     "addresses changed, finds them by a new token or by --sponsor, also while its peer runs. With a public mesh's "
+     "link in place of a token, the peer becomes a guest, which only trains.",
      command_join},
     {"rename", NULL, "NAME", 1, 1, false, FLAGS(rename_flags), "give this peer another name",
      "The peer may be running. It keeps its key, and so its role, its data and what others have permitted it. Names "

@@ -99,6 +99,9 @@ static const struct flag init_flags[] = {
     {"fault-model", 0, FLAG_CHOICE, "trusted|byzantine", "whether members may lie (trusted: no)", false},
     {"no-heirs", 0, FLAG_SWITCH, NULL, "appoint no heirs (the first three members)", false},
     {"name", 0, FLAG_TEXT, "NAME", "name of this peer (the host's)", false},
+    {"public", 0, FLAG_SWITCH, NULL, "be a steward of a public mesh: print your card", false},
+    {"with", 0, FLAG_TEXT, "CARD|FILE", "found it with these stewards' cards; repeatable", true},
+    {"advertise", 0, FLAG_DIALLED, "HOST:PORT", "address for a steward's card; repeatable", true},
 };
 
 static const struct flag up_flags[] = {
@@ -171,6 +174,7 @@ static const struct flag invite_flags[] = {
     {"role", 0, FLAG_CHOICE, "member|sponsor", "role of the new peers; sponsors may invite (member)", false},
     {"mine", 0, FLAG_SWITCH, NULL, "the new peer is a machine of yours, too", false},
     {"ephemeral", 0, FLAG_SWITCH, NULL, "the new peers belong to batch jobs or containers", false},
+    {"public", 0, FLAG_SWITCH, NULL, "print a public mesh's link for guests", false},
 };
 
 static const struct flag forget_flags[] = {

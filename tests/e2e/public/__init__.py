@@ -1,0 +1,1 @@
+"""Cases about public meshes: their stewards, guests and runs."""

@@ -1,0 +1,92 @@
+"""The founding of a public mesh, its link, and what a guest's peer does and refuses."""
+import subprocess
+
+from harness import World, case, equal, expect, until
+from support.public_mesh import await_stewards, card, found, guest, link_of, links, with_cards
+
+COVERS = ("mesh/identity", "mesh/links_guests.c", "node/home/public_home.c", "node/home/public_join.c", "node/net/steward_links.c",
+          "node/control/verbs_public.c", "tools/public_mesh.c")
+MAIN_CASES = ("stewards_found_a_public_mesh_and_a_guest_joins",)
+GATE_CASES = ("founding_a_public_mesh_explains_its_errors",)
+
+
+def says(result, text: str) -> None:
+    expect(text in " ".join(result.err.split()), f"{text!r} in: {result.err}")
+
+
+@case
+def stewards_found_a_public_mesh_and_a_guest_joins(world: World) -> None:
+    """Four stewards get one mesh and one link. A guest joins through the only one that runs, finds the others later, and is no member."""
+    stewards, cards = map(list, zip(*(card(world, f"s{k}") for k in range(1, 5)), strict=True))
+    orders = [with_cards(cards), with_cards(cards[::-1]), with_cards(cards[:2] + cards[3:]), ["--with", world.file("cards", "\n".join(cards))]]
+    meshes = {peer.json("init", "commons", "--public", *order)["mesh"] for peer, order in zip(stewards, orders, strict=True)}
+    equal(len(meshes), 1, "mesh ids")
+    stewards[0].up("--cpus", "1")
+    link = link_of(stewards[0])
+    visitor = world.peer("guest")
+    says(visitor.run("join", link, "--detach", "--cpus", "1"), "stewards see this machine's address")
+    for peer in stewards[1:]:
+        peer.up("--cpus", "1")
+    await_stewards(stewards)
+    equal({link_of(peer) for peer in stewards}, {link}, "the stewards' links")
+    until(lambda: links(visitor)["stewards_linked"] == 4, "the guest links to all stewards")
+    status = visitor.json("status")
+    equal((status["role"], status["name"], status["port"]), ("guest", f"guest-{status['id'][:6]}", 0), "the guest")
+    equal((status["mesh"], status["problems"]), (meshes.pop(), []), "its mesh and its problems")
+    for peer in stewards:
+        equal(links(peer)["guests_linked"], 1, "a steward's guests")
+        equal(sorted(peer.states()), ["s1", "s2", "s3", "s4"], "the members")
+        equal(peer.json("status")["refused"], 0, "messages that a steward refused")
+        expect(status["id"][:8] not in peer.log(), "the guest is in a steward's log")
+    says(stewards[0].run("invite", status=2), "`mycel invite --public`")
+    says(stewards[0].run("store", "put", world.path("cards"), status=None), "a public mesh stores only")
+    says(visitor.run("invite", "--public", status=None), "a guest invites nobody")
+    says(visitor.run("task", "run", "--", "true", status=None), "a public mesh runs no tasks")
+    visitor.run("leave")
+    until(lambda: links(stewards[0])["guests_linked"] == 0, "the guest's link ends")
+
+
+@case
+def founding_a_public_mesh_explains_its_errors(world: World) -> None:
+    """Too few, foreign, damaged and repeated cards found nothing, and a home without a mesh doesn't start."""
+    (peer, own), *others = (card(world, f"s{k}") for k in range(1, 5))
+    cards = [text for _, text in others]
+    middle = len(cards[0]) // 2
+    damaged = cards[0][:middle] + ("a" if cards[0][middle] != "a" else "b") + cards[0][middle + 1:]
+    for given, cause in ((cards[:2], "4 to 16 stewards, not 3"),
+                         ([*cards, card(world, "s5", mesh="other")[1]], "the card of s5 is for the mesh 'other'"),
+                         ([*cards[1:], damaged], "card 3 of --with: the card is corrupt"),
+                         ([cards[0][:-9], *cards[1:]], "card 1 of --with: the card is truncated"),
+                         ([*cards, cards[1]], "two cards have the key of s3"),
+                         (["nothing"], "is no card")):
+        result = peer.run("init", "commons", "--public", *with_cards(given), status=None)
+        expect(result.status != 0, f"it founded a mesh in spite of: {cause}")
+        says(result, cause)
+    says(peer.run("up", "--detach", status=None), "has a steward's card, but no mesh yet")
+    equal(peer.json("init", "commons", "--public")["card"], own, "the card, asked for again")
+    says(peer.run("init", "commons", "--public", "--name", "other", status=None), "with another --name")
+    says(world.peer("new").run("init", "commons", "--public", *with_cards([own, *cards]), status=None), "had no card yet")
+    says(world.founder().run("invite", "--public", status=2), "this mesh is private")
+
+
+@case
+def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
+    """It has no listening socket, its doctor is content, it redials a restarted steward, and a home with a card isn't made a guest."""
+    stewards = found(world)
+    link = link_of(stewards[0])
+    visitor = guest(world, link, "g1")
+    until(lambda: links(visitor)["stewards_linked"] == 4, "the guest links to all stewards")
+    listening = subprocess.run(["ss", "-Hltunp"], capture_output=True, text=True, check=True).stdout
+    expect(f"pid={stewards[0].pid()}," in listening and f"pid={visitor.pid()}," not in listening, listening)
+    for peer in (visitor, stewards[0]):
+        lines = [line for line in peer.json("doctor", status=None)["checks"] if line["check"] in ("mesh", "address", "certificate", "home")]
+        expect(lines and all(line["state"] in ("ok", "skip") for line in lines), f"doctor: {lines}")
+    stewards[1].kill()
+    until(lambda: links(visitor)["stewards_linked"] == 3, "the guest misses the steward")
+    stewards[1].up("--cpus", "1")
+    until(lambda: links(stewards[1])["guests_linked"] == 1, "the guest redials")
+    visitor.run("down")
+    says(visitor.run("join", link, "--detach", "--cpus", "1"), "Already a guest")
+    newcomer, _ = card(world, "s5")
+    says(newcomer.run("join", link, "--detach", status=None), "haven't voted it in")
+    says(world.peer("g2").run("join", link[:-20], status=None), "the link is truncated")
