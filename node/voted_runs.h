@@ -21,6 +21,11 @@ struct voted_runs {
     bool (*fits)(struct runs *runs, const char *text);
     // Finds the only such run; fails the session otherwise.
     bool (*find)(struct runs *runs, struct session *s, const char *text, struct core_hash *run);
+
+    // ---- the runs of a public mesh, which are of another kind ----
+    // The facts that voters need, with `name` (docs/reference/json.md). NULL: the description is invalid.
+    json_t *(*public_plan)(struct slice description);
+    uint64_t (*public_rounds)(const struct job *job);  // number of closed rounds that this peer has
 };
 
 #endif

@@ -28,6 +28,7 @@ static void join_names(const json_t *list, const char *vote, const char *otherwi
 void proposal_what(const json_t *p, char out[PROPOSAL_WHAT_SIZE])
 {
     const char *act = field_text(p, "act", ""), *name = field_text(p, "name", "");
+    const json_t *joins = json_object_get(p, "joins");
     if (strcmp(act, "adopt") == 0)
         snprintf(out, PROPOSAL_WHAT_SIZE, "adopt %.8s as %s", field_text(p, "object", ""), name);
     else if (strcmp(act, "drop") == 0)
@@ -45,6 +46,15 @@ void proposal_what(const json_t *p, char out[PROPOSAL_WHAT_SIZE])
     else if (strcmp(act, "trust") == 0)
         snprintf(out, PROPOSAL_WHAT_SIZE, "%s what is decided about members",
                  json_is_true(json_object_get(p, "signs")) ? "sign" : "sign no longer");
+    else if (strcmp(act, "honest") == 0)
+        snprintf(out, PROPOSAL_WHAT_SIZE, "count on %.0f honest guests in run %.8s%s%s", field_number(p, "honest", 0),
+                 field_text(p, "run", ""), *name ? " " : "", name);
+    else if (strcmp(act, "back") == 0)
+        snprintf(out, PROPOSAL_WHAT_SIZE, "go back to before round %.0f of run %.8s%s%s", field_number(p, "round", 0),
+                 field_text(p, "run", ""), *name ? " " : "", name);
+    else if (strcmp(act, "replace") == 0)
+        snprintf(out, PROPOSAL_WHAT_SIZE, "replace steward %s (%.8s) by %s (%.8s)", name, field_text(p, "member", ""),
+                 field_text(joins, "name", ""), field_text(joins, "id", ""));
     else if (strcmp(act, "change") == 0)
         snprintf(out, PROPOSAL_WHAT_SIZE, "let run %.8s go on with other settings%s%s", field_text(p, "run", ""),
                  *name ? ", as " : "", name);
@@ -60,6 +70,23 @@ __attribute__((format(printf, 1, 2))) static void print_more(const char *format,
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     output_wrapped(stdout, INDENT, "          ", text);
+}
+
+// The details that stewards must know before they vote.
+static void print_public(const json_t *p)
+{
+    const json_t *plan = json_object_get(p, "plan");
+    char addresses[VOTERS_SIZE];
+    if (plan) {
+        print_more("model: %s, %.0f parameters", field_text(plan, "model", "?"), field_number(plan, "parameters", 0));
+        print_more("data: %s", field_text(plan, "data", "?"));
+        print_more("%.0f rounds of %.0f units, counting on %.0f honest guests", field_number(plan, "rounds", 0),
+                   field_number(plan, "units", 0), field_number(plan, "honest", 0));
+        print_more("chance of a wrong unit in a round: at most %.2g", field_number(plan, "wrong_chance", 0));
+    }
+    join_names(json_object_get(json_object_get(p, "joins"), "addresses"), NULL, "", addresses);
+    if (*addresses) print_more("the newcomer is at %s", addresses);
+    if (field_text(p, "fault", NULL)) print_more("it can't be carried out: %s", field_text(p, "fault", ""));
 }
 
 static void print_one(const json_t *p, const struct output *out)
@@ -78,10 +105,15 @@ static void print_one(const json_t *p, const struct output *out)
     join_names(json_object_get(p, "leave"), NULL, "", no);
     if (*yes) print_more("it invited, and they stay: %s", yes);
     if (*no) print_more("it invited, and they leave: %s", no);
+    print_public(p);
     print_more("by %s, until %s", field_text(p, "by", "?"), field_text(p, "closes", "?"));
     join_names(voters, "yes", "-", yes);
     join_names(voters, "no", "-", no);
-    if (json_array_size(voters)) print_more("yes: %s; no: %s; %zu may vote", yes, no, json_array_size(voters));
+    if (json_object_get(p, "needs"))
+        print_more("yes: %s; no: %s; it takes %.0f of %zu", yes, no, field_number(p, "needs", 0),
+                   json_array_size(voters));
+    else if (json_array_size(voters))
+        print_more("yes: %s; no: %s; %zu may vote", yes, no, json_array_size(voters));
     if (field_text(p, "waits_for", NULL))
         print_more("%sit waits for %s, who is away", strcmp(outcome, "open") == 0 ? "once adopted " : "",
                    field_text(p, "waits_for", ""));
@@ -146,6 +178,7 @@ int command_council_propose(struct call *call)
     const struct args *args = &call->args;
     json_t *answer, *fields = json_pack("{s:s, s:b}", "act", args->words[0], "anew", args_has(args, "anew"));
     if (args->word_count > 1) json_object_set_new(fields, "of", json_string(args->words[1]));
+    if (args->word_count > 2) json_object_set_new(fields, "to", json_string(args->words[2]));
     if (args_has(args, "name")) json_object_set_new(fields, "name", json_string(args_text(args, "name", "")));
     if (args_has(args, "role")) json_object_set_new(fields, "role", json_string(args_text(args, "role", "")));
     if (args_has(args, "for"))

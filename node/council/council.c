@@ -29,7 +29,7 @@ static enum ledger_fault_model model_of(const struct charter *charter)
 bool council_is_ours(const struct charter *charter, const struct council_spec *spec)
 {
     return hash_equal(&spec->mesh, &charter->id) && spec->model == model_of(charter) &&
-           spec->founder_count == charter->founder_count &&
+           spec->is_public == charter_is_public(charter) && spec->founder_count == charter->founder_count &&
            memcmp(spec->founders, charter->founders, spec->founder_count * sizeof spec->founders[0]) == 0;
 }
 
@@ -44,6 +44,7 @@ enum core_err council_begin(const struct council_part *c, bool anew, struct core
     const struct charter *charter = &c->self->charter;
     struct council_spec spec = {
         .mesh = charter->id, .model = model_of(charter), .turn = 1, .founder_count = charter->founder_count};
+    spec.is_public = charter_is_public(charter);
     memcpy(spec.founders, charter->founders, charter->founder_count * sizeof spec.founders[0]);
     if (now && !anew) {
         *run = now->run;
@@ -129,6 +130,10 @@ void council_tick(struct council_part *c)
 {
     const struct job *now = council_now(c);
     const struct council_item *item;
+    if (charter_is_public(&c->self->charter)) {
+        council_public_tick(c);
+        return;
+    }
     for (uint32_t i = 0; now && (item = council_at(now, i)); i++) {
         if (item->outcome != COUNCIL_ADOPTED) continue;
         const struct council_item *drop = item->what.act == COUNCIL_ADOPT ? council_dropped(now, item) : NULL;
@@ -186,18 +191,18 @@ static void about_what(const struct council_part *c, json_t *o, const struct cou
         about_run(c, o, p->description);
         json_object_set_new(o, "run", json_hash(&p->object));  // the new run is known once that one has ended
         break;
-    case COUNCIL_HONEST:
-    case COUNCIL_BACK:
     case COUNCIL_END: json_object_set_new(o, "run", json_hash(&p->object)); break;
     case COUNCIL_ADOPT: json_object_set_new(o, "object", json_hash(&p->object)); break;
     case COUNCIL_TAKE: about_invited(c, o, p); __attribute__((fallthrough));
     case COUNCIL_SHUT:
-    case COUNCIL_REPLACE:
     case COUNCIL_ROLE:
         json_object_set_new(o, "member", json_id(&p->member));
         json_object_set_new(o, "name", json_string(member_name(c->protocol->peer, &p->member, name)));
         break;
-    case COUNCIL_DROP: break;  // its name is added below
+    case COUNCIL_DROP:  // its name is added below
+    case COUNCIL_HONEST:
+    case COUNCIL_BACK:
+    case COUNCIL_REPLACE: break;  // council_public_about reports these three
     case COUNCIL_TRUST:
     case COUNCIL_ADMIT:
         json_object_set_new(o, p->act == COUNCIL_TRUST ? "signs" : "sponsor", json_boolean(p->on));
@@ -213,7 +218,7 @@ static json_t *voters_json(const struct council_part *c, const struct council_it
         char name[64];
         const char *vote = item->yes >> i & 1 ? "yes" : item->no >> i & 1 ? "no" : NULL;
         json_array_append_new(list, json_pack("{s:o, s:s, s:s?}", "id", json_id(&item->voters[i]), "name",
-                                              member_name(c->protocol->peer, &item->voters[i], name), "vote", vote));
+                                              council_member_name(c, &item->voters[i], name), "vote", vote));
     }
     return list;
 }
@@ -221,15 +226,19 @@ static json_t *voters_json(const struct council_part *c, const struct council_it
 json_t *council_item_json(const struct council_part *c, const struct council_item *item)
 {
     static const char *const acts[] = {
-        [COUNCIL_START] = "start",  [COUNCIL_END] = "end",       [COUNCIL_ADOPT] = "adopt",
-        [COUNCIL_TRUST] = "trust",  [COUNCIL_SHUT] = "shut-out", [COUNCIL_ADMIT] = "admit",
-        [COUNCIL_ROLE] = "sponsor", [COUNCIL_CHANGE] = "change", [COUNCIL_TAKE] = "unsponsor",
-        [COUNCIL_DROP] = "drop"};
+        [COUNCIL_START] = "start",    [COUNCIL_END] = "end",       [COUNCIL_ADOPT] = "adopt",
+        [COUNCIL_TRUST] = "trust",    [COUNCIL_SHUT] = "shut-out", [COUNCIL_ADMIT] = "admit",
+        [COUNCIL_ROLE] = "sponsor",   [COUNCIL_CHANGE] = "change", [COUNCIL_TAKE] = "unsponsor",
+        [COUNCIL_DROP] = "drop",      [COUNCIL_HONEST] = "honest", [COUNCIL_BACK] = "back",
+        [COUNCIL_REPLACE] = "replace"};
     static const char *const outcomes[] = {"open", "adopted", "refused", "void"};
     char by[64];
     json_t *o = json_pack("{s:o, s:s, s:s, s:s}", "id", json_hash(&item->id), "act", acts[item->what.act], "by",
-                          member_name(c->protocol->peer, &item->author, by), "outcome", outcomes[item->outcome]);
-    about_what(c, o, &item->what);
+                          council_member_name(c, &item->author, by), "outcome", outcomes[item->outcome]);
+    if (charter_is_public(&c->self->charter))
+        council_public_about(c, o, item);
+    else
+        about_what(c, o, &item->what);
     json_object_set_new(o, "closes", json_time(item->closes_ms / 1000));
     json_object_set_new(o, "yes", json_integer(__builtin_popcountll(item->yes)));
     json_object_set_new(o, "no", json_integer(__builtin_popcountll(item->no)));

@@ -46,6 +46,10 @@ struct council_part {
         uint32_t count, said;  // `said`: number announced since again_ms was set
         uint64_t again_ms;
     } shut;  // council_shut.c
+    struct {
+        uint64_t sign_ms;  // next time to send this steward's signature
+        uint64_t drop_ms;  // time to drop replaced stewards from the members; 0: there are none
+    } roster;              // council_roster.c
 };
 
 // Does this description of a council belong to that mesh?
@@ -100,7 +104,31 @@ void council_meanwhile(const struct council_part *c, const struct council_item *
 // For `doctor`: could others still join without the founder's machine?
 void council_checks(const struct council_part *c, struct checks *checks);
 
+// ---- council_public.c ----
+void council_public_tick(struct council_part *c);
+// Why this peer would never carry out a proposal, which only a lying steward makes; NULL: it is sound.
+const char *council_public_fault(const struct council_part *c, const struct council_item *item);
+void council_public_about(const struct council_part *c, json_t *o, const struct council_item *item);
+const char *council_member_name(const struct council_part *c, const struct core_id *id, char out[64]);
+// Fails the session on a guest, and on a replaced steward.
+bool council_has_seat(const struct council_part *c, struct session *s);
+void council_fail_public(struct session *s, const char *what);  // a public mesh has no `what`
+// Reads the rest of a proposal whose act is set; fails the session otherwise.
+bool council_public_read(struct council_part *c, struct session *s, struct council_proposal *p);
+// REFUSED: this peer has no seat, or it changes a run; MALFORMED: it is no public run; LIMIT: too many proposals.
+CORE_MUST_USE enum core_err council_public_may_start(const struct council_part *c, const struct council_proposal *p);
+
+// ---- council_roster.c ----
+void council_roster_tick(struct council_part *c, const struct job *now);
+void council_roster_offer(const struct council_part *c, const struct core_id *to);
+// Puts the new replacements of a history in force. Errors of roster_apply; REFUSED: the mesh isn't public.
+CORE_MUST_USE enum core_err council_roster_take(struct council_part *c, struct slice history);
+bool council_is_replaced(const struct council_part *c);  // this peer was a steward, and knows that it is none now
+void council_roster_checks(const struct council_part *c, struct checks *checks);
+
 // ---- council_runs.c ----
+// Begins a run on this peer, unless it has the run or has removed it.
+void council_run_join(const struct council_part *c, const struct core_hash *run, struct slice description);
 void council_run_start(const struct council_part *c, struct slice description);
 void council_run_end(const struct council_part *c, const struct core_hash *run);
 bool council_ends(const struct council_part *c, const struct core_hash *run);  // true: the council has decided that

@@ -240,6 +240,10 @@ void verb_council_heirs(struct council_part *c, struct session *s)
     const char *first = json_string_value(json_array_get(who, 0));
     struct core_id ids[HEIRS_MAX];
     uint32_t count = 0;
+    if (charter_is_public(&c->self->charter)) {
+        council_fail_public(s, "heirs");
+        return;
+    }
     if (c->self->charter.founder_count != 1) {
         session_fail(s, CORE_ERR_UNSUPPORTED, "it needs no heirs: the other founders can invite",
                      "this mesh has several founders");

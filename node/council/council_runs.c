@@ -9,19 +9,23 @@
 #include "node/parts.h"
 #include "node/voted_runs.h"
 
-void council_run_start(const struct council_part *c, struct slice description)
+void council_run_join(const struct council_part *c, const struct core_hash *run, struct slice description)
 {
     struct peer *peer = c->protocol->peer;
+    if (peer_job_find(peer, run, NULL) || peer_resting_find(peer, run) || tombstones_has(peer_tombstones(peer), run))
+        return;
+    if (peer_run_join(peer, description, c->rt->now_ms, &c->protocol->out)) return;  // tried again in a second
+    protocol_perform(c->protocol);
+}
+
+void council_run_start(const struct council_part *c, struct slice description)
+{
     const struct voted_runs *voted = c->parts->voted_runs;
     struct core_hash run;
     json_t *name = voted ? voted->identify(description, &run) : NULL;
     if (!name) return;
     json_decref(name);
-    if (peer_job_find(peer, &run, voted->kind) || peer_resting_find(peer, &run) ||
-        tombstones_has(peer_tombstones(peer), &run))
-        return;
-    if (peer_run_join(peer, description, c->rt->now_ms, &c->protocol->out)) return;  // tried again in a second
-    protocol_perform(c->protocol);
+    council_run_join(c, &run, description);
 }
 
 static bool goes_on(const struct peer *peer, const struct core_hash *run)

@@ -77,6 +77,10 @@ void verb_council_shut_out(struct council_part *c, struct session *s)
     struct council_shut_out item = {.at_s = node_wall_s()};
     const bool cluster = charter_is_cluster(&c->self->charter);
     char name[64];
+    if (charter_is_public(&c->self->charter)) {
+        council_fail_public(s, "shut-out");
+        return;
+    }
     if (!may(c)) {
         session_fail(s, CORE_ERR_REFUSED,
                      cluster ? "ask the cluster's administrator"

@@ -1,4 +1,5 @@
 // Driver for the council's decisions.
+#include "mesh/links.h"
 #include "node/council/council.h"
 #include "node/driver.h"
 #include "node/home/self.h"
@@ -17,7 +18,8 @@ static void shut_out(void *own, struct session *s) { verb_council_shut_out(own, 
 static void start(void *own) { council_heirs_start(own); council_shut_start(own); }
 static void cast(void *own, enum cast_topic topic, struct slice payload) { council_heirs_hear(own, topic, payload); }
 static void second(void *own) { council_tick(own); council_heirs_tick(own); council_shut_tick(own); }
-static void checks(void *own, struct checks *c) { council_checks(own, c); }
+static void checks(void *own, struct checks *c) { council_checks(own, c); council_roster_checks(own, c); }
+static void linked(void *own, const struct link_event *e) { council_roster_offer(own, &e->id); }
 static void status(void *own, json_t *status) { json_object_set_new(status, "council", council_open_json(own)); }
 // clang-format on
 
@@ -40,7 +42,21 @@ static void open(void *own, struct work_parts *p)
 // Accepts only this mesh's own council.
 static bool accepts(const void *own, const void *spec)
 {
-    return council_is_ours(&((const struct council_part *)own)->self->charter, spec);
+    const struct self *self = ((const struct council_part *)own)->self;
+    return !self_is_guest(self) && council_is_ours(&self->charter, spec);
+}
+
+static void public_link(void *own, const struct core_id *id, bool is_up)
+{
+    if (is_up) council_roster_offer(own, id);
+}
+
+static const enum message_type messages[] = {MESSAGE_ROSTER, 0};
+
+static enum core_err message(void *own, const struct core_id *from, const struct message *m)
+{
+    (void)from;
+    return council_roster_take(own, m->roster.replacements);
 }
 
 static enum core_err propose(void *own, const struct driver_proposal *p, struct core_hash *id)
@@ -51,19 +67,25 @@ static enum core_err propose(void *own, const struct driver_proposal *p, struct 
                                               .made_ms = p->made_ms,
                                               .description = p->description};
     struct core_hash chain;
-    const enum core_err err = council_begin(own, false, &chain);
+    const struct council_part *c = own;
+    enum core_err err = charter_is_public(&c->self->charter) ? council_public_may_start(c, &proposal) : CORE_ERR_OK;
+    if (!err) err = council_begin(own, false, &chain);
     return err ? err : council_speak(own, &chain, &proposal, id);
 }
 
 const struct driver council_driver = {
     .kind = &council_kind,
     .verbs = verbs,
+    .messages = messages,
     .size = sizeof(struct council_part),
     .open = open,
     .accepts = accepts,
     .ends = ends,
     .propose = propose,
     .start = start,
+    .message = message,
+    .linked = linked,
+    .public_link = public_link,
     .cast = cast,
     .second = second,
     .status = status,

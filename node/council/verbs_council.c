@@ -220,15 +220,30 @@ static bool read_end(struct council_part *c, struct session *s, struct council_p
     return false;
 }
 
+static bool read_stewards_act(struct council_part *c, struct session *s, struct council_proposal *p)
+{
+    (void)p;
+    session_fail(s, CORE_ERR_REFUSED, "`mycel help council propose` lists what members can propose",
+                 "only a public mesh votes on '%s', and %s is private", session_text(s, "act"), c->self->charter.name);
+    return false;
+}
+
 static const struct {
     const char *name;
     enum council_act act;
     bool (*read)(struct council_part *c, struct session *s, struct council_proposal *p);
 } acts[] = {
-    {"adopt", COUNCIL_ADOPT, read_adopt},    {"admit", COUNCIL_ADMIT, read_newcomer},
-    {"shut-out", COUNCIL_SHUT, read_member}, {"sponsor", COUNCIL_ROLE, read_role},
-    {"trust", COUNCIL_TRUST, read_trust},    {"unsponsor", COUNCIL_TAKE, read_unsponsor},
-    {"drop", COUNCIL_DROP, read_drop},       {"end", COUNCIL_END, read_end},
+    {"adopt", COUNCIL_ADOPT, read_adopt},
+    {"admit", COUNCIL_ADMIT, read_newcomer},
+    {"shut-out", COUNCIL_SHUT, read_member},
+    {"sponsor", COUNCIL_ROLE, read_role},
+    {"trust", COUNCIL_TRUST, read_trust},
+    {"unsponsor", COUNCIL_TAKE, read_unsponsor},
+    {"drop", COUNCIL_DROP, read_drop},
+    {"end", COUNCIL_END, read_end},
+    {"honest", COUNCIL_HONEST, read_stewards_act},
+    {"back", COUNCIL_BACK, read_stewards_act},
+    {"replace", COUNCIL_REPLACE, read_stewards_act},
 };
 
 static bool read_proposal(struct council_part *c, struct session *s, struct council_proposal *p)
@@ -243,7 +258,11 @@ static bool read_proposal(struct council_part *c, struct session *s, struct coun
     for (size_t i = 0; act && i < sizeof acts / sizeof *acts; i++) {
         if (strcmp(act, acts[i].name) != 0) continue;
         p->act = acts[i].act;
-        return acts[i].read(c, s, p);
+        if (p->act < COUNCIL_HONEST && session_text(s, "to")) {
+            session_fail(s, CORE_ERR_USAGE, "see `mycel help council propose`", "'%s' takes one argument", act);
+            return false;
+        }
+        return charter_is_public(&c->self->charter) ? council_public_read(c, s, p) : acts[i].read(c, s, p);
     }
     session_fail(s, CORE_ERR_USAGE, "`mycel help council propose` lists what it does", "unknown kind of proposal '%s'",
                  act ? act : "");
@@ -271,7 +290,7 @@ void verb_council_propose(struct council_part *c, struct session *s)
                      "this peer is ephemeral, and has no seat in the council");
         return;
     }
-    if (!read_proposal(c, s, &p)) return;
+    if (!council_has_seat(c, s) || !read_proposal(c, s, &p)) return;
     const bool anew = session_flag(s, "anew");
     const struct job *now = anew ? NULL : council_now(c);
     const uint32_t most = now ? council_waiting_limit(now, &c->self->key.id) : 0;
@@ -311,9 +330,25 @@ static const struct council_item *item_named(struct council_part *c, struct sess
     return NULL;
 }
 
+// The stewards' rules of runs/council/stewards.c, and the checks that those leave to the voters' peers.
+static bool may_vote_in_public(const struct council_part *c, struct session *s, const struct council_item *item,
+                               uint32_t at, bool yes)
+{
+    const char *fault = yes ? council_public_fault(c, item) : NULL;
+    if (fault)
+        session_fail(s, CORE_ERR_REFUSED, "vote no, and ask its author", "the proposal can't be carried out: %s",
+                     fault);
+    else if ((yes ? item->no : item->yes) >> at & 1)
+        session_fail(s, CORE_ERR_REFUSED, "make a new proposal",
+                     "a steward's vote is final, and this peer has voted %s", yes ? "no" : "yes");
+    else
+        return true;
+    return false;
+}
+
 void verb_council_vote(struct council_part *c, struct session *s)
 {
-    const struct council_item *item = item_named(c, s);
+    const struct council_item *item = council_has_seat(c, s) ? item_named(c, s) : NULL;
     const char *choice = session_text(s, "vote");
     const struct core_id *self = &c->self->key.id;
     uint8_t bytes[16];
@@ -332,6 +367,7 @@ void verb_council_vote(struct council_part *c, struct session *s)
                                   : "this peer may not vote: it had no seat when the proposal was opened");
         return;
     }
+    if (charter_is_public(&c->self->charter) && !may_vote_in_public(c, s, item, at, choice[0] == 'y')) return;
     council_vote_write(&w, &(struct council_vote){choice[0] == 'y', node_wall_ms()});
     const struct core_hash proposal = item->id;
     const enum core_err err = peer_say(c->protocol->peer, &council_now(c)->run, item->opened, COUNCIL_VOTES,
@@ -351,6 +387,7 @@ void verb_council_ls(struct council_part *c, struct session *s)
     const struct council_item *item;
     json_t *list = json_array();
     char token[INVITATION_TEXT_MAX], join[INVITATION_TEXT_MAX + 32];
+    if (self_is_guest(c->self) && !council_has_seat(c, s)) return;
     for (uint32_t i = 0; now && (item = council_at(now, i)); i++) {
         json_t *told = council_item_json(c, item);
         if (council_invitation(c, item, token)) {

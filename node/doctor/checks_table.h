@@ -54,6 +54,8 @@
     X(CLUSTER_ROTATED, "cluster-rotated", CERTIFICATE, FAIL,                                                           \
       "its cluster file was rotated without this peer, or the peer was shut out ({who} says so)",                      \
       "get the new file from the cluster's administrator, and run `mycel up --cluster FILE`")                          \
+    X(STEWARD_REPLACED, "steward-replaced", CERTIFICATE, FAIL, "the other stewards have replaced this peer by a vote", \
+      "stop it with `mycel down`; to take part as a guest, run `mycel join LINK` with a new home")                     \
     X(DAEMON_NONE, "daemon-none", DAEMON, WARN, "no daemon runs in {home}", "`mycel up --detach` starts it")           \
     X(DAEMON_STOPPED, "daemon-stopped", DAEMON, FAIL, "the daemon (process {pid}) is stopped", "`kill -CONT {pid}`")   \
     X(DAEMON_DISK, "daemon-disk", DAEMON, FAIL, "the daemon (process {pid}) waits for the disk of {home}",             \

@@ -210,7 +210,7 @@ static const struct command commands[] = {
      command_open},
     RECORD_COMMANDS,
     {"council", NULL, "", 0, 0, false, NULL, 0, "proposals and votes of the mesh's members", NULL, command_council_ls},
-    {"council", "propose", "WHAT OF", 1, 2, false, FLAGS(propose_flags), "make a proposal to all members",
+    {"council", "propose", "WHAT OF [TO]", 1, 3, false, FLAGS(propose_flags), "make a proposal to all members",
      "end RUN             cancel a run, or a task by its id\n"
      "adopt OBJECT        give a stored object a name in the whole mesh (--name)\n"
      "drop NAME           remove such a name\n"
@@ -219,8 +219,12 @@ static const struct command commands[] = {
      "sponsor PEER        allow a member to invite others\n"
      "unsponsor PEER      forbid it again\n"
      "trust yes|no        whether a founder signs decisions about members\n"
+     "honest RUN N        set the number of honest guests that a public run counts on\n"
+     "back RUN ROUND      take a public run back to before that round\n"
+     "replace PEER CARD   give a steward's seat to the holder of a card\n"
      "To propose a run, use 'mycel train --propose'; with --from RUN it replaces a run in progress. If more than "
-     "half of the members agree, every peer carries out the decision (docs/mesh.md).",
+     "half of the members agree, every peer carries out the decision (docs/mesh.md). A public mesh has only runs, "
+     "end and the last three. They take more than two thirds of the stewards, whose votes are final.",
      command_council_propose},
     {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0, "vote on a proposal; your last vote counts", NULL,
      command_council_vote},

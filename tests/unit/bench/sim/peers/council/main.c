@@ -32,6 +32,7 @@ struct kept {
 // ---- what members do ----
 
 static uint32_t wanted;  // closed proposals
+static bool stewards;    // the mesh is public
 
 static size_t sign_word(const struct job *job, uint64_t place, enum council_statement what, struct slice body,
                         uint8_t out[STATEMENT_LIMIT])
@@ -86,7 +87,9 @@ static void propose(void *own, bool drops, uint64_t now_ms, struct outbox *out)
     const struct job *job = *(struct job *const *)own;
     uint8_t bytes[256];
     struct writer w = writer_over(bytes, sizeof bytes);
-    struct council_proposal p = {.act = drops ? COUNCIL_DROP : COUNCIL_ADOPT,
+    struct council_proposal p = {.act = stewards ? COUNCIL_END
+                                        : drops  ? COUNCIL_DROP
+                                                 : COUNCIL_ADOPT,
                                  .lasts_ms = 2000 + job->options->key->id.bytes[1] * 20,
                                  .made_ms = now_ms,
                                  .size = 1,
@@ -289,6 +292,7 @@ static void open_run(struct world *w)
 {
     struct kept *kept = calloc(1, sizeof *kept);
     struct council_spec spec = {.model = w->options.byzantine ? LEDGER_BYZANTINE : LEDGER_TRUSTED, .turn = 1};
+    spec.is_public = stewards;
     check(kept && w->member_count <= COUNCIL_FOUNDERS_MAX);
     w->kept = kept;
     lied_to = w;
@@ -325,6 +329,7 @@ static void close_seen(struct world *w, struct kept *kept, const struct council_
     }
     s->closed = true;
     s->adopted = yes > s->voters / 2 && (s->drops || !kept->taken || hash_equal(&kept->owner, &s->object));
+    if (stewards) s->adopted = 3 * yes > 2 * s->voters;
     if (s->adopted && s->drops) kept->taken = false;
     if (s->adopted && !s->drops) {
         kept->taken = true;
@@ -357,6 +362,7 @@ static void decided(struct world *w, uint64_t height, struct slice value)
     if (!council_value_read(value, &v) || v.height != height) {
         world_fail(w, "council: height %llu is no value", (unsigned long long)height);
     } else if (v.kind == COUNCIL_SEATS) {
+        if (stewards) world_fail(w, "council: height %llu changes the stewards", (unsigned long long)height);
         kept->voters = v.count;
         victim_seated = false;
         for (uint32_t i = 0; i < v.count && w->victim != UINT32_MAX; i++)
@@ -454,6 +460,19 @@ static void they_agree_beside_a_liar(void **context)
             .nodes = 7, .rounds = 4, .seed = seed, .faults = FAULT_ALL | FAULT_HOSTILE, .byzantine = seed % 2});
 }
 
+static void stewards_agree_beside_a_liar(void **context)
+{
+    (void)context;
+    stewards = true;
+    for (uint64_t seed = 1; seed <= seeds(4); seed++)
+        holds((struct sim_options){.nodes = seed % 2 ? 4 : 7,
+                                   .rounds = 4,
+                                   .seed = seed,
+                                   .faults = FAULT_DROP | FAULT_HOSTILE,
+                                   .byzantine = true});
+    stewards = false;
+}
+
 static void homes_that_know_one_peer_decide(void **context)
 {
     (void)context;
@@ -510,6 +529,7 @@ int main(void)
         cmocka_unit_test(members_decide),
         cmocka_unit_test(they_agree_under_all_faults),
         cmocka_unit_test(they_agree_beside_a_liar),
+        cmocka_unit_test(stewards_agree_beside_a_liar),
         cmocka_unit_test(homes_that_know_one_peer_decide),
         cmocka_unit_test(a_majority_goes_and_comes_back),
         cmocka_unit_test(who_is_gone_loses_its_seat),
