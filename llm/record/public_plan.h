@@ -11,10 +11,12 @@
 uint64_t public_model_bytes(const struct run_spec *training);
 // Memory that a guest or a steward needs, without a frozen model, whose file is mapped.
 uint64_t public_memory_bytes(const struct run_spec *training, bool is_steward);
+// Disk space that a guest needs beside the run's data.
+uint64_t public_disk_bytes(const struct run_spec *training);
 // Is the held-out loss measured after so many outer steps?
 bool public_measures_after(const struct run_spec *training, uint32_t trained);
 
-// The object `plan` of docs/reference/json.md, "Public runs".
+// The object `plan` of docs/reference/json.md, "public runs".
 json_t *public_plan_json(const struct public_spec *spec, uint32_t honest);
 
 #endif
