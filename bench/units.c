@@ -61,7 +61,7 @@ static void describe(struct contest *c)
     s->hyper.carry_state = false;
     s->hyper.inner_steps = c->part->steps;
     s->hyper.warmup_steps = s->rounds * c->part->steps / 15;  // the share that a default run has
-    s->hyper.inner_rate *= 2;                                 // for so narrow a model
+    s->hyper.inner_rate *= 4;                                 // for so narrow a model
     public_plan_outer(s);
 }
 
@@ -143,7 +143,7 @@ static enum core_err search(const struct contest *c, uint32_t units)
     // The rates apply to the mean update, although the step divides the sum by units + 1.
     static const struct {
         float rate, momentum;
-    } pairs[] = {{1, 0}, {0.65f, 0.35f}, {1, 0.5f}, {0.35f, 0.7f}, {0.7f, 0.7f}, {0.2f, 0.85f}, {0.5f, 0.85f}};
+    } pairs[] = {{1, 0}, {0.65f, 0.35f}, {0.5f, 0.7f}, {0.25f, 0.9f}, {0.7f, 0.9f}};
     static const float inner_factors[] = {0.5f, 2};
     struct hyper_parameters hyper = c->spec.training.hyper;
     struct best best = {hyper, INFINITY};

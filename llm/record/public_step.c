@@ -21,12 +21,19 @@ struct scale {
     uint8_t shift, peak;
 };
 
-// `mycel bench units` finds these. Many units gain by momentum, since a rate of 1 overshoots where a unit's steps have
-// already converged.
+// A new model takes DiLoCo's values, which `mycel bench units` confirms. A pretrained one is near its goal and
+// overshoots sooner. As in a private run with epochs, many updates carry it twice as far as their mean, and one update
+// as far as itself.
 void public_plan_outer(struct run_spec *training)
 {
-    training->hyper.outer_rate = 0.7f;
-    training->hyper.outer_momentum = 0.7f;
+    training->hyper.outer_rate = training->has_base ? 1 : 0.7f;
+    training->hyper.outer_momentum = training->has_base ? 0.5f : 0.9f;
+}
+
+static float momentum_after(const struct hyper_parameters *hyper, uint32_t trained)
+{
+    const float warming = (float)((trained + 1.0) / (trained + 7.0));
+    return warming < hyper->outer_momentum ? warming : hyper->outer_momentum;
 }
 
 static int32_t largest_magnitude(const int8_t *elements, uint64_t count)
@@ -204,7 +211,7 @@ enum core_err public_step_apply(const struct run_spec *training, struct slice st
     if (err) return err;
     const struct outer_step outer = {.config = config,
                                      .rate = training->hyper.outer_rate,
-                                     .momentum = training->hyper.outer_momentum,
+                                     .momentum = momentum_after(&training->hyper, model->trained),
                                      .weight = units + 1,
                                      .exponents = model->exponents,
                                      .cpu = cpu};

@@ -15,9 +15,10 @@
 //
 // Applying it
 //   1. The parameters and the momentum take the step of runs/train/update/outer.h, with sum = element * 2^shift,
-//      weight = n + 1, the old model's exponents, and the description's outer rate and momentum. So one noisy update
-//      moves the model half as far as the mean of many. An update's share is settled before it enters the momentum,
-//      and no later change of n amplifies it.
+//      weight = n + 1, the old model's exponents, the description's outer rate, and
+//      mu = min(the description's outer momentum, (float)((t + 1.0) / (t + 7.0))), with t the old model's `trained`.
+//      So one noisy update moves the model half as far as the mean of many, and no later change of n amplifies it. The
+//      momentum warms up, because a run's first updates are large and would overshoot.
 //   2. A tensor's exponent grows by the least integer d with 2 * peak <= limit * 2^d, or by -1 if its peak is 0, and is
 //      clamped to -60..20. So the scale fits a single update, which is far larger than the mean of many. It at most
 //      doubles in a round, and a minority of the updates can't move it beyond what the others ask for.
@@ -28,7 +29,7 @@
 
 struct hip_stream;
 
-// Sets the default outer rate and momentum of a public run.
+// Sets the default outer rate and momentum of a public run, once `has_base` is set.
 void public_plan_outer(struct run_spec *training);
 
 // Are all of these elements within the run's limit? They may be any part of an update.
