@@ -198,8 +198,8 @@ static bool send_result(struct guest *g, struct guest_result *result, bool again
     const struct message_guest_notice about = notice_about(g, round);
     const bool is_open = guest_is_open(g, round);
     uint32_t *sent = is_open ? &result->opening_sent : &result->seal_sent;
-    const uint32_t lacking =
-        agreeing(g, &about, is_open ? on_opening : on_sealing) & ~(is_open ? result->opening_taken : result->seal_taken);
+    const uint32_t lacking = agreeing(g, &about, is_open ? on_opening : on_sealing) &
+                             ~(is_open ? result->opening_taken : result->seal_taken);
     if (!*sent && lacking) {
         g->resends = 0;
         g->resend_ms = 0;

@@ -298,7 +298,7 @@ static void drop_old_cases(const struct cut *c)
 static enum core_err drop_old_claims(const struct cut *c)
 {
     struct public_state *state = c->state;
-    uint32_t (*sides)[PUBLIC_CLAIM_KINDS] = calloc(state->case_count + 1, sizeof *sides), kept = 0;
+    uint32_t(*sides)[PUBLIC_CLAIM_KINDS] = calloc(state->case_count + 1, sizeof *sides), kept = 0;
     if (!sides) return CORE_ERR_NO_MEMORY;
     for (uint32_t i = 0; i < state->claim_count; i++) {
         const struct public_claim *claim = &state->claims[i];
@@ -375,7 +375,8 @@ static enum core_err make_room(const struct public_round *round)
 {
     struct public_state *state = round->state;
     const size_t new_cases = (size_t)(PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX;
-    struct public_claim *claims = realloc(state->claims, (state->claim_count + round->entry_count + 1) * sizeof *claims);
+    struct public_claim *claims =
+        realloc(state->claims, (state->claim_count + round->entry_count + 1) * sizeof *claims);
     if (claims) state->claims = claims;
     struct public_case *cases = realloc(state->cases, (state->case_count + new_cases) * sizeof *cases);
     if (cases) state->cases = cases;

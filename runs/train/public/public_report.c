@@ -61,7 +61,8 @@ static enum core_err read_report(struct slice bytes, struct public_report *repor
     read_motion(r, &report->motion);
     report->result_count = public_verdicts_read(r, report->results);
     const enum public_phase phase = public_phase_of(report->height);
-    const bool fits = report->height && phase != PUBLIC_MANIFEST && hash_is_zero(&report->list) == (phase == PUBLIC_CUT);
+    const bool fits =
+        report->height && phase != PUBLIC_MANIFEST && hash_is_zero(&report->list) == (phase == PUBLIC_CUT);
     return fits ? signed_finished(r) : CORE_ERR_MALFORMED;
 }
 

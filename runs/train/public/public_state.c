@@ -44,13 +44,15 @@ int public_case_compare(const void *a, const void *b)
 struct public_guest *public_guest_find(const struct public_state *state, const struct core_id *id)
 {
     const struct public_guest key = {.id = *id};
-    return state->guest_count ? bsearch(&key, state->guests, state->guest_count, sizeof key, public_guest_compare) : NULL;
+    return state->guest_count ? bsearch(&key, state->guests, state->guest_count, sizeof key, public_guest_compare)
+                              : NULL;
 }
 
 struct public_claim *public_claim_find(const struct public_state *state, const struct core_id *id, uint64_t round)
 {
     const struct public_claim key = {.guest = *id, .round = round};
-    return state->claim_count ? bsearch(&key, state->claims, state->claim_count, sizeof key, public_claim_compare) : NULL;
+    return state->claim_count ? bsearch(&key, state->claims, state->claim_count, sizeof key, public_claim_compare)
+                              : NULL;
 }
 
 struct public_case *public_case_find(const struct public_state *state, uint64_t round, uint32_t unit)

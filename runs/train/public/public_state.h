@@ -35,9 +35,9 @@ struct public_guest {
     enum public_standing standing;
     enum public_outcome outcome;
     uint64_t outcome_round;
-    uint64_t punctual_round;   // the last round in which it opened a result in time
-    uint64_t excluded_ms;      // EXCLUDED: when; for a day its key and its block get no place
-    uint64_t credit;           // in tokens: the copies of a unit divide its tokens
+    uint64_t punctual_round;  // the last round in which it opened a result in time
+    uint64_t excluded_ms;     // EXCLUDED: when; for a day its key and its block get no place
+    uint64_t credit;          // in tokens: the copies of a unit divide its tokens
 };
 
 enum public_claim_kind {

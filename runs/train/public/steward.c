@@ -462,6 +462,7 @@ static enum core_err open_job(struct job *job, uint64_t now_ms)
     check(!err);
     job->own = s;
     job->model = LEDGER_BYZANTINE;
+    job->obeys_only_votes = true;
     s->job = job;
     s->wake_ms = now_ms;
     s->block_key = public_block_key(job->options->key, s->spec.training.created_ms);
@@ -508,16 +509,8 @@ static void get_status(const void *own, struct job_status *status)
 {
     const struct steward *s = own;
     const bool is_finished = s->has_newest && s->newest.stage == PUBLIC_FINISHED;
-    *status = (struct job_status){.state = is_finished ? RUN_FINISHED : RUN_RUNNING,
+    *status = (struct job_status){.state = is_finished ? RUN_DONE : RUN_RUNNING,
                                   .created_ms = s->spec.training.created_ms};
-}
-
-// Not even its maker can pause or cancel the run.
-static const struct core_id *no_maker(const void *own)
-{
-    static const struct core_id nobody;
-    (void)own;
-    return &nobody;
 }
 
 const struct job_kind public_kind = {
@@ -534,7 +527,6 @@ const struct job_kind public_kind = {
     .advance = advance,
     .next_ms = next_ms,
     .get_status = get_status,
-    .maker = no_maker,
     .work_done = take_event,
     .chain = {.judge = judge,
               .follows = follows,

@@ -113,7 +113,8 @@ enum core_err steward_make_list(const struct steward *s, enum public_phase phase
     for (uint32_t i = 0; i < s->visitor_count; i++) {
         const struct visitor *v = s->visitors[i];
         if (list->seals && v->has_seal) list->seals[list->count++] = v->seal;
-        for (uint32_t k = 0; list->openings && k < v->opening_count; k++) list->openings[list->count++] = v->openings[k];
+        for (uint32_t k = 0; list->openings && k < v->opening_count; k++)
+            list->openings[list->count++] = v->openings[k];
     }
     check(list->count <= (list->seals ? PUBLIC_SEALS_MAX : PUBLIC_OPENINGS_MAX));
     return CORE_ERR_OK;

@@ -105,7 +105,7 @@ struct steward {
 const struct public_stewards *steward_colleagues(const struct steward *s);  // of the head, or else the latest known
 uint32_t steward_own_index(const struct steward *s);                        // among them; their count: it is none
 uint64_t steward_height(const struct steward *s);                           // of the next value to apply
-bool steward_is_in_step(const struct steward *s);  // it has applied all that is decided
+bool steward_is_in_step(const struct steward *s);                           // it has applied all that is decided
 bool steward_manifest_at(void *own, uint64_t round, struct public_manifest *out);
 void steward_wake(struct steward *s, uint64_t at_ms);
 bool steward_is_due(struct steward *s, const struct public_request *request);  // else it wakes when it will be
@@ -113,7 +113,8 @@ bool steward_is_due(struct steward *s, const struct public_request *request);  /
 void steward_request(struct steward *s, struct public_request *request, struct public_work *work, struct slice bytes,
                      struct outbox *out);
 // Adds the other stewards in `among`, a set of indices, as sources. `first` may be NULL.
-void steward_add_sources(const struct steward *s, struct public_work *work, const struct core_id *first, uint64_t among);
+void steward_add_sources(const struct steward *s, struct public_work *work, const struct core_id *first,
+                         uint64_t among);
 // As public_request_ends, and notes a failure for the status.
 bool steward_request_ends(struct steward *s, struct public_request *request, const struct public_work_result *result);
 

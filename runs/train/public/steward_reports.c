@@ -271,7 +271,8 @@ enum core_err steward_take_note(struct steward *s, const struct core_id *from, c
     }
     const struct slice bytes = note->report, known = colleague->report.bytes;
     if (!bytes.size || (bytes.size == known.size && !memcmp(bytes.data, known.data, bytes.size))) return CORE_ERR_OK;
-    const enum core_err err = bytes.size > PUBLIC_REPORT_LIMIT ? CORE_ERR_TOO_LARGE : public_report_decode(bytes, &report);
+    const enum core_err err =
+        bytes.size > PUBLIC_REPORT_LIMIT ? CORE_ERR_TOO_LARGE : public_report_decode(bytes, &report);
     if (err) return err;
     if (!id_equal(&report.steward, from) || !hash_equal(&report.run, &s->job->run)) return CORE_ERR_MALFORMED;
     if (report.height <= colleague->report.height) return CORE_ERR_OK;

@@ -7,7 +7,7 @@
 
 enum {
     UPDATES_AT_ONCE = 32,
-    DELIVER_TRIES = 3,             // in the time for the updates
+    DELIVER_TRIES = 3,           // in the time for the updates
     GUEST_SUSPECT_MS = 3600000,  // anybody can doubt an old unit, so each slot gets one replay in this time
 };
 
@@ -67,7 +67,8 @@ static uint64_t holders_of(const struct steward *s, uint32_t unit)
 {
     uint64_t holders = 0;
     for (uint32_t i = 0; i < s->head.stewards.count; i++)
-        if (i != steward_own_index(s) && s->colleagues[i].held_round == s->head.round && s->colleagues[i].held & bit(unit))
+        if (i != steward_own_index(s) && s->colleagues[i].held_round == s->head.round &&
+            s->colleagues[i].held & bit(unit))
             holders |= bit(i);
     return holders;
 }
@@ -76,14 +77,16 @@ static uint64_t holders_of(const struct steward *s, uint32_t unit)
 // takes too long or fails, they ask the guests, too. False: it is too early to ask anybody.
 static bool choose_sources(struct steward *s, uint32_t unit, struct public_work *work)
 {
-    const uint32_t failures = s->updates[unit].failures, first = (uint32_t)((unit + s->head.round) % s->head.stewards.count);
+    const uint32_t failures = s->updates[unit].failures,
+                   first = (uint32_t)((unit + s->head.round) % s->head.stewards.count);
     const uint64_t holders = holders_of(s, unit), alone_ms = s->phase_ms + work->patience_ms;
     const bool is_first = first == steward_own_index(s);
     if (s->phase != PUBLIC_CUT || (holders && failures % 2 == is_first)) {
         steward_add_sources(s, work, NULL, failures ? UINT64_MAX : holders);
         return true;
     }
-    if (!is_first && !failures && s->job->now_ms < alone_ms && !chain_gone(s->job->chain, &s->head.stewards.ids[first])) {
+    if (!is_first && !failures && s->job->now_ms < alone_ms &&
+        !chain_gone(s->job->chain, &s->head.stewards.ids[first])) {
         steward_wake(s, alone_ms);
         return false;
     }
