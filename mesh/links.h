@@ -294,6 +294,8 @@ enum { LINKS_BLOCK_GUESTS = 16 };
 // The address block of a linked guest; false for any other id. On a steward that listens on loopback alone, each guest
 // is a block of its own.
 bool links_guest_block(const struct links *links, const struct core_id *id, uint8_t out[ADDRESS_BLOCK_SIZE]);
+// Gets the next linked guest; `*at` is 0 at first. False: there is no further one.
+bool links_guest_next(const struct links *links, uint32_t *at, struct core_id *id);
 struct connection links_connection(const struct links *links, const struct core_id *id);
 
 // A pinned link outlasts a network drop. Where another link closes as silent or slow, it is *stalled*, for

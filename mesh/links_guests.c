@@ -84,3 +84,14 @@ bool links_guest_block(const struct links *links, const struct core_id *id, uint
     memcpy(out, link->block, ADDRESS_BLOCK_SIZE);
     return true;
 }
+
+bool links_guest_next(const struct links *links, uint32_t *at, struct core_id *id)
+{
+    while (*at < links->link_count) {
+        const struct link *link = &links->links[(*at)++];
+        if (!link->is_guest || link->state != LINK_STATE_UP) continue;
+        *id = link->id;
+        return true;
+    }
+    return false;
+}

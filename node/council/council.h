@@ -110,7 +110,7 @@ void council_public_tick(struct council_part *c);
 const char *council_public_fault(const struct council_part *c, const struct council_item *item);
 void council_public_about(const struct council_part *c, json_t *o, const struct council_item *item);
 const char *council_member_name(const struct council_part *c, const struct core_id *id, char out[64]);
-// Fails the session on a guest, and on a replaced steward.
+// Fails the session on a replaced steward. A guest's verbs are refused earlier (node/control/verbs_public.h).
 bool council_has_seat(const struct council_part *c, struct session *s);
 void council_fail_public(struct session *s, const char *what);  // a public mesh has no `what`
 // Reads the rest of a proposal whose act is set; fails the session otherwise.

@@ -143,12 +143,8 @@ void council_public_about(const struct council_part *c, json_t *o, const struct 
 
 bool council_has_seat(const struct council_part *c, struct session *s)
 {
-    if (self_is_guest(c->self))
-        session_fail(s, CORE_ERR_REFUSED, "run this on a steward", "a guest has no council: only stewards vote");
-    else if (council_is_replaced(c))
-        session_fail(s, CORE_ERR_REFUSED, "run this on a steward", "the other stewards have replaced this peer");
-    else
-        return true;
+    if (!council_is_replaced(c)) return true;
+    session_fail(s, CORE_ERR_REFUSED, "run this on a steward", "the other stewards have replaced this peer");
     return false;
 }
 

@@ -40,6 +40,15 @@ void council_roster_offer(const struct council_part *c, const struct core_id *to
     send_queue_send(c->network, to, &m);
 }
 
+static void offer_to_all(const struct council_part *c)
+{
+    const struct network *net = c->network;
+    struct core_id guest;
+    for (uint32_t i = 0; i < net->link_count; i++)
+        if (net->link[i].used) council_roster_offer(c, &net->link[i].id);
+    for (uint32_t at = 0; links_guest_next(net->links, &at, &guest);) council_roster_offer(c, &guest);
+}
+
 enum core_err council_roster_take(struct council_part *c, struct slice history)
 {
     struct self *self = c->self;
@@ -59,8 +68,7 @@ enum core_err council_roster_take(struct council_part *c, struct slice history)
     if (err) runtime_disk_failed(c->rt, err, "roster");  // after a restart, the first link brings it again
     event_emit(&c->rt->events, council_is_replaced(c) ? "problem.replaced" : "mesh.roster",
                EV_U64("replacements", roster.serial));
-    for (uint32_t i = 0; i < c->network->link_count; i++)
-        if (c->network->link[i].used) council_roster_offer(c, &c->network->link[i].id);
+    offer_to_all(c);
     c->roster.drop_ms = c->rt->now_ms + TELL_MS;
     c->roster.sign_ms = 0;
     return CORE_ERR_OK;

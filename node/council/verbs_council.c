@@ -387,7 +387,6 @@ void verb_council_ls(struct council_part *c, struct session *s)
     const struct council_item *item;
     json_t *list = json_array();
     char token[INVITATION_TEXT_MAX], join[INVITATION_TEXT_MAX + 32];
-    if (self_is_guest(c->self) && !council_has_seat(c, s)) return;
     for (uint32_t i = 0; now && (item = council_at(now, i)); i++) {
         json_t *told = council_item_json(c, item);
         if (council_invitation(c, item, token)) {
