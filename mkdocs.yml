@@ -39,5 +39,6 @@ nav:
       - specs/record-format.md
       - specs/record-check.md
       - specs/replay.md
+      - specs/public-runs.md
       - specs/receipts.md
       - specs/numerics.md
