@@ -395,7 +395,8 @@ uint32_t council_electorate(void *own, struct slice value, struct core_id member
     const struct council *c = own;
     struct council_value v;
     if (!council_value_read(value, &v)) return 0;
-    for (uint32_t i = 0; v.kind == COUNCIL_CLOSES && i < c->item_count; i++) {
+    // The simulator asks without a job, and replaces nobody.
+    for (uint32_t i = 0; c && v.kind == COUNCIL_CLOSES && i < c->item_count; i++) {
         const struct council_item *item = c->items[i];
         if (item->closed == v.height && item->outcome == COUNCIL_ADOPTED && item->what.act == COUNCIL_REPLACE)
             return stewards_after(item, members);
