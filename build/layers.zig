@@ -179,7 +179,7 @@ pub const llm = [_]Module{
         .name = "llm/node/models",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "llm/jobs/train", "llm/record", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node", "node/runs" },
     },
     // Runs models for whoever asks.
     .{
@@ -201,6 +201,14 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .libs = &.{"m"},
+    },
+    // Stewards and guests of public runs.
+    .{
+        .name = "llm/node/public",
+        .light = true,
+        .threads = true,
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "runs/council", "llm/jobs/train", "llm/record", "node", "node/runs", "llm/node/models" },
         .libs = &.{"m"},
     },
     // Has node/task/scripts start the scripts of programs' runs.
@@ -236,7 +244,7 @@ pub const llm = [_]Module{
         .light = true,
         .threads = true,
         .parts = &.{ "data", "hub", "record", "serve", "train" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node/sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node/sandbox", "node", "node/runs", "tools", "llm/node/models", "llm/node/inference", "llm/node/train", "llm/node/public", "llm/node/train/launch", "llm/node/evaluate", "llm/node/serve", "llm/node/record" },
         .libs = &.{ "jansson", "pthread", "z", "zip", "expat" },
     },
 };

@@ -140,6 +140,7 @@ struct driver {
     void (*status)(void *own, json_t *status);
     void (*list_work)(void *own, struct work_list *l);  // adds its rows (node/look/work_list.h)
     void (*members)(void *own, json_t *rows);           // adds to the rows of the verb peers
+    void (*add_credits)(void *own, json_t *credits);    // adds to the answer of the verb credits
     void (*metrics)(void *own, struct metrics *m);
     void (*checks)(void *own, struct checks *c);    // checks for `status` and `doctor`
     void (*findings)(void *own, struct checks *c);  // for `doctor` alone: they leave this peer's health as it is

@@ -271,7 +271,7 @@ static void say_ready(struct node *n, int ready)
 {
     char id[9];
     hex_encode(id, n->self.key.id.bytes, 4);
-    if (n->self.fault_update)
+    if (n->self.fault_update || n->self.fault_cheat)
         event_emit(&n->rt.events, "node.fault", EV_TEXT("updates", "wrong on purpose, MYCEL_FAULT is set"));
     event_emit(&n->rt.events, "node.ready", EV_TEXT("name", n->self.own.name), EV_TEXT("id", id),
                EV_TEXT("mesh", n->self.charter.name), EV_U64("port", n->self.port),
@@ -388,6 +388,7 @@ static void set_faults(struct self *self)
 {
     const char *fault = getenv("MYCEL_FAULT");
     self->fault_update = fault && !strcmp(fault, "update");
+    self->fault_cheat = fault && !strcmp(fault, "cheat");
     self->fault_sum = fault && !strcmp(fault, "sum");
     self->fault_parts = fault && !strcmp(fault, "parts");
     self->fault_slow = fault && !strcmp(fault, "slow");

@@ -1,4 +1,8 @@
 // credits: table of the members' contributions and use, for people, programs and spreadsheets.
+#include "tools/credits.h"
+
+#include <string.h>
+
 #include "tools/cli/client.h"
 #include "tools/cli/csv.h"
 #include "tools/cli/verbs.h"
@@ -69,6 +73,45 @@ static void print_table(const json_t *answer, const struct output *out)
     print_scripts(json_object_get(answer, "members"), out);
 }
 
+void credits_print_guests(const json_t *guests, const struct output *out)
+{
+    enum { SHOWN = 10 };
+    static const struct table_column columns[] = {
+        {"GUEST", false, 24}, {"ID", false, 0}, {"STANDING", false, 0}, {"TOKENS", true, 0}};
+    struct table table;
+    table_open(&table, columns, sizeof columns / sizeof *columns);
+    for (size_t i = 0; i < json_array_size(guests) && i < SHOWN; i++) {
+        const json_t *guest = json_array_get(guests, i);
+        const char *standing = field_text(guest, "standing", "?");
+        char text[TEXT_SIZE];
+        table_add(&table, TINT_BOLD, "%s", field_text(guest, "name", "?"));
+        table_add(&table, TINT_NONE, "%.8s", field_text(guest, "id", ""));
+        table_add(&table, TINT_NONE, "%s", strcmp(standing, "on_trial") ? standing : "on trial");
+        table_add(&table, TINT_NONE, "%s", text_count(text, field_number(guest, "credit", 0)));
+    }
+    table_print(&table, out);
+    if (json_array_size(guests) > SHOWN) printf("and %zu more, which --json lists\n", json_array_size(guests) - SHOWN);
+}
+
+static void print_all(const json_t *answer, const struct output *out)
+{
+    const json_t *runs = json_object_get(answer, "public_runs"), *run;
+    const bool has_table = json_array_size(json_object_get(answer, "members")) || !json_array_size(runs);
+    size_t i, k;
+    if (has_table) print_table(answer, out);
+    json_array_foreach(runs, i, run)
+    {
+        const json_t *guests = json_object_get(run, "guests"), *guest;
+        char a[TEXT_SIZE], b[TEXT_SIZE];
+        double tokens = 0;
+        json_array_foreach(guests, k, guest) tokens += field_number(guest, "credit", 0);
+        printf("%sPublic run %.8s: %s with a credit of %s tokens\n", has_table || i ? "\n" : "",
+               field_text(run, "id", ""), text_things(a, (double)json_array_size(guests), "guest"),
+               text_count(b, tokens));
+        if (json_array_size(guests)) credits_print_guests(guests, out);
+    }
+}
+
 // Columns by their JSON names; counts as the daemon gives them.
 static void print_csv(const json_t *answer)
 {
@@ -114,7 +157,7 @@ int command_credits(struct call *call)
     if (csv)
         print_csv(answer);
     else
-        print_table(answer, &call->out);
+        print_all(answer, &call->out);
     json_decref(answer);
     return status;
 }

@@ -49,6 +49,7 @@ static const struct flag round_flags[] = {
 static const struct flag verify_flags[] = {
     {"round", 0, FLAG_NUMBER, "R", "the round (the first with wrong work, or the last)", false},
     {"slot", 0, FLAG_NUMBER, "S", "the trainer to check, by slot (one of the others)", false},
+    {"unit", 0, FLAG_NUMBER, "U", "in a public run, the unit to check (the last one)", false},
 };
 
 // How a language model answers.

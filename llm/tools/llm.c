@@ -6,12 +6,12 @@
 #include "llm/tools/record/record.h"
 
 // Each stands in its node/KIND/driver.c.
-extern const struct driver models_driver, inference_driver, documents_driver, train_driver, evaluate_driver,
-    serve_driver, record_driver, launch_driver;
+extern const struct driver models_driver, inference_driver, documents_driver, public_driver, train_driver,
+    evaluate_driver, serve_driver, record_driver, launch_driver;
 
 static const struct driver *const drivers[] = {
-    &models_driver, &inference_driver, &documents_driver, &train_driver, &evaluate_driver,
-    &serve_driver,  &record_driver,    &launch_driver,    NULL,
+    &models_driver,   &inference_driver, &documents_driver, &public_driver, &train_driver,
+    &evaluate_driver, &serve_driver,     &record_driver,    &launch_driver, NULL,
 };
 
 static int read_test_rows(struct call *call, const char *path, const char *name, int *file)

@@ -17,7 +17,7 @@ struct refusal_row {
 static const struct refusal_row of_all[] = {
     {" task_run worker_open script_revise ", "runs no tasks"},
     {" ranks_survey ranks_place ranks_register spool_delegate ", "runs no jobs"},
-    {" connect attach offer_add ", "runs no users' programs"},
+    {" connect offer_add ", "runs no users' programs"},
     {" store_put store_pin ", "stores only the objects of its runs"},
     {" serve ", "serves no models"},
     {" mine ", "links no owner's machines"},

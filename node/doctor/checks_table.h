@@ -188,6 +188,10 @@
       "away for {time}, and nobody else can invite: until it returns, nobody can join",                                \
       "start it again, or restore its home from a backup; if there is none, found a new mesh (docs/mesh.md)")          \
     X(RUN_STALLED, "run-stalled", RUNS, FAIL, "run {run} waits for it: it {cause}", "{remedy}")                        \
+    X(PUBLIC_UNFIT, "public-unfit", RUNS, FAIL, "it cannot work for the public run: {why}",                            \
+      "it tries again by itself")                                                                                      \
+    X(GUEST_WRONG, "guest-wrong", RUNS, FAIL, "its device computes wrongly: a result differs from the stewards' own",  \
+      "run `mycel hw --test`")                                                                                         \
     X(RUN_UNFIT, "run-unfit", RUNS, FAIL, "it cannot train in run {run}: {why}",                                       \
       "`mycel down`, then `mycel up --memory SIZE` with more; or train a smaller model")                               \
     X(DISK_FULL, "disk-full", DISK, FAIL, "its disk is full: {free} free of {size} for {home}",                        \

@@ -41,6 +41,7 @@ static const char *const told[] = {
     "store.recalled",
     "task.",
     "group.",
+    "guest.",
     "serve.server_ready",
     "serve.server_gone",
     "serve.used",
@@ -78,6 +79,13 @@ uint64_t events_log_refused(struct events_log *log, const struct event *event)
     return times & (times - 1) ? 0 : times;
 }
 
+// A guest's owner has come by a link on a web page, and reads these as they are.
+static bool is_sentence(const struct event *event)
+{
+    return strncmp(event->name, "guest.", strlen("guest.")) == 0 && event->count == 1 &&
+           strcmp(event->fields[0].key, "text") == 0;
+}
+
 static void print_line(struct events_log *log, const struct event *event)
 {
     struct timespec now;
@@ -91,6 +99,11 @@ static void print_line(struct events_log *log, const struct event *event)
     if (log->json) {
         event_format_json(line, sizeof line, event);
         fprintf(stderr, "{\"time\":\"%s\",%s\n", when, line + 1);
+    } else if (is_sentence(event)) {
+        snprintf(line, sizeof line, "%s", event->fields[0].text);
+        for (char *c = line; *c; c++)
+            if ((uint8_t)*c < ' ') *c = '?';
+        fprintf(stderr, "%s %-14s %s\n", when, event->name, line);
     } else {
         event_format(line, sizeof line, event);
         fprintf(stderr, "%s %s\n", when, line);

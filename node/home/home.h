@@ -44,6 +44,7 @@
 //                         updates (llm/node/models/snapshot.h), its end (llm/node/models/finished_runs.h)
 //   HOME/runs/forgotten   jobs removed from this peer (node/runs/removed_runs.h); counted: credits from them
 //                         (node/runs/credits.h)
+//   HOME/public/          public runs' leases on objects, and a guest's seals (llm/node/public/leases.h)
 //   HOME/tasks/           other members' running programs (node/task/tasks.h); only spools outlast a start
 //   HOME/variables/       values of --env of this peer's tasks (node/task/variables.c)
 //   HOME/after            succeeded tasks that waiting ones come after (node/task/task_after.c)

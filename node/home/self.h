@@ -35,6 +35,7 @@ struct self {
     bool helper;  // `--lend none`: it relays messages for others, and does nothing else
     // Faults for tests, requested by MYCEL_FAULT (CONTRIBUTING.md).
     bool fault_update;           // its training results are wrong
+    bool fault_cheat;            // as a guest, it makes up its results once it has passed its trial
     bool fault_sum;              // its sums are wrong
     bool fault_parts;            // its results of tasks' parts are wrong
     bool fault_slow;             // its steps take 3 s longer

@@ -104,14 +104,17 @@ static enum core_err remove_runs(struct run_folders *all, const struct tombstone
     return err;
 }
 
+enum core_err removed_runs_add_idle(struct run_folders *all, const struct core_hash *run)
+{
+    struct tombstone t;
+    if (!peer_tombstone_of(all->protocol->peer, run, &t)) return CORE_ERR_NOT_FOUND;
+    return is_busy(all, &t) ? CORE_ERR_IN_USE : remove_runs(all, &t, 1);
+}
+
 enum core_err removed_runs_add(struct run_folders *all, const struct core_hash *run)
 {
-    const struct peer *peer = all->protocol->peer;
-    const struct job *job = peer_job_find(peer, run, NULL);
-    struct tombstone t;
-    if (!peer_tombstone_of(peer, run, &t)) return CORE_ERR_NOT_FOUND;
-    if (job && !job_ended(job) && !job_given_up(job)) return CORE_ERR_REFUSED;
-    return is_busy(all, &t) ? CORE_ERR_IN_USE : remove_runs(all, &t, 1);
+    const struct job *job = peer_job_find(all->protocol->peer, run, NULL);
+    return job && !job_ended(job) && !job_given_up(job) ? CORE_ERR_REFUSED : removed_runs_add_idle(all, run);
 }
 
 void removed_runs_second(struct run_folders *all)

@@ -21,5 +21,7 @@ void removed_runs_second(struct run_folders *all);
 // peer. REFUSED: the run is active; IN_USE: its data is being read or written, try again soon; NOT_FOUND, NO_SPACE, IO:
 // nothing was removed.
 CORE_MUST_USE enum core_err removed_runs_add(struct run_folders *all, const struct core_hash *run);
+// The same for a run whose chain never ends, once its driver knows that it is over.
+CORE_MUST_USE enum core_err removed_runs_add_idle(struct run_folders *all, const struct core_hash *run);
 
 #endif

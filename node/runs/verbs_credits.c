@@ -5,6 +5,7 @@
 #include "core/json_values.h"
 #include "gossip/gossip.h"
 #include "node/control/control_server.h"
+#include "node/driver.h"
 #include "node/runs/verbs_credits.h"
 #include "node/store/keeper.h"
 #include "node/protocol.h"
@@ -105,7 +106,9 @@ static json_t *table_json(const struct credits_job *j)
     }
     json_t *kinds = json_array();
     for (int i = 0; i < CREDIT_SCRIPTS; i++) json_array_append_new(kinds, json_string(credit_kind_names[i]));
-    return json_pack("{s:i, s:o, s:o}", "runs", (int)j->credits.runs, "kinds", kinds, "members", members);
+    json_t *table = json_pack("{s:i, s:o, s:o}", "runs", (int)j->credits.runs, "kinds", kinds, "members", members);
+    DRIVERS_EACH(j->kinds, add_credits, row->add_credits(own, table));
+    return table;
 }
 
 static void credits_done(struct worker_job *job)

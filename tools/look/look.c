@@ -61,6 +61,8 @@ static void print_runs(const struct output *out, const json_t *runs)
         printf("%-8s %.8s  %s%s%s  round %.0f of %.0f  loss %s\n", i == 0 ? "runs" : "", field_text(run, "id", ""),
                output_tint(out, state_tint(state)), state, output_plain(out), field_number(run, "round", 0),
                field_number(run, "rounds", 0), text_loss(loss, field_number(run, "loss", -1)));
+        const char *guests = field_text(json_object_get(run, "public"), "summary", NULL);
+        if (guests) output_wrapped(stdout, 17, "         public: ", guests);
         print_liars(out, run);
         (void)follow_print_wrong_work(stdout, "         ", run);
         const char *decides = field_text(run, "decides", "");
@@ -351,6 +353,18 @@ static void print_lending(const json_t *lending)
     json_array_foreach(to, i, whom) printf("%-8s %s %s\n", "", i ? "and" : "to", json_string_value(whom));
 }
 
+static void print_guest(const json_t *guest)
+{
+    const char *name;
+    json_t *text;
+    json_object_foreach(json_object_get(guest, "texts"), name, text)
+    {
+        char lead[16];
+        snprintf(lead, sizeof lead, "%-8s ", name);
+        if (json_is_string(text)) output_wrapped(stdout, 9, lead, json_string_value(text));
+    }
+}
+
 int command_status(struct call *call)
 {
     json_t *s = NULL;
@@ -382,6 +396,7 @@ int command_status(struct call *call)
     const bool lies = strcmp(field_text(s, "fault_model", "trusted"), "byzantine") == 0;
     printf("%-8s %s  %.8s%s\n", "mesh", field_text(s, "mesh_title", field_text(s, "mesh_name", "")),
            field_text(s, "mesh", ""), lies ? ", whose members may lie" : "");
+    print_guest(json_object_get(s, "guest"));
     print_network(out, s);
     print_lanes(s);
     print_served(json_object_get(s, "served"), json_object_get(s, "computes"));

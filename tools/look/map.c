@@ -39,7 +39,7 @@ static enum core_err draw(const struct call *call, const struct atlas_snapshot *
     return err;
 }
 
-// Jobs of ranks have no flows in a snapshot, so they are listed below its text.
+// Jobs of ranks have no flows in a snapshot, and guests no place, so they are listed below its text.
 static void list_jobs(const struct call *call, FILE *out)
 {
     json_t *status = client_ask_quietly(call->home, "status", json_object(), CLIENT_PATIENCE_MS), *row;
@@ -52,6 +52,12 @@ static void list_jobs(const struct call *call, FILE *out)
         work_text_sweep(counts, row, true);
         fprintf(out, "job %.8s  %s for %s: %s%s%s\n", field_text(row, "id", ""), field_text(row, "title", ""),
                 field_text(row, "by", "?"), counts, counts[0] ? "; " : "", text);
+    }
+    json_array_foreach(json_object_get(status, "runs"), i, row)
+    {
+        const json_t *public = json_object_get(row, "public");
+        if (public && strcmp(field_text(public, "stage", ""), "finished") != 0)
+            fprintf(out, "public run %.8s: %s\n", field_text(row, "id", ""), field_text(public, "summary", ""));
     }
     json_decref(status);
 }

@@ -80,3 +80,9 @@ enum core_err inner_steps_pretend(struct inner_steps *s, uint32_t step_ms, struc
     s->trace = hash_bytes(s->update, TENSORS_ALIGN);
     return CORE_ERR_OK;
 }
+
+void inner_steps_spoil(const struct inner_steps *s)
+{
+    int8_t *element = s->update + tensors_at(spec_model(s->spec), 3).offset;
+    *element += *element > 0 ? -1 : 1;
+}

@@ -11,5 +11,7 @@ CORE_MUST_USE enum core_err inner_steps_take(struct inner_steps *s, struct compu
                                              struct train_result *result);
 // MYCEL_FAULT=step=MS: waits in place of the steps, and draws the update from the round and the slot. INTERRUPTED.
 CORE_MUST_USE enum core_err inner_steps_pretend(struct inner_steps *s, uint32_t step_ms, struct train_result *result);
+// MYCEL_FAULT=update: changes an element of the fourth tensor by one, like a cheating member or a broken machine.
+void inner_steps_spoil(const struct inner_steps *s);
 
 #endif

@@ -85,10 +85,22 @@ bool run_named(struct runs *runs, struct session *s, const char *text, struct co
     else if (f.count)
         session_fail(s, CORE_ERR_USAGE, "give more of its id", "ambiguous prefix: %u runs begin with '%s': %s", f.count,
                      text, digits_listed(&f.list));
+    else if (runs->public_runs && runs->public_runs->fits(runs->public_own, text))
+        session_fail(s, CORE_ERR_UNSUPPORTED,
+                     "`mycel runs show RUN` shows it, and on a steward `mycel model export RUN` writes its model",
+                     "this command doesn't work on a public run");
     else
         session_fail(s, CORE_ERR_NOT_FOUND, "`mycel runs` lists them",
                      text ? "run '%s' not found" : "no run is known%s", text ? text : "");
     return false;
+}
+
+bool run_answered_as_public(struct runs *runs, struct session *s, enum public_verb verb)
+{
+    const char *text = session_text(s, "run");
+    if (!runs->public_runs || (text && !*text) || !runs->public_runs->fits(runs->public_own, text)) return false;
+    runs->public_runs->answer(runs->public_own, s, verb);
+    return true;
 }
 
 bool run_read(struct runs *runs, struct session *s, const struct core_hash *id, struct local_run **run,

@@ -3,14 +3,12 @@
 #define LLM_NODE_MODELS_RUN_NAMES_H
 
 #include "core/hash.h"
+#include "llm/node/models/runs.h"
 #include "node/control/control_server.h"
 
 struct digits_list;
 struct model_entry;
 struct models;
-struct local_run;
-struct run_status;
-struct runs;
 
 // Datasets on which runs here were trained, by the first digits of their hashes (DIGITS_LEAST or more): each
 // once; `root` receives the last one.
@@ -24,6 +22,8 @@ struct local_run *run_of_programs(struct runs *runs, const char *name, struct ru
 // Finds the run with that name or id, or the only one whose id begins with it; NULL: the only run of this peer. Fails
 // the session otherwise.
 bool run_named(struct runs *runs, struct session *s, const char *text, struct core_hash *run);
+// Lets the driver of public runs answer, if the request's `run` names one.
+bool run_answered_as_public(struct runs *runs, struct session *s, enum public_verb verb);
 // Gets all data of a run, which is read back if it rests. Fails the session otherwise.
 bool run_read(struct runs *runs, struct session *s, const struct core_hash *id, struct local_run **run,
               struct run_status *status);

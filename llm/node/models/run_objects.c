@@ -7,8 +7,7 @@
 #include "node/runtime.h"
 #include "mesh/store/object.h"
 
-// Does a run use this text, or train this model?
-static bool is_used(const struct runs *runs, const struct core_hash *object)
+bool run_objects_is_used(const struct runs *runs, const struct core_hash *object)
 {
     char hex[2 * CORE_HASH_SIZE + 1];
     hex_encode(hex, object->bytes, CORE_HASH_SIZE);
@@ -26,7 +25,8 @@ static bool is_used(const struct runs *runs, const struct core_hash *object)
 
 bool run_objects_release(struct runs *runs, const struct core_hash *object)
 {
-    if (hash_is_zero(object) || is_used(runs, object)) return false;
+    if (hash_is_zero(object) || run_objects_is_used(runs, object)) return false;
+    if (runs->public_runs && runs->public_runs->is_leased(runs->public_own, object)) return false;
     pthread_mutex_lock(&runs->store->mutex);
     enum core_err err = object_remove(runs->store->store, object);
     pthread_mutex_unlock(&runs->store->mutex);

@@ -22,6 +22,7 @@
 #include "llm/node/models/snapshot.h"
 
 struct program_seat;
+struct session;
 struct trace_kept;
 
 enum {
@@ -108,6 +109,16 @@ struct local_run {
     struct worker_job *resting;  // writes the remaining data when the run is put to rest
 };
 
+enum public_verb { PUBLIC_VERB_SHOW, PUBLIC_VERB_VERIFY, PUBLIC_VERB_REMOVE, PUBLIC_VERB_STEER };
+
+// Functions of the driver of public runs, which users name and list as they do these.
+struct public_run_hooks {
+    bool (*fits)(void *own, const char *text);                            // as run_fits, if the text fits no other run
+    void (*answer)(void *own, struct session *s, enum public_verb verb);  // for a request whose `run` fits
+    void (*list)(void *own, json_t *runs);
+    bool (*is_leased)(void *own, const struct core_hash *object);  // a public run uses it
+};
+
 struct runs {
     struct runtime *rt;
     const struct self *self;
@@ -125,6 +136,8 @@ struct runs {
     // Makes the report about a run, which remains when it rests.
     json_t *(*tell)(struct runs *runs, const struct local_run *run, const struct run_status *status);
     void *context;
+    const struct public_run_hooks *public_runs;  // NULL: the mesh isn't public
+    void *public_own;
     struct local_run **items;  // the runs that don't rest
     uint32_t count, capacity;
     uint32_t preparing;  // runs whose text is being stored, which aren't in `items` yet

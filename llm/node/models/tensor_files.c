@@ -48,8 +48,8 @@ const struct tensor_file *tensor_file_of(const struct catalog_object *o)
     return (const struct tensor_file *)o->shape;
 }
 
-enum core_err shared_store_vector(struct shared_store *s, const struct core_hash *root,
-                                  const struct model_config *config, float *vector)
+static enum core_err read_tensors(struct shared_store *s, const struct core_hash *root,
+                                  const struct model_config *config, uint8_t *vector, size_t width)
 {
     struct object_index index;
     pthread_mutex_lock(&s->mutex);
@@ -59,10 +59,21 @@ enum core_err shared_store_vector(struct shared_store *s, const struct core_hash
     if (index.part_count != tensors_count(config)) err = CORE_ERR_MALFORMED;
     for (uint32_t i = 0; i < index.part_count && !err; i++) {
         struct tensor t = tensors_at(config, i);
-        err = index.parts[i].size == t.count * sizeof(float)
-                  ? shared_store_part(s, &index, i, (uint8_t *)(vector + t.offset))
-                  : CORE_ERR_MALFORMED;
+        err = index.parts[i].size == t.count * width ? shared_store_part(s, &index, i, vector + t.offset * width)
+                                                     : CORE_ERR_MALFORMED;
     }
     object_index_free(&index);
     return err;
+}
+
+enum core_err shared_store_vector(struct shared_store *s, const struct core_hash *root,
+                                  const struct model_config *config, float *vector)
+{
+    return read_tensors(s, root, config, (uint8_t *)vector, sizeof *vector);
+}
+
+enum core_err shared_store_update(struct shared_store *s, const struct core_hash *root,
+                                  const struct model_config *config, int8_t *update)
+{
+    return read_tensors(s, root, config, (uint8_t *)update, sizeof *update);
 }

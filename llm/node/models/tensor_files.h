@@ -28,5 +28,7 @@ const struct tensor_file *tensor_file_of(const struct catalog_object *o);
 // Reads a vector of tensors from an object with one part for each tensor. Any thread.
 CORE_MUST_USE enum core_err shared_store_vector(struct shared_store *s, const struct core_hash *root,
                                                 const struct model_config *config, float *vector);
+CORE_MUST_USE enum core_err shared_store_update(struct shared_store *s, const struct core_hash *root,
+                                                const struct model_config *config, int8_t *update);
 
 #endif

@@ -46,6 +46,7 @@ json_t *runs_json(struct runs *runs, uint32_t resting)
     for (uint32_t i = 0; i < count; i++)
         if (list[i].run) json_array_append_new(all, list[i].run);
     free(list);
+    if (runs->public_runs) runs->public_runs->list(runs->public_own, all);
     return all;
 }
 

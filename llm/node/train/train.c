@@ -58,13 +58,6 @@ static enum core_err begin_inner(struct train_job *j)
     return CORE_ERR_OK;
 }
 
-// MYCEL_FAULT=update: adds one to an element of the fourth tensor, like a cheating member or a broken machine.
-static void spoil(const struct model_config *config, int8_t *update)
-{
-    struct tensor t = tensors_at(config, 3);
-    update[t.offset] += update[t.offset] > 0 ? -1 : 1;
-}
-
 static void note_step(void *context)
 {
     struct train_job *j = context;
@@ -112,7 +105,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
         pretended_ms ? inner_steps_pretend(&steps, pretended_ms, &result) : inner_steps_take(&steps, compute, &result);
     if (err) return err;
     if (j->parts->self->fault_slow) sleep(3);
-    if (j->parts->self->fault_update && !j->work.audit) spoil(spec_model(&j->spec), j->update);
+    if (j->parts->self->fault_update && !j->work.audit) inner_steps_spoil(&steps);
     j->result.train.update_root = tensors_hash_update(spec_model(&j->spec), j->update, NULL);
     if (j->inner) j->result.train.state_out = j->inner->hash = inner_state_hash(&j->inner->state);
     j->result.train.loss = result.loss;

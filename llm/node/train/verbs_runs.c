@@ -143,7 +143,7 @@ void verb_runs_show(struct runs *runs, struct session *s)
 {
     struct local_run *run;
     struct run_status status;
-    if (!run_resolve(runs, s, &run, &status)) return;
+    if (run_answered_as_public(runs, s, PUBLIC_VERB_SHOW) || !run_resolve(runs, s, &run, &status)) return;
     double asked = session_number(s, "round", -1);
     if (asked >= 0) {
         uint64_t round = (uint64_t)asked, cut_height = 0;
@@ -216,6 +216,7 @@ static void removal_closed(struct session *s)
 void verb_runs_remove(struct runs *runs, struct session *s)
 {
     struct core_hash run;
+    if (run_answered_as_public(runs, s, PUBLIC_VERB_REMOVE)) return;
     if (!run_named(runs, s, session_text(s, "run"), &run)) return;
     struct removal *r = calloc(1, sizeof *r);
     if (!r) {
@@ -304,6 +305,7 @@ static void steer(struct runs *runs, struct session *s, enum run_command_kind ki
 {
     struct local_run *run;
     struct run_status status;
+    if (run_answered_as_public(runs, s, PUBLIC_VERB_STEER)) return;
     if (!run_resolve(runs, s, &run, &status) || !command(runs, s, run, &status, kind)) return;
     struct steering *t = calloc(1, sizeof *t);
     if (!t) {

@@ -186,7 +186,12 @@ void verb_runs_verify(struct work_parts *p, struct session *s)
 {
     struct local_run *run;
     struct run_status status;
+    if (run_answered_as_public(p->runs, s, PUBLIC_VERB_VERIFY)) return;
     if (!run_resolve(p->runs, s, &run, &status) || !replayable(s, run)) return;
+    if (json_object_get(s->request, "unit")) {
+        session_fail(s, CORE_ERR_USAGE, "give --slot", "only a public run has numbered units");
+        return;
+    }
     struct verify_state *v = calloc(1, sizeof *v);
     struct cut *cut = malloc(sizeof *cut);
     if (!v || !cut) {

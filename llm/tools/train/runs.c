@@ -1,6 +1,7 @@
 // runs: lists runs, shows a run or a round, replays it, and sends commands to it.
 #include <string.h>
 
+#include "llm/tools/train/public_run_text.h"
 #include "llm/tools/verbs.h"
 #include "node/overview/absence.h"
 #include "tools/look/follow.h"
@@ -244,6 +245,18 @@ static void add_scripts(const struct call *call, json_t *run)
     json_decref(answer);
 }
 
+static int show_public(const struct call *call, json_t *answer, bool one_round, int status)
+{
+    if (call->out.json)
+        output_json(json_incref(answer));
+    else if (one_round)
+        public_round_print(answer, &call->out);
+    else
+        public_run_print(answer, &call->out);
+    json_decref(answer);
+    return status;
+}
+
 int command_runs_show(struct call *call)
 {
     const struct args *args = &call->args;
@@ -252,6 +265,7 @@ int command_runs_show(struct call *call)
     if (one_round) json_object_set_new(fields, "round", json_integer((json_int_t)args_number(args, "round", 0)));
     int status = client_ask(call, "runs_show", fields, CLIENT_PATIENCE_MS, &answer);
     if (!answer) return status;
+    if (json_object_get(answer, "public")) return show_public(call, answer, one_round, status);
     json_t *peers = one_round ? NULL : client_ask_quietly(call->home, "peers", NULL, CLIENT_PATIENCE_MS);
     if (peers) json_object_set_new(answer, "not_training", absence_list(answer, json_object_get(peers, "peers")));
     json_decref(peers);
@@ -272,11 +286,17 @@ int command_runs_show(struct call *call)
 static void print_verdict(const json_t *answer, const struct output *out)
 {
     bool equal = field_true(answer, "equal");
-    printf("round %.0f, slot %.0f (%s): %s%s%s\n", field_number(answer, "round", 0), field_number(answer, "slot", 0),
-           field_text(answer, "peer", "?"), output_tint(out, equal ? TINT_GOOD : TINT_BAD), equal ? "equal" : "DIFFERS",
+    const bool is_public = json_object_get(answer, "unit");
+    printf("round %.0f, ", field_number(answer, "round", 0));
+    if (is_public)
+        printf("unit %.0f", field_number(answer, "unit", 0));
+    else
+        printf("slot %.0f (%s)", field_number(answer, "slot", 0), field_text(answer, "peer", "?"));
+    printf(": %s%s%s\n", output_tint(out, equal ? TINT_GOOD : TINT_BAD), equal ? "equal" : "DIFFERS",
            output_plain(out));
     printf("  committed  %s\n", field_text(answer, "update_root", "-"));
     printf("  replayed   %s\n", field_text(answer, "replayed_root", "-"));
+    if (is_public && !equal) printf("  this steward reports it, so the others replay the unit, too\n");
     const char *state = field_text(answer, "state", NULL);
     if (state) printf("  its state: %s\n", state);
     const char *shards = field_text(answer, "shards", "");
@@ -293,8 +313,8 @@ int command_runs_verify(struct call *call)
 {
     const struct args *args = &call->args;
     json_t *fields = json_pack("{s:s}", "run", args->words[0]);
-    static const char *const numbers[] = {"round", "slot"};
-    for (size_t i = 0; i < 2; i++)
+    static const char *const numbers[] = {"round", "slot", "unit"};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         if (args_has(args, numbers[i]))
             json_object_set_new(fields, numbers[i], json_integer((json_int_t)args_number(args, numbers[i], 0)));
     struct client c;

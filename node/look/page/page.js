@@ -342,11 +342,13 @@ function showRuns() {
     bar.setAttribute("aria-label", "progress");
     const read = r.program ? "rows" : "tokens";
     facts(list, [["round", `${count(r.round)} of ${count(r.rounds)}`], ["loss", loss(r.loss)], ["held-out loss", loss(r.val_loss)],
-      [read, count(r.tokens)], [`${read}/s`, count(Math.round(r.tokens_per_s || 0))], ["peers", count(r.peers)], ["sent", bytes(r.bytes_sent)]]);
+      [read, count(r.tokens)], [`${read}/s`, count(Math.round(r.tokens_per_s || 0))], ...(r.public ? [] : [["peers", count(r.peers)], ["sent", bytes(r.bytes_sent)]])]);
     box.append(head, bar);
     if (r.waiting) box.append(el("p", `Waits${r.waiting.peer && !r.waiting.self ? ` for ${r.waiting.peer}` : ""}: ${r.waiting.self ? "this peer " : ""}${r.waiting.cause}. ${r.waiting.remedy}`, "wait"));
     if (r.failure) box.append(el("p", `Failed: ${r.failure.cause}. ${r.failure.remedy}`, "wait"));
     box.append(list);
+    if (r.public) box.append(el("p", `A public run: ${r.public.summary}`, "dim"));
+    if (r.public && r.wrong_work) box.append(el("p", `${r.wrong_work.message}; ${r.wrong_work.remedy}`, "wait"));
     if (r.resting.length) box.append(el("p", `Resting now: ${r.resting.join(", ")}`, "dim"));
     if (r.tested) box.append(el("p", results(r.tested)));
     if (r.asked) box.append(answers(r.asked));

@@ -83,6 +83,7 @@ void public_spec_encode(struct writer *w, struct public_spec *spec, const struct
     description_put_number(w, FIELD_DELIVER_MS, spec->deliver_ms);
     description_put(w, FIELD_BLOCK_KEY, (struct slice){spec->block_key_hash.bytes, CORE_HASH_SIZE});
     description_end(w, maker, run);
+    spec->id = *run;
 }
 
 static uint32_t read_number(struct reader *r, uint32_t least, uint32_t most)
@@ -123,6 +124,7 @@ enum core_err public_spec_decode(struct slice bytes, struct public_spec *spec, s
         err = tag == expected++ ? read_field(spec, (enum field)tag, value) : CORE_ERR_MALFORMED;
     if (err) return err;
     if (expected != FIELDS_END) return CORE_ERR_MALFORMED;
+    spec->id = *run;
     const bool is_makers = id_equal(&spec->training.creator, &d.creator) && spec->training.created_ms == d.created_ms;
     return is_makers && !public_training_refusal(&spec->training) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }

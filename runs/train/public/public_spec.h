@@ -34,6 +34,7 @@ struct public_spec {
     uint32_t honest;                  // number of honest guests that the stewards count on, 0 to PUBLIC_PLACES
     uint32_t copies;                  // 1 to PUBLIC_PLACES; PUBLIC_COPIES outside of tests
     uint32_t open_ms, deliver_ms;     // longest waits for the openings, and then for the updates
+    struct core_hash id;              // the run's, after encoding or decoding
     struct core_hash block_key_hash;  // hash_bytes of public_block_key
 };
 

@@ -1,0 +1,201 @@
+#include "llm/node/public/steward_part.h"
+
+#include "llm/node/public/archive.h"
+#include "llm/node/public/work.h"
+#include "node/home/self.h"
+#include "node/net/network.h"
+#include "node/protocol.h"
+#include "node/runtime.h"
+#include "runs/council/council.h"
+
+static struct peer *peer_of(const struct public_runs *all)
+{
+    return all->parts->protocol->peer;
+}
+
+void steward_part_tell(struct public_runs *all, const struct core_hash *run, const struct steward_event *event)
+{
+    struct protocol *p = all->parts->protocol;
+    peer_work_done(p->peer, run, event, p->rt->now_ms, &p->out);
+    protocol_perform(p);
+}
+
+// ---- the order of runs ----
+
+// The council's height at which it adopted the run; 0: it hasn't.
+static uint64_t find_serial(const struct public_runs *all, const struct job *job)
+{
+    const struct job *council = council_of(peer_of(all));
+    uint64_t serial = 0;
+    return council && council_approves(council, &job->run, &serial) ? serial : 0;
+}
+
+bool steward_part_is_over(const struct public_runs *all, const struct job *job)
+{
+    const struct public_manifest *head = steward_status(job).head;
+    if (head) return head->stage == PUBLIC_FINISHED;
+    const uint64_t serial = find_serial(all, job);
+    const struct job *other;
+    for (uint32_t i = 0; serial && (other = peer_job_at(peer_of(all), i, &public_kind)); i++)
+        if (steward_status(other).head && find_serial(all, other) > serial) return true;
+    return false;
+}
+
+const struct job *steward_part_current(const struct public_runs *all)
+{
+    const struct job *job, *open = NULL, *finished = NULL;
+    uint64_t open_serial = UINT64_MAX, finished_serial = 0;
+    for (uint32_t i = 0; (job = peer_job_at(peer_of(all), i, &public_kind)); i++) {
+        const uint64_t serial = find_serial(all, job);
+        const bool is_over = steward_part_is_over(all, job);
+        if (serial && !is_over && serial < open_serial) open = job, open_serial = serial;
+        if (is_over && serial > finished_serial) finished = job, finished_serial = serial;
+    }
+    return open ? open : finished;
+}
+
+// ---- what guests may fetch ----
+
+static void renew_offers(struct public_runs *all)
+{
+    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERS_MAX, "the inputs, a sum and the recent rounds");
+    struct core_hash roots[OFFERS_MAX];
+    uint32_t count = 0;
+    const struct job *job = steward_part_current(all);
+    const struct public_run *run = job ? public_runs_find(all, &job->run) : NULL;
+    if (run && run->has_spec) {
+        const struct run_spec *training = &run->spec.training;
+        const struct public_history history = steward_history(job);
+        struct public_manifest m;
+        roots[count++] = training->dataset;
+        if (training->has_base) roots[count++] = training->base;
+        for (uint32_t i = 0; i < 3; i++) roots[count++] = run->summed[i];
+        for (uint64_t r = run->round > PUBLIC_KEPT_ROUNDS ? run->round - PUBLIC_KEPT_ROUNDS : 0; r <= run->round + 1;
+             r++) {
+            if (!history.manifest_at(history.context, r, &m)) continue;
+            roots[count++] = m.step;
+            count += public_model_objects(training, &m.model, roots + count);
+        }
+    }
+    offers_set(&all->offers, all->parts->store, roots, count);
+}
+
+// ---- work ----
+
+static struct public_history history_of(void *all, const struct public_run *run)
+{
+    const struct job *job = peer_job_find(peer_of(all), &run->id, &public_kind);
+    return job ? steward_history(job) : (struct public_history){0};
+}
+
+static void work_done(void *all, const struct public_run *run, const struct public_work_result *result)
+{
+    steward_part_tell(all, &run->id, &(struct steward_event){.kind = STEWARD_WORK_DONE, .result = result});
+}
+
+static void changed(void *all, struct public_run *run)
+{
+    public_archive_advance(run);
+    renew_offers(all);
+}
+
+const struct public_role steward_role = {
+    .is_steward = true, .history = history_of, .done = work_done, .changed = changed};
+
+void steward_part_work(struct public_runs *all, struct slice payload)
+{
+    const struct public_work *w = (const void *)payload.data;
+    const struct job *job = peer_job_find(peer_of(all), &w->run, &public_kind);
+    struct public_run *run = job ? public_runs_get(all, &w->run, steward_status(job).spec) : NULL;
+    const struct public_work_result failed = {.serial = w->serial, .err = CORE_ERR_NO_MEMORY};
+    if (run)
+        public_work_start(run, payload);
+    else if (job && w->kind != PUBLIC_WORK_DROP)
+        steward_part_tell(all, &w->run, &(struct steward_event){.kind = STEWARD_WORK_DONE, .result = &failed});
+}
+
+// ---- messages ----
+
+// NULL: stewards don't read this type.
+static const struct core_hash *run_of(const struct message *m)
+{
+    switch (m->type) {
+    case MESSAGE_STEWARD_NOTE: return &m->steward_note.run;
+    case MESSAGE_GUEST_ASK: return &m->guest_ask.run;
+    case MESSAGE_GUEST_PULL: return &m->guest_pull.run;
+    case MESSAGE_GUEST_SEAL: return &m->guest_seal.run;
+    case MESSAGE_GUEST_OPEN: return &m->guest_open.run;
+    default: return NULL;
+    }
+}
+
+enum core_err steward_part_message(struct public_runs *all, const struct core_id *from, const struct message *m)
+{
+    struct public_stewards stewards;
+    enum core_err refusal = CORE_ERR_OK;
+    struct steward_event event = {.kind = STEWARD_MESSAGE, .from = *from, .message = m, .refusal = &refusal};
+    const struct core_hash *run = run_of(m);
+    public_runs_stewards(all, &stewards);
+    const bool is_of_steward = public_steward_index(&stewards, from) < stewards.count;
+    if (!run || is_of_steward != (m->type == MESSAGE_STEWARD_NOTE)) return CORE_ERR_REFUSED;
+    if (!is_of_steward && !node_link_block(all->parts->network, from, event.block.bytes)) return CORE_ERR_OK;
+    const struct job *job = m->type == MESSAGE_GUEST_ASK && hash_is_zero(run)
+                                ? steward_part_current(all)
+                                : peer_job_find(peer_of(all), run, &public_kind);
+    if (job) steward_part_tell(all, &job->run, &event);
+    return refusal;
+}
+
+void steward_part_guest_gone(struct public_runs *all, const struct core_id *guest)
+{
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(peer_of(all), i, &public_kind)); i++)
+        steward_part_tell(all, &job->run, &(struct steward_event){.kind = STEWARD_GUEST_GONE, .from = *guest});
+}
+
+// ---- the council ----
+
+static enum public_motion_kind motion_kind_of(enum council_act act)
+{
+    switch (act) {
+    case COUNCIL_HONEST: return PUBLIC_SET_HONEST;
+    case COUNCIL_BACK: return PUBLIC_GO_BACK;
+    case COUNCIL_END: return PUBLIC_STOP;
+    case COUNCIL_REPLACE: return PUBLIC_REPLACE;
+    default: return PUBLIC_NO_MOTION;
+    }
+}
+
+static void tell_votes(struct public_runs *all, const struct job *job)
+{
+    const struct job *council = council_of(peer_of(all));
+    struct council_motion voted;
+    if (!find_serial(all, job)) return;
+    if (steward_status(job).head || job == steward_part_current(all))
+        steward_part_tell(all, &job->run, &(struct steward_event){.kind = STEWARD_APPROVED});
+    const struct public_manifest *head = steward_status(job).head;
+    if (!council_motion_after(council, &job->run, head ? head->motion_serial : 0, &voted)) return;
+    const struct public_motion motion = {motion_kind_of(voted.act), voted.serial, voted.value, voted.leaves,
+                                         voted.joins};
+    steward_part_tell(all, &job->run, &(struct steward_event){.kind = STEWARD_MOTION, .motion = motion});
+}
+
+void steward_part_second(struct public_runs *all)
+{
+    const struct job *job;
+    for (uint32_t i = 0; (job = peer_job_at(peer_of(all), i, &public_kind)); i++) {
+        tell_votes(all, job);
+        const struct steward_status status = steward_status(job);
+        struct public_run *run = public_runs_get(all, &job->run, status.spec);
+        if (!run) continue;
+        if (status.head && status.head->round > run->round) run->round = status.head->round;
+        if (status.wait == STEWARD_IS_IDLE) model_state_release(&run->model);
+        public_archive_advance(run);
+    }
+    for (struct public_run *run = all->first, *next; run; run = next) {
+        next = run->next;
+        const bool has_job = peer_job_find(peer_of(all), &run->id, &public_kind);
+        if (!has_job && tombstones_has(peer_tombstones(peer_of(all)), &run->id)) public_run_end(run);
+    }
+    renew_offers(all);
+}

@@ -1,0 +1,63 @@
+#include "llm/record/public_plan.h"
+
+#include "core/json_values.h"
+#include "llm/jobs/train/model_spec.h"
+#include "llm/model/subspace.h"
+#include "llm/model/trainer.h"
+#include "llm/record/public_step.h"
+
+uint64_t public_model_bytes(const struct run_spec *training)
+{
+    return training->elements * sizeof(float) * (training->hyper.outer_momentum > 0 ? 2 : 1);
+}
+
+uint64_t public_memory_bytes(const struct run_spec *training, bool is_steward)
+{
+    const struct model_config *model = spec_model(training);
+    const uint64_t trainer = trainer_memory(model) + subspace_memory(model, spec_retention(training)->directions);
+    // An update and a step have one byte a parameter. A steward also has a second model, and a sum of two bytes.
+    const uint64_t guest = trainer + public_model_bytes(training) + 2 * training->elements;
+    return is_steward ? guest + public_model_bytes(training) + 2 * training->elements : guest;
+}
+
+// A new model is written before the old one is deleted. Two updates and two steps lie beside them.
+uint64_t public_disk_bytes(const struct run_spec *training)
+{
+    return 2 * public_model_bytes(training) + 4 * training->elements;
+}
+
+bool public_measures_after(const struct run_spec *training, uint32_t trained)
+{
+    return training->val_every && (trained % training->val_every == 0 || trained == training->rounds);
+}
+
+// Each steward fetches each of the guests' updates from one of its copies, and each guest fetches the step.
+static json_t *round_bytes_json(const struct public_spec *spec, uint32_t honest, uint32_t units)
+{
+    const uint64_t update = tensors_parameters(spec_model(&spec->training)), updates = (units - 1) * update;
+    const uint64_t step = public_step_size(&spec->training), stewards = spec->stewards.count;
+    return json_pack("{s:I, s:I, s:I, s:I, s:I}", "guest_receives", (json_int_t)step, "guest_sends",
+                     (json_int_t)(honest ? stewards * updates / honest : 0), "guest_sends_most",
+                     (json_int_t)(stewards * update), "steward_receives", (json_int_t)updates, "steward_sends",
+                     (json_int_t)(honest * step / stewards));
+}
+
+json_t *public_plan_json(const struct public_spec *spec, uint32_t honest)
+{
+    const struct run_spec *t = &spec->training;
+    const uint32_t units = public_units(spec, honest);
+    const double chance = public_wrong_chance(units, honest), deadline_s = t->deadline_ms / 1000.0;
+    json_t *o = json_pack("{s:s, s:I, s:i, s:i, s:I, s:i, s:i, s:i, s:I}", "model", spec_model(t)->name, "parameters",
+                          (json_int_t)tensors_parameters(spec_model(t)), "rounds", (int)t->rounds, "inner_steps",
+                          (int)t->hyper.inner_steps, "unit_tokens", (json_int_t)public_unit_tokens(spec), "stewards",
+                          (int)spec->stewards.count, "honest", (int)honest, "units", (int)units, "model_bytes",
+                          (json_int_t)public_model_bytes(t));
+    json_object_set_new(o, "wrong_chance", json_number(chance < 1 ? chance : 1));
+    json_object_set_new(o, "wrong_units", json_number(chance * t->rounds));
+    json_object_set_new(o, "round_bytes", round_bytes_json(spec, honest, units));
+    json_object_set_new(o, "guest_memory_bytes", json_integer((json_int_t)public_memory_bytes(t, false)));
+    json_object_set_new(o, "steward_memory_bytes", json_integer((json_int_t)public_memory_bytes(t, true)));
+    json_object_set_new(o, "deadline_s", json_number(deadline_s));
+    json_object_set_new(o, "round_most_s", json_number(deadline_s + ((double)spec->open_ms + spec->deliver_ms) / 1000));
+    return o;
+}
