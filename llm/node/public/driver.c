@@ -94,7 +94,7 @@ static void public_link(void *own, const struct core_id *id, bool is_up)
 static bool offers(void *own, const struct core_id *to, const struct core_hash *hash)
 {
     (void)to;
-    return offers_has(&((struct public_runs *)own)->offers, hash);
+    return offered_objects_has(&((struct public_runs *)own)->offers, hash);
 }
 
 static void tick(void *own)

@@ -24,12 +24,12 @@ static void offer_opened(struct guest_part *g, struct slice bytes)
     struct reader r = reader_over(bytes.data, bytes.size);
     struct public_opening opening;
     public_opening_read(&r, &opening);
-    if (!reader_finished(&r) || offers_has(&g->runs->offers, &opening.result.update)) return;
+    if (!reader_finished(&r) || offered_objects_has(&g->runs->offers, &opening.result.update)) return;
     // The update of a late opening may be deleted by now.
     if (!shared_store_has(g->runs->parts->store, &opening.result.update)) return;
     memmove(g->opened + 1, g->opened, sizeof g->opened - sizeof *g->opened);
     g->opened[0] = opening.result.update;
-    offers_set(&g->runs->offers, g->runs->parts->store, g->opened, GUEST_OFFERED_UPDATES);
+    offered_objects_set(&g->runs->offers, g->runs->parts->store, g->opened, GUEST_OFFERED_UPDATES);
 }
 
 static void start_work(struct guest_part *g, struct slice payload)

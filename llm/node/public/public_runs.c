@@ -66,7 +66,7 @@ void public_runs_open(struct public_runs *all, struct work_parts *parts, const s
 void public_runs_close(struct public_runs *all)
 {
     while (all->first) free_run(all->first);
-    offers_close(&all->offers);
+    offered_objects_close(&all->offers);
 }
 
 void public_runs_stewards(const struct public_runs *all, struct public_stewards *out)

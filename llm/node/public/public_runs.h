@@ -8,7 +8,7 @@
 
 #include "llm/node/models/run_text.h"
 #include "llm/node/public/model_state.h"
-#include "llm/node/public/offers.h"
+#include "llm/node/public/offered_objects.h"
 #include "node/compute/worker.h"
 #include "node/parts.h"
 #include "runs/train/public/public_work.h"
@@ -62,7 +62,7 @@ struct public_runs {
     const struct public_role *role;  // NULL: the mesh isn't public
     void *own;                       // of the role
     struct lease_book book;
-    struct offers offers;
+    struct offered_objects offers;
     struct public_run *first;
     bool is_stopping;
     bool is_verifying;  // a command waits for a replay

@@ -58,8 +58,8 @@ const struct job *steward_part_current(const struct public_runs *all)
 
 static void renew_offers(struct public_runs *all)
 {
-    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERS_MAX, "the inputs, a sum and the recent rounds");
-    struct core_hash roots[OFFERS_MAX];
+    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERED_OBJECTS_MAX, "the inputs, a sum and the recent rounds");
+    struct core_hash roots[OFFERED_OBJECTS_MAX];
     uint32_t count = 0;
     const struct job *job = steward_part_current(all);
     const struct public_run *run = job ? public_runs_find(all, &job->run) : NULL;
@@ -77,7 +77,7 @@ static void renew_offers(struct public_runs *all)
             count += public_model_objects(training, &m.model, roots + count);
         }
     }
-    offers_set(&all->offers, all->parts->store, roots, count);
+    offered_objects_set(&all->offers, all->parts->store, roots, count);
 }
 
 // ---- work ----

@@ -7,7 +7,7 @@
 
 #include "test_folder.h"
 #include "unit_test.h"
-#include "llm/node/public/offers.h"
+#include "llm/node/public/offered_objects.h"
 
 struct fixture {
     struct home home;
@@ -130,16 +130,16 @@ static void offers_follow_their_objects(void **state)
     const struct core_hash roots[] = {put(&f->one, "shared", "old", 1), put(&f->one, "shared", "new", 1), {{9}}};
     const struct core_hash secret = put(&f->one, "an", "update", 1);
     const struct core_hash shared = hash_leaf("shared", 6), old = hash_leaf("old", 3), new = hash_leaf("new", 3);
-    struct offers o = {0};
-    offers_set(&o, &f->store, roots, 3);
-    assert_true(offers_has(&o, &roots[0]) && offers_has(&o, &old) && offers_has(&o, &new));
-    assert_false(offers_has(&o, &secret) || offers_has(&o, &roots[2]));
-    offers_set(&o, &f->store, roots + 1, 1);
-    assert_true(offers_has(&o, &roots[1]) && offers_has(&o, &shared) && offers_has(&o, &new));
-    assert_false(offers_has(&o, &roots[0]) || offers_has(&o, &old));
-    offers_set(&o, &f->store, NULL, 0);
-    assert_false(offers_has(&o, &shared));
-    offers_close(&o);
+    struct offered_objects o = {0};
+    offered_objects_set(&o, &f->store, roots, 3);
+    assert_true(offered_objects_has(&o, &roots[0]) && offered_objects_has(&o, &old) && offered_objects_has(&o, &new));
+    assert_false(offered_objects_has(&o, &secret) || offered_objects_has(&o, &roots[2]));
+    offered_objects_set(&o, &f->store, roots + 1, 1);
+    assert_true(offered_objects_has(&o, &roots[1]) && offered_objects_has(&o, &shared) && offered_objects_has(&o, &new));
+    assert_false(offered_objects_has(&o, &roots[0]) || offered_objects_has(&o, &old));
+    offered_objects_set(&o, &f->store, NULL, 0);
+    assert_false(offered_objects_has(&o, &shared));
+    offered_objects_close(&o);
 }
 
 int main(void)

@@ -1,20 +1,20 @@
-#include "llm/node/public/offers.h"
+#include "llm/node/public/offered_objects.h"
 
 #include <stdlib.h>
 
 #include "core/check.h"
 
-static int64_t find(const struct offers *o, const struct core_hash *hash)
+static int64_t find(const struct offered_objects *o, const struct core_hash *hash)
 {
     return table_find(&o->by_hash, o->hashes, sizeof *o->hashes, hash);
 }
 
-bool offers_has(const struct offers *o, const struct core_hash *chunk_or_root)
+bool offered_objects_has(const struct offered_objects *o, const struct core_hash *chunk_or_root)
 {
     return find(o, chunk_or_root) != TABLE_NONE;
 }
 
-static bool add_hash(struct offers *o, const struct core_hash *hash)
+static bool add_hash(struct offered_objects *o, const struct core_hash *hash)
 {
     const int64_t at = find(o, hash);
     if (at != TABLE_NONE) {
@@ -33,7 +33,7 @@ static bool add_hash(struct offers *o, const struct core_hash *hash)
     return true;
 }
 
-static void drop_hash(struct offers *o, const struct core_hash *hash)
+static void drop_hash(struct offered_objects *o, const struct core_hash *hash)
 {
     const int64_t found = find(o, hash);
     check(found != TABLE_NONE);
@@ -52,13 +52,13 @@ static const struct core_hash *hash_at(const struct object_index *index, uint32_
     return i < index->chunk_count ? &index->chunks[i] : &index->root;
 }
 
-static void drop_hashes(struct offers *o, struct object_index *index, uint32_t count)
+static void drop_hashes(struct offered_objects *o, struct object_index *index, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) drop_hash(o, hash_at(index, i));
     object_index_free(index);
 }
 
-static void add_object(struct offers *o, struct shared_store *store, const struct core_hash *root)
+static void add_object(struct offered_objects *o, struct shared_store *store, const struct core_hash *root)
 {
     for (uint32_t i = 0; i < o->object_count; i++)
         if (hash_equal(&o->objects[i].root, root)) return;
@@ -75,9 +75,9 @@ static void add_object(struct offers *o, struct shared_store *store, const struc
         drop_hashes(o, index, added);
 }
 
-void offers_set(struct offers *o, struct shared_store *store, const struct core_hash *roots, uint32_t count)
+void offered_objects_set(struct offered_objects *o, struct shared_store *store, const struct core_hash *roots, uint32_t count)
 {
-    check(count <= OFFERS_MAX);
+    check(count <= OFFERED_OBJECTS_MAX);
     for (uint32_t i = o->object_count; i-- > 0;) {
         uint32_t k = 0;
         while (k < count && !hash_equal(&roots[k], &o->objects[i].root)) k++;
@@ -85,14 +85,14 @@ void offers_set(struct offers *o, struct shared_store *store, const struct core_
         drop_hashes(o, &o->objects[i], o->objects[i].chunk_count + 1);
         o->objects[i] = o->objects[--o->object_count];
     }
-    for (uint32_t k = 0; k < count && o->object_count < OFFERS_MAX; k++)
+    for (uint32_t k = 0; k < count && o->object_count < OFFERED_OBJECTS_MAX; k++)
         if (!hash_is_zero(&roots[k])) add_object(o, store, &roots[k]);
 }
 
-void offers_close(struct offers *o)
+void offered_objects_close(struct offered_objects *o)
 {
     while (o->object_count) object_index_free(&o->objects[--o->object_count]);
     table_close(&o->by_hash);
     free(o->hashes);
-    *o = (struct offers){0};
+    *o = (struct offered_objects){0};
 }
