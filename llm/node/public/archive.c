@@ -21,7 +21,8 @@ static bool read_height(const struct public_run *run, uint64_t height, struct de
     if (!peer_run_decision(run->all->parts->protocol->peer, &run->id, height, &value, &certificate)) return false;
     out->count = public_value_objects(value, height, out->kept);
     out->is_manifest = public_phase_of(height) == PUBLIC_MANIFEST && !public_manifest_decode(value, &out->manifest);
-    if (out->is_manifest && out->manifest.round % ARCHIVE_MODEL_ROUNDS == 0)
+    // The model of round 0 comes with the run's inputs.
+    if (out->is_manifest && out->manifest.round && out->manifest.round % ARCHIVE_MODEL_ROUNDS == 0)
         out->count += public_model_objects(&run->spec.training, &out->manifest.model, out->kept + out->count);
     return true;
 }

@@ -49,7 +49,8 @@ void model_state_release(struct model_state **state)
     free(s);
 }
 
-static enum core_err make(struct model_state **out, const struct run_spec *training, const struct public_model *model)
+enum core_err model_state_new(struct model_state **out, const struct run_spec *training,
+                              const struct public_model *model)
 {
     struct model_state *s = *out = malloc(sizeof *s);
     if (!s) return CORE_ERR_NO_MEMORY;
@@ -66,7 +67,7 @@ enum core_err model_state_load(struct model_state **out, struct shared_store *st
                                const struct public_model *model)
 {
     const struct model_config *config = spec_model(training);
-    enum core_err err = make(out, training, model);
+    enum core_err err = model_state_new(out, training, model);
     if (!err) err = shared_store_vector(store, &model->params, config, (*out)->params);
     if (!err && (*out)->momentum) err = shared_store_vector(store, &model->outer, config, (*out)->momentum);
     if (err) model_state_release(out);
@@ -76,7 +77,7 @@ enum core_err model_state_load(struct model_state **out, struct shared_store *st
 enum core_err model_state_copy(struct model_state **out, const struct run_spec *training,
                                const struct model_state *from)
 {
-    const enum core_err err = make(out, training, &from->model);
+    const enum core_err err = model_state_new(out, training, &from->model);
     if (err) return err;
     memcpy((*out)->params, from->params, training->elements * sizeof(float));
     if (from->momentum) memcpy((*out)->momentum, from->momentum, training->elements * sizeof(float));

@@ -19,7 +19,9 @@ uint32_t public_model_objects(const struct run_spec *training, const struct publ
 bool public_model_is_stored(struct shared_store *store, const struct run_spec *training,
                             const struct public_model *model);
 
-// These give one reference. NO_MEMORY; errors of the store.
+// These give one reference; a new model's vectors are zero. NO_MEMORY; errors of the store.
+CORE_MUST_USE enum core_err model_state_new(struct model_state **out, const struct run_spec *training,
+                                            const struct public_model *model);
 CORE_MUST_USE enum core_err model_state_load(struct model_state **out, struct shared_store *store,
                                              const struct run_spec *training, const struct public_model *model);
 CORE_MUST_USE enum core_err model_state_copy(struct model_state **out, const struct run_spec *training,

@@ -75,7 +75,8 @@ static void add_object(struct offered_objects *o, struct shared_store *store, co
         drop_hashes(o, index, added);
 }
 
-void offered_objects_set(struct offered_objects *o, struct shared_store *store, const struct core_hash *roots, uint32_t count)
+void offered_objects_set(struct offered_objects *o, struct shared_store *store, const struct core_hash *roots,
+                         uint32_t count)
 {
     check(count <= OFFERED_OBJECTS_MAX);
     for (uint32_t i = o->object_count; i-- > 0;) {

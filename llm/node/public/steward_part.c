@@ -58,7 +58,8 @@ const struct job *steward_part_current(const struct public_runs *all)
 
 static void renew_offers(struct public_runs *all)
 {
-    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERED_OBJECTS_MAX, "the inputs, a sum and the recent rounds");
+    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERED_OBJECTS_MAX,
+                   "the inputs, a sum and the recent rounds");
     struct core_hash roots[OFFERED_OBJECTS_MAX];
     uint32_t count = 0;
     const struct job *job = steward_part_current(all);

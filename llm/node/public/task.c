@@ -95,6 +95,25 @@ static void go_on(struct public_task *t, enum core_err err)
         t->then(t);
 }
 
+static bool is_behind(const struct public_task *t)
+{
+    for (const struct public_task *earlier = t->run->tasks; earlier != t; earlier = earlier->next)
+        if (earlier->work.kind == t->work.kind) return true;
+    return false;
+}
+
+void public_task_line_up(struct public_task *t, public_stage *then)
+{
+    struct public_task *waiting = t->run->tasks;
+    while (waiting && (waiting->state != TASK_BEHIND || waiting->work.kind != t->work.kind)) waiting = waiting->next;
+    t->then = then;
+    t->state = TASK_BEHIND;
+    if (waiting)
+        public_task_end(waiting, CORE_ERR_INTERRUPTED);
+    else if (!is_behind(t))
+        go_on(t, CORE_ERR_OK);
+}
+
 // ---- threads ----
 
 static void run_on_worker(struct worker_job *job, struct worker *w)
@@ -250,7 +269,7 @@ void public_tasks_drop(struct public_run *run, bool (*is_over)(const struct publ
         t->is_dropped = true;
         if (t->state == TASK_ON_THREAD) atomic_store(&t->job.job.cancelled, true);
         if (t->state == TASK_FETCHES) transfers_cancel(t->parts->transfers, t);
-        if (t->state == TASK_FETCHES || t->state == TASK_QUEUED) public_task_end(t, CORE_ERR_INTERRUPTED);
+        if (t->state != TASK_ON_THREAD && t->state != TASK_ON_LOOP) public_task_end(t, CORE_ERR_INTERRUPTED);
     }
 }
 
@@ -265,6 +284,10 @@ static bool tick_one(struct public_run *run)
             return true;
         }
         if (t->state == TASK_QUEUED && start_transfer(t)) return true;
+        if (t->state == TASK_BEHIND && !is_behind(t)) {
+            go_on(t, CORE_ERR_OK);
+            return true;
+        }
     }
     return false;
 }
@@ -279,6 +302,7 @@ uint64_t public_tasks_next_ms(const struct public_run *run)
     uint64_t next_ms = UINT64_MAX;
     for (const struct public_task *t = run->tasks; t; t = t->next) {
         if (t->state == TASK_FETCHES) next_ms = MIN(next_ms, t->until_ms);
+        if (t->state == TASK_BEHIND && !is_behind(t)) next_ms = 0;
         if (t->state == TASK_QUEUED) next_ms = MIN(next_ms, t->parts->rt->now_ms + QUEUED_MS);
     }
     return next_ms;

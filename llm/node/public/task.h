@@ -3,6 +3,7 @@
 //
 //   ON_LOOP --public_task_on, _on_device--> ON_THREAD --> ON_LOOP
 //   ON_LOOP --public_task_fetch--> [QUEUED, while all transfers are in use -->] FETCHES --> ON_LOOP
+//   ON_LOOP --public_task_line_up--> BEHIND --the earlier task of its kind has ended--> ON_LOOP
 //   ON_LOOP --public_task_end, or a stage's error--> answered and freed
 //
 // Invariants: a task is answered at most once, and always unless it was dropped or the peer stops; a task on a thread is
@@ -25,7 +26,7 @@ struct public_task {
     struct work_parts *parts;  // for a worker: store, bases and the faults of self
     struct public_work work;
     struct public_work_result result;
-    enum { TASK_ON_LOOP, TASK_ON_THREAD, TASK_QUEUED, TASK_FETCHES } state;
+    enum { TASK_ON_LOOP, TASK_BEHIND, TASK_ON_THREAD, TASK_QUEUED, TASK_FETCHES } state;
     bool is_dropped;
     public_step *step;
     public_stage *then;
@@ -62,6 +63,8 @@ struct public_task {
 
 // NULL: there is no memory.
 struct public_task *public_task_new(struct public_run *run, const struct public_work *work);
+// Goes on once no earlier task of its kind is left. It takes the place of one that still waits, which is INTERRUPTED.
+void public_task_line_up(struct public_task *t, public_stage *then);
 void public_task_on(struct public_task *t, struct worker *worker, public_step *step, public_stage *then);
 // The caller has set the device job's `kind`, `gflop` and `aside`. The step may be repeated on another device.
 void public_task_on_device(struct public_task *t, public_step *step, public_stage *then);

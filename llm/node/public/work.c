@@ -94,6 +94,14 @@ static void start_update(struct public_task *t)
                       check_fetched);
 }
 
+// ---- MODEL ----
+
+// A steward that is behind asks in each round. Side by side, none of those downloads might end.
+static void start_model(struct public_task *t)
+{
+    public_task_get_model(t, succeed);
+}
+
 // ---- DROP ----
 
 static bool is_over(const struct public_task *t, uint64_t round)
@@ -131,8 +139,8 @@ void public_work_start(struct public_run *run, struct slice payload)
     switch (w->kind) {
     case PUBLIC_WORK_PUT: start_put(t, (struct slice){payload.data + sizeof *w, payload.size - sizeof *w}); break;
     case PUBLIC_WORK_GET: public_task_fetch(t, &w->object, w->size_limit, t->round + 1, read_fetched); break;
-    case PUBLIC_WORK_INPUTS: public_inputs_start(t); break;
-    case PUBLIC_WORK_MODEL: public_task_get_model(t, succeed); break;
+    case PUBLIC_WORK_INPUTS: public_task_line_up(t, public_inputs_start); break;
+    case PUBLIC_WORK_MODEL: public_task_line_up(t, start_model); break;
     case PUBLIC_WORK_TRAIN: public_train_start(t); break;
     case PUBLIC_WORK_UPDATE: start_update(t); break;
     case PUBLIC_WORK_SUM: public_sum_start(t); break;

@@ -1,6 +1,7 @@
 // PUBLIC_WORK_INPUTS: the objects that a peer needs once for a run. It refuses a run before it downloads anything large.
 //
 //   check the numerics and the memory -> fetch the indices -> check the disk -> fetch the objects -> open them
+//   -> on a steward, compute the model of round 0
 #include <sys/param.h>
 
 #include "llm/hip/device.h"
@@ -13,19 +14,15 @@
 #include "node/home/disk_space.h"
 #include "node/runtime.h"
 
-enum { INPUTS_MAX = 4 };
+enum { INPUTS_MAX = 2 };
 
 // A guest needs a pretrained model only if it is frozen, since the run's own model has all other weights.
-static uint32_t list_inputs(const struct public_run *run, struct core_hash roots[INPUTS_MAX], uint32_t *files)
+static uint32_t list_inputs(const struct public_run *run, struct core_hash roots[INPUTS_MAX])
 {
     const struct run_spec *training = &run->spec.training;
-    const bool is_steward = run->all->role->is_steward;
-    const struct public_model first = {.params = training->params, .outer = training->outer};
-    uint32_t count = 0;
-    roots[count++] = training->dataset;
-    if (is_steward ? training->has_base : run_spec_frozen(training) != NULL) roots[count++] = training->base;
-    *files = count;
-    return is_steward ? count + public_model_objects(training, &first, roots + count) : count;
+    roots[0] = training->dataset;
+    roots[1] = training->base;
+    return (run->all->role->is_steward ? training->has_base : run_spec_frozen(training) != NULL) ? 2 : 1;
 }
 
 static enum core_err check_machine(struct public_task *t)
@@ -62,8 +59,7 @@ static enum core_err measure_inputs(struct public_task *t, struct compute *none)
     (void)none;
     struct shared_store *s = t->parts->store;
     struct core_hash roots[INPUTS_MAX];
-    uint32_t files;
-    const uint32_t count = list_inputs(t->run, roots, &files);
+    const uint32_t count = list_inputs(t->run, roots);
     uint64_t largest = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct object_index index;
@@ -73,8 +69,8 @@ static enum core_err measure_inputs(struct public_task *t, struct compute *none)
         pthread_mutex_unlock(&s->mutex);
         if (err) return err;
         t->missing_bytes += MIN(missing, index.size);
-        if (i < files) t->input_bytes += index.size;
-        if (i < files && missing) largest = MAX(largest, index.size);
+        t->input_bytes += index.size;
+        if (missing) largest = MAX(largest, index.size);
         object_index_free(&index);
     }
     if (!t->missing_bytes) return CORE_ERR_OK;
@@ -86,9 +82,8 @@ static enum core_err measure_inputs(struct public_task *t, struct compute *none)
                                (double)needed / 1e6);
 }
 
-static enum core_err open_inputs(struct public_task *t, struct compute *none)
+static enum core_err open_inputs(struct public_task *t)
 {
-    (void)none;
     const struct run_spec *training = &t->run->spec.training;
     const struct model_config *config = spec_model(training);
     struct base *base = NULL;
@@ -104,6 +99,30 @@ static enum core_err open_inputs(struct public_task *t, struct compute *none)
                                why[0] ? why : core_error_text(err));
 }
 
+static enum core_err make_first_model(struct public_task *t)
+{
+    const struct run_spec *training = &t->run->spec.training;
+    const struct public_model first = {.params = training->params, .outer = training->outer};
+    char why[CONFIG_WHY_SIZE] = "";
+    if (public_model_is_stored(t->parts->store, training, &first)) return CORE_ERR_OK;
+    enum core_err err = model_state_new(&t->made, training, &first);
+    if (!err)
+        err = base_first_params(t->parts->bases, run_spec_whole(training) ? &training->base : NULL,
+                                spec_model(training), training->seed, t->made->params, why);
+    if (!err) err = model_state_store(t->made, training, &t->run->leases, LEASE_FOR_GOOD);
+    model_state_release(&t->made);
+    if (err == CORE_ERR_VERIFY_FAILED && !why[0])
+        return public_task_explain(t, err, "the first model differs from the one that the run's description names");
+    return why[0] && err ? public_task_explain(t, err, "the first model can't be made: %s", why) : err;
+}
+
+static enum core_err prepare(struct public_task *t, struct compute *none)
+{
+    (void)none;
+    const enum core_err err = open_inputs(t);
+    return err || !t->run->all->role->is_steward ? err : make_first_model(t);
+}
+
 static void finish(struct public_task *t)
 {
     struct public_run *run = t->run;
@@ -115,23 +134,21 @@ static void finish(struct public_task *t)
 static void fetch_objects(struct public_task *t)
 {
     struct core_hash roots[INPUTS_MAX];
-    uint32_t files;
-    const uint32_t count = list_inputs(t->run, roots, &files);
+    const uint32_t count = list_inputs(t->run, roots);
     t->run->input_bytes = t->input_bytes;
     if (t->object < count)
         public_task_fetch(t, &roots[t->object++], 0, LEASE_OF_INPUT, fetch_objects);
     else if (t->run->text.state == RUN_TEXT_READY)
         finish(t);
     else  // A large text is read completely, so it takes a worker that no round waits for.
-        public_task_on(t, &t->parts->devices->aside.worker, open_inputs, finish);
+        public_task_on(t, &t->parts->devices->aside.worker, prepare, finish);
 }
 
 static void fetch_indices(struct public_task *t)
 {
     static const struct chunk_set no_chunks;
     struct core_hash roots[INPUTS_MAX];
-    uint32_t files;
-    if (t->object < list_inputs(t->run, roots, &files)) {
+    if (t->object < list_inputs(t->run, roots)) {
         t->fetch.only = &no_chunks;
         public_task_fetch(t, &roots[t->object++], 0, LEASE_OF_INPUT, fetch_indices);
         return;
@@ -143,8 +160,7 @@ static void fetch_indices(struct public_task *t)
 void public_inputs_start(struct public_task *t)
 {
     struct core_hash roots[INPUTS_MAX];
-    uint32_t files;
-    const uint32_t count = list_inputs(t->run, roots, &files);
+    const uint32_t count = list_inputs(t->run, roots);
     enum core_err err = CORE_ERR_OK;
     for (uint32_t i = 0; i < count && !err; i++) err = leases_take(&t->run->leases, &roots[i], LEASE_OF_INPUT);
     // A guest keeps only one run. Inputs that both have in common stay, since they are leased by now.

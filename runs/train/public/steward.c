@@ -509,8 +509,8 @@ static void get_status(const void *own, struct job_status *status)
 {
     const struct steward *s = own;
     const bool is_finished = s->has_newest && s->newest.stage == PUBLIC_FINISHED;
-    *status = (struct job_status){.state = is_finished ? RUN_DONE : RUN_RUNNING,
-                                  .created_ms = s->spec.training.created_ms};
+    *status =
+        (struct job_status){.state = is_finished ? RUN_DONE : RUN_RUNNING, .created_ms = s->spec.training.created_ms};
 }
 
 const struct job_kind public_kind = {

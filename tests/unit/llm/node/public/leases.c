@@ -135,7 +135,8 @@ static void offers_follow_their_objects(void **state)
     assert_true(offered_objects_has(&o, &roots[0]) && offered_objects_has(&o, &old) && offered_objects_has(&o, &new));
     assert_false(offered_objects_has(&o, &secret) || offered_objects_has(&o, &roots[2]));
     offered_objects_set(&o, &f->store, roots + 1, 1);
-    assert_true(offered_objects_has(&o, &roots[1]) && offered_objects_has(&o, &shared) && offered_objects_has(&o, &new));
+    assert_true(offered_objects_has(&o, &roots[1]) && offered_objects_has(&o, &shared) &&
+                offered_objects_has(&o, &new));
     assert_false(offered_objects_has(&o, &roots[0]) || offered_objects_has(&o, &old));
     offered_objects_set(&o, &f->store, NULL, 0);
     assert_false(offered_objects_has(&o, &shared));
