@@ -80,7 +80,7 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     expect(f"pid={stewards[0].pid()}," in listening and f"pid={visitor.pid()}," not in listening, listening)
     for peer in (visitor, stewards[0]):
         lines = [line for line in peer.json("doctor", status=None)["checks"] if line["check"] in ("mesh", "address", "certificate", "home")]
-        expect(lines and all(line["state"] in ("ok", "skip") for line in lines), f"doctor: {lines}")
+        expect(lines and all(line["state"] in ("pass", "skip") for line in lines), f"doctor: {lines}")
     stewards[1].kill()
     until(lambda: links(visitor)["stewards_linked"] == 3, "the guest misses the steward")
     stewards[1].up("--cpus", "1")
