@@ -4,7 +4,8 @@
 #include "runs/train/public/guest_parts.h"
 
 enum {
-    ASK_MS = 30000,      // repairs a lost notice
+    ASK_MS = 30000,      // repairs a lost notice, ..
+    ASKS_A_ROUND = 2,    // .. or more rarely in long rounds
     ASK_SOON_MS = 3000,  // finds the next run
     PULL_MS = 1000,
     RESEND_MS = 500,
@@ -237,12 +238,20 @@ static void send_results(struct guest *g, struct outbox *out)
     if (waits) guest_wake(g, g->resend_ms);
 }
 
+static uint64_t ask_pause_ms(const struct guest *g)
+{
+    const struct public_manifest *head = guest_manifest_at(g, g->run.round);
+    if (!head || head->stage == PUBLIC_FINISHED) return ASK_SOON_MS;
+    const uint32_t part_ms = g->run.spec.training.deadline_ms / ASKS_A_ROUND;
+    if (head->stage == PUBLIC_SETTLING) return part_ms > ASK_SOON_MS ? part_ms : ASK_SOON_MS;
+    return part_ms > ASK_MS ? part_ms : ASK_MS;
+}
+
 void guest_talk(struct guest *g, struct outbox *out)
 {
     if (g->now_ms >= g->ask_ms) {
-        const struct public_manifest *head = guest_manifest_at(g, g->run.round);
         send_to(g, g->linked, &(struct message){.type = MESSAGE_GUEST_ASK}, out);
-        g->ask_ms = g->now_ms + (head && head->stage == PUBLIC_TRAINING ? ASK_MS : ASK_SOON_MS);
+        g->ask_ms = g->now_ms + ask_pause_ms(g);
     }
     if (g->linked) guest_wake(g, g->ask_ms);
     pull_text(g, out);
