@@ -347,6 +347,10 @@ static const struct command commands[] = {
     {"sim", "ephemeral", "", 0, 0, false, FLAGS(sim_ephemeral_flags), "simulate members that come and go",
      "Batch jobs join five lasting members, and leave or are killed. No object or decision may be lost.",
      command_bench},
+    {"sim", "public", "", 0, 0, false, FLAGS(sim_public_flags), "simulate a public run under attack",
+     "Of 7 stewards 2 lie, and false keys copy, collude, withhold and flood. No wrong unit with an honest copy may be "
+     "summed, and no honest guest excluded.",
+     command_bench},
     {"sim", "life", "", 0, 0, false, FLAGS(sim_life_flags), "simulate very many jobs that come and go",
      "Four peers make groups, tasks, runs and proposals, and restart. No job may be refused or come back, and "
      "the peers' state must not grow.",

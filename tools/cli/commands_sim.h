@@ -142,6 +142,20 @@ static const struct flag sim_ephemeral_flags[] = {
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
 };
 
+static const struct flag sim_public_flags[] = {
+    {"scenario", 0, FLAG_TEXT, "NAME",
+     "attack (default), thin, formula, bytes, motions, proof, away, faulty, restart, rest, empty or full", false},
+    {"guests", 0, FLAG_NUMBER, "N", "honest guests (the scenario's; attack has 1000)", false},
+    {"cheats", 0, FLAG_NUMBER, "N", "false keys (attack has 3000)", false},
+    {"liars", 0, FLAG_NUMBER, "N", "lying stewards, at most 2 (attack has 2)", false},
+    {"rounds", 0, FLAG_COUNT, "N", "outer steps (attack has 40)", false},
+    {"copies", 0, FLAG_COUNT, "N", "honest guests for each unit (attack has 14)", false},
+    {"compare", 0, FLAG_SWITCH, NULL, "also run without the attack; if there is none, with 16 guests", false},
+    {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
+    {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
+    {"jobs", 0, FLAG_COUNT, "N", "number of processes " USUAL(SIM_PROCESSES), false},
+};
+
 static const struct flag sim_life_flags[] = {
     {"count", 0, FLAG_COUNT, "N", "number of jobs, at least 2000 " USUAL(SIM_LIFE_JOBS), false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},

@@ -150,6 +150,7 @@ static const struct {
     {"sim store", "sim store --nodes 50 --days 7"},
     {"sim tasks", "sim tasks --nodes 20 --parts 1000"},
     {"sim steps", "sim steps --nodes 20 --steps 10"},
+    {"sim public", "sim public --guests 100 --cheats 300 --compare"},
     {"sim ephemeral", "sim ephemeral --count 50"},
     {"sim life", "sim life --count 2000"},
     {"bench", "bench gemm --seconds 1"},

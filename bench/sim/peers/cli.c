@@ -8,6 +8,7 @@
 #include "core/defaults.h"
 #include "runs/train/runs.h"
 #include "bench/sim/peers/audits.h"
+#include "bench/sim/peers/crowd.h"
 #include "bench/sim/peers/group.h"
 #include "bench/sim/peers/kind.h"
 #include "bench/sim/peers/jobs.h"
@@ -55,6 +56,7 @@ static int usage(const char *what, const char *value)
         "                 [--liars 0] [--audits 0] [--wrong 0] [--late] [--faster 1] [--slower 1]\n"
         "                 [--cheats] [--json] [-v]\n"
         "       mycel sim audits ... (mycel sim audits --help)\n"
+        "       mycel sim public ... (mycel sim public --help)\n"
         "       mycel sim ephemeral ... (mycel sim ephemeral --help)\n"
         "       mycel sim life ...   (mycel sim life --help)\n"
         "       mycel sim mesh ...   (mycel sim mesh --help)\n"
@@ -352,6 +354,7 @@ int sim_main(int argc, char **argv)
     if (argc > skip && strcmp(argv[skip], "tasks") == 0) return tasks_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "steps") == 0) return sim_steps_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "ephemeral") == 0) return turnover_main(argc - skip - 1, argv + skip + 1);
+    if (argc > skip && strcmp(argv[skip], "public") == 0) return crowd_main(argc - skip - 1, argv + skip + 1);
     if (argc > skip && strcmp(argv[skip], "life") == 0) return life_main(argc - skip - 1, argv + skip + 1);
     struct arguments a;
     const int bad = parse(&a, argc, argv);
