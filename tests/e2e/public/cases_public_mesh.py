@@ -1,7 +1,10 @@
 """The founding of a public mesh, its link, and what a guest's peer does and refuses."""
+import base64
+import hashlib
+import signal
 import subprocess
 
-from harness import World, case, equal, expect, until
+from harness import Result, World, case, equal, expect, until
 from support.public_mesh import await_stewards, card, found, guest, link_of, links, with_cards
 
 COVERS = ("mesh/identity", "mesh/links_guests.c", "node/home/public_home.c", "node/home/public_join.c", "node/net/steward_links.c",
@@ -10,7 +13,7 @@ MAIN_CASES = ("stewards_found_a_public_mesh_and_a_guest_joins",)
 GATE_CASES = ("founding_a_public_mesh_explains_its_errors",)
 
 
-def says(result, text: str) -> None:
+def says(result: Result, text: str) -> None:
     expect(text in " ".join(result.err.split()), f"{text!r} in: {result.err}")
 
 
@@ -90,3 +93,48 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     newcomer, _ = card(world, "s5")
     says(newcomer.run("join", link, "--detach", status=None), "haven't voted it in")
     says(world.peer("g2").run("join", link[:-20], status=None), "the link is truncated")
+
+
+def body_of(link: str) -> bytes:
+    text = link.removeprefix("mycelpublic1").upper()
+    return base64.b32decode(text + "=" * (-len(text) % 8))[2:-4]
+
+
+def link_with(body: bytes) -> str:
+    """A link as docs/specs/wire-format.md has it."""
+    framed = (len(body) + 6).to_bytes(2, "little") + body
+    framed += hashlib.blake2b(framed, digest_size=32).digest()[:4]
+    return "mycelpublic1" + base64.b32encode(framed).decode().lower().rstrip("=")
+
+
+def stewards_of(body: bytes) -> list[bytes]:
+    rest, found_ones = body[37:], []
+    while rest:
+        found_ones.append(rest[:33 + rest[32]])
+        rest = rest[33 + rest[32]:]
+    return found_ones
+
+
+@case
+def silent_and_wrong_stewards_stop_no_guest(world: World) -> None:
+    """One right answer is enough among silent stewards and those of another mesh, and a roster older than the link's is none."""
+    stewards = found(world)
+    body = body_of(link_of(stewards[0]))
+    equal(link_with(body), link_of(stewards[0]), "the link, made by its specification")
+    strangers, cards = zip(*(card(world, f"x{k}") for k in range(4)), strict=True)
+    for peer in strangers:
+        peer.run("init", "commons", "--public", *with_cards(list(cards)))
+        peer.up("--cpus", "1")
+    newer = link_with(body[:32] + (1).to_bytes(4, "little") + body[36:])
+    says(world.peer("g0").run("join", newer, "--detach", status=None), "none of the link's 4 stewards gave a valid answer")
+    mixed = link_with(body[:36] + b"\x08" + b"".join(sorted(stewards_of(body) + stewards_of(body_of(link_of(strangers[0]))))))
+    mesh = stewards[0].json("status")["mesh"]
+    for peer in stewards[1:]:
+        peer.kill(signal.SIGSTOP)
+    try:
+        for k in range(1, 5):  # each guest begins with another steward
+            status = guest(world, mixed, f"g{k}").json("status")
+            equal((status["mesh"], status["public_links"]["stewards"]), (mesh, 4), "the guest's mesh and its stewards")
+    finally:
+        for peer in stewards[1:]:
+            peer.kill(signal.SIGCONT)

@@ -122,7 +122,7 @@ static void charter_round_trip(void **state)
         assert_int_not_equal(charter_decode(bytes_of(raw, size), &back), CORE_ERR_OK);
         raw[i] ^= 1;
     }
-    raw[0] = CHARTER_CLUSTER_VERSION + 1;
+    raw[0] = CHARTER_PUBLIC_VERSION + 1;
     assert_int_equal(charter_decode(bytes_of(raw, size), &back), CORE_ERR_UNKNOWN_VERSION);
 }
 
