@@ -272,7 +272,11 @@ static enum core_err open_all(struct links *l, const struct links_options *optio
                                          .linger_ms = CLOSE_DELAY_MS};
     struct certificate own;
     l->is_guest = !certificate_decode(options->certificate, &own) && own.roles & ROLE_GUEST;
-    if (options->max_guests && !(l->hints = calloc(HINTS, sizeof *l->hints))) return CORE_ERR_NO_MEMORY;
+    if (options->max_guests) {
+        l->hints = calloc(HINTS, sizeof *l->hints);
+        l->quiet = calloc(l->options.max_links + options->max_guests, sizeof *l->quiet);
+        if (!l->hints || !l->quiet) return CORE_ERR_NO_MEMORY;
+    }
     l->conn_capacity = 2 * (l->options.max_links + l->options.max_guests + l->options.max_strangers);
     l->links = calloc(l->options.max_links + l->options.max_guests, sizeof *l->links);
     l->conns = calloc(l->conn_capacity, sizeof *l->conns);
@@ -334,6 +338,7 @@ void links_close(struct links *l)
     free(l->memory.lessons);
     free(l->links);
     free(l->hints);
+    free(l->quiet);
     free(l->conns);
     free(l->scratch);
     free(l);
@@ -403,7 +408,7 @@ int links_timeout_ms(struct links *links)
     uint64_t now_ms = links_clock_ms(), at = links->turn_ms;
     for (uint32_t i = 0; i < links->link_count; i++) {
         struct link *link = &links->links[i];
-        if (link->state == LINK_STATE_FREE) continue;
+        if (links_is_quiet(links, i) || link->state == LINK_STATE_FREE) continue;
         if (link->closing || watch_has_news(link)) return 0;
         links_sooner(&at, dial_next_ms(links, link));
         links_sooner(&at, link->parting.until_ms);
@@ -463,7 +468,7 @@ void links_process(struct links *links, links_handle *handle, void *context)
     if (look) links->looked_ms = links->now_ms;
     for (uint32_t i = 0; i < links->link_count; i++) {
         struct link *link = &links->links[i];
-        if (link->state == LINK_STATE_FREE) continue;
+        if ((!look && links_is_quiet(links, i)) || link->state == LINK_STATE_FREE) continue;
         dial_process(links, link);
         dial_timers(links, link);
         if (link->state == LINK_STATE_UP) {
@@ -475,6 +480,7 @@ void links_process(struct links *links, links_handle *handle, void *context)
             part_process(links, link);
         }
         if (link->state != LINK_STATE_FREE && link->closing) links_down(links, link, link->closing_reason, "");
+        links_note_quiet(links, link);
     }
     turns_give(links);
     part_offer_unused(links);

@@ -255,6 +255,7 @@ struct links {
     uint16_t bulk_outer;  // links_set_bulk_outer
     struct link *links;
     uint32_t *hints;  // of a steward: for the first two bytes of an id, where its link was last found
+    bool *quiet;      // of a steward: for each place, whether a turn may skip its link (links_table.c)
     bool is_guest;    // this peer is one
     struct conn *conns;
     uint32_t link_count, conn_count, conn_capacity;  // invariant 6
@@ -298,6 +299,10 @@ bool link_is_usable(const struct link *link);  // UP, and neither closing nor pa
 void links_emit(struct links *l, const struct link_event *event);
 struct link *links_find(const struct links *l, const struct core_id *id);
 struct link *links_take(struct links *l, const struct core_id *id);  // a free one, or NULL
+// Quiet links (links_table.c). links_find and links_take wake the link that they return.
+bool links_is_quiet(const struct links *l, uint32_t index);
+void links_wake(const struct links *l, const struct link *link);
+void links_note_quiet(struct links *l, const struct link *link);  // after a turn has handled the link
 // Counts refused bytes and reports them to the owner; penalises key and address if the reason is hostile.
 void links_refuse(struct links *l, enum link_reason reason, const uint8_t *curve, const char *address);
 enum link_reason links_reason_of(enum core_err err);

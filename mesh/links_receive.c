@@ -62,6 +62,7 @@ void links_message(struct links *l, struct link *link, uint32_t index, const str
                    struct buffer *bulk)
 {
     struct message m;
+    links_wake(l, link);
     enum core_err err = count ? wire_decode(frames, count, &l->options.charter->id, &m) : CORE_ERR_MALFORMED;
     size_t bytes = 0;
     for (size_t i = 0; i < count; i++) bytes += frames[i].size;

@@ -48,6 +48,7 @@ void turns_give(struct links *l)
     struct load load = {0};
     bool is_wanted = false;
     for (const struct link *link = l->links; link < l->links + l->link_count; link++) {
+        if (links_is_quiet(l, (uint32_t)(link - l->links))) continue;
         add_load(l, link, &load);
         is_wanted |= is_ready(l, link);
     }

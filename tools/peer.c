@@ -179,7 +179,8 @@ static void run_options(struct node_options *options, struct call *call)
 static bool may_invite(const struct call *call)
 {
     json_t *status = call->out.quiet ? NULL : client_ask_quietly(call->home, "status", NULL, CLIENT_PATIENCE_MS);
-    const bool may = strcmp(field_text(status, "role", "member"), "member") != 0;
+    const char *role = field_text(status, "role", "member");
+    const bool may = strcmp(role, "founder") == 0 || strcmp(role, "sponsor") == 0;
     say_port(call, field_number(status, "port_taken", 0), field_number(status, "port", 0));
     json_decref(status);
     return may;

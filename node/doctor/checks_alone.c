@@ -25,6 +25,7 @@ static const char *expectation(const struct work_parts *p)
     const struct gossip *g = peer_gossip(p->protocol->peer);
     uint32_t absent = 0, lost = 0, other_releases = 0;
     if (node_linked(p->network) || p->rt->now_ms < alone_since_ms(p) + MEET_MS) return NULL;
+    if (charter_is_public(&p->self->charter)) return steward_links_up(p->network) ? NULL : "no steward answers";
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);

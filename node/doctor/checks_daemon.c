@@ -60,11 +60,9 @@ static enum checks_internet internet(const struct work_parts *p, const struct ch
 
 static void stewards_of_guest(const struct work_parts *p, struct checks *c)
 {
-    const uint32_t linked = steward_links_up(p->network);
-    if (!linked && p->rt->now_ms >= p->self->started_ms + MEET_MS)
-        checks_add(c, TROUBLE_MESH_NOBODY, NULL, NULL);
-    else if (!checks_has(c, CHECK_MESH))
-        checks_pass(c, CHECK_MESH, "%u of %u stewards are linked", linked, p->self->revoked.roster.count);
+    if (checks_has(c, CHECK_MESH)) return;
+    checks_pass(c, CHECK_MESH, "%u of %u stewards are linked", steward_links_up(p->network),
+                p->self->revoked.roster.count);
 }
 
 static void members(const struct work_parts *p, struct checks *c)
@@ -72,9 +70,8 @@ static void members(const struct work_parts *p, struct checks *c)
     const struct gossip *g = peer_gossip(p->protocol->peer);
     uint32_t total = gossip_member_count(g);
     struct checks_member *list = calloc(total + 1, sizeof *list);
-    struct checks_members_facts facts = {.members = list,
-                                         .sponsor_unmet = !id_is_zero(&p->self->sponsor) || self_is_steward(p->self),
-                                         .up_ms = p->rt->now_ms - p->self->started_ms};
+    struct checks_members_facts facts = {
+        .members = list, .sponsor_unmet = !id_is_zero(&p->self->sponsor), .up_ms = p->rt->now_ms - p->self->started_ms};
     if (!list) return;
     for (uint32_t i = 0; i < total; i++) {
         struct gossip_member m;

@@ -15,6 +15,7 @@
 #include "node/doctor/doctor_home.h"
 #include "node/home/lock.h"
 #include "node/home/settings.h"
+#include "node/home/setup.h"
 
 enum { QUESTION_MS = 1000, MESH_MS = 2000, DRIVERS_MS = 4000, DRIVERS_MOST_MS = 120000, WORK_MS = 100, LOOK_MS = 250 };
 
@@ -166,13 +167,23 @@ static bool same_network(int pid)
     return !known || strcmp(own, its) == 0;
 }
 
+static bool is_guest(const char *home)
+{
+    struct charter charter;
+    struct certificate own;
+    struct node_created created;
+    return setup_read_member(home, &charter, &own, &created) && own.roles & ROLE_GUEST;
+}
+
 static void port(struct checks *c, const char *home, const char *conf, const json_t *told, int pid)
 {
     struct home h = {.lock = -1};
     struct settings settings;
     snprintf(h.path, sizeof h.path, "%s", home);
     const char *listen = json_string_value(json_object_get(told, "listen"));
-    if (pid && !same_network(pid))
+    if (is_guest(home))
+        checks_skip(c, CHECK_PORT, "a guest only dials");
+    else if (pid && !same_network(pid))
         checks_skip(c, CHECK_PORT, "the daemon is in another network namespace; look there");
     else if (listen)
         doctor_port(c, listen, (uint16_t)json_integer_value(json_object_get(told, "port")), true);

@@ -7,6 +7,8 @@
 //   HOME/key              this peer's key (mesh/identity); its mode must be 0600 or stricter
 //   HOME/charter          the mesh's signed charter
 //   HOME/certificate      this peer's certificate
+//   HOME/card             a steward's card (mesh/identity/card.h)
+//   HOME/roster           the replacements of a public mesh's stewards (mesh/identity/roster.h)
 //   HOME/members          member records last known, so that a restarted peer finds its mesh
 //   HOME/forgotten        members that `peers forget` took off that list (gossip/forget.h)
 //   HOME/hint             new addresses of a member, until it is reached (node/net/address_hint.h)

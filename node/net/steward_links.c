@@ -41,6 +41,7 @@ void steward_links_second(struct network *net)
     const struct roster *roster = &net->self->revoked.roster;
     const uint64_t now_ms = net->rt->now_ms;
     follow_roster(net);
+    if (self_is_guest(net->self) && steward_links_up(net)) net->linked_ms = now_ms;
     if (self_is_steward(net->self) && !roster_has(roster, &net->self->key.id)) return;
     for (uint32_t i = 0; i < roster->count; i++) {
         struct steward_link *s = &net->stewards.items[i];

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "hostile.h"
+#include "mesh/link_rules.h"
 
 enum { LONGEST = 4096, FIELDS_MAX = 32, HEADER = 10 };
 
@@ -41,6 +42,7 @@ static void fields(struct hostile *h)
     const struct message_info *info;
     for (uint32_t i = (uint32_t)h->seed; (info = message_info_at(i)) != NULL; i += h->count) {
         if (info->type <= MESSAGE_REFUSED || info->type == MESSAGE_BYE || info->channel == CHANNEL_BULK) continue;
+        if (!link_rules_allow(LINK_PRIVATE, info->type)) continue;  // it would end the link before the other types
         for (int kind = 0; kind < NONSENSE; kind++) {
             struct message m;
             fill(h, info, (enum nonsense)kind, &m);

@@ -165,14 +165,20 @@ static void print_network(const struct output *out, const json_t *s)
                   {(double)json_array_size(json_object_get(s, "other_releases")), "with another release"},
                   {field_number(s, "peers_left", 0), "left"}};
     printf("%-8s ", "peers");
-    if (field_number(s, "peers_known", 0) > 0)
+    const json_t *linked = json_object_get(s, "public_links");
+    const char *role = field_text(s, "role", "");
+    if (strcmp(role, "guest") == 0)
+        printf("%.0f of %.0f stewards linked", field_number(linked, "stewards_linked", 0),
+               field_number(linked, "stewards", 0));
+    else if (field_number(s, "peers_known", 0) > 0)
         printf("%.0f of %.0f up", field_number(s, "peers_up", 0), field_number(s, "peers_known", 0));
     else
         printf("no other yet");
-    if (field_number(s, "peers_known", 0) == 0 && strcmp(field_text(s, "role", ""), "member") != 0)
+    if (field_number(s, "peers_known", 0) == 0 && strcmp(role, "member") != 0 && !json_is_object(linked))
         printf("; '%s invite' lets one in", out->mycel);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (others[i].count > 0) printf(", %.0f %s", others[i].count, others[i].name);
+    if (strcmp(role, "steward") == 0) printf("; guests linked: %.0f", field_number(linked, "guests_linked", 0));
     printf("\n");
     char tx[TEXT_SIZE], rx[TEXT_SIZE];
     char bulk[24] = "";

@@ -82,7 +82,7 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     listening = subprocess.run(["ss", "-Hltunp"], capture_output=True, text=True, check=True).stdout
     expect(f"pid={stewards[0].pid()}," in listening and f"pid={visitor.pid()}," not in listening, listening)
     for peer in (visitor, stewards[0]):
-        lines = [line for line in peer.json("doctor", status=None)["checks"] if line["check"] in ("mesh", "address", "certificate", "home")]
+        lines = [line for line in peer.json("doctor", status=None)["checks"] if line["check"] in ("mesh", "address", "certificate", "home", "port")]
         expect(lines and all(line["state"] in ("pass", "skip") for line in lines), f"doctor: {lines}")
     stewards[1].kill()
     until(lambda: links(visitor)["stewards_linked"] == 3, "the guest misses the steward")
@@ -90,9 +90,13 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     until(lambda: links(stewards[1])["guests_linked"] == 1, "the guest redials")
     visitor.run("down")
     says(visitor.run("join", link, "--detach", "--cpus", "1"), "Already a guest")
+    says(visitor.run("join", link, "--listen", "127.0.0.1:1", status=2), "a guest only dials")
     newcomer, _ = card(world, "s5")
     says(newcomer.run("join", link, "--detach", status=None), "haven't voted it in")
     says(world.peer("g2").run("join", link[:-20], status=None), "the link is truncated")
+    for peer in stewards:
+        peer.run("down")
+    until(lambda: "no steward answers" in str(visitor.json("status")["problems"]), "the guest reports that it is alone")
 
 
 def body_of(link: str) -> bytes:

@@ -17,7 +17,8 @@ static const char among_stewards[] =
            "cast_bulk cast_recent members_want members_records members_root members_nodes members_watchers probe "
            "probe_answer run_head run_vote run_proposal run_pull run_decision poll_ask poll_tell check_ask check_tell "
            "inspect_ask inspect_tell inspect_fill ";
-static const char only_public[] = " steward_note roster guest_ask guest_notice guest_pull guest_text guest_seal guest_open ";
+static const char only_public[] =
+    " steward_note roster guest_ask guest_notice guest_pull guest_text guest_seal guest_open ";
 static const char kept_by_links[] = UPKEEP "lane_want lane_open lane_ready ";
 
 static bool names(const char *list, const struct message_info *info)

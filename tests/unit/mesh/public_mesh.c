@@ -79,7 +79,8 @@ static void a_public_charter_notices_any_change(void **state)
     uint8_t bytes[CHARTER_MAX];
     const size_t size = charter_encode(&charter, bytes);
     assert_int_equal(charter_decode((struct slice){bytes, size}, &other), CORE_ERR_OK);
-    assert_true(charter_is_public(&other) && other.fault_model == FAULT_BYZANTINE && hash_equal(&other.id, &charter.id));
+    assert_true(charter_is_public(&other) && other.fault_model == FAULT_BYZANTINE &&
+                hash_equal(&other.id, &charter.id));
     assert_false(charter_is_founder(&other, &other.founders[0]));
     for (size_t i = 0; i < size; i++) {
         bytes[i] ^= 1;
