@@ -19,7 +19,7 @@
 static json_t *plan_of(const struct council_part *c, struct slice description)
 {
     const struct voted_runs *voted = c->parts->voted_runs;
-    return voted && voted->public_plan ? voted->public_plan(description) : NULL;
+    return voted ? voted->public_plan(description) : NULL;
 }
 
 // Is this the proposal by which its run was adopted?
@@ -201,8 +201,10 @@ static bool read_back(struct council_part *c, struct session *s, struct council_
         return false;
     }
     if (!read_number(s, "the first round that becomes void", 1, closed, &p->value)) return false;
-    p->value--;
-    return true;
+    if (!c->parts->voted_runs->public_is_void(run, --p->value)) return true;
+    session_fail(s, CORE_ERR_REFUSED, "name a round that is part of the present model",
+                 "round %s is void already: the run has gone back to before it", session_text(s, "to"));
+    return false;
 }
 
 static bool read_steward(const struct roster *roster, struct session *s, struct core_id *out)

@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 
+#include "core/json_values.h"
 #include "node/home/self.h"
 #include "llm/node/models/finished_runs.h"
 #include "llm/node/models/run_names.h"
+#include "llm/record/public_plan.h"
 #include "node/runtime.h"
+#include "runs/train/public/steward.h"
 
 static json_t *identify(struct slice description, struct core_hash *run)
 {
@@ -46,5 +49,37 @@ static enum core_err resume(struct runs *runs, const struct core_hash *from, str
     return err;
 }
 
-const struct voted_runs voted_training = {
-    .kind = &train_kind, .identify = identify, .resume = resume, .fits = run_fits, .find = run_named};
+// ---- public runs ----
+
+static json_t *public_plan(struct slice description)
+{
+    struct core_hash run;
+    struct public_spec *spec = malloc(sizeof *spec);
+    json_t *plan = spec && !public_spec_decode(description, spec, &run) ? public_plan_json(spec, spec->honest) : NULL;
+    if (plan) {
+        json_object_set_new(plan, "name", json_string(spec->training.name));
+        json_object_set_new(plan, "data", json_hash(&spec->training.dataset));
+    }
+    free(spec);
+    return plan;
+}
+
+static uint64_t public_rounds(const struct job *job)
+{
+    return chain_count(job->chain) ? public_round_of(chain_count(job->chain)) : 0;
+}
+
+static bool public_is_void(const struct job *job, uint64_t round)
+{
+    const struct public_history history = steward_history(job);
+    return public_round_is_void(&history, round, public_rounds(job));
+}
+
+const struct voted_runs voted_training = {.kind = &train_kind,
+                                          .identify = identify,
+                                          .resume = resume,
+                                          .fits = run_fits,
+                                          .find = run_named,
+                                          .public_plan = public_plan,
+                                          .public_rounds = public_rounds,
+                                          .public_is_void = public_is_void};
