@@ -97,7 +97,7 @@ static void mesh_collect(struct member *from)
     outbox_reset(&mesh.out);
 }
 
-static void mesh_reply(struct member *m, const void *result)
+static inline void mesh_reply(struct member *m, const void *result)
 {
     job_work_done(m->job, result, mesh.now_ms, &mesh.out);
     mesh_collect(m);
