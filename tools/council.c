@@ -86,6 +86,9 @@ static void print_public(const json_t *p)
     }
     join_names(json_object_get(json_object_get(p, "joins"), "addresses"), NULL, "", addresses);
     if (*addresses) print_more("the newcomer is at %s", addresses);
+    if (field_text(p, "waits_for_run", NULL))
+        print_more("it takes effect once run %.8s has taken over the earlier replacements, one a round",
+                   field_text(p, "waits_for_run", ""));
     if (field_text(p, "fault", NULL)) print_more("it can't be carried out: %s", field_text(p, "fault", ""));
 }
 

@@ -120,6 +120,8 @@ CORE_MUST_USE enum core_err council_public_may_start(const struct council_part *
 
 // ---- council_roster.c ----
 void council_roster_tick(struct council_part *c, const struct job *now);
+// The run for whose progress this steward waits before it signs an adopted replacement; NULL: none.
+const struct job *council_roster_awaits(const struct council_part *c, const struct council_item *item);
 void council_roster_offer(const struct council_part *c, const struct core_id *to);
 // Puts the new replacements of a history in force. Errors of roster_apply; REFUSED: the mesh isn't public.
 CORE_MUST_USE enum core_err council_roster_take(struct council_part *c, struct slice history);

@@ -135,6 +135,8 @@ void council_public_about(const struct council_part *c, json_t *o, const struct 
         about_run(c, o, &p->object);
     if (p->act == COUNCIL_HONEST) json_object_set_new(o, "honest", json_integer((json_int_t)p->value));
     if (p->act == COUNCIL_BACK) json_object_set_new(o, "round", json_integer((json_int_t)p->value + 1));
+    const struct job *awaited = council_roster_awaits(c, item);
+    if (awaited) json_object_set_new(o, "waits_for_run", json_hash(&awaited->run));
     if (fault) json_object_set_new(o, "fault", json_string(fault));
     json_object_set_new(o, "needs", json_integer(ledger_quorum(LEDGER_BYZANTINE, item->count)));
 }

@@ -5,6 +5,10 @@
 //
 // A steward signs every adopted replacement, however it has voted, so the one that leaves isn't needed. It signs them
 // in the council's order, so it never signs two with one serial. Guests only receive.
+//
+// A roster cuts the old steward's links at once, but a run changes its electorate by one steward a round. So a steward
+// signs only once the run in progress has taken over all earlier replacements, or that run could lose its quorum for
+// good. It waits until a day after the voting time at most, so that a stuck run can't block all replacements.
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,8 +17,10 @@
 #include "node/doctor/checks.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
+#include "node/parts.h"
 #include "node/protocol.h"
 #include "node/runtime.h"
+#include "node/voted_runs.h"
 
 enum { SIGN_AGAIN_MS = 3000, TELL_MS = 500 };  // TELL_MS: time for a message to leave a link that is to close
 
@@ -76,11 +82,27 @@ enum core_err council_roster_take(struct council_part *c, struct slice history)
 
 // ---- signing ----
 
+const struct job *council_roster_awaits(const struct council_part *c, const struct council_item *item)
+{
+    const struct job *now = council_now(c), *run;
+    const struct council_item *start;
+    const uint32_t in_force = c->self->revoked.roster.serial;
+    if (item != council_replacement(now, in_force + 1) || !council_is_fresh(item)) return NULL;
+    for (uint32_t i = 0; (start = council_at(now, i)); i++) {
+        run = start->outcome == COUNCIL_ADOPTED ? peer_job_find(c->protocol->peer, &start->run, NULL) : NULL;
+        if (!run || council_has_stranded(now, run, in_force)) continue;
+        struct council_motion m = {.serial = c->parts->voted_runs->public_motion_serial(run)};
+        while (council_motion_after(now, &run->run, m.serial, &m) && m.serial < item->closed)
+            if (m.act == COUNCIL_REPLACE) return run;
+    }
+    return NULL;
+}
+
 static void sign(struct council_part *c, const struct job *now, const struct council_item *item,
                  const struct replacement *r)
 {
     struct core_hash said;
-    if (c->rt->now_ms < c->roster.sign_ms) return;
+    if (c->rt->now_ms < c->roster.sign_ms || council_roster_awaits(c, item)) return;
     const struct core_sig signature = replacement_sign(r, &c->self->charter.id, &c->self->key);
     if (!peer_say(c->protocol->peer, &now->run, item->opened, COUNCIL_SIGNS,
                   (struct slice){signature.bytes, CORE_SIG_SIZE}, c->rt->now_ms, &c->protocol->out, &said))

@@ -76,6 +76,9 @@ bool council_motion_after(const struct job *job, const struct core_hash *run, ui
 // The adopted replacement with this number, counted from 1 in the order of closing. Its voters are the stewards before
 // it. NULL: there are fewer.
 const struct council_item *council_replacement(const struct job *job, uint32_t number);
+// A run's electorate follows the replacements one round at a time, and one that waits for its turn doesn't follow at
+// all. Have the first `in_force` replacements left it without a quorum of stewards, so that it can never go on?
+bool council_has_stranded(const struct job *job, const struct job *run, uint32_t in_force);
 // Has this author used up the COUNCIL_DAILY_MAX proposals that it may open within a day?
 enum { COUNCIL_DAILY_MAX = 64 };
 bool council_is_spent(const struct job *job, const struct core_id *author, uint64_t unix_ms);

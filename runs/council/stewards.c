@@ -171,6 +171,21 @@ bool council_approves(const struct job *job, const struct core_hash *run, uint64
     return start;
 }
 
+bool council_has_stranded(const struct job *job, const struct job *run, uint32_t in_force)
+{
+    const struct council *c = job->own;
+    const struct council_item *item = NULL;
+    struct core_id lost[COUNCIL_REPLACEMENTS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < in_force && (item = next_adopted(c, COUNCIL_REPLACE, NULL, item ? item->closed : 0));
+         i++) {
+        const struct core_id *id = &item->what.member;
+        if (chain_votes(run->chain, id) && !council_has(c->seats, c->count, id) && !council_has(lost, count, id))
+            lost[count++] = *id;
+    }
+    return count && chain_members(run->chain) - count < chain_quorum(run->chain) && !chain_behind(run->chain);
+}
+
 bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial,
                           struct council_motion *out)
 {

@@ -69,6 +69,12 @@ static uint64_t public_rounds(const struct job *job)
     return chain_count(job->chain) ? public_round_of(chain_count(job->chain)) : 0;
 }
 
+static uint64_t public_motion_serial(const struct job *job)
+{
+    const struct public_manifest *head = steward_status(job).head;
+    return head && head->stage != PUBLIC_FINISHED ? head->motion_serial : UINT64_MAX;
+}
+
 static bool public_is_void(const struct job *job, uint64_t round)
 {
     const struct public_history history = steward_history(job);
@@ -82,4 +88,5 @@ const struct voted_runs voted_training = {.kind = &train_kind,
                                           .find = run_named,
                                           .public_plan = public_plan,
                                           .public_rounds = public_rounds,
+                                          .public_motion_serial = public_motion_serial,
                                           .public_is_void = public_is_void};

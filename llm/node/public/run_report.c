@@ -7,6 +7,7 @@
 #include "core/json_values.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/model/tensors.h"
+#include "llm/node/public/steward_part.h"
 #include "llm/record/public_plan.h"
 #include "node/clock.h"
 #include "node/control/names.h"
@@ -248,6 +249,9 @@ static json_t *waiting_json(const struct public_view *v)
         return wait_json(v, true, cause, "it keeps trying");
     }
     if (status.wait == STEWARD_IS_IDLE) return json_null();
+    if (steward_part_is_stranded(v->all, v->job))
+        return wait_json(v, false, "too many of its stewards were replaced",
+                         "`mycel runs rm RUN` removes it; propose it again");
     if (v->job->stuck)
         return wait_json(v, false, "too few stewards are online to decide", "`mycel peers` shows who is away");
     if (status.wait != STEWARD_WAITS_FOR_VOTE) return json_null();
@@ -258,6 +262,7 @@ static json_t *waiting_json(const struct public_view *v)
 static const char *state_text(const struct public_view *v, bool waits)
 {
     if (v->head && v->head->stage == PUBLIC_FINISHED) return v->head->ending == PUBLIC_COMPLETE ? "done" : "cancelled";
+    if (v->job && steward_part_is_stranded(v->all, v->job)) return "void";
     return waits || !v->head ? "waiting" : "running";
 }
 

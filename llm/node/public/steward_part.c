@@ -30,9 +30,16 @@ static uint64_t find_serial(const struct public_runs *all, const struct job *job
     return council && council_approves(council, &job->run, &serial) ? serial : 0;
 }
 
+bool steward_part_is_stranded(const struct public_runs *all, const struct job *job)
+{
+    const struct job *council = council_of(peer_of(all));
+    return council && council_has_stranded(council, job, all->parts->self->revoked.roster.serial);
+}
+
 bool steward_part_is_over(const struct public_runs *all, const struct job *job)
 {
     const struct public_manifest *head = steward_status(job).head;
+    if (steward_part_is_stranded(all, job)) return true;
     if (head) return head->stage == PUBLIC_FINISHED;
     const uint64_t serial = find_serial(all, job);
     const struct job *other;
@@ -48,6 +55,7 @@ const struct job *steward_part_current(const struct public_runs *all)
     for (uint32_t i = 0; (job = peer_job_at(peer_of(all), i, &public_kind)); i++) {
         const uint64_t serial = find_serial(all, job);
         const bool is_over = steward_part_is_over(all, job);
+        if (!steward_status(job).head && steward_part_is_stranded(all, job)) continue;
         if (serial && !is_over && serial < open_serial) open = job, open_serial = serial;
         if (is_over && serial > finished_serial) finished = job, finished_serial = serial;
     }

@@ -10,7 +10,9 @@ extern const struct public_role steward_role;  // its state is the struct public
 
 // The run that guests follow: the one in progress, else the latest finished one. NULL: there is none.
 const struct job *steward_part_current(const struct public_runs *all);
-// Has the run finished, or have the stewards gone on to a later one without this peer seeing its end?
+// Have replacements left the run without a quorum of its stewards? It can never go on then.
+bool steward_part_is_stranded(const struct public_runs *all, const struct job *job);
+// Is the run finished or stranded, or have the stewards gone on to a later one without this peer seeing its end?
 bool steward_part_is_over(const struct public_runs *all, const struct job *job);
 // Passes an event to a run's job, and performs the effects.
 void steward_part_tell(struct public_runs *all, const struct core_hash *run, const struct steward_event *event);

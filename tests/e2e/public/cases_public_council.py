@@ -1,5 +1,5 @@
 """The votes of a public mesh's stewards: their quorum, and the replacement of one of them."""
-from harness import Peer, World, case, equal, expect, until
+from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
 from support.council import decided, proposals, vote
 from support.public_mesh import await_stewards, card, found, guest, link_of, links
 
@@ -94,3 +94,51 @@ def a_replaced_steward_is_told_and_absent_peers_catch_up(world: World) -> None:
         until(lambda p=peer: members(p) == ["s3", "s4", "s5", "s6"], lambda p=peer: f"the new members: {members(p)}")
         until(lambda p=peer: links(p)["guests_linked"] == 1, "the guest links to each present steward")
     equal(decided([s3, s4, s5, s6], second), "adopted", "the second replacement everywhere")
+
+
+def start(world: World, stewards: list[Peer], name: str) -> str:
+    """An adopted run of many short rounds."""
+    proposed = stewards[0].json("train", "--data", world.file("text.txt", sentences(50_000)), "--model", world.file("tiny.model", TINY_MODEL),
+                                "--rounds", "1000", "--inner-steps", "2", "--deadline", "3s", "--honest", "28", "--name", name, "--propose")
+    proposal = until(lambda: [p for p in proposals(stewards[1]).values() if p["name"] == name], "the proposal is opened")[0]
+    equal({key: proposal["plan"][key] for key in ("rounds", "honest", "units")}, {"rounds": 1000, "honest": 28, "units": 2}, "its plan")
+    equal(proposal["plan"]["wrong_chance"], 0.5**28, "the chance that all 28 miss one of two units")
+    vote(stewards, proposal["id"], "yes")
+    return proposed["run"]
+
+
+@case
+def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
+    """Votes change a run's guests and take it back. It survives two quick replacements, which make a queued run void."""
+    s1, s2, s3, s4 = found(world)
+    link = link_of(s1)
+    run, queued = start(world, [s2, s3, s4], "first"), start(world, [s2, s3, s4], "second")
+    until(lambda: s2.round(run) >= 2, "two rounds close")
+    refused(s2, "expected the number of honest guests, from 0 to 4096", "council", "propose", "honest", "first", "4097")
+    refused(s2, "expected the first round that becomes void, from 1 to", "council", "propose", "back", "first", "999")
+    refused(s2, "no closed round", "council", "propose", "back", "second", "1")
+    vote([s1, s2, s3], propose(s2, "honest", "first", "14"), "yes")
+    vote([s1, s2, s3], propose(s2, "back", "first", "2"), "yes")
+    until(lambda: s2.closed(run)["public"]["honest"] == 14, "the run counts on 14 guests")
+    until(lambda: "is void already" in s2.run("council", "propose", "back", "first", "2", "--for", "60s", status=None).err
+          if s2.json("runs", "show", run, "--round", "2").get("void") else None, "round 2 is void")
+
+    (s5, fifth), (s6, sixth) = card(world, "s5"), card(world, "s6")
+    both = propose(s3, "replace", "s1", fifth), propose(s3, "replace", "s2", sixth)
+    vote([s3, s4], both[0], "yes")
+    vote([s3, s4], both[1], "yes")
+    vote([s2], both[0], "yes")
+    until(lambda: "s1" not in members(s3), "the first steward leaves the members")
+    vote([s2], both[1], "yes")
+    until(lambda: s5.run("join", link, "--detach", "--cpus", "1", status=None).status == 0, "the first newcomer joins")
+    until(lambda: "s2" not in members(s3), "the second steward leaves the members")
+    until(lambda: s6.run("join", link, "--detach", "--cpus", "1", status=None).status == 0, "the second newcomer joins")
+    now = s3.round(run)
+    until(lambda: s6.round(run) >= now + 2, "the run goes on with both newcomers")
+
+    equal(s3.json("runs", "show", queued)["state"], "void", "the queued run")
+    s3.run("runs", "rm", queued)
+    vote([s4, s5, s6], propose(s6, "end", "first"), "yes")
+    ends = [until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends") for peer in (s3, s4, s5, s6)]
+    equal(len({end["params_hash"] for end in ends}), 1, "the stewards' models")
+    expect(queued not in str(s3.json("runs")), "the removed run stays away")

@@ -288,6 +288,24 @@ static void motions_come_in_the_order_of_closing(void **state)
     assert_false(council_motion_after(job, &run, 16, &m));
 }
 
+// Another council stands for a run whose electorate is the founders.
+static void replacements_in_force_strand_a_run(void **state)
+{
+    begin(4, true);
+    struct job *run = job;
+    job = NULL;
+    begin(4, true);
+    adopt(replace(0, 4), 0xe);
+    adopt(replace(4, 5), 0xe);
+    assert_false(council_has_stranded(job, run, 2));
+    adopt(replace(1, 6), 0x2c);
+    assert_false(council_has_stranded(job, run, 2));
+    assert_true(council_has_stranded(job, run, 3));
+    adopt(replace(6, 0), 0x2c);
+    assert_false(council_has_stranded(job, run, 4));
+    job_close(run);
+}
+
 static int by_id(const void *a, const void *b)
 {
     return id_compare(&((const struct core_key *)a)->id, &((const struct core_key *)b)->id);
@@ -305,6 +323,7 @@ int main(void)
         cmocka_unit_test(replacements_are_bounded),
         cmocka_unit_test(a_run_is_for_this_mesh_and_its_seats),
         cmocka_unit_test(motions_come_in_the_order_of_closing),
+        cmocka_unit_test(replacements_in_force_strand_a_run),
     };
     if (sign_start() || outbox_open(&out, 1024, 1 << 20)) return 1;
     for (uint8_t i = 0; i < KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
