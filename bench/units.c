@@ -101,8 +101,10 @@ static enum core_err train_run(const struct contest *c, const struct hyper_param
     t.spec.training.hyper = *hyper;
     if (!err) tensors_init(spec_model(s), s->seed, t.params);
     compress_first_exponents(s->tensors, hyper, (uint64_t)s->rounds * hyper->inner_steps, t.model.exponents);
-    for (uint32_t round = 0; !err && round < s->rounds; round++)
-        err = train_round(c, &t, units != JUMPING ? units : round % 2 ? 1 : PUBLIC_UNITS_MAX);
+    for (uint32_t round = 0; !err && round < s->rounds; round++) {
+        const uint32_t in_turn = round % 2 ? 1 : PUBLIC_UNITS_MAX;
+        err = train_round(c, &t, units == JUMPING ? in_turn : units);
+    }
     if (!err) err = trainer_evaluate(c->trainer, t.params, c->data, HELD_OUT_WINDOWS, NULL, NULL, loss);
     free(t.step);
     free(t.update);
