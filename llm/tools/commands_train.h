@@ -71,6 +71,7 @@ static const struct flag train_flags[] = {
     {"weight", 0, FLAG_NUMBER, "N", "share of time, relative to your other runs " USUAL(RUN_WEIGHT), false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"propose", 0, FLAG_SWITCH, NULL, "start only after a majority vote (mycel council)", false},
+    {"honest", 0, FLAG_NUMBER, "N", "public mesh: honest guests that you count on", false},
 };
 
 #endif

@@ -373,6 +373,10 @@ enum core_err train_order_members(const struct work_parts *p, struct run_spec *s
     if (run_is_program(spec) && spec->member_count > 2) spec->member_count = 2;
     if (spec->yields && spec->judged_by_voters) silence_ephemeral(peer, spec);
     spec->elements = tensors_elements(spec_model(spec));
+    if (charter_is_public(&p->self->charter)) {  // guests train, and its updates are objects
+        spec->member_count = 1;
+        return CORE_ERR_OK;
+    }
     if (spec->fault_model != LEDGER_BYZANTINE) return check_wire_limit(p, spec, why);
     // The updates of two rounds fit into half of the memory.
     const uint64_t held = p->devices->memory_bytes / 8, most = held < RUN_ROUND_BYTES ? held : RUN_ROUND_BYTES,

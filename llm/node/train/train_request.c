@@ -56,6 +56,8 @@ struct train_request train_request_of(const json_t *json)
         .val_every = number_in(json, "val_every"),
         .val_windows = number_in(json, "val_windows"),
         .audits = number_in(json, "audits"),
+        .honest = number_in(json, "honest"),
+        .copies = number_in(json, "copies"),
         .detach = flag_in(json, "detach"),
         .propose = flag_in(json, "propose"),
         .half = flag_in(json, "half"),

@@ -23,6 +23,7 @@ struct train_request {
     // ---- the method ----
     double inner_steps, warmup_steps, inner_rate, outer_rate, outer_momentum, bits;
     double rounds, epochs, for_s, deadline_s, weight, val_every, val_windows, audits;
+    double honest, copies;  // of a public run
     uint64_t seed;
     bool seed_given;  // the user expects the same parameters as always (train_plan.h)
     bool old_method;  // .. and has not asked to keep the defaults

@@ -33,6 +33,7 @@
 #include "llm/node/train/speedup_json.h"
 #include "llm/node/train/train_data.h"
 #include "llm/node/train/train_order.h"
+#include "llm/node/train/train_public.h"
 #include "llm/node/train/train_test.h"
 #include "llm/node/train/verbs.h"
 #include "node/driver.h"
@@ -246,6 +247,8 @@ static enum core_err propose(struct work_parts *p, struct prepare_job *j, struct
     uint8_t bytes[RUN_SPEC_LIMIT];
     enum core_err err = train_order_members(p, spec, j->why);
     if (err) return err;
+    if (charter_is_public(&p->self->charter))
+        return train_public_propose(p, s, &((const struct train_state *)s->state)->request, spec, j->why);
     spec->created_ms = peer_job_time(p->protocol->peer, &train_kind, node_wall_ms());
     err = CORE_ERR_TOO_LARGE;
     // A statement has limited room: members that aren't listed ask to take part when the run begins.
@@ -341,7 +344,7 @@ static void choose_search(struct work_parts *p, const struct train_request *r, s
 {
     struct run_spec *spec = &j->spec;
     j->data.tested = j->test.rows != NULL;
-    if (r->no_search) {
+    if (r->no_search || charter_is_public(&p->self->charter)) {
         spec->searched = false;
         spec->documents = (struct core_hash){0};
         return;
@@ -467,7 +470,8 @@ static void submit(struct work_parts *p, struct session *s)
         return;
     }
     if (!train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) ||
-        !find_text(p, s, t, &j->spec) || !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan)) {
+        !find_text(p, s, t, &j->spec) || !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan) ||
+        (charter_is_public(&p->self->charter) && !train_public_plan(s, r, &j->spec, &j->plan))) {
         free(j);
         return;
     }
@@ -557,7 +561,7 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
     // Refuses invalid requests before megabytes are sent.
     struct run_spec *spec = calloc(1, sizeof *spec);
-    bool good = spec && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
+    bool good = spec && train_public_allows(p, s, r) && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
                 train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);
     free(spec);
     if (!good) return;

@@ -18,6 +18,7 @@
 #include "tools/look/follow.h"
 #include "tools/cli/name_resolution.h"
 #include "llm/tools/train/test_questions.h"
+#include "llm/tools/train/public_plan_text.h"
 #include "llm/tools/train/train_data.h"
 #include "llm/tools/verbs.h"
 #include "tools/text/converter.h"
@@ -227,7 +228,7 @@ static int set_numbers(struct call *call, json_t *request)
                    {"deadline", "deadline_s", true}, {"lora", "lora", false},
                    {"context", "context", false},    {"batch", "batch", false},
                    {"audits", "audits", false},      {"weight", "weight", false},
-                   {"epochs", "epochs", false}};
+                   {"epochs", "epochs", false},      {"honest", "honest", false}};
     const struct args *args = &call->args;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         if (!args_has(args, numbers[i].flag)) continue;
@@ -401,11 +402,17 @@ static int proposed(struct client *c)
     }
     if (answer && status == 0 && final == 0) {
         const char *id = field_text(answer, "proposal", "");
-        if (c->call->out.json)
+        const json_t *plan = json_object_get(answer, "plan");
+        if (c->call->out.json) {
             output_json(json_incref(answer));
-        else
+        } else if (plan) {
+            public_plan_print(stdout, plan);
+            output_note(&c->call->out, "Proposed. It begins once %d stewards want it: mycel council vote %.8s yes",
+                        (int)json_integer_value(json_object_get(answer, "quorum")), id);
+        } else {
             output_note(&c->call->out, "Proposed. It begins once most members want it: mycel council vote %.8s yes",
                         id);
+        }
     }
     json_decref(answer);
     return status ? status : final;
