@@ -7,6 +7,7 @@
 #include "core/json_values.h"
 #include "llm/hip/device.h"
 #include "llm/jobs/train/model_spec.h"
+#include "llm/model/tensors.h"
 #include "llm/record/public_plan.h"
 #include "llm/record/public_step.h"
 #include "node/clock.h"
