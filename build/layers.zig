@@ -148,7 +148,7 @@ pub const runtime = [_]Module{
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.
-    .{ .name = "tools/lab", .light = true, .sees = &.{ "core", "client", "node", "tools" }, .libs = &.{"jansson"} },
+    .{ .name = "tools/lab", .light = true, .sees = &.{ "core", "client", "node/sandbox", "node", "tools" }, .libs = &.{"jansson"} },
 };
 
 /// The language-model application.

@@ -288,6 +288,10 @@ static const struct command commands[] = {
      "mycel lab run --peer 2 -- mycel peers",
      command_lab},
     {"lab", "restart", "K", 1, 1, false, FLAGS(lab_restart_flags), "restart peer K", NULL, command_lab},
+    {"lab", "public", "", 0, 0, false, NULL, 0, "show a public run with a cheat",
+     "Four stewards, 28 honest guests and a cheat train a tiny model, and then an outsider replays its record. It "
+     "replaces HOME/lab-public, where the record stays.",
+     command_lab},
     {"lab", "unconfine", "[K]", 0, 1, false, FLAGS(lab_unconfine_flags), "do without a sandbox", args_internal,
      command_lab},
     {"lab", "kill", "K", 1, 8, false, NULL, 0, "kill peers by SIGKILL: K or A..B, several if you like", NULL,

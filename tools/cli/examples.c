@@ -129,6 +129,7 @@ static const struct {
     {"lab status", "lab status"},
     {"lab run", "lab run --peer 2 -- mycel peers"},
     {"lab restart", "lab restart 3"},
+    {"lab public", "lab public"},
     {"lab kill", "lab kill 3"},
     {"lab stop", "lab stop 2..3"},
     {"lab cont", "lab cont 2..3"},

@@ -14,6 +14,7 @@ static const struct {
     {"run", command_lab_run},
     {"restart", command_lab_restart},
     {"unconfine", command_lab_unconfine},
+    {"public", command_lab_public},
     {"kill", command_lab_kill},
     {"stop", command_lab_stop},
     {"cont", command_lab_cont},

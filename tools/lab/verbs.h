@@ -13,6 +13,7 @@ int command_lab_status(struct call *call);
 int command_lab_run(struct call *call);
 int command_lab_restart(struct call *call);
 int command_lab_unconfine(struct call *call);
+int command_lab_public(struct call *call);
 int command_lab_kill(struct call *call);
 int command_lab_stop(struct call *call);
 int command_lab_cont(struct call *call);
