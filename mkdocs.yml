@@ -24,7 +24,7 @@ nav:
   - Jobs: [jobs.md, shells.md, files.md, torchrun.md, network.md, together.md]
   - Programs: [tasks.md, python.md, tables.md, c.md]
   - GPU code: [kernels.md, arrays.md, cc.md]
-  - Language models: [models.md, data.md, record.md, serve.md, api.md]
+  - Language models: [models.md, data.md, public.md, record.md, serve.md, api.md]
   - About mycel: [design.md, performance.md, limits.md, variables.md, upgrades.md]
   - Reference: [reference/commands.md, reference/troubles.md, reference/json.md]
   - Specifications:

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "core/check.h"
+#include "core/sign.h"
 #include "node/sandbox/folder.h"
 #include "tools/cli/spawn.h"
 #include "tools/lab/lab.h"
@@ -134,7 +135,7 @@ static int start_run(struct show *s)
     snprintf(proposal, sizeof proposal, "%s", field_text(answer, "proposal", ""));
     json_decref(answer);
     const time_t since = time(NULL);
-    for (int i = 1; i < STEWARDS - 1 && !status; i++) {
+    for (int i = 0; i < STEWARDS - 1 && !status; i++) {
         while ((status = try_command(s, i, "", WORDS("council", "vote", proposal, "yes"))) && nap(since)) continue;
         if (status) status = fail(s, "a steward's vote", status);
     }
@@ -196,7 +197,7 @@ static int check_record(struct show *s, bool is_excluded)
 {
     const struct output *out = &s->call->out;
     output_note(out, "All peers have stopped. An outsider replays every unit from the record alone:");
-    const int status = run_command(s, -1, "", WORDS("record", "verify", s->record, "--replay", "all"));
+    const int status = run_command(s, -1, "", WORDS("record", "verify", s->record, "all", "--replay"));
     if (status) return status;
     if (out->json)
         output_json(json_pack("{s:s, s:o, s:b}", "run", s->run, "record", output_text(s->record), "cheat_excluded",

@@ -50,7 +50,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
                                 "--rounds", "8", "--inner-steps", "2", "--deadline", "5s", "--honest", str(HONEST), "--propose")
         run = proposed["run"]
         equal(proposed["plan"]["units"], 2, "the planned units")
-        vote(others[:2], proposed["proposal"])
+        vote(stewards[:3], proposed["proposal"])
         until(lambda: all(peer.round(run) >= 1 for peer in stewards), "the first round closes")
         creator.kill()
         shutil.rmtree(creator.home)
@@ -62,7 +62,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
     expect(any(entry["disputed"] for entry in end["history"]), f"the cheats dispute a unit: {end['history']}")
     equal(end["public"]["guests"]["excluded"], CHEATS, "the excluded guests")
     outsider = world.peer("outsider")
-    outsider.run("record", "verify", site, "--replay", "all")
+    outsider.run("record", "verify", site, "all", "--replay")
     outsider.run("model", "export", site, "-o", world.path("outsider.gguf"))
     with open(world.path("outsider.gguf"), "rb") as got, open(world.path("stewards.gguf"), "rb") as wanted:
         expect(got.read() == wanted.read(), "the outsider's model is the stewards'")
