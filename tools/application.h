@@ -17,6 +17,7 @@ struct application_records {
     // For an open folder that is no kernel's. `witnesses`: the checked cosignatures, for --json.
     int (*verify)(struct call *call, struct record_folder *f, json_t *witnesses);
     int (*show)(struct call *call, struct record_folder *f, const char *run);  // the one that isn't NULL
+    int (*credits)(struct call *call, struct record_folder *f);                // its objects are unchecked
 };
 
 // Without an application, all fields are zero.

@@ -148,6 +148,7 @@ int command_credits(struct call *call)
         output_error(&call->out, "USAGE", "--json and --as csv are mutually exclusive; choose one");
         return core_error_exit(CORE_ERR_USAGE);
     }
+    if (call->args.word_count) return command_record_credits(call);
     const int status = client_ask(call, "credits", NULL, -1, &answer);
     if (!answer) return status;
     if (call->out.json) {

@@ -9,22 +9,9 @@
 #include "runs/train/pace.h"
 #include "llm/model/files/base.h"
 #include "runs/train/epochs.h"
-#include "llm/record/inner_steps.h"
+#include "llm/record/record_export.h"
 
-// Input and devices for computing a unit.
-struct bench {
-    struct hip_device *device;
-    struct trainer *trainer;
-    struct model_base *base;
-    struct inner_state state;  // a fresh state, only for runs that keep one
-    struct dataset data;
-    struct text_index seen[2];
-    float *params;
-    int8_t *update;
-    int8_t *residual;  // of the last unit that was encoded; NULL: none
-};
-
-static void close_bench(struct bench *b)
+void record_bench_close(struct record_bench *b)
 {
     if (b->trainer) trainer_close(b->trainer);
     hip_device_close(b->device);
@@ -38,26 +25,14 @@ static void close_bench(struct bench *b)
 
 static enum core_err load_params(struct record_folder *f, const struct record_unit *unit, float *params)
 {
-    const struct model_config *config = spec_model(&unit->spec);
-    struct object_index index;
     struct slice bytes;
-    enum core_err err = record_folder_object(f, &unit->manifest.params, &index, &bytes);
-    if (err) return err;
-    if (index.part_count != tensors_count(config)) err = CORE_ERR_VERIFY_FAILED;
-    for (uint32_t i = 0; i < index.part_count && !err; i++) {
-        const struct tensor t = tensors_at(config, i);
-        const size_t size = t.count * sizeof *params;
-        if (index.parts[i].size != size)
-            err = CORE_ERR_VERIFY_FAILED;
-        else
-            memcpy(params + t.offset, bytes.data, size);
-        bytes.data += size;
-    }
-    object_index_free(&index);
+    enum core_err err = record_folder_take_object(f, &unit->manifest.params, &bytes);
+    if (!err) err = record_params_read(&unit->spec, &unit->manifest.params, bytes, params);
+    record_file_free(bytes);
     return err;
 }
 
-static enum core_err index_texts(struct bench *b, const uint64_t sizes[2])
+static enum core_err index_texts(struct record_bench *b, const uint64_t sizes[2])
 {
     b->data.train_index = &b->seen[0];
     b->data.held_out_index = &b->seen[1];
@@ -65,11 +40,11 @@ static enum core_err index_texts(struct bench *b, const uint64_t sizes[2])
     return err ? err : text_index_make(&b->seen[1], b->data.held_out, sizes[1] / sizeof(uint32_t));
 }
 
-static enum core_err load_data(struct record_folder *f, const struct record_unit *unit, struct bench *b, char *why)
+static enum core_err load_data(struct record_folder *f, const struct run_spec *spec, struct record_bench *b, char *why)
 {
     struct object_index index;
     struct slice bytes;
-    enum core_err err = record_folder_object(f, &unit->spec.dataset, &index, &bytes);
+    enum core_err err = record_folder_object(f, &spec->dataset, &index, &bytes);
     if (err) return err;
     if (index.part_count != 2) {
         err = CORE_ERR_VERIFY_FAILED;
@@ -77,26 +52,26 @@ static enum core_err load_data(struct record_folder *f, const struct record_unit
         const uint64_t sizes[2] = {index.parts[0].size, index.parts[1].size};
         b->data = (struct dataset){
             .train = bytes.data, .train_size = sizes[0], .held_out = bytes.data + sizes[0], .held_out_size = sizes[1]};
-        err = spec_model(&unit->spec)->family == FAMILY_BYTES ? CORE_ERR_OK : index_texts(b, sizes);
-        if (!err) err = data_check(&b->data, spec_model(&unit->spec), why);
+        err = spec_model(spec)->family == FAMILY_BYTES ? CORE_ERR_OK : index_texts(b, sizes);
+        if (!err) err = data_check(&b->data, spec_model(spec), why);
     }
     object_index_free(&index);
     return err;
 }
 
-static enum core_err load_base(struct record_folder *f, const struct record_unit *unit, struct model_base **base,
+static enum core_err load_base(struct record_folder *f, const struct run_spec *spec, struct model_base **base,
                                char *why)
 {
     struct object_index index;
     struct slice bytes;
-    enum core_err err = record_folder_object(f, &unit->spec.base, &index, &bytes);
+    enum core_err err = record_folder_object(f, &spec->base, &index, &bytes);
     if (err) return err;
     object_index_free(&index);
     err = model_base_open(base, bytes, why);
-    return err ? err : model_base_fits(*base, spec_model(&unit->spec), why);
+    return err ? err : model_base_fits(*base, spec_model(spec), why);
 }
 
-static enum core_err open_trainer(struct bench *b, const struct record_unit *unit, char *why)
+static enum core_err open_trainer(struct record_bench *b, const struct run_spec *spec, char *why)
 {
     cpu_set_t cpus;
     struct hip_options options = {.threads = 1};
@@ -104,24 +79,22 @@ static enum core_err open_trainer(struct bench *b, const struct record_unit *uni
     if (options.threads > HIP_MAX_THREADS) options.threads = HIP_MAX_THREADS;
     enum core_err err = hip_device_open_told("cpu", &options, &b->device, why, CONFIG_WHY_SIZE);
     if (!err)
-        err = trainer_open(&b->trainer, b->device, spec_model(&unit->spec),
-                           b->base ? model_base_weights(b->base) : NULL, 0, why);
+        err = trainer_open(&b->trainer, b->device, spec_model(spec), b->base ? model_base_weights(b->base) : NULL, 0,
+                           why);
     enum hip_profile profile;
-    if (!err && !hip_profile_of(&unit->spec.kernel_spec, &profile)) err = CORE_ERR_UNSUPPORTED;
+    if (!err && !hip_profile_of(&spec->kernel_spec, &profile)) err = CORE_ERR_UNSUPPORTED;
     if (!err) trainer_set_profile(b->trainer, profile);
     return err;
 }
 
-static enum core_err open_bench(struct bench *b, struct record_folder *f, const struct record_unit *unit, char *why)
+enum core_err record_bench_open(struct record_bench *b, struct record_folder *f, const struct run_spec *spec, char *why)
 {
-    const struct run_spec *spec = &unit->spec;
-    b->params = calloc(spec->elements, sizeof *b->params);
     b->update = malloc(spec->elements);
-    enum core_err err = b->params && b->update ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
-    if (!err) err = load_data(f, unit, b, why);
-    if (!err && run_spec_frozen(spec)) err = load_base(f, unit, &b->base, why);
+    enum core_err err = b->update ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    if (!err) err = load_data(f, spec, b, why);
+    if (!err && run_spec_frozen(spec)) err = load_base(f, spec, &b->base, why);
     if (!err && run_spec_carries(spec)) err = inner_state_open(&b->state, spec_model(spec));
-    return err ? err : open_trainer(b, unit, why);
+    return err ? err : open_trainer(b, spec, why);
 }
 
 uint32_t record_committed_tensors(struct record_folder *f, const struct commit *commit, struct core_hash *out)
@@ -149,7 +122,7 @@ static void find_difference(const struct record_unit *unit, const struct core_ha
     }
 }
 
-static enum core_err take_unit_steps(struct bench *b, struct record_folder *f, const struct record_unit *unit)
+static enum core_err take_unit_steps(struct record_bench *b, struct record_folder *f, const struct record_unit *unit)
 {
     const struct run_spec *spec = &unit->spec;
     struct train_result result;
@@ -173,7 +146,7 @@ static enum core_err take_unit_steps(struct bench *b, struct record_folder *f, c
 // ---- shards ----
 
 // NULL: neither the record nor the last unit has it.
-static const int8_t *find_residual(const struct bench *b, struct record_folder *f, const struct run_spec *spec,
+static const int8_t *find_residual(const struct record_bench *b, struct record_folder *f, const struct run_spec *spec,
                                    const struct core_hash *root)
 {
     struct object_index index;
@@ -185,7 +158,7 @@ static const int8_t *find_residual(const struct bench *b, struct record_folder *
     return update_residual_matches(spec, bytes, root) ? (const int8_t *)bytes.data : NULL;
 }
 
-static enum core_err encode_unit(struct bench *b, struct record_folder *f, const struct record_unit *unit,
+static enum core_err encode_unit(struct record_bench *b, struct record_folder *f, const struct record_unit *unit,
                                  enum shards_verdict *verdict)
 {
     struct work_train work = {0};
@@ -222,8 +195,8 @@ static bool find_earlier_unit(const struct record *r, const struct record_unit *
 }
 
 // Leaves the unit's residual in the bench, if it has to be computed and can be.
-static enum core_err repeat_earlier_units(struct bench *b, struct record_folder *f, const struct record_unit *unit,
-                                          uint64_t *wrong_round)
+static enum core_err repeat_earlier_units(struct record_bench *b, struct record_folder *f,
+                                          const struct record_unit *unit, uint64_t *wrong_round)
 {
     struct record_unit *chain = calloc(RESIDUAL_ROUNDS, sizeof *chain);  // the newest first
     uint32_t count = 0;
@@ -248,10 +221,10 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
 {
     const struct run_spec *spec = &unit->spec;
     struct core_hash *tensors = calloc(CONFIG_TENSORS_MAX, sizeof *tensors);
-    struct bench b = {0};
+    struct record_bench b = {.params = calloc(spec->elements, sizeof *b.params)};
     uint64_t wrong_round = 0;
     *out = (struct recomputed){0};
-    enum core_err err = tensors ? open_bench(&b, f, unit, out->why) : CORE_ERR_NO_MEMORY;
+    enum core_err err = tensors && b.params ? record_bench_open(&b, f, spec, out->why) : CORE_ERR_NO_MEMORY;
     if (!err && spec->may_be_sparse) err = repeat_earlier_units(&b, f, unit, &wrong_round);
     if (!err) err = take_unit_steps(&b, f, unit);
     if (!err && spec->may_be_sparse) err = encode_unit(&b, f, unit, &out->shards);
@@ -265,7 +238,7 @@ enum core_err record_recompute(struct record_folder *f, const struct record_unit
                  (unsigned long long)wrong_round);
         err = CORE_ERR_VERIFY_FAILED;
     }
-    close_bench(&b);
+    record_bench_close(&b);
     free(tensors);
     return err;
 }

@@ -6,7 +6,26 @@
 
 #include "runs/ledger/record/folder.h"
 #include "runs/train/update_code.h"
+#include "llm/record/inner_steps.h"
 #include "llm/record/story.h"
+
+// Input and devices for computing a unit.
+struct record_bench {
+    struct hip_device *device;
+    struct trainer *trainer;
+    struct model_base *base;
+    struct inner_state state;  // a fresh state, only for runs that keep one
+    struct dataset data;
+    struct text_index seen[2];
+    float *params;  // malloc'd by its user, or NULL
+    int8_t *update;
+    int8_t *residual;  // of the last unit that was encoded; NULL: none
+};
+
+// Opens a zeroed bench with the folder's data and pretrained model. Close it in any case. `why`: CONFIG_WHY_SIZE bytes.
+CORE_MUST_USE enum core_err record_bench_open(struct record_bench *b, struct record_folder *f,
+                                              const struct run_spec *spec, char *why);
+void record_bench_close(struct record_bench *b);
 
 struct recomputed {
     bool equal;  // the updates are

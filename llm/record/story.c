@@ -248,7 +248,7 @@ static json_t *wrong_work_json(const struct telling *t)
     return wrong_work_describe(&t->history.run, w, name, find_clean_round(t), "in this record");
 }
 
-static json_t *claims_json(const struct run_claims *c)
+json_t *record_claims_json(const struct run_claims *c)
 {
     const char *source = c->source[0] ? c->source : NULL, *licence = c->licence[0] ? c->licence : NULL,
                *brought_by = c->brought_by[0] ? c->brought_by : NULL;
@@ -279,7 +279,7 @@ static json_t *whole_story(const struct telling *t)
     json_object_set_new(o, "base", s->has_base ? json_hash(&s->base) : json_null());
     json_object_set_new(o, "dataset", hash_is_zero(&s->dataset) ? json_null() : json_hash(&s->dataset));
     if (run_is_program(s)) json_object_set_new(o, "program", json_pack("{s:I}", "rows", (json_int_t)s->program.rows));
-    json_object_set_new(o, "claims", claims_json(&s->claims));
+    json_object_set_new(o, "claims", record_claims_json(&s->claims));
     json_object_set_new(o, "profile", known ? json_string(hip_profile_name(profile)) : json_null());
     json_object_set_new(o, "fault_model", json_string(s->fault_model == LEDGER_TRUSTED ? "trusted" : "byzantine"));
     json_object_set_new(o, "params", json_hash(&m->params));

@@ -12,6 +12,7 @@
 // Checks all entries in order and reports them (docs/reference/json.md). VERIFY_FAILED, with the first error and its
 // height in `why`; NO_MEMORY.
 CORE_MUST_USE enum core_err record_tell(const struct record *r, json_t **story, char why[RECORD_WHY_SIZE]);
+json_t *record_claims_json(const struct run_claims *claims);
 
 // One trainer's part of a round, as it stands in the record.
 struct record_unit {

@@ -148,8 +148,10 @@ static const struct command models[] = {
      command_model_add},
     {"model", "ls", "", 0, 0, false, NULL, 0, "list the models with a name on this peer", NULL, command_model_ls},
     {"model", "show", "NAME", 1, 1, false, NULL, 0, "show a model's properties and licence", NULL, command_model_show},
-    {"model", "export", "NAME|RUN", 1, 1, false, FLAGS(export_flags), "write a model, or a run's best round, to a file",
-     "gguf and safetensors contain the whole model, with trained weights in F16; peft contains only the adapter.",
+    {"model", "export", "NAME|RUN|DIR", 1, 1, false, FLAGS(export_flags),
+     "write a model, or a run's best round, to a file",
+     "gguf and safetensors contain the whole model, with trained weights in F16; peft contains only the adapter. A "
+     "public run or a record's folder gives its latest round, and a folder needs no peer.",
      command_model_export},
     {"model", "rm", "NAME", 1, 1, false, NULL, 0, "remove a model's name, and its file if it is unused", NULL,
      command_model_remove},

@@ -236,9 +236,9 @@ static const struct command commands[] = {
      "For founders and sponsors. The excluded member can join again with a new home and a new invitation.",
      command_council_shut_out},
     {"council", "ls", "", 0, 0, false, NULL, 0, "list proposals, with votes and deadlines", NULL, command_council_ls},
-    {"credits", NULL, "", 0, 0, false, FLAGS(credits_flags), "show what each member gave to runs, and used",
+    {"credits", NULL, "[DIR]", 0, 1, false, FLAGS(credits_flags), "show what each member gave to runs, and used",
      "Counts decided work, with the same result on each peer that knows the same runs. Credits can't be spent or "
-     "sold (docs/lending.md).",
+     "sold (docs/lending.md). With a record's folder, it lists that run's trainers, and needs no peer.",
      command_credits},
     {"trace", NULL, "RUN", 0, 1, false, FLAGS(trace_flags), "show a round on a time line, and its slowest peer",
      "The first line names the slowest peer, its slowest activity, and the delay. Members that don't report "

@@ -61,6 +61,7 @@ int command_kernel_describe(struct call *call);
 int command_kernel_holder(struct call *call);
 int command_kernel_note(struct call *call);
 int command_kernel_launcher(struct call *call);
+int command_record_credits(struct call *call);  // `credits DIR`
 int command_record_show(struct call *call);
 int command_record_verify(struct call *call);
 int command_record_cosign(struct call *call);

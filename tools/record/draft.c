@@ -299,14 +299,9 @@ int record_draft_receive(struct record_draft *d, const char *verb, json_t *field
     return whole ? 0 : core_error_exit(CORE_ERR_INTERRUPTED);
 }
 
-struct adding {
-    const struct record_draft *draft;
-    int file;
-};
-
 static enum core_err begin_added(void *context, const char *name)
 {
-    struct adding *a = context;
+    struct record_draft_sink *a = context;
     if (a->file >= 0) close(a->file);
     a->file = open_file(a->draft, name, O_WRONLY | (strcmp(name, RECORD_SUMS) ? O_EXCL : O_APPEND));
     return a->file < 0 ? core_error_from_errno(errno) : CORE_ERR_OK;
@@ -314,7 +309,18 @@ static enum core_err begin_added(void *context, const char *name)
 
 static enum core_err write_added(void *context, const void *bytes, size_t size)
 {
-    return file_write(((const struct adding *)context)->file, (struct slice){bytes, size});
+    return file_write(((const struct record_draft_sink *)context)->file, (struct slice){bytes, size});
+}
+
+void record_draft_sink_open(struct record_draft_sink *s, const struct record_draft *d)
+{
+    *s = (struct record_draft_sink){{begin_added, write_added, s}, d, -1};
+}
+
+void record_draft_sink_close(struct record_draft_sink *s)
+{
+    if (s->file >= 0) close(s->file);
+    s->file = -1;
 }
 
 int record_draft_add_object(struct record_draft *d, const struct core_hash *root, const struct slice *parts,
@@ -324,11 +330,11 @@ int record_draft_add_object(struct record_draft *d, const struct core_hash *root
     record_object_name(root, false, name);
     snprintf(path, sizeof path, "%s/%s", d->path, name);
     if (access(path, F_OK) == 0) return 0;
-    struct adding adding = {d, -1};
-    const struct record_sink sink = {begin_added, write_added, &adding};
-    struct record_writer w = {.sink = &sink};
+    struct record_draft_sink sink;
+    record_draft_sink_open(&sink, d);
+    struct record_writer w = {.sink = &sink.sink};
     const enum core_err err = record_write_end(&w, record_write_object(&w, root, parts, count));
-    if (adding.file >= 0) close(adding.file);
+    record_draft_sink_close(&sink);
     if (err) output_error(&d->call->out, core_error_name(err), "cannot write %s: %s", path, core_error_text(err));
     return core_error_exit(err);
 }
@@ -354,7 +360,8 @@ int record_draft_keep_files(struct record_draft *d, const struct record_folder *
     if (!sums) return cannot_write(d, d->path);
     for (const struct record_sum *s = old->sums; s < old->sums + old->sum_count; s++) {
         char hex[SUM_DIGITS + 1];
-        if (strncmp(s->name, prefix, strlen(prefix)) || (own && record_folder_lists(own, s->name))) continue;
+        if (s->is_archived || strncmp(s->name, prefix, strlen(prefix))) continue;
+        if (own && record_folder_lists(own, s->name)) continue;
         hex_encode(hex, s->sum, sizeof s->sum);
         fprintf(sums, "%s  %s\n", hex, s->name);
     }

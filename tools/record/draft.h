@@ -44,6 +44,14 @@ void record_draft_close(struct record_draft *d);  // removes an unfinished draft
 // Asks the daemon for the files. Takes `fields`. `report` (or NULL) gets what the daemon says before the first file.
 int record_draft_receive(struct record_draft *d, const char *verb, json_t *fields,
                          void (*report)(const struct record_draft *d, const json_t *about), json_t **answer);
+// A sink for files that the command makes itself. Lines of SHA256SUMS are added to those that the draft has.
+struct record_draft_sink {
+    struct record_sink sink;
+    const struct record_draft *draft;
+    int file;
+};
+void record_draft_sink_open(struct record_draft_sink *s, const struct record_draft *d);
+void record_draft_sink_close(struct record_draft_sink *s);
 // Adds an object and its lines in SHA256SUMS, unless the draft has it. Call it after record_draft_receive.
 int record_draft_add_object(struct record_draft *d, const struct core_hash *root, const struct slice *parts,
                             uint32_t count);

@@ -1,4 +1,4 @@
-// The commands record verify, show and cosign. They open the folder and check what all records have; its entries are
+// The commands record verify, show and cosign, and credits DIR. They open the folder and check what all records have; its entries are
 // then read by kernel_verify.c, or by the application (tools/application.h).
 #include <stdlib.h>
 #include <string.h>
@@ -15,11 +15,11 @@
 #include "tools/record/verdict.h"
 #include "tools/record/witnesses.h"
 
-static enum core_err open_folder(struct record_folder *f, const char *path)
+static enum core_err open_log(struct record_folder *f, const char *path)
 {
     *f = (struct record_folder){0};
     const enum core_err err = sign_start();
-    return err ? err : record_folder_open(f, path);
+    return err ? err : record_folder_open_log(f, path);
 }
 
 static int refuse_training(const struct call *call, const char *word)
@@ -35,7 +35,8 @@ static int verify_folder(struct call *call, const struct witnesses *witnesses)
     struct record_folder f;
     json_t *cosigned = NULL;
     int status;
-    enum core_err err = open_folder(&f, path);
+    enum core_err err = open_log(&f, path);
+    if (!err) err = record_folder_check_objects(&f);
     if (!err && since) err = record_folder_since(&f, since);
     if (!err) err = witnesses_check(witnesses, &f, &cosigned);
     if (err && record_draft_is_pending(path))
@@ -93,13 +94,33 @@ int command_record_show(struct call *call)
     int status = choose(call, word, name, &is_folder);
     if (status) return status;
     if (training && !is_folder) return training->show(call, NULL, name);
-    const enum core_err err = open_folder(&f, word);
+    enum core_err err = open_log(&f, word);
+    // A public run's report needs only its lists, which are checked as they are read.
+    if (!err && !record_folder_is_public(&f)) err = record_folder_check_objects(&f);
     if (err)
         status = record_refuse(call, word, err, f.why);
     else if (kernel_log_is(&f.record))
         status = kernel_record_show(call, &f);
     else
         status = training ? training->show(call, &f, NULL) : refuse_training(call, word);
+    record_folder_close(&f);
+    return status;
+}
+
+int command_record_credits(struct call *call)
+{
+    const struct application_records *training = application_get()->records;
+    const char *path = call->args.words[0];
+    struct record_folder f;
+    const enum core_err err = open_log(&f, path);
+    int status;
+    if (err)
+        status = record_refuse(call, path, err, err == CORE_ERR_NOT_FOUND ? "it is no record's folder" : f.why);
+    else if (kernel_log_is(&f.record))
+        status =
+            record_refuse(call, path, CORE_ERR_USAGE, "it is a kernel's record; 'mycel record show' lists its workers");
+    else
+        status = training ? training->credits(call, &f) : refuse_training(call, path);
     record_folder_close(&f);
     return status;
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "core/check.h"
 #include "llm/model/files/bytes_keys.h"
@@ -20,6 +21,24 @@ static enum core_err check_order(const struct export_order *o, char *why)
     if (whole || (o->type == HIP_WEIGHT_Q8_0 && o->form == EXPORT_GGUF)) return CORE_ERR_OK;
     return error_text_say(why, CORE_ERR_USAGE,
                           "unsupported weight type: expected F32, F16 or BF16, for a GGUF file also Q8_0");
+}
+
+bool export_form_named(const char *name, enum export_form *form)
+{
+    static const char *const names[] = {
+        [EXPORT_GGUF] = "gguf", [EXPORT_SAFETENSORS] = "safetensors", [EXPORT_PEFT] = "peft"};
+    size_t i = 0;
+    while (i < sizeof names / sizeof *names && strcmp(names[i], name) != 0) i++;
+    *form = (enum export_form)i;
+    return i < sizeof names / sizeof *names;
+}
+
+bool export_type_named(const char *name, enum hip_weight_type *type)
+{
+    int i = 0;
+    while (i < HIP_WEIGHT_TYPES && (!name || strcasecmp(hip_weight_name((enum hip_weight_type)i), name) != 0)) i++;
+    *type = (enum hip_weight_type)i;
+    return !name || i < HIP_WEIGHT_TYPES;
 }
 
 enum core_err export_model(const struct export_order *order, const struct export_sink *sink, char *why)

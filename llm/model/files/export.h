@@ -13,6 +13,10 @@ enum export_form {
     EXPORT_GGUF_ADAPTER,  // a file: only the adapter
 };
 
+bool export_form_named(const char *name, enum export_form *form);  // "gguf", "safetensors" or "peft"; false: none
+// Parses "f16", "Q8_0" ..; NULL: the default type. False: there is no such type.
+bool export_type_named(const char *name, enum hip_weight_type *type);
+
 // What to export, and how. Files record the model's run in the keys `mycel.run` and `mycel.round` (in safetensors as
 // text metadata); GGUF files also record the requested type, if any, so that the same file can be written again.
 #define EXPORT_RUN_KEY     "mycel.run"

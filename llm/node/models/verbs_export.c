@@ -2,7 +2,6 @@
 // pipe and writes the files itself (node/control/file_stream.h).
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "llm/model/files/export.h"
@@ -111,16 +110,6 @@ static void export_done(struct worker_job *job)
     free(j);
 }
 
-// Parses "f16", "Q8_0" ..; empty: a suitable type. False: there is no such type.
-static bool read_type(const char *text, enum hip_weight_type *out)
-{
-    int type = 0;
-    while (type < HIP_WEIGHT_TYPES && (!text || strcasecmp(hip_weight_name((enum hip_weight_type)type), text) != 0))
-        type++;
-    *out = (enum hip_weight_type)type;
-    return !text || type < HIP_WEIGHT_TYPES;
-}
-
 static bool choose_latest(struct runs *runs, struct session *s, struct local_run *run, const struct run_status *status,
                           struct model_choice *out)
 {
@@ -160,23 +149,20 @@ static void describe_script(struct export_job *j, const struct runs *runs, const
 
 void verb_model_export(struct runs *runs, struct base_models *bases, struct session *s)
 {
-    static const char *const forms[] = {
-        [EXPORT_GGUF] = "gguf", [EXPORT_SAFETENSORS] = "safetensors", [EXPORT_PEFT] = "peft"};
     const char *as = session_text(s, "as");
     struct model_choice choice;
-    size_t form = 0;
-    while (form < sizeof forms / sizeof *forms && strcmp(forms[form], as ? as : "gguf")) form++;
-    if (form == sizeof forms / sizeof *forms) {
+    enum export_form form;
+    if (!export_form_named(as ? as : "gguf", &form)) {
         session_fail(s, CORE_ERR_USAGE, "give gguf, safetensors or peft", "unknown format '%s'", as);
         return;
     }
     enum hip_weight_type type;
-    if (!read_type(session_text(s, "weights"), &type)) {
+    if (!export_type_named(session_text(s, "weights"), &type)) {
         session_fail(s, CORE_ERR_USAGE, "give f16, bf16, f32 or q8_0", "unknown weight type '%s'",
                      session_text(s, "weights"));
         return;
     }
-    if (!choose_export(runs, s, (enum export_form)form, type, &choice)) return;
+    if (!choose_export(runs, s, form, type, &choice)) return;
     if (!wrong_work_check(runs, s, choice.run, choice.round, "'mycel model export --allow-wrong-work'")) return;
     const int pipe = session_take_file(s);
     struct export_job *j = pipe < 0 ? NULL : calloc(1, sizeof *j);
@@ -190,7 +176,7 @@ void verb_model_export(struct runs *runs, struct base_models *bases, struct sess
                              .control = s->server,
                              .session = s->serial,
                              .choice = choice,
-                             .form = (enum export_form)form,
+                             .form = form,
                              .type = type,
                              .to = {pipe, &j->job.cancelled}};
     for (const struct model_entry *m = runs->models->items; m && m < runs->models->items + runs->models->count; m++)

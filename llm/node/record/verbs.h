@@ -7,6 +7,7 @@ struct work_parts;
 
 void verb_record_export(struct work_parts *p, struct session *s);
 void verb_record_follow(struct work_parts *p, struct session *s);
+void verb_record_public(struct work_parts *p, struct session *s);
 void verb_record_show(struct work_parts *p, struct session *s);
 
 #endif

@@ -1,5 +1,6 @@
 #include "llm/tools/record/export.h"
 
+#include "llm/tools/record/public_log.h"
 #include "llm/tools/verbs.h"
 #include "tools/cli/client.h"
 #include "tools/record/verdict.h"
@@ -60,6 +61,12 @@ int command_record_export(struct call *call)
     if (status) return status;
     if (sign_start()) return record_refuse(call, folder, CORE_ERR_FAILED, "libsodium doesn't start");
     client_catch_interrupts();
+    struct public_log log = {0};
+    if (args_has(&call->args, "follow")) status = record_follow_prepare(call, folder);
+    if (!status) status = public_log_find(&log, call, call->args.words[0]);
+    if (!status && log.run[0]) status = record_export_public(&log, folder, &witnesses);
+    public_log_free(&log);
+    if (status || log.run[0]) return status;
     if (args_has(&call->args, "follow")) return record_export_follow(call, folder, &witnesses);
     status = record_draft_open(&d, call, folder, "-o");
     if (!status) status = export_once(&d, &witnesses, &answer);

@@ -48,7 +48,7 @@ static int refuse(const struct follower *f, enum core_err err, const char *why)
     return record_refuse(f->call, f->draft.folder, err, why);
 }
 
-static void pause_for(double seconds)
+void record_follow_pause(double seconds)
 {
     const struct timespec step = {.tv_nsec = 50000000};
     for (int64_t steps = (int64_t)(20 * seconds); steps > 0 && !client_interrupted(); steps--) nanosleep(&step, NULL);
@@ -75,13 +75,19 @@ static void choose_number(struct follower *f)
     hex_encode(f->number, hash_bytes(path, strlen(path)).bytes, sizeof f->number / 2);
 }
 
-static int open_folder(struct follower *f, const char *folder)
+int record_follow_open(struct record_draft *d, struct call *call, const char *folder, const char *run)
 {
     char old[2 * CORE_HASH_SIZE + 1];
     const bool is_record = record_folder_job(folder, old);
-    if (is_record ? strcmp(old, f->run) != 0 : !is_unused(folder))
-        return record_refuse(f->call, folder, CORE_ERR_EXISTS, "it is no record of this run; give another -o DIR");
-    const int status = record_draft_lock(&f->draft, f->call, folder);
+    if (is_record ? strcmp(old, run) != 0 : !is_unused(folder))
+        return record_refuse(call, folder, CORE_ERR_EXISTS, "it is no record of this run; give another -o DIR");
+    return record_draft_lock(d, call, folder);
+}
+
+static int open_folder(struct follower *f, const char *folder)
+{
+    char old[2 * CORE_HASH_SIZE + 1];
+    const int status = record_follow_open(&f->draft, f->call, folder, f->run);
     if (status) return status;
     choose_number(f);
     if (!record_folder_job(f->draft.folder, old)) return 0;
@@ -90,40 +96,51 @@ static int open_folder(struct follower *f, const char *folder)
     return err ? refuse(f, err, f->held.why) : 0;
 }
 
-static void note_disk(const struct follower *f, const json_t *sizes)
+void record_follow_note_disk(const struct record_draft *d, double rounds, double round_bytes, double stored,
+                             double kept)
 {
     char all[TEXT_SIZE], each[TEXT_SIZE], rest[TEXT_SIZE], free_text[TEXT_SIZE];
-    const double rounds = field_number(sizes, "rounds", 0), log = field_number(sizes, "log_bytes", 0);
-    const double params = f->keeps_objects ? field_number(sizes, "params_bytes", 0) : 0;
-    const double stored = f->keeps_objects ? field_number(sizes, "stored_bytes", 0) : 0;
-    const double bytes = stored + params + rounds * (params + log);
-    double needed = bytes - (f->rounds.has_data ? stored : 0);
-    for (uint32_t i = 0; i < f->rounds.count; i++) needed -= log + (f->rounds.of[i].is_kept ? params : 0);
+    const double bytes = stored + rounds * round_bytes;
     struct statvfs disk;
-    const double free_bytes = statvfs(f->draft.folder, &disk) ? 0 : (double)disk.f_bavail * (double)disk.f_frsize;
-    if (f->call->out.json)
+    const double free_bytes = statvfs(d->folder, &disk) ? 0 : (double)disk.f_bavail * (double)disk.f_frsize;
+    if (d->call->out.json)
         output_json(json_pack("{s:{s:I, s:I, s:I, s:I}}", "estimate", "bytes", (json_int_t)bytes, "round_bytes",
-                              (json_int_t)(params + log), "rounds", (json_int_t)rounds, "free_bytes",
+                              (json_int_t)round_bytes, "rounds", (json_int_t)rounds, "free_bytes",
                               (json_int_t)free_bytes));
     fflush(stdout);
-    output_note(&f->call->out,
+    output_note(&d->call->out,
                 "The record will take about %s: %s for each of %.0f rounds, and %s of data and model. The disk has %s "
                 "free%s.",
-                text_bytes(all, bytes), text_bytes(each, params + log), rounds, text_bytes(rest, stored),
-                text_bytes(free_text, free_bytes), needed > free_bytes ? ", which is NOT ENOUGH" : "");
+                text_bytes(all, bytes), text_bytes(each, round_bytes), rounds, text_bytes(rest, stored),
+                text_bytes(free_text, free_bytes), bytes - kept > free_bytes ? ", which is NOT ENOUGH" : "");
+}
+
+static void note_disk(const struct follower *f, const json_t *sizes)
+{
+    const double log = field_number(sizes, "log_bytes", 0);
+    const double params = f->keeps_objects ? field_number(sizes, "params_bytes", 0) : 0;
+    const double stored = f->keeps_objects ? field_number(sizes, "stored_bytes", 0) : 0;
+    double kept = f->rounds.has_data ? stored : 0;
+    for (uint32_t i = 0; i < f->rounds.count; i++) kept += log + (f->rounds.of[i].is_kept ? params : 0);
+    record_follow_note_disk(&f->draft, field_number(sizes, "rounds", 0), params + log, stored + params, kept);
+}
+
+int record_follow_prepare(struct call *call, const char *folder)
+{
+    struct record_draft d = {.lock = -1};
+    if (args_has(&call->args, "replace"))
+        return record_refuse(call, folder, CORE_ERR_USAGE, "--follow resumes a record, and never replaces one");
+    const int status = record_draft_is_pending(folder) ? record_draft_lock(&d, call, folder) : 0;
+    record_draft_close(&d);
+    return status;
 }
 
 static int start(struct follower *f, const char *folder)
 {
     json_t *sizes;
     const struct args *args = &f->call->args;
-    if (args_has(args, "replace"))
-        return record_refuse(f->call, folder, CORE_ERR_USAGE, "--follow resumes a record, and never replaces one");
-    int status = record_draft_is_pending(folder) ? record_draft_lock(&f->draft, f->call, folder) : 0;
-    record_draft_close(&f->draft);
-    if (status) return status;
-    status = client_ask(f->call, "record_follow", json_pack("{s:s, s:b}", "run", args->words[0], "sizes", true),
-                        CLIENT_PATIENCE_MS, &sizes);
+    int status = client_ask(f->call, "record_follow", json_pack("{s:s, s:b}", "run", args->words[0], "sizes", true),
+                            CLIENT_PATIENCE_MS, &sizes);
     const char *lacks = field_text(sizes, "lacks", NULL);
     char why[RECORD_WHY_SIZE] = "";
     snprintf(f->run, sizeof f->run, "%s", field_text(sizes, "run", ""));
@@ -246,7 +263,7 @@ static int ask_for_news(struct follower *f, bool *is_due)
 
 static int follow(struct follower *f)
 {
-    for (int failures = 0;; pause_for(PAUSE_MS / 1000.0 + LOG_SHARE * f->draft.log_s)) {
+    for (int failures = 0;; record_follow_pause(PAUSE_MS / 1000.0 + LOG_SHARE * f->draft.log_s)) {
         bool is_due;
         if (client_interrupted()) return core_error_exit(CORE_ERR_INTERRUPTED);
         int status = ask_for_news(f, &is_due);

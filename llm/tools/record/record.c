@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "llm/record/verify.h"
+#include "llm/tools/record/public_record.h"
 #include "llm/tools/record/record_model.h"
 #include "llm/tools/record/record_proof.h"
 #include "tools/cli/client.h"
@@ -83,8 +84,7 @@ static void tell_replays(const json_t *story)
     if (lacks) tell_range(from, to, lacks);
 }
 
-// The run creator's description of the data, marked as such.
-static void tell_claims(const json_t *story)
+void record_print_claims(const json_t *story)
 {
     static const char *const said[][2] = {{"source", "source"}, {"licence", "licence"}, {"brought_by", "brought by"}};
     char text[LINE_SIZE] = "";
@@ -170,7 +170,7 @@ static void tell(const json_t *story, const struct output *out)
              field_text(story, "model", "?"), base ? ", an adapter of " : "", base ? base : "",
              data ? "the text " : unstored, data ? data : "");
     output_wrapped(stdout, 0, "", text);
-    tell_claims(story);
+    record_print_claims(story);
     tell_council(story);
     tell_revisions(story);
     const size_t members = json_array_size(json_object_get(story, "members"));
@@ -227,6 +227,7 @@ static int verify_file(struct call *call)
 
 static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
 {
+    if (record_folder_is_public(f)) return public_record_verify(call, f, witnesses);
     const struct args *args = &call->args;
     const bool replay = args_has(args, "replay");
     const char *unit = args->word_count > 1 ? args->words[1] : NULL;
@@ -277,7 +278,7 @@ static int verify(struct call *call, struct record_folder *f, json_t *witnesses)
     return verdict;
 }
 
-static int show(struct call *call, struct record_folder *f, const char *run)
+static int show_ordinary(struct call *call, struct record_folder *f, const char *run)
 {
     json_t *story;
     const int status = f ? read_folder(call, f, &(struct record_order){0}, &story)
@@ -292,4 +293,16 @@ static int show(struct call *call, struct record_folder *f, const char *run)
     return status;
 }
 
-const struct application_records run_records = {is_file, verify_file, verify, show};
+static int show(struct call *call, struct record_folder *f, const char *run)
+{
+    if (f) return record_folder_is_public(f) ? public_record_show_folder(call, f) : show_ordinary(call, f, NULL);
+    struct public_log log;
+    int status = public_log_find(&log, call, run);
+    if (!status && log.run[0] && sign_start())
+        status = record_refuse(call, run, CORE_ERR_FAILED, "libsodium doesn't start");
+    if (!status) status = log.run[0] ? public_record_show_run(&log) : show_ordinary(call, NULL, run);
+    public_log_free(&log);
+    return status;
+}
+
+const struct application_records run_records = {is_file, verify_file, verify, show, record_credits};

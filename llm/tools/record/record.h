@@ -6,4 +6,7 @@
 
 extern const struct application_records run_records;
 
+int record_credits(struct call *call, struct record_folder *f);
+void record_print_claims(const json_t *story);  // the creator's description of the data, marked as such
+
 #endif

@@ -61,8 +61,7 @@ uint32_t followed_rounds_first_wanted(const struct followed_rounds *r)
     return round;
 }
 
-// As `store get`, but silent: that no member has the object is no error here.
-static bool get_object(const char *home, const struct core_hash *root, int file)
+bool record_fetch_object(const char *home, const struct core_hash *root, int file)
 {
     struct control_client control = {.fd = -1};
     char hex[2 * CORE_HASH_SIZE + 1], request[sizeof hex + 64];
@@ -111,7 +110,7 @@ int followed_rounds_fetch(struct followed_rounds *r, struct record_draft *d)
         struct followed_round *round = &r->of[i];
         if (!is_wanted(round)) continue;
         const int file = misses < MISSES_MAX ? input_new_file() : -1;
-        if (file >= 0 && get_object(d->call->home, &round->params, file))
+        if (file >= 0 && record_fetch_object(d->call->home, &round->params, file))
             status = add_params(spec_model(&r->spec), round, file, d);
         if (file >= 0) close(file);
         misses = round->is_kept ? 0 : misses + 1;

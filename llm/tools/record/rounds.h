@@ -32,4 +32,7 @@ int followed_rounds_fetch(struct followed_rounds *r, struct record_draft *d);
 // Lists the rounds that can't be replayed, as pairs of the first and the last. `*count` receives their number.
 json_t *followed_rounds_missed(const struct followed_rounds *r, uint32_t *count);
 
+// Gets an object into a file as `store get` does, but silently: that no member has it is no error here.
+bool record_fetch_object(const char *home, const struct core_hash *root, int file);
+
 #endif

@@ -55,8 +55,12 @@ static bool safetensors_run(const char *path, char run[RUN_SIZE])
 }
 
 // The run whose parameters are exported; "" for an unchanged model.
-static void wanted_run(struct call *call, char run[RUN_SIZE])
+static void wanted_run(struct call *call, const struct export_place *p, char run[RUN_SIZE])
 {
+    if (p->run) {
+        snprintf(run, RUN_SIZE, "%s", p->run);
+        return;
+    }
     const char *name = call->args.words[0];
     json_t *model = client_ask_quietly(call->home, "model_show", json_pack("{s:s}", "name", name), CLIENT_PATIENCE_MS);
     json_t *taught =
@@ -143,7 +147,7 @@ static int look_folder(struct call *call, struct export_place *p, bool adapter)
     }
     if (snprintf(weights, sizeof weights, "%s/%s", p->path, files[count - 1]) >= (int)sizeof weights) return 0;
     const bool is = safetensors_run(weights, there);
-    wanted_run(call, wanted);
+    wanted_run(call, p, wanted);
     if (is && strcmp(there, wanted) != 0) return output_path_refuse(call, p->path, but);
     p->compare = !is || !wanted[0];
     return 0;
@@ -174,13 +178,13 @@ static int look_file(struct call *call, struct export_place *p)
     }
     if (output_path_is_free(call, p->path)) return 0;
     if (!gguf_run(p->path, there)) return output_path_refuse(call, p->path, " and isn't a model");
-    wanted_run(call, wanted);
+    wanted_run(call, p, wanted);
     p->compare = !wanted[0];
     return !wanted[0] || strcmp(there, wanted) == 0 ? 0 : output_path_refuse(call, p->path, " and is another model");
 }
 
-int export_place_look(struct call *call, const char *as, const char *path, struct export_place *out)
+int export_place_look(struct call *call, const char *as, const char *path, const char *run, struct export_place *out)
 {
-    *out = (struct export_place){.path = path, .folder = strcmp(as, "gguf") != 0};
+    *out = (struct export_place){.path = path, .run = run, .folder = strcmp(as, "gguf") != 0};
     return out->folder ? look_folder(call, out, strcmp(as, "peft") == 0) : look_file(call, out);
 }

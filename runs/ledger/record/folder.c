@@ -34,9 +34,20 @@ void record_object_name(const struct core_hash *root, bool index, char out[RECOR
     snprintf(out, RECORD_FILE_NAME, "objects/%s%s", hex, index ? ".index" : "");
 }
 
+void record_certificates_name(const struct tlog_tile *bundle, char out[RECORD_FILE_NAME])
+{
+    char entries[TLOG_PATH_SIZE];
+    tlog_tile_path(bundle, entries);
+    snprintf(out, RECORD_FILE_NAME, "tile/" RECORD_CERTIFICATES "%s", entries + strlen("tile/entries"));
+}
+
 // ---- files ----
 
-static void let_go(struct slice file)
+// A follower replaces these with each round, so they are opened under the folder's lock.
+static const char *const replaced_files[] = {RECORD_LATEST, RECORD_LATEST_INDEX, RECORD_MODEL, RECORD_PAGE};
+enum { REPLACED_FILES = sizeof replaced_files / sizeof *replaced_files };
+
+void record_file_free(struct slice file)
 {
     if (file.size >= MAPPED_LEAST)
         munmap((void *)(uintptr_t)file.data, file.size);
@@ -62,18 +73,23 @@ static enum core_err read_whole(int fd, size_t size, struct slice *out)
     return err;
 }
 
+enum core_err record_file_read(int fd, uint64_t limit, struct slice *bytes)
+{
+    struct stat st;
+    *bytes = (struct slice){0};
+    if (fstat(fd, &st) || !S_ISREG(st.st_mode)) return CORE_ERR_IO;
+    return (uint64_t)st.st_size > limit ? CORE_ERR_TOO_LARGE : read_whole(fd, (size_t)st.st_size, bytes);
+}
+
 // Loads a whole file; the folder owns it from then on.
 static enum core_err load(struct record_folder *f, const char *path, uint64_t limit, struct slice *out)
 {
-    struct stat st;
     *out = (struct slice){0};
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return core_error_from_errno(errno);
-    enum core_err err = fstat(fd, &st) || !S_ISREG(st.st_mode) ? CORE_ERR_IO : CORE_ERR_OK;
-    if (!err && (uint64_t)st.st_size > limit) err = CORE_ERR_TOO_LARGE;
-    struct slice *files = err ? NULL : realloc(f->files, (f->file_count + 1) * sizeof *files);
+    struct slice *files = realloc(f->files, (f->file_count + 1) * sizeof *files);
     if (files) f->files = files;
-    if (!err) err = files ? read_whole(fd, (size_t)st.st_size, out) : CORE_ERR_NO_MEMORY;
+    const enum core_err err = files ? record_file_read(fd, limit, out) : CORE_ERR_NO_MEMORY;
     close(fd);
     if (!err) f->files[f->file_count++] = *out;
     return err;
@@ -94,21 +110,48 @@ bool record_folder_lists(const struct record_folder *f, const char *name)
     return find_sum(f, name);
 }
 
+bool record_folder_is_public(const struct record_folder *f)
+{
+    return record_folder_lists(f, RECORD_REPLACEMENTS);
+}
+
+static enum core_err load_named(struct record_folder *f, const char *name, uint64_t limit, struct slice *out)
+{
+    char path[PATH_SIZE];
+    if (snprintf(path, sizeof path, "%s/%s", f->path, name) >= PATH_SIZE) return CORE_ERR_USAGE;
+    const enum core_err err = load(f, path, limit, out);
+    if (!err || err == CORE_ERR_NO_MEMORY) return err;
+    return wrong(f, "%s: %s", name, err == CORE_ERR_NOT_FOUND ? "it is missing" : core_error_text(err));
+}
+
 // Reads a file of the record and checks it against SHA256SUMS.
 static enum core_err read_file(struct record_folder *f, const char *name, uint64_t limit, struct slice *out)
 {
-    char path[PATH_SIZE];
     uint8_t sum[RECORD_SUM_SIZE];
     struct record_sum *listed = find_sum(f, name);
     if (!listed) return wrong(f, "%s: " RECORD_SUMS " doesn't name it", name);
-    if (snprintf(path, sizeof path, "%s/%s", f->path, name) >= PATH_SIZE) return CORE_ERR_USAGE;
-    const enum core_err err = load(f, path, limit, out);
-    if (err == CORE_ERR_NO_MEMORY) return err;
-    if (err) return wrong(f, "%s: %s", name, err == CORE_ERR_NOT_FOUND ? "it is missing" : core_error_text(err));
+    *out = listed->held;
+    if (out->data && listed->used) return CORE_ERR_OK;
+    const enum core_err err = out->data ? CORE_ERR_OK : load_named(f, name, limit, out);
+    if (err) return err;
     crypto_hash_sha256(sum, out->data, out->size);
     if (memcmp(sum, listed->sum, sizeof sum) != 0) return wrong(f, "%s: it isn't what " RECORD_SUMS " says", name);
     listed->used = true;
     return CORE_ERR_OK;
+}
+
+enum core_err record_folder_file(struct record_folder *f, const char *name, struct slice *bytes)
+{
+    return read_file(f, name, SIZE_MAX, bytes);
+}
+
+// A missing one is an error only for a reader that needs it.
+static void hold_replaced_files(struct record_folder *f)
+{
+    for (size_t i = 0; i < REPLACED_FILES; i++) {
+        struct record_sum *listed = find_sum(f, replaced_files[i]);
+        if (listed && load_named(f, listed->name, SIZE_MAX, &listed->held)) f->why[0] = '\0';
+    }
 }
 
 // "HASH  NAME\n", as sha256sum writes it.
@@ -126,31 +169,58 @@ static bool read_sum(struct reader *r, struct record_sum *sum)
     return strcmp(hex, again) == 0 && strlen(sum->name) == size - before;
 }
 
+// Lines that are being read. The first `sum_count` of the folder's are sorted meanwhile.
+struct sum_lines {
+    uint32_t count, room;
+};
+
+static enum core_err read_lines(struct record_folder *f, const char *name, struct slice text, struct sum_lines *lines)
+{
+    struct reader r = reader_over(text.data, text.size);
+    for (uint32_t line = 1; r.at < r.size; line++, lines->count++) {
+        if (lines->count == lines->room) {
+            lines->room = lines->room ? 2 * lines->room : 64;
+            struct record_sum *grown = realloc(f->sums, lines->room * sizeof *grown);
+            if (!grown) return CORE_ERR_NO_MEMORY;
+            f->sums = grown;
+        }
+        f->sums[lines->count] = (struct record_sum){.is_archived = f->sum_count > 0};
+        if (lines->count == RECORD_FILES_MAX || !read_sum(&r, &f->sums[lines->count]))
+            return wrong(f, "%s: line %u is malformed", name, line);
+    }
+    return CORE_ERR_OK;
+}
+
+static void sort_sums(struct record_folder *f, const struct sum_lines *lines)
+{
+    f->sum_count = lines->count;
+    if (f->sum_count) qsort(f->sums, f->sum_count, sizeof *f->sums, by_name);
+}
+
 static enum core_err read_sums(struct record_folder *f)
 {
-    char path[PATH_SIZE];
+    char path[PATH_SIZE], name[RECORD_FILE_NAME];
+    struct sum_lines lines = {0};
     struct slice text;
     struct stat st;
     if (snprintf(path, sizeof path, "%s/" RECORD_SUMS, f->path) >= PATH_SIZE) return CORE_ERR_USAGE;
     if (stat(f->path, &st) || !S_ISDIR(st.st_mode)) return CORE_ERR_NOT_FOUND;
-    const enum core_err err = load(f, path, SUMS_MAX, &text);
+    enum core_err err = load(f, path, SUMS_MAX, &text);
     if (err == CORE_ERR_NOT_FOUND)
         return wrong(f, RECORD_SUMS ": it is missing: this isn't a record, or its export didn't finish");
+    if (!err) err = read_lines(f, RECORD_SUMS, text, &lines);
     if (err) return err;
-    struct reader r = reader_over(text.data, text.size);
-    for (uint32_t room = 0; r.at < r.size; f->sum_count++) {
-        if (f->sum_count == room) {
-            room = room ? 2 * room : 64;
-            struct record_sum *grown = realloc(f->sums, room * sizeof *grown);
-            if (!grown) return CORE_ERR_NO_MEMORY;
-            f->sums = grown;
-        }
-        f->sums[f->sum_count] = (struct record_sum){0};
-        if (f->sum_count == RECORD_FILES_MAX || !read_sum(&r, &f->sums[f->sum_count]))
-            return wrong(f, RECORD_SUMS ": line %u is malformed", f->sum_count + 1);
+    sort_sums(f, &lines);
+    if (!record_folder_is_public(f)) return CORE_ERR_OK;
+    for (uint32_t i = 0; !err; i++) {
+        snprintf(name, sizeof name, RECORD_MORE_SUMS "%u", i);
+        if (!find_sum(f, name)) break;
+        err = read_file(f, name, SUMS_MAX, &text);
+        if (!err) err = read_lines(f, name, text, &lines);
+        if (!err) record_file_free(f->files[--f->file_count]);
     }
-    if (f->sum_count) qsort(f->sums, f->sum_count, sizeof *f->sums, by_name);
-    return CORE_ERR_OK;
+    sort_sums(f, &lines);
+    return err;
 }
 
 // ---- the log ----
@@ -234,20 +304,49 @@ static enum core_err check_name(struct record_folder *f)
 
 // ---- signers ----
 
+// Reads the file with the certificates of the heights from `first` to below `end`.
+static enum core_err read_certificate_file(struct record_folder *f, const char *name, uint32_t first, uint32_t end)
+{
+    struct slice bytes;
+    const enum core_err err = read_file(f, name, SIZE_MAX, &bytes);
+    if (err) return err;
+    struct reader in = reader_over(bytes.data, bytes.size);
+    for (uint32_t height = first; height < end; height++) {
+        f->record.certificates[height] = read_slice(&in, height ? LEDGER_CERTIFICATE_LIMIT : 0);
+        if (in.failed) return wrong(f, "%s: that of height %u is truncated", name, height);
+    }
+    return reader_finished(&in) ? CORE_ERR_OK : wrong(f, "%s: trailing data after the last one", name);
+}
+
 static enum core_err read_certificates(struct record_folder *f)
 {
     struct record *r = &f->record;
-    struct slice bytes;
-    const enum core_err err = read_file(f, RECORD_CERTIFICATES, SIZE_MAX, &bytes);
-    if (err) return err;
+    struct tlog_tile tile;
+    char name[RECORD_FILE_NAME];
     r->certificates = calloc(r->count + 1, sizeof *r->certificates);
     if (!r->certificates) return CORE_ERR_NO_MEMORY;
-    struct reader in = reader_over(bytes.data, bytes.size);
-    for (uint32_t height = 1; height < r->count; height++) {
-        r->certificates[height] = read_slice(&in, LEDGER_CERTIFICATE_LIMIT);
-        if (in.failed) return wrong(f, RECORD_CERTIFICATES ": that of height %u is truncated", height);
+    if (!record_folder_is_public(f)) return read_certificate_file(f, RECORD_CERTIFICATES, 1, r->count);
+    enum core_err err = CORE_ERR_OK;
+    for (uint32_t t = 0; !err && tlog_tile_at(TLOG_BUNDLES, r->count, t, &tile); t++) {
+        record_certificates_name(&tile, name);
+        err = read_certificate_file(f, name, t * TLOG_TILE_WIDTH, t * TLOG_TILE_WIDTH + tile.width);
     }
-    return reader_finished(&in) ? CORE_ERR_OK : wrong(f, RECORD_CERTIFICATES ": trailing data after the last one");
+    return err;
+}
+
+// The certificate was valid when it was made; whether it was revoked later is known to the mesh only. A steward signs
+// its own, and the reader of the entries checks that it has been one.
+static enum core_err check_member(struct slice bytes, const struct charter *charter, struct certificate *c)
+{
+    enum core_err err = certificate_decode(bytes, c);
+    if (err || !charter_is_public(charter)) return err ? err : certificate_verify(bytes, charter, NULL, c->issued_s, c);
+    struct revocations *known = calloc(1, sizeof *known);
+    if (!known) return CORE_ERR_NO_MEMORY;
+    known->roster.count = 1;
+    known->roster.stewards[0].id = c->key;
+    err = certificate_verify(bytes, charter, known, c->issued_s, c);
+    free(known);
+    return err;
 }
 
 static enum core_err read_members(struct record_folder *f)
@@ -266,9 +365,7 @@ static enum core_err read_members(struct record_folder *f)
         r->members = grown;
         m = &grown[r->member_count];
         m->certificate = read_slice(&in, CERTIFICATE_MAX);
-        // The certificate was valid when it was made; whether it was revoked later is known to the mesh only.
-        if (in.failed || certificate_decode(m->certificate, &c) ||
-            certificate_verify(m->certificate, &r->charter, NULL, c.issued_s, &c))
+        if (in.failed || check_member(m->certificate, &r->charter, &c))
             return wrong(f, RECORD_MEMBERS ": certificate %u isn't one of this mesh", r->member_count + 1);
         m->id = c.key;
         if (r->member_count && id_compare(&m[-1].id, &m->id) >= 0)
@@ -280,6 +377,9 @@ static enum core_err read_members(struct record_folder *f)
 
 static enum core_err read_council(struct record_folder *f)
 {
+    if (record_folder_is_public(f) != charter_is_public(&f->record.charter))
+        return wrong(f, RECORD_REPLACEMENTS ": a public mesh's record has this file, and no other record");
+    if (record_folder_is_public(f)) return read_file(f, RECORD_REPLACEMENTS, SIZE_MAX, &f->record.replacements);
     return find_sum(f, RECORD_COUNCIL) ? read_file(f, RECORD_COUNCIL, SIZE_MAX, &f->record.council) : CORE_ERR_OK;
 }
 
@@ -343,60 +443,84 @@ enum core_err record_folder_witnessed(struct record_folder *f, const struct chec
 
 // ---- objects ----
 
-static enum core_err check_object(struct record_folder *f, const struct core_hash *root, struct object_index *index,
-                                  struct slice *bytes)
+static enum core_err check_object(struct record_folder *f, const char *file, const struct core_hash *root,
+                                  struct object_index *index, struct slice *bytes)
 {
-    char name[RECORD_FILE_NAME];
+    char name[RECORD_FILE_NAME + 8];
     struct slice encoded;
     *index = (struct object_index){0};
-    record_object_name(root, true, name);
+    snprintf(name, sizeof name, "%s.index", file);
     enum core_err err = read_file(f, name, OBJECT_INDEX_LIMIT, &encoded);
     if (err) return err;
     err = object_index_decode(encoded, UINT64_MAX, index);
     if (err == CORE_ERR_NO_MEMORY) return err;
     if (err || !hash_equal(&index->root, root)) return wrong(f, "%s: it is the index of another object", name);
-    record_object_name(root, false, name);
-    err = read_file(f, name, SIZE_MAX, bytes);
+    err = read_file(f, file, SIZE_MAX, bytes);
     if (err) return err;
     size_t at = 0;
     for (uint32_t i = 0; i < index->chunk_count; i++) {
         const size_t size = object_chunk_size(index, i);
         const struct core_hash hash =
             bytes->size - at >= size ? hash_leaf(bytes->data + at, size) : (struct core_hash){0};
-        if (!hash_equal(&hash, &index->chunks[i])) return wrong(f, "%s: it differs from byte %zu on", name, at);
+        if (!hash_equal(&hash, &index->chunks[i])) return wrong(f, "%s: it differs from byte %zu on", file, at);
         at += size;
     }
-    return at == bytes->size ? CORE_ERR_OK : wrong(f, "%s: it is too long", name);
+    return at == bytes->size ? CORE_ERR_OK : wrong(f, "%s: it is too long", file);
 }
 
 enum core_err record_folder_object(struct record_folder *f, const struct core_hash *root, struct object_index *index,
                                    struct slice *bytes)
 {
-    const enum core_err err = check_object(f, root, index, bytes);
+    char name[RECORD_FILE_NAME];
+    record_object_name(root, false, name);
+    const enum core_err err = check_object(f, name, root, index, bytes);
     if (err) object_index_free(index);
     return err;
 }
 
+enum core_err record_folder_take_object(struct record_folder *f, const struct core_hash *root, struct slice *bytes)
+{
+    struct object_index index;
+    const uint32_t before = f->file_count;
+    const enum core_err err = record_folder_object(f, root, &index, bytes);
+    if (err) *bytes = (struct slice){0};
+    if (!err) object_index_free(&index);
+    if (!err) f->file_count--;  // its bytes were loaded last
+    while (f->file_count > before) record_file_free(f->files[--f->file_count]);
+    return err;
+}
+
+enum core_err record_folder_latest(struct record_folder *f, const struct core_hash *root, struct slice *bytes)
+{
+    struct object_index index;
+    const enum core_err err = check_object(f, RECORD_LATEST, root, &index, bytes);
+    object_index_free(&index);
+    return err;
+}
+
 // Checks every listed object, one at a time since they may be large.
-static enum core_err check_objects(struct record_folder *f)
+enum core_err record_folder_check_objects(struct record_folder *f)
 {
     struct record *r = &f->record;
+    for (size_t i = 0; i < REPLACED_FILES && record_folder_is_public(f); i++) {
+        struct slice bytes;
+        if (!find_sum(f, replaced_files[i])) continue;
+        const enum core_err err = record_folder_file(f, replaced_files[i], &bytes);
+        if (err) return err;
+    }
     for (uint32_t i = 0; i < f->sum_count; i++) {
         struct core_hash root;
-        struct object_index index;
         struct slice bytes;
         const char *name = f->sums[i].name;
         if (f->sums[i].used || strncmp(name, "objects/", 8) != 0 ||
             !hex_decode(root.bytes, sizeof root.bytes, name + 8))
             continue;
-        const uint32_t before = f->file_count;
         struct core_hash *grown = realloc(r->objects, (r->object_count + 1) * sizeof *grown);
         if (!grown) return CORE_ERR_NO_MEMORY;
         r->objects = grown;
-        const enum core_err err = record_folder_object(f, &root, &index, &bytes);
-        while (f->file_count > before) let_go(f->files[--f->file_count]);
+        const enum core_err err = record_folder_take_object(f, &root, &bytes);
         if (err) return err;
-        object_index_free(&index);
+        record_file_free(bytes);
         r->objects[r->object_count++] = root;
     }
     for (uint32_t i = 0; i < f->sum_count; i++)
@@ -417,6 +541,7 @@ enum core_err record_folder_open_log(struct record_folder *f, const char *path)
     if (!err) err = read_council(f);
     if (!err) err = check_signer(f);
     if (!err) err = check_name(f);
+    if (!err) hold_replaced_files(f);
     if (lock >= 0) close(lock);
     return err;
 }
@@ -424,12 +549,12 @@ enum core_err record_folder_open_log(struct record_folder *f, const char *path)
 enum core_err record_folder_open(struct record_folder *f, const char *path)
 {
     const enum core_err err = record_folder_open_log(f, path);
-    return err ? err : check_objects(f);
+    return err ? err : record_folder_check_objects(f);
 }
 
 void record_folder_close(struct record_folder *f)
 {
-    for (uint32_t i = 0; i < f->file_count; i++) let_go(f->files[i]);
+    for (uint32_t i = 0; i < f->file_count; i++) record_file_free(f->files[i]);
     free(f->files);
     free(f->sums);
     free(f->record.values);

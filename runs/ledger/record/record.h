@@ -23,9 +23,10 @@ struct record {
     uint32_t member_count;
     struct core_hash *objects;  // objects that are available, ascending
     uint32_t object_count;
-    struct slice council;   // the members' decisions on the job (llm/record/decided.h); empty: there were none
-    struct core_id signer;  // the checkpoint's signer, or the peer that reports the record
-    uint32_t newest;        // report the latest so many rounds, or up to twice as many; 0: all
+    struct slice council;       // the members' decisions on the job (llm/record/decided.h); empty: there were none
+    struct slice replacements;  // of a public mesh's stewards (mesh/identity/roster.h): slices
+    struct core_id signer;      // the checkpoint's signer, or the peer that reports the record
+    uint32_t newest;            // report the latest so many rounds, or up to twice as many; 0: all
 };
 
 bool record_has(const struct record *r, const struct core_hash *object);

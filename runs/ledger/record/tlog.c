@@ -154,6 +154,54 @@ enum core_err tlog_tiles(struct tlog_hash *hashes, uint64_t count,
     return CORE_ERR_OK;
 }
 
+// The tile that the level's next hash goes into; its width may be 0.
+static struct tlog_tile edge_tile(uint32_t count, uint32_t level)
+{
+    const uint32_t hashes = count >> (8 * level);
+    return (struct tlog_tile){level, hashes / TLOG_TILE_WIDTH, hashes % TLOG_TILE_WIDTH};
+}
+
+enum core_err tlog_edge_add(struct tlog_edge *edge, struct slice entry, tlog_visitor *each, void *context)
+{
+    check(edge->count < UINT32_MAX);
+    const uint32_t before = edge->count++;
+    struct tlog_hash hash = tlog_leaf(entry);
+    for (uint32_t level = 0;; level++) {
+        struct tlog_tile tile = edge_tile(before, level);
+        edge->hashes[level][tile.width++] = hash;
+        if (tile.width < TLOG_TILE_WIDTH) return CORE_ERR_OK;
+        const enum core_err err = each ? each(context, &tile, edge->hashes[level]) : CORE_ERR_OK;
+        if (err) return err;
+        hash = tlog_root(edge->hashes[level], TLOG_TILE_WIDTH);
+    }
+}
+
+enum core_err tlog_edge_tiles(const struct tlog_edge *edge, tlog_visitor *each, void *context)
+{
+    enum core_err err = CORE_ERR_OK;
+    for (uint32_t level = 0; level < TLOG_LEVELS && !err; level++) {
+        const struct tlog_tile tile = edge_tile(edge->count, level);
+        if (tile.width) err = each(context, &tile, edge->hashes[level]);
+    }
+    return err;
+}
+
+// The root of the levels below is the rightmost subtree, so it counts as one more hash of a level.
+struct tlog_hash tlog_edge_root(const struct tlog_edge *edge)
+{
+    struct tlog_hash row[TLOG_TILE_WIDTH], root = tlog_root(NULL, 0);
+    bool has_root = false;
+    for (uint32_t level = 0; level < TLOG_LEVELS; level++) {
+        const uint32_t width = edge_tile(edge->count, level).width;
+        if (!width) continue;
+        memcpy(row, edge->hashes[level], width * sizeof *row);
+        row[width] = root;
+        root = tlog_root(row, width + has_root);
+        has_root = true;
+    }
+    return root;
+}
+
 void tlog_entry_write(struct writer *w, struct slice entry)
 {
     check(entry.size <= TLOG_ENTRY_MAX);

@@ -52,6 +52,19 @@ CORE_MUST_USE enum core_err tlog_tiles(struct tlog_hash *hashes, uint64_t count,
                                                              const struct tlog_hash *hashes),
                                        void *context);
 
+// The right edge of a growing tree: the last, partial tile of each level. Zeroed, it has no entries.
+enum { TLOG_LEVELS = 4 };  // for fewer than 2^32 entries
+struct tlog_edge {
+    uint32_t count;
+    struct tlog_hash hashes[TLOG_LEVELS][TLOG_TILE_WIDTH];
+};
+typedef enum core_err tlog_visitor(void *context, const struct tlog_tile *tile, const struct tlog_hash *hashes);
+// Adds an entry, and passes the tiles that it fills to `each`, which may be NULL.
+CORE_MUST_USE enum core_err tlog_edge_add(struct tlog_edge *edge, struct slice entry, tlog_visitor *each,
+                                          void *context);
+CORE_MUST_USE enum core_err tlog_edge_tiles(const struct tlog_edge *edge, tlog_visitor *each, void *context);
+struct tlog_hash tlog_edge_root(const struct tlog_edge *edge);
+
 // Writes one entry of a bundle: its size in two big-endian bytes, then at most TLOG_ENTRY_MAX bytes.
 void tlog_entry_write(struct writer *w, struct slice entry);
 struct slice tlog_entry_read(struct reader *r);  // a view; the reader fails if the entry is cut short

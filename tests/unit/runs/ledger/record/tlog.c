@@ -327,6 +327,23 @@ static void only_a_cosigners_key_is_read(void **state)
     assert_int_equal(checkpoint_witness_read(changed, &witness, &rest), CORE_ERR_UNSUPPORTED);
 }
 
+// The sizes cross the first tile of level 1, where level 2 begins.
+static void an_edge_has_the_whole_trees_root(void **state)
+{
+    enum { COUNT = TLOG_TILE_WIDTH * TLOG_TILE_WIDTH + TLOG_TILE_WIDTH + 3 };
+    static struct tlog_hash leaves[COUNT];
+    static struct tlog_edge edge;
+    for (uint32_t i = 0; i < COUNT; i++) {
+        const struct slice entry = {(const uint8_t *)&i, sizeof i};
+        leaves[i] = tlog_leaf(entry);
+        assert_int_equal(tlog_edge_add(&edge, entry, NULL, NULL), CORE_ERR_OK);
+        const bool is_near_a_tile = i < 4 * TLOG_TILE_WIDTH && (i + 3) % TLOG_TILE_WIDTH < 12;
+        if (!is_near_a_tile && i + 1 != COUNT && i != TLOG_TILE_WIDTH * TLOG_TILE_WIDTH) continue;
+        const struct tlog_hash whole = tlog_root(leaves, i + 1), of_edge = tlog_edge_root(&edge);
+        assert_true(tlog_hash_equal(&whole, &of_edge));
+    }
+}
+
 int main(void)
 {
     if (sign_start()) return 1;
@@ -335,7 +352,7 @@ int main(void)
         cmocka_unit_test(bundles_are_read_again),           cmocka_unit_test(keys_read_as_others_write_them),
         cmocka_unit_test(every_bit_of_a_checkpoint_counts), cmocka_unit_test(programs_of_others_read_it),
         cmocka_unit_test(every_beginning_is_proven),        cmocka_unit_test(every_bit_of_a_cosignature_counts),
-        cmocka_unit_test(only_a_cosigners_key_is_read),
+        cmocka_unit_test(only_a_cosigners_key_is_read),     cmocka_unit_test(an_edge_has_the_whole_trees_root),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
