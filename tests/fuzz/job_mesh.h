@@ -9,10 +9,10 @@
 
 #include "core/check.h"
 #include "fuzz/any_signature.h"
-#include "fuzz/input.h"
+#include "fuzz/false_messages.h"
 #include "runs/job.h"
 
-enum { MEMBERS = 4, LETTERS = 2048, DELIVERIES = 600, IDLE_TICKS = 200, LIE_ROOM = 1 << 20 };
+enum { MEMBERS = 4, LETTERS = 2048, DELIVERIES = 600, IDLE_TICKS = 200 };
 
 struct member {
     struct core_key key;
@@ -101,31 +101,6 @@ static inline void mesh_reply(struct member *m, const void *result)
 {
     job_work_done(m->job, result, mesh.now_ms, &mesh.out);
     mesh_collect(m);
-}
-
-// The copy has no room behind it, so that AddressSanitizer sees a read beyond its end. The caller frees it.
-static struct slice mesh_spoilt(struct reader *in, struct slice bytes, size_t limit)
-{
-    static uint8_t room[LIE_ROOM];
-    check(bytes.size <= limit && limit <= sizeof room);
-    if (bytes.size) memcpy(room, bytes.data, bytes.size);
-    const size_t size = input_spoil(in, room, bytes.size, limit);
-    return (struct slice){memcpy(malloc(size), room, size), size};
-}
-
-// Changes one field within the wire's limits. Returns memory to free after the delivery.
-static const void *mesh_lie(struct reader *in, struct message *m)
-{
-    const struct message_info *info = message_info(m->type);
-    const uint32_t which = read_u8(in) % (info->count + !!info->bulk_limit);
-    if (which == info->count) return (m->bulk = mesh_spoilt(in, m->bulk, 256 << 10)).data;
-    void *field = (uint8_t *)m + info->fields[which].offset;
-    switch (info->fields[which].kind) {
-    case MESSAGE_U64: *(uint64_t *)field = input_number(in, *(uint64_t *)field); return NULL;
-    case MESSAGE_BYTES:
-        return (*(struct slice *)field = mesh_spoilt(in, *(struct slice *)field, info->body_limit)).data;
-    default: *(uint8_t *)field ^= which ? read_u8(in) : 0; return NULL;  // the first is the run, which finds the job
-    }
 }
 
 // `lies` NULL: it arrives as it was sent.
