@@ -153,19 +153,15 @@ static uint64_t end_task(struct crowd_task *t, enum core_err err, uint64_t in_ms
     return in_ms;
 }
 
-// Begins to fetch an object from the first of the sources that delivers it; without sources, from any steward.
-static uint64_t fetch_object(struct crowd *c, struct crowd_peer *p, struct crowd_task *t, const struct core_hash *root,
-                             uint64_t bytes)
+// Begins to fetch a list, a state or an update from the first of the request's sources that delivers it.
+static uint64_t fetch_object(struct crowd *c, struct crowd_peer *p, struct crowd_task *t, uint64_t bytes)
 {
-    const bool is_listed = t->work.kind == PUBLIC_WORK_UPDATE || t->work.kind == PUBLIC_WORK_GET;
-    const uint32_t first = crowd_chance(c, CROWD_SEATS);
     const uint64_t patience_ms = t->work.kind == PUBLIC_WORK_UPDATE ? t->work.patience_ms : UINT64_MAX;
     uint64_t ms = 100;
-    for (uint32_t i = 0; i < (is_listed ? t->work.source_count : CROWD_SEATS) && ms < patience_ms; i++) {
-        struct crowd_peer *source =
-            is_listed ? crowd_peer_find(c, &t->work.sources[i]) : c->peers[(first + i) % CROWD_SEATS];
+    for (uint32_t i = 0; i < t->work.source_count && ms < patience_ms; i++) {
+        struct crowd_peer *source = crowd_peer_find(c, &t->work.sources[i]);
         if (!source || !crowd_is_linked(p, source)) continue;
-        if (!delivers(c, source, p, t, root)) {
+        if (!delivers(c, source, p, t, &t->work.object)) {
             ms += source->role == CROWD_CHEAT || source->is_liar ? SILENT_SOURCE_MS : 200;
             continue;
         }
@@ -175,6 +171,18 @@ static uint64_t fetch_object(struct crowd *c, struct crowd_peer *p, struct crowd
         return ms;
     }
     return end_task(t, CORE_ERR_TIMED_OUT, ms < patience_ms ? ms : patience_ms);
+}
+
+// The store takes the chunks of a model or a step from all stewards that have it, which loads their lines evenly.
+static uint64_t fetch_from_stewards(struct crowd *c, struct crowd_peer *p, struct crowd_task *t,
+                                    const struct core_hash *root, uint64_t bytes)
+{
+    for (uint32_t i = 0; i < CROWD_SEATS; i++) {
+        struct crowd_peer *source = c->peers[i];
+        if (!crowd_is_linked(p, source) || !delivers(c, source, p, t, root)) continue;
+        if (!t->source || source->line_ms < t->source->line_ms) t->source = source;
+    }
+    return t->source ? transfer_ms(c, t->source, p, bytes) : end_task(t, CORE_ERR_TIMED_OUT, SILENT_SOURCE_MS);
 }
 
 // ---- models ----
@@ -212,13 +220,13 @@ static uint64_t approach_model(struct crowd *c, struct crowd_peer *p, struct cro
         public_route_next(&history, route_has, t->work.round, p->job && is_old ? UINT64_MAX : GUEST_STEPS_MOST, &at);
     t->arrives_kind = CROWD_MODEL;
     t->arrives = m->model.params;
-    if (move == PUBLIC_MOVE_WHOLE) return fetch_object(c, p, t, &t->arrives, MODEL_BYTES);
+    if (move == PUBLIC_MOVE_WHOLE) return fetch_from_stewards(c, p, t, &t->arrives, MODEL_BYTES);
     check(move == PUBLIC_MOVE_STEP && route_manifest(&r, at - 1, m));
     const struct core_hash before = m->model.params;
     check(route_has(&r, &m->model) && route_manifest(&r, at, m));
     t->arrives = crowd_stepped(&before, &m->step);
     if (!hash_equal(&t->arrives, &m->model.params)) crowd_fail(c, "the route of peer %u misses its model", p->index);
-    if (!holds_object(c, p, &m->step)) return fetch_object(c, p, t, &m->step, CROWD_PARAMETERS);
+    if (!holds_object(c, p, &m->step)) return fetch_from_stewards(c, p, t, &m->step, CROWD_PARAMETERS);
     t->source = p;
     return 1000;
 }
@@ -263,12 +271,10 @@ static uint64_t advance_task(struct crowd *c, struct crowd_peer *p, struct crowd
         if (w->kind == PUBLIC_WORK_GET && o && (o->kind != CROWD_BYTES || o->bytes.size > w->size_limit))
             return end_task(t, CORE_ERR_TOO_LARGE, 100);
         if (holds_object(c, p, &w->object)) return end_task(t, CORE_ERR_OK, 1);
+        const uint64_t list_bytes = o ? o->bytes.size : 0;
         t->arrives = w->object;
         t->arrives_kind = w->kind == PUBLIC_WORK_GET ? CROWD_BYTES : CROWD_UPDATE;
-        return fetch_object(c, p, t, &w->object,
-                            w->kind == PUBLIC_WORK_UPDATE ? CROWD_PARAMETERS
-                            : o                           ? o->bytes.size
-                                                          : 0);
+        return fetch_object(c, p, t, w->kind == PUBLIC_WORK_UPDATE ? CROWD_PARAMETERS : list_bytes);
     }
     struct public_manifest m;
     const uint64_t ms = approach_model(c, p, t, &m);
