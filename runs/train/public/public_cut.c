@@ -354,8 +354,22 @@ static enum core_err move_model(const struct cut *c)
     return CORE_ERR_OK;
 }
 
-// After going back, honest guests first fetch a whole model, and so they can't be counted on.
-static void plan_next_round(const struct cut *c)
+// At the start and after going back, all honest guests fetch a whole model from the stewards. That takes the more
+// rounds the more they are, and meanwhile false keys would have the units to themselves.
+static enum core_err find_warm_up(const struct cut *c, bool *warms_up)
+{
+    const struct public_manifest *next = c->next;
+    const uint32_t rounds = 1 + public_units(c->round->spec, next->honest) / PUBLIC_WARM_UP_UNITS;
+    struct public_manifest earlier;
+    *warms_up = next->round < rounds || next->back_round != PUBLIC_NO_ROUND;
+    for (uint32_t age = 1; age < rounds && !*warms_up; age++) {
+        if (!manifest_at(c, next->round - age, &earlier)) return CORE_ERR_NOT_FOUND;
+        *warms_up = earlier.back_round != PUBLIC_NO_ROUND;
+    }
+    return CORE_ERR_OK;
+}
+
+static void plan_next_round(const struct cut *c, bool warms_up)
 {
     struct public_manifest *next = c->next;
     uint32_t challenges = 0;
@@ -365,7 +379,7 @@ static void plan_next_round(const struct cut *c)
         next->stage = next->cases || public_state_awaits_openings(c->state) ? PUBLIC_SETTLING : PUBLIC_FINISHED;
         return;
     }
-    const bool is_held_back = challenges >= PUBLIC_CHALLENGES_MOST || next->back_round != PUBLIC_NO_ROUND;
+    const bool is_held_back = challenges >= PUBLIC_CHALLENGES_MOST || warms_up;
     const uint32_t honest = next->delivered < next->honest ? next->delivered : next->honest;
     next->stage = PUBLIC_TRAINING;
     next->units = public_units(c->round->spec, is_held_back ? 0 : honest);
@@ -413,7 +427,9 @@ enum core_err public_round_take_cut(struct public_round *round, const struct pub
     if (!err) err = drop_old_claims(&c);
     if (!err) err = public_places_settle(round, next);
     if (!err) err = move_model(&c);
-    if (!err) plan_next_round(&c);
+    bool warms_up = false;
+    if (!err) err = find_warm_up(&c, &warms_up);
+    if (!err) plan_next_round(&c, warms_up);
     public_round_free(round);
     return err;
 }

@@ -10,6 +10,7 @@ enum {
     PUBLIC_LAPSE_ROUNDS = 3,        // rounds without a result opened in time, after which a place lapses
     PUBLIC_GUESTS_MAX = 16384,      // in the state; beyond them, those without a place are forgotten, the oldest first
     PUBLIC_CHALLENGES_MOST = 64,    // with so many open challenges, a round has only the stewards' unit
+    PUBLIC_WARM_UP_UNITS = 16,      // so has one round more after the start or going back for so many planned units
     PUBLIC_CASE_CLAIMS = 16,        // claims that stay for each side of a challenge, once its round is old
     PUBLIC_STATE_LIMIT = 16 << 20,  // bytes
 };
