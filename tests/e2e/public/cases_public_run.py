@@ -26,15 +26,17 @@ def vote(stewards: list[Peer], proposal: str) -> None:
 def a_public_run_sums_only_checked_units(world: World) -> None:
     """Guests' units are summed and replay with equal bits. A faulty guest is told so, a cheat is excluded, a steward that was killed
     catches up, and the run's removal leaves no object."""
-    stewards = found(world, env={"MYCEL_FAULT": "copies=2"})
+    stewards = found(world)
     first, killed = stewards[0], stewards[3]
     link = link_of(first)
     honest = [guest(world, link, f"g{k}", "--rest", "never") for k in range(5)]
     faulty, cheat = (guest(world, link, fault, "--rest", "never", env={"MYCEL_FAULT": fault}) for fault in ("update", "cheat"))
-    proposed = first.json("train", "--data", world.file("text.txt", sentences(50_000)), "--model", world.file("tiny.model", TINY_MODEL),
-                          "--rounds", "1000", "--inner-steps", "2", "--deadline", "2s", "--honest", "4", "--propose")
+    with open(world.file("text.txt", sentences(50_000)), "rb") as text:  # Only a request can ask for fewer copies than 14.
+        proposed = first.ask("train", file=text.fileno(), plain=True, model_text=TINY_MODEL, rounds=1000, inner_steps=2, deadline_s=2,
+                             honest=4, copies=2, propose=True)
+    expect(proposed and proposed["exit"] == 0, f"the proposal: {proposed}")
     run = proposed["run"]
-    vote(stewards[1:3], proposed["id"])
+    vote(stewards[1:3], proposed["proposal"])
 
     until(lambda: killed.round(run) >= 2, "two rounds close")
     killed.kill()
