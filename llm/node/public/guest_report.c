@@ -110,12 +110,12 @@ static void write_activity(const struct guest_part *g, const struct guest_status
     case GUEST_TRAINS: snprintf(out, SENTENCE_SIZE, "round %llu: training%s", number, share); break;
     case GUEST_HAS_SEALED:
         if (run && run->unit_us)
-            snprintf(out, SENTENCE_SIZE, "round %llu: its result is sealed; the unit took %.1f s on %s", number,
+            snprintf(out, SENTENCE_SIZE, "round %llu: its result is sealed; the unit took %.2f s on %s", number,
                      (double)run->unit_us / 1e6, run->device->name);
         else
             snprintf(out, SENTENCE_SIZE, "round %llu: its result is sealed", number);
         break;
-    case GUEST_WAITS_FOR_ROUND: snprintf(out, SENTENCE_SIZE, "round %llu: waiting for the next round", number); break;
+    case GUEST_WAITS_FOR_ROUND: snprintf(out, SENTENCE_SIZE, "waiting for the next round"); break;
     case GUEST_RESTS: snprintf(out, SENTENCE_SIZE, "resting: %s", g->runs->parts->devices->rests); break;
     case GUEST_IS_EXCLUDED:
         snprintf(out, SENTENCE_SIZE, "excluded, since the stewards' replay differs from a result of this peer");
@@ -195,7 +195,8 @@ void guest_report_changes(struct guest_part *g)
     struct runtime *rt = g->runs->parts->rt;
     const uint64_t round = s.head ? s.head->round : 0;
     // Steps and bytes change all the time.
-    const bool is_quiet = s.activity == g->told.activity && round == g->told.round && rt->now_ms < g->told.next_ms;
+    const bool goes_on = s.activity == g->told.activity && round == g->told.round && rt->now_ms < g->told.next_ms;
+    const bool is_quiet = goes_on || (s.activity == GUEST_WAITS_FOR_ROUND && !s.head);
     for (uint32_t i = 0; i < GUEST_SENTENCES; i++) {
         char text[SENTENCE_SIZE] = "";
         if (is_quiet && sentences[i].write == write_activity) continue;

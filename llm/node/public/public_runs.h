@@ -41,7 +41,7 @@ struct public_run {
     struct public_runs *all;
     struct public_run *next;
     struct core_hash id;
-    bool has_spec, is_ending, is_sweeping;
+    bool has_spec, is_ending, is_sweeping, is_storing;
     struct public_spec spec;
     struct leases leases;
     uint64_t round;               // of the last DROP

@@ -36,6 +36,7 @@ static bool is_state_of(const struct model_state *state, const struct public_mod
 static bool has_model(void *task, const struct public_model *model)
 {
     const struct public_task *t = task;
+    if (!t->run->all->role->is_steward && is_state_of(t->run->model, model)) return true;
     return is_state_of(t->model, model) || public_model_is_stored(t->parts->store, training_of(t), model);
 }
 
@@ -214,7 +215,7 @@ static void arrive(struct public_task *t)
     if (t->made || is_state_of(t->model, &t->wanted)) public_task_adopt_model(t);
     leases_extend(&t->run->leases, &t->wanted.params, lease_of_model(t));
     leases_extend(&t->run->leases, &t->wanted.outer, lease_of_model(t));
-    note_stored(t, &t->wanted);
+    if (t->has_tried_whole) note_stored(t, &t->wanted);
     t->needed_round = UINT64_MAX;
     if (all->role->changed && (t->is_unstored || t->has_tried_whole)) all->role->changed(all->own, t->run);
     t->with_model(t);
@@ -224,6 +225,39 @@ static enum core_err store_model(struct public_task *t, struct compute *none)
 {
     (void)none;
     return model_state_store(t->model, training_of(t), &t->run->leases, lease_of_model(t));
+}
+
+static void end_storing(struct public_task *t, enum core_err err)
+{
+    t->run->is_storing = false;
+    if (!err) note_stored(t, &t->model->model);
+}
+
+static void succeed(struct public_task *t)
+{
+    public_task_end(t, CORE_ERR_OK);
+}
+
+// A guest needs the model on its disk only after a restart or a rest, so its unit doesn't wait for that.
+static void store_aside(const struct public_task *t)
+{
+    const struct public_work work = {.kind = PUBLIC_WORK_PUT, .round = t->work.round};
+    struct public_task *storing = t->run->is_storing ? NULL : public_task_new(t->run, &work);
+    if (!storing) return;
+    storing->model = model_state_hold(t->model);
+    storing->ended = end_storing;
+    t->run->is_storing = true;
+    public_task_on(storing, &t->parts->devices->aside.worker, store_model, succeed);
+}
+
+static void store_and_arrive(struct public_task *t)
+{
+    if (t->run->all->role->is_steward) {
+        public_task_on(t, worker_of(t), store_model, arrive);
+        return;
+    }
+    store_aside(t);
+    arrive(t);
 }
 
 static void route(struct public_task *t)
@@ -239,7 +273,7 @@ static void route(struct public_task *t)
         t->has_tried_whole = true;
         fetch_whole(t);
     } else if (t->is_unstored && is_state_of(t->model, &t->wanted)) {
-        public_task_on(t, worker_of(t), store_model, arrive);
+        store_and_arrive(t);
     } else if (t->work.kind == PUBLIC_WORK_MODEL) {
         arrive(t);
     } else {

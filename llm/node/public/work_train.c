@@ -53,7 +53,8 @@ static enum core_err store_update(struct public_task *t, struct compute *none)
     enum core_err err =
         public_vector_put(&t->run->leases, &t->run->spec.training, t->bytes, 1, t->round + 1, &t->result.object);
     if (!err && !hash_equal(&t->result.object, &t->result.result.update)) err = CORE_ERR_VERIFY_FAILED;
-    return err ? err : shared_store_sync(t->parts->store);
+    // A guest's update has other copies, so its seal doesn't wait for the disk.
+    return err || !t->run->all->role->is_steward ? err : shared_store_sync(t->parts->store);
 }
 
 static void succeed(struct public_task *t)

@@ -3,6 +3,7 @@ import glob
 import os
 
 from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
+from support.council import vote
 from support.public_mesh import found, guest, link_of
 
 COVERS = ("llm/node/public", "runs/train/public", "llm/tools/train/public_run_text.c", "llm/record/public_plan.c")
@@ -15,11 +16,6 @@ def standing(peer: Peer) -> dict:
 
 def stored(peer: Peer) -> list[str]:
     return glob.glob(os.path.join(peer.home, "store", "[cfop]*", "*", "*"))
-
-
-def vote(stewards: list[Peer], proposal: str) -> None:
-    for peer in stewards:
-        until(lambda p=peer: p.run("council", "vote", proposal, "yes", status=None).status == 0, "a steward votes")
 
 
 @case
@@ -36,7 +32,7 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
                              honest=4, copies=2, propose=True)
     expect(proposed and proposed["exit"] == 0, f"the proposal: {proposed}")
     run = proposed["run"]
-    vote(stewards[1:3], proposed["proposal"])
+    vote(stewards[:3], proposed["proposal"], "yes")
 
     until(lambda: killed.round(run) >= 2, "two rounds close")
     killed.kill()
@@ -47,9 +43,9 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     until(lambda: standing(faulty).get("outcome") == "differs", "the faulty guest hears that its result differs")
     expect("mycel hw --test" in " ".join(faulty.run("status", status=1).out.split()), "the faulty guest's advice")
     until(lambda: standing(cheat).get("standing") == "excluded", "the cheat is excluded")
-    first.run("runs", "rm", run, status=None)
+    expect("in progress" in first.run("runs", "rm", run, status=None).err, "a run in progress stays")
     expect("vote ends it" in " ".join(first.run("runs", "cancel", run, status=None).err.split()), "no steward cancels alone")
-    vote(stewards[1:3], first.json("council", "propose", "end", run)["id"])
+    vote(stewards[:3], first.json("council", "propose", "end", run)["id"], "yes")
 
     ends = [until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends") for peer in stewards]
     equal(len({end["params_hash"] for end in ends}), 1, "the stewards' models")
