@@ -68,7 +68,8 @@ bool train_public_plan(struct session *s, const struct train_request *r, struct 
     plan->given.outer = true;
     const char *why = public_training_refusal(spec);
     if (why)
-        session_fail(s, CORE_ERR_USAGE, spec->own_text[0] ? "give a text that all may read" : "give --deadline 1s or more",
+        session_fail(s, CORE_ERR_USAGE,
+                     spec->own_text[0] ? "give a text that all may read" : "give --deadline 1s or more",
                      "the run cannot be public: %s", why);
     return !why;
 }
@@ -99,7 +100,8 @@ enum core_err train_public_propose(struct work_parts *p, struct session *s, cons
     const struct driver_proposal proposal = {.description = {bytes, w.size}, .made_ms = spec->training.created_ms};
     const enum core_err err = w.overflowed ? CORE_ERR_TOO_LARGE : drivers_propose(p->drivers, &proposal, &id);
     if (err == CORE_ERR_TOO_LARGE)
-        snprintf(why, CONFIG_WHY_SIZE, "its description, with %u tensors, doesn't fit into a proposal", training->tensors);
+        snprintf(why, CONFIG_WHY_SIZE, "its description, with %u tensors, doesn't fit into a proposal",
+                 training->tensors);
     if (err == CORE_ERR_LIMIT) snprintf(why, CONFIG_WHY_SIZE, "this steward has made too many proposals of late");
     if (!err)
         session_end(s, 0,

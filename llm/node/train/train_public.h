@@ -10,7 +10,8 @@ struct session;
 // Does the request fit the mesh, whether that is public or private? Fails the session otherwise.
 bool train_public_allows(const struct work_parts *p, struct session *s, const struct train_request *r);
 // Changes an ordinary run's plan so that every unit is the same work on every machine. False: the session has failed.
-bool train_public_plan(struct session *s, const struct train_request *r, struct run_spec *spec, struct train_plan *plan);
+bool train_public_plan(struct session *s, const struct train_request *r, struct run_spec *spec,
+                       struct train_plan *plan);
 // Puts the run to the stewards' vote, and ends the session with its plan. Errors of drivers_propose, with details in
 // `why` (CONFIG_WHY_SIZE bytes).
 CORE_MUST_USE enum core_err train_public_propose(struct work_parts *p, struct session *s, const struct train_request *r,

@@ -561,7 +561,8 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
     // Refuses invalid requests before megabytes are sent.
     struct run_spec *spec = calloc(1, sizeof *spec);
-    bool good = spec && train_public_allows(p, s, r) && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
+    bool good = spec && train_public_allows(p, s, r) && train_test_take(s, &t->file, &t->test) &&
+                progress_questions_read(s, r->ask) &&
                 train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);
     free(spec);
     if (!good) return;

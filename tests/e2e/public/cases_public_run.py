@@ -40,8 +40,7 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     until(lambda: first.round(run) >= away + 1, "a round closes without one steward")
     killed.up("--cpus", "1")
     summed = until(lambda: [r for r in first.closed(run)["history"] if r["counted"] == 2], "a guests' unit is summed")[0]["round"]
-    until(lambda: standing(faulty).get("outcome") == "differs", "the faulty guest hears that its result differs")
-    expect("mycel hw --test" in " ".join(faulty.run("status", status=1).out.split()), "the faulty guest's advice")
+    until(lambda: "hw --test" in standing(faulty)["texts"].get("problem", ""), "the faulty guest hears that it computes wrongly")
     until(lambda: standing(cheat).get("standing") == "excluded", "the cheat is excluded")
     expect("in progress" in first.run("runs", "rm", run, status=None).err, "a run in progress stays")
     expect("vote ends it" in " ".join(first.run("runs", "cancel", run, status=None).err.split()), "no steward cancels alone")
