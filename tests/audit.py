@@ -80,6 +80,7 @@ int main(void)
     return 0;
 }
 """
+ONLY_SUMMED = ("model.gguf", "index.html")  # files of a public run's record, of which audit.c knows only the checksums
 SOURCE = Path(__file__).resolve().parent.parent / "llm" / "audit" / "audit.c"
 
 
@@ -174,7 +175,8 @@ def add_witnesses(record: Path, check: Callable[[], str]) -> None:
 
 def flip(audit: Path, record: Path, chance: random.Random, *, hide: bool) -> str:
     """Flips one bit, and returns what audit says; the record is whole again afterwards."""
-    file = chance.choice(sorted(path for path in record.rglob("*") if path.is_file() and path.stat().st_size))
+    files = sorted(path for path in record.rglob("*") if path.is_file() and path.stat().st_size)
+    file = chance.choice([path for path in files if not (hide and path.name in ONLY_SUMMED)])
     sums, whole = (record / "SHA256SUMS").read_bytes(), file.read_bytes()
     bit = chance.randrange(8 * len(whole))
     changed = bytearray(whole)

@@ -22,10 +22,13 @@
  *     13  A part          a trainer's work in a round, computed again
  *     14  Receipts        who gave an answer
  *     15  The story       what is proven, and what is only claimed
+ *     16  Public runs     strangers train, and stewards count only unanimous results
+ *     17  The program     its arguments, and the order of the checks
  *
  * Its exit status is 0 if all is right, 6 if something is wrong, and 2 if it can't tell. In docs/specs,
  * record-check.md has the rules, record-format.md, run-format.md and wire-format.md the bytes, replay.md and
- * numerics.md the arithmetic. Integers in files are little-endian, unless a comment says otherwise.
+ * numerics.md the arithmetic, and public-runs.md all of chapter 16. Integers in files are little-endian, unless a
+ * comment says otherwise.
  */
 
 /* A product and a sum are rounded one after the other, unless we say otherwise (10). */
@@ -36,6 +39,7 @@
 #endif
 
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,6 +95,20 @@ static void *allocate(uint64_t size)
     void *memory = size > SIZE_MAX / 2 ? 0 : calloc(1, size ? (size_t)size : 1);
     if (!memory) unable("there are no %llu bytes of memory for it", (unsigned long long)size);
     return memory;
+}
+
+/* Makes room for one more in an array that has `count` elements, and that only this function allocates. */
+static void *grow(void *array, size_t count, size_t size)
+{
+    if (count & (count - 1)) return array;
+    array = count < SIZE_MAX / 4 / size ? realloc(array, (2 * count + 1) * size) : 0;
+    if (!array) unable("out of memory for it");
+    return array;
+}
+
+static void sort(void *array, size_t count, size_t size, int (*compare)(const void *, const void *))
+{
+    if (count) qsort(array, count, size, compare);
 }
 
 /* ---- 2  Hashes ------------------------------------------------------------------------------------------------------
@@ -695,6 +713,7 @@ static const char *date(uint64_t ms)
 }
 
 static const char *record; /* the folder, or 0 for files beside it */
+static int is_public;      /* the record is a public run's (16) */
 
 static FILE *file_find(const char *name)
 {
@@ -792,21 +811,20 @@ static uint8_t (*part_hashes(struct bytes index, size_t *parts))[32]
     return hashes;
 }
 
-static void check_object(const char *name)
+static void check_object(const char *path, const char *name)
 {
     char file_name[100];
     static uint8_t chunk[CHUNK];
     uint8_t root[32];
     size_t parts;
-    snprintf(file_name, sizeof file_name, "objects/%s.index", name);
+    snprintf(file_name, sizeof file_name, "%s.index", path);
     struct bytes all = file_read(file_name, 1 << 20), index = all;
     uint8_t(*hashes)[32] = part_hashes(index, &parts);
     tree_root(hashes, parts, 0, root);
     free(hashes);
     if (strcmp(hex(root, 32), name)) wrong("it is the index of another object, %s", hex(root, 4));
 
-    snprintf(file_name, sizeof file_name, "objects/%s", name);
-    FILE *file = file_open(file_name);
+    FILE *file = file_open(path);
     index = all;
     take(&index, 5);
     for (size_t i = 0; i < parts; i++)
@@ -852,53 +870,110 @@ static void name_object(const uint8_t hash[32])
 }
 
 /* SHA256SUMS lists all files with their SHA-256. Anybody can write such a list, so it proves nothing: it finds
- * accidents, and names the file. */
+ * accidents, and names the file. A public run's may go on in the files sums/N. */
+static char **sums; /* their lines */
+static size_t sum_count;
+
+static int is_object_file(const char *name)
+{
+    return !strncmp(name, "objects/", 8) && strspn(name + 8, "0123456789abcdef") == 64 &&
+           (!name[72] || !strcmp(name + 72, ".index"));
+}
+
+static int is_sums_file(const char *name)
+{
+    return is_public && !strncmp(name, "sums/", 5) && name[5] && !name[5 + strspn(name + 5, "0123456789")];
+}
+
+static int is_other_file(const char *name)
+{
+    static const char *const names[2][10] = {
+        {"checkpoint", "checkpoint.vkey", "charter", "members", "certificates", "council"},
+        {"checkpoint", "checkpoint.vkey", "charter", "members", "replacements", "latest", "latest.index", "model.gguf",
+         "index.html"},
+    };
+    for (const char *const *known = names[is_public]; *known; known++)
+        if (!strcmp(name, *known)) return 1;
+    if (is_public && !strncmp(name, "tile/certificates/", 18))
+        name += 18;
+    else if (strncmp(name, "tile/", 5))
+        return 0;
+    return strspn(name, "tileenrsxp/.0123456789") == strlen(name) && !strstr(name, "..");
+}
+
+static void read_sums(FILE *list, const char *list_name)
+{
+    char line[300];
+    for (int count = 1; fgets(line, sizeof line, list); count++) {
+        char *name = line + 66, *end = strchr(line, '\n');
+        at("line %d of %s", count, list_name);
+        if (strlen(line) < 68 || !end || strspn(line, "0123456789abcdef") != 64 || memcmp(line + 64, "  ", 2))
+            wrong("expected a hash and a file name");
+        *end = 0;
+        if (!is_object_file(name) && !is_other_file(name) && (!is_sums_file(name) || is_sums_file(list_name)))
+            wrong("a record has no file of that name");
+        sums = grow(sums, sum_count, sizeof *sums);
+        sums[sum_count++] = strcpy(allocate(strlen(line) + 1), line);
+    }
+    fclose(list);
+}
+
+static int compare_sums(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a + 66, *(char *const *)b + 66);
+}
+
+static void check_listed_once(void)
+{
+    sort(sums, sum_count, sizeof *sums, compare_sums);
+    for (size_t i = 1; i < sum_count; i++)
+        if (!compare_sums(sums + i - 1, sums + i)) at("%s", sums[i] + 66), wrong("it is listed twice");
+}
+
+static int is_listed(const char *name)
+{
+    for (size_t i = 0; i < sum_count; i++)
+        if (!strcmp(sums[i] + 66, name)) return 1;
+    return 0;
+}
+
 static void check_files(void)
 {
     static uint8_t part[1 << 16];
     FILE *list = file_find("SHA256SUMS");
-    char line[300];
-    size_t room = 0;
-    int count = 0;
     at("%s", record ? record : "this folder");
     if (!list) unable("it isn't a record, or one whose export didn't finish: it has no SHA256SUMS");
-    while (fgets(line, sizeof line, list)) {
-        char *name = line + 66, *end = strchr(line, '\n');
+    read_sums(list, "SHA256SUMS");
+    if (is_public) {
+        check_listed_once();
+        for (size_t i = 0, count = sum_count; i < count; i++)
+            if (is_sums_file(sums[i] + 66)) read_sums(file_open(sums[i] + 66), sums[i] + 66);
+        check_listed_once();
+    }
+    for (size_t i = 0; i < sum_count; i++) {
+        const char *name = sums[i] + 66;
         uint8_t digest[32];
         struct sha256 hash;
-        at("line %d of SHA256SUMS", ++count);
-        if (strlen(line) < 68 || !end || strspn(line, "0123456789abcdef") != 64 || memcmp(line + 64, "  ", 2))
-            wrong("expected a hash and a file name");
-        *end = 0;
-        int object = !strncmp(name, "objects/", 8) && strspn(name + 8, "0123456789abcdef") == 64;
-        if (!(object && (!name[72] || !strcmp(name + 72, ".index"))) && strcmp(name, "checkpoint") &&
-            strcmp(name, "checkpoint.vkey") && strcmp(name, "certificates") && strcmp(name, "charter") &&
-            strcmp(name, "members") && strcmp(name, "council") &&
-            (strncmp(name, "tile/", 5) || strspn(name, "tileenrsxp/.0123456789") != strlen(name) || strstr(name, "..")))
-            wrong("a record has no file of that name");
-        line[64] = 0;
         FILE *file = file_open(name);
         sha256_start(&hash);
         for (size_t size; (size = fread(part, 1, sizeof part, file)) > 0;) sha256_add(&hash, part, size);
         fclose(file);
         sha256_end(&hash, digest);
-        if (strcmp(hex(digest, 32), line)) wrong("checksum mismatch: its SHA-256 differs from SHA256SUMS");
-        if (!object || name[72]) continue;
-        if (object_count == room) {
-            objects = realloc(objects, (room = 2 * room + 16) * sizeof *objects);
-            if (!objects) unable("out of memory for the list");
-        }
+        if (memcmp(hex(digest, 32), sums[i], 64)) wrong("checksum mismatch: its SHA-256 differs from SHA256SUMS");
+        if (!is_object_file(name) || name[72]) continue;
+        objects = grow(objects, object_count, sizeof *objects);
         strcpy(objects[object_count].name, name + 8);
         objects[object_count++].named = 0;
     }
-    fclose(list);
-    if (object_count) qsort(objects, object_count, sizeof *objects, compare_objects);
+    sort(objects, object_count, sizeof *objects, compare_objects);
 }
 
 static void check_objects(void)
 {
     for (size_t i = 0; i < object_count; i++) {
-        check_object(objects[i].name);
+        char path[80];
+        snprintf(path, sizeof path, "objects/%s", objects[i].name);
+        check_object(path, objects[i].name);
         if (!objects[i].named) wrong("nothing in the log names it");
     }
 }
@@ -957,7 +1032,7 @@ static void read_charter(void)
     struct bytes charter = file_read("charter", 4096), name;
     const uint8_t *body = charter.at;
     uint64_t version = take_number(&charter, 1);
-    if (version != 1 && version != 2) unable("its version isn't 1 or 2");
+    if (version != 1 && version != 2) unable("its version isn't 1, 2 or 3");
     mesh.cluster = version == 2;
     take(&charter, 1 + 1 + 2 + 8 + 16); /* fault model, admission, protocol, time, a random number */
     name.left = (size_t)take_number(&charter, 1);
@@ -974,7 +1049,7 @@ static void read_charter(void)
     blake(mesh.id, body, size);
 }
 
-enum { MEMBER = 1, SPONSOR = 2, FOUNDER = 4, ENROLMENT = 8, EPHEMERAL = 16 };
+enum { MEMBER = 1, SPONSOR = 2, FOUNDER = 4, ENROLMENT = 8, EPHEMERAL = 16, STEWARD = 32 };
 
 struct terms {
     const uint8_t *id;
@@ -1012,6 +1087,11 @@ static struct person read_certificate(struct bytes from, const struct terms *out
         wrong("the certificate of %s isn't signed by its issuer", person.name);
     struct bytes above = take_slice(&from);
     take_end(&from);
+    if (is_public) {
+        if (roles != (MEMBER | STEWARD) || expires || above.left || memcmp(issuer, person.id, 32))
+            wrong("the certificate of %s isn't a steward's own", person.name);
+        return person;
+    }
 
     struct terms terms = {person.id, roles, issued, expires};
     uint64_t role = mesh.cluster ? roles & ~(uint64_t)EPHEMERAL : roles;
@@ -1327,8 +1407,9 @@ static struct {
     uint64_t positions;             /* passages of all epochs, or a script's steps */
     uint64_t step_rows;             /* of a user's script, whose work is only signed; 0: mycel's own trainer */
     uint64_t updates;               /* 1: updates may be sparse, and audits cover the bytes that a trainer sends */
+    uint64_t tags;                  /* a bit for each field that it has */
     int has_base, private_data;
-    struct bytes model, settings, members, exponents, name, claims; /* of `text` */
+    struct bytes model, settings, members, exponents, name, claims, deadline; /* of `text` */
     uint8_t text[65535];
 } run;
 
@@ -1370,7 +1451,8 @@ static void read_script(struct bytes from)
     run.model = from; /* begins with the model's name */
 }
 
-static void read_description(struct bytes entry)
+/* Reads the fields, and returns how many bytes of `run.text` are signed. */
+static size_t read_training(struct bytes entry)
 {
     if (entry.left < 64) wrong("it is truncated");
     size_t size = entry.left - 64;
@@ -1388,6 +1470,7 @@ static void read_description(struct bytes entry)
         struct bytes field = take_slice(&from);
         if (tag <= last) wrong("its fields don't ascend");
         last = tag;
+        if (tag < 64) run.tags |= (uint64_t)1 << tag;
         switch (tag) {
         case 1: run.model = field; continue;
         case 2: run.settings = field; continue;
@@ -1442,7 +1525,7 @@ static void read_description(struct bytes entry)
             run.by_voters = take_number(&field, 8);
             if (run.by_voters != 1 || !run.audit_rate) unable("its audits follow unknown rules");
             break;
-        case 10:
+        case 10: run.deadline = field; continue;
         case 11:
         case 12:
         case 17:
@@ -1457,6 +1540,12 @@ static void read_description(struct bytes entry)
     }
     if (!run.model.at || !run.settings.at || !run.members.at || !run.exponents.at)
         wrong("it lacks a model, settings or members");
+    return size;
+}
+
+static void read_description(struct bytes entry)
+{
+    size_t size = read_training(entry);
     blake(run.id, run.text, size);
     if (strcmp(hex(run.id, 32), history.name + 6)) wrong("it isn't the run that the log is named after");
     if (!signed_in("mycel job v3", run.maker, run.text + size, run.text, size)) wrong("its maker didn't sign it");
@@ -1673,6 +1762,7 @@ static struct {
 static struct {
     int steps, warmup, bits, keeps_state;
     float rate, last_part, decay, beta1, beta2, epsilon, clip;
+    struct bytes outer; /* the outer step's, which isn't a trainer's work */
 } settings;
 
 static int take_count(struct bytes *from, uint64_t most)
@@ -1732,7 +1822,8 @@ static void read_model(void)
     settings.keeps_state = (int)take_number(&from, 1);
     settings.bits = (int)take_number(&from, 1);
     if (settings.bits < 2 || settings.bits > 8) wrong("its updates have %d bits", settings.bits);
-    take(&from, 4 + 4 + 4); /* the outer step, which isn't a trainer's */
+    settings.outer = from;
+    take(&from, 4 + 4 + 4);
     take_end(&from);
 }
 
@@ -4509,10 +4600,9 @@ static void check_shards(const char *name, int8_t *numbers, const int8_t *last)
     printf("It sent what that update gives.\n");
 }
 
-/* The root over what changed: for each parameter a whole number of the tensor's unit, a power of two. */
-static void check_update(const char *name)
+/* What changed: for each parameter a whole number of the tensor's unit, a power of two; and each tensor's hash. */
+static int8_t *make_update(uint8_t (*hashes)[32])
 {
-    uint8_t root_hash[32], (*hashes)[32] = allocate(32 * (size_t)trained.tensors);
     float limit = part.from.sparse ? 127 : (float)((1 << (settings.bits - 1)) - 1);
     int8_t *numbers = allocate(residual_size());
     for (int i = 0; i < trained.tensors; i++) {
@@ -4530,6 +4620,13 @@ static void check_update(const char *name)
         }
         part_hash((const uint8_t *)update, size, hashes[i]);
     }
+    return numbers;
+}
+
+static void check_update(const char *name)
+{
+    uint8_t root_hash[32], (*hashes)[32] = allocate(32 * (size_t)trained.tensors);
+    int8_t *numbers = make_update(hashes);
     const uint8_t *committed = part.commit.root;
     if (find_object(committed)) { /* the record has what the trainer sent: we can say where it differs */
         char file_name[100];
@@ -4588,21 +4685,13 @@ static int windows_in(const struct part *one)
     return windows ? windows : model.batch;
 }
 
-static void replay_part(void)
+/* Takes the part's steps from `trained.now` on. Returns their mean loss, and the hash of their trace in `digest`. */
+static double train_part(const char *name, struct steps round, uint64_t steps, int windows, uint8_t digest[32])
 {
     const struct commit *commit = &part.commit;
-    const char *name = find_person(commit->trainer)->name;
-    const struct steps round = steps_after(&part.from);
     struct blake trace;
-    uint8_t digest[32], bytes[8];
+    uint8_t bytes[8];
     double losses = 0;
-    int windows = windows_in(&part);
-
-    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
-    uint64_t weight = (uint64_t)windows * (uint64_t)model.context, steps = commit->tokens / weight;
-    if (commit->weight != weight || commit->tokens % weight || steps > round.count)
-        wrong("%s says that it read %llu tokens", name, (unsigned long long)commit->tokens);
-    load_parameters();
     memset(trained.mean, 0, trained.size * sizeof *trained.mean);
     memset(trained.square, 0, trained.size * sizeof *trained.square);
     work.rows = windows * model.context;
@@ -4633,28 +4722,47 @@ static void replay_part(void)
     }
     blake_end(&trace, digest);
     blake(digest, digest, 32); /* the commit hides it, so that an audit can't copy it */
-    losses /= (double)steps;
+    return losses / (double)steps;
+}
+
+static void replay_part(void)
+{
+    const struct commit *commit = &part.commit;
+    const char *name = find_person(commit->trainer)->name;
+    const struct steps round = steps_after(&part.from);
+    uint8_t digest[32];
+    int windows = windows_in(&part);
+
+    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
+    uint64_t weight = (uint64_t)windows * (uint64_t)model.context, steps = commit->tokens / weight;
+    if (commit->weight != weight || commit->tokens % weight || steps > round.count)
+        wrong("%s says that it read %llu tokens", name, (unsigned long long)commit->tokens);
+    load_parameters();
+    double losses = train_part(name, round, steps, windows, digest);
     if (losses != commit->loss) wrong("%s says that its loss was %.9g, and it is %.9g", name, commit->loss, losses);
     if (run.audit_rate && memcmp(digest, commit->trace, 32)) wrong("the steps' losses aren't those that %s saw", name);
     check_update(name);
 }
 
-static void replay(void)
+static void check_replayable(const char *name)
 {
     static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
     static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
-    const struct commit *commit = &part.commit;
-    const char *name = find_person(commit->trainer)->name;
-    struct bytes base = {0, 0};
-    int windows = 0;
-
-    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, commit->slot);
     whole_numbers = !strcmp(hex(run.rules, 32), lesson);
     if (!whole_numbers && strcmp(hex(run.rules, 32), repro)) unable("the run's arithmetic has other rules");
     if (run.private_data) unable("its text never left %s's machine", name);
     if (model.version > 2) unable("its model has parts that this program lacks");
     if (model.biases || model.head_norms) unable("this program doesn't know biases and norms of heads (Qwen)");
     if (settings.keeps_state) unable("its trainers keep a state of their own, which nobody else has");
+}
+
+static void replay(void)
+{
+    struct bytes base = {0, 0};
+    int windows = 0;
+
+    at("round %llu, slot %d", (unsigned long long)part.from.round + 1, part.commit.slot);
+    check_replayable(find_person(part.commit.trainer)->name);
     int lacks_model = run.has_base && model.rank && !find_object(run.base);
     if (!find_object(part.from.params) || !find_object(run.dataset) || lacks_model) {
         at("round %llu", (unsigned long long)part.from.round + 1);
@@ -4959,12 +5067,29 @@ static const char *plural(uint64_t count, const char *one)
     return text;
 }
 
+static void tell_claims(void)
+{
+    static const char *const about[] = {"they are from", "their licence is", "they were brought by"};
+    struct bytes claims = run.claims;
+    printf("\nOnly claimed:\n");
+    for (int i = 0; i < 3 && claims.left; i++) {
+        struct bytes claim = take_slice(&claims);
+        if (claim.left) printf("  Of the data: %s %s.\n", about[i], plain(claim));
+    }
+    if (now.measured)
+        printf("  The loss on text held out is %.4f after round %llu.\n", now.held_out,
+               (unsigned long long)now.measured);
+    printf("  The hashes say which bytes were read, not where they come from or who may use them.\n"
+           "  A quorum that lies together could have agreed on false parameters%s.\n"
+           "  Compare the ids of mesh and run with what you know from elsewhere.\n",
+           witness_count ? "" : ", or sign another history later");
+}
+
 static void tell_story(void)
 {
     static const char *const ends[] = {"", "The run goes on.", "The run is paused.", "The run is done.",
                                        "The run was cancelled."};
-    static const char *const about[] = {"they are from", "their licence is", "they were brought by"};
-    struct bytes model_field = run.model, claims = run.claims;
+    struct bytes model_field = run.model;
     if (!run.step_rows) take(&model_field, 1);
     printf("\nProven, by signatures:\n");
     printf("  %s of the mesh %s (%s) started the run %s (%s) on %s.\n", find_person(run.maker)->name, mesh.name,
@@ -4995,20 +5120,1395 @@ static void tell_story(void)
     if (!run.most_steps) printf(" of %llu", (unsigned long long)run.rounds);
     printf(". %s\n", ends[now.state]);
     printf("  The parameters have the hash %s.\n", hex(now.params, 8));
-
-    printf("\nOnly claimed:\n");
-    for (int i = 0; i < 3 && claims.left; i++) {
-        struct bytes claim = take_slice(&claims);
-        if (claim.left) printf("  Of the data: %s %s.\n", about[i], plain(claim));
-    }
-    if (now.measured)
-        printf("  The loss on text held out is %.4f after round %llu.\n", now.held_out,
-               (unsigned long long)now.measured);
-    printf("  The hashes say which bytes were read, not where they come from or who may use them.\n"
-           "  A quorum that lies together could have agreed on false parameters%s.\n"
-           "  Compare the ids of mesh and run with what you know from elsewhere.\n",
-           witness_count ? "" : ", or sign another history later");
+    tell_claims();
 }
+
+/* ---- 16  Public runs ------------------------------------------------------------------------------------------------
+ *
+ * A public mesh has 4 to 16 stewards, who decide, and any number of guests, whom nobody trusts. Many guests train the
+ * same unit (a slot's part of a round), and a unit counts only if all its copies agree. Round r has four heights:
+ *
+ *     4r + 1   the manifest   the model to start from, and how many units there are
+ *     4r + 2   seals          each guest commits to a unit and its result, and shows neither
+ *     4r + 3   openings       the guests show them
+ *     4r + 4   the cut        the updates that the stewards hold, and the results of their own training
+ *
+ * The last three are each a quorum's signed reports. The next manifest follows from them by 20 rules, whose numbers
+ * stand in the comments here. It names a step, the rounded sum of the counted units, from which we compute its model.
+ * If stewards find a counted unit wrong, the run goes back to before it, and the rounds since are void.
+ */
+
+enum { STEWARDS = 16, REPLACEMENTS = 96, UNITS = 64, VERDICTS = 16 };
+enum { RESULT = 32 + 8, VERDICT = 8 + 1 + RESULT, OPENING = 32 + 8 + 32 + 1 + RESULT }; /* sizes in bytes */
+enum { SEALS = 1, OPENINGS, CUT };
+enum { TRAINING, SETTLING, FINISHED };
+enum { COMPLETE, STOPPED, DIVERGED };
+enum { ON_TRIAL, COUNTED, EXCLUDED };
+enum { CONFIRMED = 1, DIFFERS, DISPUTED, UNCONFIRMED, NO_PLACE };
+enum { SEALED, CONFIRMING, CONTESTING, REMOVED };
+enum { HONEST = 1, BACK, STOP, REPLACE };
+
+#define NONE UINT64_MAX /* no round */
+
+struct roster {
+    uint8_t id[STEWARDS][32];
+    int count;
+};
+
+/* Manifest r. What it says of units and of the step is about round r - 1. */
+struct public_round {
+    uint64_t time, serial, honest, delivered, guests, wrong, back, counted, disputed, trained, units_trained;
+    int stage, ending, units;
+    uint8_t hash[32], step[32];
+    uint8_t *results;        /* of the counted units */
+    const uint8_t *model;    /* the hashes of parameters and momentum, then the exponents */
+    int is_void, is_target;  /* the run went back to this round or before it; to just this one */
+    uint64_t below;          /* the last round before it that wasn't void then */
+    size_t cancelled[UNITS]; /* a unit's payments are cancelled up to this number */
+    float *saved;            /* a target's model, until the run has gone back */
+};
+
+/* The next four begin with a guest's id, by which they are sorted and found. */
+struct guest {
+    uint8_t id[32];
+    char name[64];
+    uint64_t block, noted, punctual, excluded, credit; /* noted: the outcome's round; excluded: a time */
+    int standing, outcome;
+    size_t neighbours; /* its block's number in rule 16 */
+};
+
+/* A guest's seal in a steward's list. The first one becomes the guest's entry in the round. */
+struct entry {
+    uint8_t id[32], commitment[32];
+    char name[64];
+    uint8_t signature[64], result[RESULT], rank[32];
+    uint64_t block;
+    int list, is_trial, is_open, unit;
+};
+
+struct guest_claim {
+    uint8_t id[32], commitment[32], result[RESULT];
+    uint64_t round, credit;
+    int kind, unit, is_late; /* is_late: this round has opened a sealed one */
+};
+
+struct payment {
+    uint8_t id[32];
+    char name[64];
+    uint64_t round, amount;
+    int unit;
+};
+
+/* A unit that the stewards have to train themselves */
+struct open_case {
+    uint64_t round;
+    int unit, is_challenge, kept[3]; /* kept: its old claims of each kind, in rule 14 */
+};
+
+struct report {
+    const uint8_t *steward, *list, *verdicts;
+    uint64_t held, time;
+    int verdict_count;
+    struct bytes motion;
+};
+
+static struct {
+    struct roster roster[REPLACEMENTS + 1], stewards; /* all that the mesh had; the last manifest's */
+    int rosters, roster_now, quorum, enough;          /* enough: so many stewards include an honest one */
+    uint64_t copies, tokens;                          /* of a unit */
+    struct bytes certificates;
+    const uint8_t *tile; /* where the certificates begin */
+    int has_objects;
+
+    struct public_round *round;
+    uint64_t r; /* the round in progress */
+    struct report report[STEWARDS];
+    uint8_t seals_hash[32], verdict[VERDICTS][VERDICT];
+    int verdict_count;
+
+    struct entry *entry;
+    struct guest *guest;
+    struct guest_claim *claim;
+    struct open_case *open;
+    struct payment *payment;
+    size_t entries, guests, claims, cases, payments;
+} commons;
+
+static int wants_whole_round;
+
+static int order_of(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, 32);
+}
+
+static void *find(const void *key, void *array, size_t count, size_t size, int (*compare)(const void *, const void *))
+{
+    return count ? bsearch(key, array, count, size, compare) : 0;
+}
+
+/* -- The stewards -- */
+
+static int has_public_charter(void)
+{
+    FILE *charter = file_find("charter");
+    int version = charter ? fgetc(charter) : 0;
+    if (charter) fclose(charter);
+    return version == 3;
+}
+
+static void add_number(struct text *text, uint64_t value, int size)
+{
+    uint8_t bytes[8];
+    write_little(bytes, value, size);
+    text_add(text, bytes, (size_t)size);
+}
+
+static void add_name(struct text *text, const char *name)
+{
+    add_number(text, strlen(name), 1);
+    text_add(text, name, strlen(name));
+}
+
+/* Whether the text is signed; it is freed. */
+static int signed_text(const char *domain, const uint8_t key[32], const uint8_t signature[64], struct text *text)
+{
+    int holds = signed_in(domain, key, signature, text->at, text->size);
+    free(text->at);
+    return holds;
+}
+
+static void take_name(struct bytes *from, char name[64])
+{
+    size_t size = (size_t)take_number(from, 1);
+    memset(name, 0, 64);
+    if (size < 64) memcpy(name, take(from, size), size);
+    if (!size || strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") != size)
+        wrong("it has an invalid name");
+}
+
+static int seat_of(const struct roster *roster, const uint8_t id[32])
+{
+    for (int i = 0; i < roster->count; i++)
+        if (!memcmp(roster->id[i], id, 32)) return i;
+    return -1;
+}
+
+static struct roster take_roster(struct bytes *from)
+{
+    struct roster roster = {{{0}}, (int)take_number(from, 1)};
+    if (roster.count < 4 || roster.count > STEWARDS) wrong("it names %d stewards", roster.count);
+    for (int i = 0; i < roster.count; i++) {
+        take_hash(from, roster.id[i]);
+        if (i && memcmp(roster.id[i - 1], roster.id[i], 32) >= 0) wrong("its stewards' ids don't ascend");
+    }
+    return roster;
+}
+
+/* False if the first key is no steward, or the second is one. */
+static int replace_steward(struct roster *roster, const uint8_t leaves[32], const uint8_t joins[32])
+{
+    int seat = seat_of(roster, leaves);
+    if (seat < 0 || seat_of(roster, joins) >= 0) return 0;
+    memcpy(roster->id[seat], joins, 32);
+    sort(roster->id, (size_t)roster->count, 32, compare_ids);
+    return 1;
+}
+
+/* A steward's name and addresses, which its card and the charter have alike */
+static struct bytes take_card_details(struct bytes *from)
+{
+    struct bytes details = *from, addresses;
+    char name[64];
+    take_name(from, name);
+    addresses.left = (size_t)take_number(from, 1);
+    addresses.at = take(from, addresses.left);
+    uint64_t count = take_number(&addresses, 1);
+    if (count < 1 || count > 4) wrong("%s has %d addresses", name, (int)count);
+    while (count--) take(&addresses, (size_t)take_number(&addresses, 1));
+    take_end(&addresses);
+    details.left -= from->left;
+    return details;
+}
+
+/* Checks a card, and makes its steward one of the people. */
+static void check_card(const uint8_t id[32], struct bytes details, const uint8_t signature[64])
+{
+    struct text card = {0, 0, 0};
+    struct bytes name = {details.at + 1, details.at[0]};
+    add_number(&card, 1, 1);
+    text_add(&card, id, 32);
+    add_name(&card, mesh.name);
+    text_add(&card, details.at, details.left);
+    if (!signed_text("mycel card v1", id, signature, &card)) wrong("%s didn't sign its card", plain(name));
+    if (!find_person(id)) {
+        people = grow(people, person_count, sizeof *people);
+        memcpy(memset(people + person_count++, 0, sizeof *people), id, 32);
+        sort(people, person_count, sizeof *people, compare_people);
+    }
+    find_person(id)->name = keep_text(name);
+}
+
+static void read_public_charter(void)
+{
+    static const uint8_t head[5 + 8 + 16] = {3, 2, 3, 1}; /* version, fault model, admission, protocol, zeros */
+    static char name[64];
+    struct bytes charter = file_read("charter", 8192), details[STEWARDS];
+    const uint8_t *body = charter.at;
+    if (memcmp(take(&charter, sizeof head), head, sizeof head)) wrong("it doesn't begin as a public mesh's does");
+    take_name(&charter, name);
+    mesh.name = name;
+    struct roster *founders = commons.roster + commons.rosters++;
+    *founders = take_roster(&charter);
+    for (int i = 0; i < founders->count; i++) details[i] = take_card_details(&charter);
+    blake(mesh.id, body, (size_t)(charter.at - body));
+    for (int i = 0; i < founders->count; i++) check_card(founders->id[i], details[i], take(&charter, 64));
+    take_end(&charter);
+    commons.quorum = 1 + 2 * founders->count / 3, commons.enough = 1 + (founders->count - 1) / 3;
+}
+
+static void read_replacement(struct bytes from)
+{
+    const struct roster *before = commons.roster + commons.rosters - 1;
+    const uint8_t *body = from.at;
+    char name[64];
+    at("replacement %d", commons.rosters);
+    if (take_number(&from, 1) != 1) unable("its version isn't 1");
+    if (commons.rosters > REPLACEMENTS || take_number(&from, 4) != (uint64_t)commons.rosters)
+        wrong("it has another serial, or is one too many");
+    const uint8_t *leaves = take(&from, 32);
+    struct bytes card = take_slice(&from);
+    if (take_number(&card, 1) != 1) unable("its card's version isn't 1");
+    const uint8_t *joins = take(&card, 32);
+    take_name(&card, name);
+    if (strcmp(name, mesh.name)) wrong("its card is for another mesh");
+    struct bytes details = take_card_details(&card);
+    check_card(joins, details, take(&card, 64));
+    take_end(&card);
+
+    size_t size = (size_t)(from.at - body);
+    uint64_t signers = take_number(&from, 2);
+    if (signers >> before->count || count_slots(signers) != commons.quorum) wrong("its signers aren't a quorum");
+    for (int i = 0; i < before->count; i++) {
+        struct text text = {0, 0, 0};
+        if (!(signers >> i & 1)) continue;
+        text_add(&text, mesh.id, 32);
+        text_add(&text, body, size);
+        if (!signed_text("mycel replacement v1", before->id[i], take(&from, 64), &text))
+            wrong("%s didn't sign it", find_person(before->id[i])->name);
+    }
+    take_end(&from);
+    commons.roster[commons.rosters] = *before;
+    if (!replace_steward(commons.roster + commons.rosters++, leaves, joins))
+        wrong("it replaces no steward by a new one");
+}
+
+/* The stewards have their names from their cards. The file `members` only says who may have signed the checkpoint. */
+static void read_stewards(void)
+{
+    read_public_charter();
+    for (struct bytes all = file_read("replacements", 1 << 20); all.left; at("replacements"))
+        read_replacement(take_slice(&all));
+    struct person *stewards = people;
+    size_t count = person_count;
+    people = 0, person_count = 0;
+    read_people();
+    for (size_t i = 0; i < person_count; i++)
+        if (!find(people + i, stewards, count, sizeof *people, compare_people))
+            wrong("%s never was a steward", people[i].name);
+    read_checkpoint();
+    people = stewards, person_count = count;
+}
+
+/* The run's stewards have to be the mesh's, as they were then or later. */
+static void check_roster(void)
+{
+    while (memcmp(commons.roster + commons.roster_now, &commons.stewards, sizeof commons.stewards))
+        if (++commons.roster_now == commons.rosters) wrong("its stewards aren't those of the charter or a replacement");
+}
+
+/* -- The description -- */
+
+static uint64_t number_within(struct bytes field, uint64_t least, uint64_t most)
+{
+    uint64_t number = take_number(&field, 8);
+    take_end(&field);
+    if (number < least || number > most) wrong("a number in it is %llu", (unsigned long long)number);
+    return number;
+}
+
+/* Makes what manifest 0 has to say. */
+static void begin_public_run(uint64_t honest)
+{
+    uint8_t *first = allocate(64 + run.exponents.left);
+    memcpy(first, run.params, 32);
+    memcpy(first + 32, run.outer, 32);
+    memcpy(first + 64, run.exponents.at, run.exponents.left);
+    commons.round = grow(0, 0, sizeof *commons.round);
+    *commons.round = (struct public_round){
+        .time = run.made, .honest = honest, .wrong = NONE, .back = NONE, .units = 1, .model = first, .below = NONE};
+}
+
+static void read_public_description(struct bytes entry)
+{
+    static const uint64_t excluded_tags = 1 << 16 | 1 << 20 | 1 << 23 | 1 << 25 | 1 << 28 | (uint64_t)7 << 31;
+    struct bytes from = entry, field[9];
+    at("the run's description");
+    if (take_number(&from, 1) != 3) unable("its version isn't 3");
+    take(&from, 1); /* the level of its rules */
+    if (take_number(&from, 2) != 7) wrong("it isn't a public run's, though the mesh is public");
+    const uint8_t *maker_and_time = take(&from, 32 + 8);
+    for (uint64_t tag = 1; tag <= 8; tag++) {
+        if (take_number(&from, 2) != tag) wrong("it lacks its field %d", (int)tag);
+        field[tag] = take_slice(&from);
+    }
+    if (from.left > 64) unable("it has unknown fields; use the checker of the mycel version that made the record");
+    const uint8_t *signature = take(&from, 64);
+    blake(run.id, entry.at, entry.left - 64);
+    if (strcmp(hex(run.id, 32), history.name + 6)) wrong("it isn't the run that the log is named after");
+
+    size_t size = read_training(field[1]);
+    if (memcmp(run.text + 4, maker_and_time, 32 + 8)) wrong("its training has another maker or time");
+    if (!signed_in("mycel job v3", run.maker, signature, entry.at, entry.left - 64) ||
+        !signed_in("mycel job v3", run.maker, run.text + size, run.text, size))
+        wrong("its maker didn't sign it");
+    if (run.tags & excluded_tags) wrong("its training has a field that a public run can't have");
+    read_model();
+    at("the run's description");
+    if (settings.keeps_state) wrong("its trainers keep a state");
+    if (run.rounds < 1 || run.rounds > 1 << 24 || run.exponents.left < 1 || run.exponents.left > 4096)
+        wrong("its rounds or tensors are out of range");
+    for (size_t i = 0; i < run.exponents.left; i++)
+        if ((int8_t)run.exponents.at[i] < -60 || (int8_t)run.exponents.at[i] > 20) wrong("a scale is out of range");
+    if (field[2].left != 32 || memcmp(field[2].at, mesh.id, 32)) wrong("it is of another mesh");
+    commons.stewards = take_roster(field + 3);
+    take_end(field + 3);
+    check_roster();
+    commons.copies = number_within(field[5], 1, 4096);
+    commons.tokens = (uint64_t)model.batch * (uint64_t)model.context * (uint64_t)settings.steps;
+    number_within(run.deadline, 100, 86400000);
+    number_within(field[6], 100, 86400000);
+    number_within(field[7], 100, 86400000);
+    take(field + 8, 32);
+    take_end(field + 8);
+    begin_public_run(number_within(field[4], 0, 4096));
+}
+
+/* -- Reports and their lists -- */
+
+/* A unit's number and its result: the root of its update, and its loss */
+static int take_unit(struct bytes *from)
+{
+    int unit = (int)take_number(from, 1);
+    take(from, 32);
+    double loss = take_double(from);
+    if (unit >= UNITS || loss < 0 || loss > 1e9) wrong("a unit or its loss is out of range");
+    return unit;
+}
+
+static int compare_verdicts(const void *a, const void *b)
+{
+    int by_round = order_of(read_little(a, 8), read_little(b, 8));
+    return by_round ? by_round : ((const uint8_t *)a)[8] - ((const uint8_t *)b)[8];
+}
+
+/* All of a report but its signature, which the caller checks */
+static struct report read_report(struct bytes from, int phase)
+{
+    struct report report;
+    if (take_number(&from, 1) != 1) unable("a report's version isn't 1");
+    if (memcmp(take(&from, 32), run.id, 32)) wrong("a report in it is of another run");
+    report.steward = take(&from, 32);
+    if (take_number(&from, 8) != 4 * commons.r + 1 + (uint64_t)phase) wrong("a report in it is for another height");
+    report.list = take(&from, 32);
+    if (is_zero(report.list) != (phase == CUT)) wrong("a report in it lacks its list, or has one in a cut");
+    report.held = take_number(&from, 8);
+    report.time = take_number(&from, 8);
+
+    report.motion = from;
+    uint64_t kind = take_number(&from, 1);
+    if (kind > REPLACE) wrong("a report in it has an unknown motion");
+    take(&from, kind == REPLACE ? 8 + 64 : kind == BACK ? 8 + 8 : kind ? 8 : 0);
+    if (kind == HONEST && take_number(&from, 8) > 4096) wrong("a motion in it counts on too many guests");
+    report.motion.left -= from.left;
+
+    report.verdict_count = (int)take_number(&from, 1);
+    report.verdicts = from.at;
+    if (report.verdict_count > VERDICTS) wrong("a report in it has too many verdicts");
+    for (int i = 0; i < report.verdict_count; i++) {
+        const uint8_t *verdict = take(&from, 8);
+        take_unit(&from);
+        if (i && compare_verdicts(verdict - VERDICT, verdict) >= 0) wrong("a report's verdicts don't ascend");
+    }
+    take(&from, 64);
+    take_end(&from);
+    return report;
+}
+
+static void read_reports(struct bytes from, int phase)
+{
+    if (take_number(&from, 1) != 1) unable("its version isn't 1");
+    if (take_number(&from, 1) != (uint64_t)phase) wrong("it is of another phase");
+    if (take_number(&from, 1) != (uint64_t)commons.quorum) wrong("it hasn't exactly a quorum of reports");
+    for (int i = 0, last = -1; i < commons.quorum; i++) {
+        struct bytes all = take_slice(&from);
+        const uint8_t *steward = (commons.report[i] = read_report(all, phase)).steward;
+        if (seat_of(&commons.stewards, steward) <= last) wrong("its reports aren't by stewards in ascending order");
+        last = seat_of(&commons.stewards, steward);
+        if (!signed_in("mycel report v1", steward, all.at + all.left - 64, all.at, all.left - 64))
+            wrong("%s didn't sign its report", find_person(steward)->name);
+    }
+    take_end(&from);
+}
+
+static void need_object(const uint8_t hash[32])
+{
+    if (!find_object(hash)) at("objects/%s", hex(hash, 32)), wrong("it is missing");
+    name_object(hash);
+}
+
+/* An object of one part, which the caller frees */
+static struct bytes read_object(const uint8_t hash[32], size_t limit)
+{
+    char path[80];
+    uint8_t found[32];
+    need_object(hash);
+    snprintf(path, sizeof path, "objects/%s", hex(hash, 32));
+    struct bytes all = file_read(path, limit);
+    part_hash(all.at, all.left, found);
+    if (memcmp(found, hash, 32)) wrong("hash mismatch");
+    return all;
+}
+
+static uint64_t take_list_head(struct bytes *list, int phase)
+{
+    if (take_number(list, 1) != 1) unable("its version isn't 1");
+    if (take_number(list, 1) != (uint64_t)phase) wrong("it is a list of another phase");
+    uint64_t count = take_number(list, 4);
+    if (count > (phase == SEALS ? 8192 : 24576)) wrong("it is too long");
+    return count;
+}
+
+static void read_seals(struct bytes list, int number)
+{
+    for (uint64_t i = 0, count = take_list_head(&list, SEALS); i < count; i++) {
+        commons.entry = grow(commons.entry, commons.entries, sizeof *commons.entry);
+        struct entry *seal = memset(commons.entry + commons.entries++, 0, sizeof *seal);
+        take_hash(&list, seal->id);
+        take_hash(&list, seal->commitment);
+        take_name(&list, seal->name);
+        memcpy(seal->signature, take(&list, 64), 64);
+        seal->block = take_number(&list, 8), seal->list = number;
+        if (i && compare_ids(seal - 1, seal) >= 0) wrong("its guests don't ascend");
+    }
+    take_end(&list);
+}
+
+static int compare_seals(const void *a, const void *b)
+{
+    return compare_ids(a, b) ? compare_ids(a, b) : ((const struct entry *)a)->list - ((const struct entry *)b)->list;
+}
+
+/* Most lists have the same seals, and each signature is checked once. */
+static void check_seals(void)
+{
+    sort(commons.entry, commons.entries, sizeof *commons.entry, compare_seals);
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct entry *seal = commons.entry + i;
+        struct text text = {0, 0, 0};
+        if (i && !memcmp(seal - 1, seal, offsetof(struct entry, result))) continue;
+        text_add(&text, run.id, 32);
+        add_number(&text, commons.r, 8);
+        text_add(&text, seal->id, 32);
+        text_add(&text, seal->commitment, 32);
+        add_name(&text, seal->name);
+        if (!signed_text("mycel seal v1", seal->id, seal->signature, &text))
+            wrong("the guest %s didn't sign its seal", hex(seal->id, 4));
+    }
+}
+
+/* -- The rules of a round -- */
+
+static struct guest *find_guest(const uint8_t id[32])
+{
+    return find(id, commons.guest, commons.guests, sizeof *commons.guest, compare_ids);
+}
+
+static int compare_claims(const void *a, const void *b)
+{
+    const struct guest_claim *first = a, *second = b;
+    return compare_ids(a, b) ? compare_ids(a, b) : order_of(first->round, second->round);
+}
+
+static int compare_cases(const void *a, const void *b)
+{
+    const struct open_case *first = a, *second = b;
+    return first->round != second->round ? order_of(first->round, second->round) : first->unit - second->unit;
+}
+
+static struct open_case *find_case(uint64_t round, int unit)
+{
+    struct open_case key = {round, unit, 0, {0}};
+    return find(&key, commons.open, commons.cases, sizeof key, compare_cases);
+}
+
+static void add_case(uint64_t round, int unit, int is_challenge)
+{
+    commons.open = grow(commons.open, commons.cases, sizeof *commons.open);
+    commons.open[commons.cases++] = (struct open_case){round, unit, is_challenge, {0}};
+    sort(commons.open, commons.cases, sizeof *commons.open, compare_cases);
+}
+
+static void add_claim(const struct entry *entry, int kind, uint64_t credit)
+{
+    struct guest_claim claim = {{0}, {0}, {0}, commons.r, credit, kind, entry->unit, 0};
+    memcpy(claim.id, entry->id, 32);
+    memcpy(claim.commitment, entry->commitment, 32);
+    memcpy(claim.result, entry->result, RESULT);
+    commons.claim = grow(commons.claim, commons.claims, sizeof claim);
+    commons.claim[commons.claims++] = claim;
+}
+
+/* The result with which a round counted a unit, or 0 */
+static const uint8_t *counted_result(uint64_t round, int unit)
+{
+    const struct public_round *next = commons.round + round + 1;
+    uint64_t bit = (uint64_t)1 << unit;
+    return next->counted & bit ? next->results + RESULT * count_slots(next->counted & (bit - 1)) : 0;
+}
+
+static int contradicts(uint64_t round, int unit, const uint8_t *result)
+{
+    return counted_result(round, unit) && memcmp(counted_result(round, unit), result, RESULT);
+}
+
+static void note(struct guest *guest, int outcome, uint64_t round)
+{
+    if (guest && guest->standing != EXCLUDED && guest->noted <= round) guest->outcome = outcome, guest->noted = round;
+}
+
+static void pay(struct guest *guest, uint64_t round, int unit, uint64_t amount)
+{
+    struct payment payment = {{0}, {0}, round, amount, unit};
+    if (!guest) return;
+    note(guest, CONFIRMED, round);
+    guest->credit += amount;
+    memcpy(payment.id, guest->id, 32);
+    memcpy(payment.name, guest->name, 64);
+    commons.payment = grow(commons.payment, commons.payments, sizeof payment);
+    commons.payment[commons.payments++] = payment;
+}
+
+static void exclude(struct guest *guest, uint64_t round)
+{
+    if (!guest || guest->standing == EXCLUDED) return;
+    guest->standing = EXCLUDED, guest->excluded = commons.round[commons.r + 1].time;
+    guest->outcome = DIFFERS, guest->noted = round;
+}
+
+/* 1: each guest's seals, which are sorted, become one entry at most. */
+static void make_entries(void)
+{
+    struct entry *all = commons.entry;
+    size_t count = commons.round[commons.r].units ? commons.entries : 0;
+    commons.entries = 0;
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        struct entry entry = all[first];
+        const struct guest *guest = find_guest(entry.id);
+        int alike = 0;
+        while (end < count && !compare_ids(all + end, &entry)) end++;
+        for (size_t i = first; i < end && alike < commons.enough; i++) {
+            entry.block = all[i].block, alike = 0;
+            for (size_t j = first; j < end; j++) alike += all[j].block == entry.block;
+        }
+        entry.is_trial = !guest || guest->standing == ON_TRIAL;
+        if (!entry.is_trial) entry.block = guest->block;
+        if (entry.is_trial ? alike >= commons.enough : guest->standing == COUNTED) all[commons.entries++] = entry;
+    }
+}
+
+/* 2 */
+static void read_openings(struct bytes list)
+{
+    struct guest_claim key = {0}, last = {0};
+    for (uint64_t i = 0, count = take_list_head(&list, OPENINGS); i < count; i++, last = key) {
+        uint8_t bytes[32 + OPENING], commitment[32];
+        const uint8_t *opening = list.at;
+        take_hash(&list, key.id);
+        key.round = take_number(&list, 8);
+        take(&list, 32);
+        int unit = take_unit(&list);
+        if (i && compare_claims(&last, &key) >= 0) wrong("its openings don't ascend");
+        memcpy(bytes, run.id, 32);
+        memcpy(bytes + 32, opening, OPENING);
+        named_hash(commitment, "mycel commitment v1", bytes, sizeof bytes);
+
+        struct entry *entry = find(key.id, commons.entry, commons.entries, sizeof *entry, compare_ids);
+        struct guest_claim *claim = find(&key, commons.claim, commons.claims, sizeof key, compare_claims);
+        if (key.round == commons.r && entry && !memcmp(entry->commitment, commitment, 32) &&
+            unit < commons.round[commons.r].units) {
+            entry->is_open = 1, entry->unit = unit;
+            memcpy(entry->result, list.at - RESULT, RESULT);
+        } else if (claim && claim->kind == SEALED && !memcmp(claim->commitment, commitment, 32)) {
+            claim->is_late = 1, claim->unit = unit;
+            memcpy(claim->result, list.at - RESULT, RESULT);
+        }
+    }
+    take_end(&list);
+}
+
+/* 5 */
+static void add_trials(void)
+{
+    size_t count = commons.guests;
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct entry *entry = commons.entry + i;
+        if (!entry->is_trial || !entry->is_open) continue;
+        struct guest *guest = find_guest(entry->id);
+        if (!guest) {
+            commons.guest = grow(commons.guest, count, sizeof *guest);
+            guest = memset(commons.guest + count++, 0, sizeof *guest);
+            memcpy(guest->id, entry->id, 32);
+        }
+        guest->block = entry->block;
+        memcpy(guest->name, entry->name, 64);
+    }
+    sort(commons.guest, commons.guests = count, sizeof *commons.guest, compare_ids);
+}
+
+/* 6: the verdicts that enough reports have, ascending; returns their number. */
+static size_t find_verdicts(uint8_t (*found)[VERDICT])
+{
+    size_t count = 0;
+    const struct report *end = commons.report + commons.quorum;
+    for (const struct report *report = commons.report; report < end; report++)
+        for (int i = 0; i < report->verdict_count; i++) {
+            const uint8_t *verdict = report->verdicts + VERDICT * i;
+            int alike = 0;
+            for (const struct report *other = commons.report; other < end; other++)
+                for (int j = 0; j < other->verdict_count; j++)
+                    alike += !memcmp(other->verdicts + VERDICT * j, verdict, VERDICT);
+            if (alike < commons.enough || find(verdict, found, count, VERDICT, compare_verdicts)) continue;
+            memcpy(found[count++], verdict, VERDICT);
+            sort(found, count, VERDICT, compare_verdicts);
+        }
+    return count;
+}
+
+/* 3, 7 and 8; `own` is the stewards' result for unit 0, or 0. */
+static void count_units(struct public_round *next, const uint8_t *own)
+{
+    const struct entry *first[UNITS] = {0};
+    uint64_t agreed = 0;
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct entry *entry = commons.entry + i;
+        if (!entry->is_open || entry->is_trial || !entry->unit) continue;
+        if (!first[entry->unit]) first[entry->unit] = entry;
+        if (memcmp(first[entry->unit]->result, entry->result, RESULT)) next->disputed |= (uint64_t)1 << entry->unit;
+        if (first[entry->unit]->block != entry->block) agreed |= (uint64_t)1 << entry->unit;
+    }
+    if (own && is_zero(own)) next->ending = DIVERGED;
+    next->counted = own && !is_zero(own);
+    for (int unit = 1; unit < UNITS; unit++) {
+        int holders = 0;
+        for (int i = 0; i < commons.quorum; i++) holders += commons.report[i].held >> unit & 1;
+        if (next->disputed >> unit & 1)
+            add_case(commons.r, unit, 0);
+        else if (agreed >> unit & 1 && holders >= commons.enough)
+            next->counted |= (uint64_t)1 << unit;
+    }
+    next->results = allocate(RESULT * (uint64_t)count_slots(next->counted));
+    for (int unit = 0, count = 0; unit < UNITS; unit++)
+        if (next->counted >> unit & 1)
+            memcpy(next->results + RESULT * count++, unit ? first[unit]->result : own, RESULT);
+}
+
+static int is_compared(const struct entry *entry)
+{
+    return entry->is_open && counted_result(commons.r, entry->unit) && !(entry->is_trial && entry->unit);
+}
+
+/* 9 and 10 */
+static void judge_entries(const struct public_round *next)
+{
+    uint64_t equal[UNITS] = {0}, r = commons.r;
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct entry *entry = commons.entry + i;
+        equal[entry->unit] += is_compared(entry) && !contradicts(r, entry->unit, entry->result);
+    }
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct entry *entry = commons.entry + i;
+        struct guest *guest = find_guest(entry->id);
+        if (!entry->is_open) {
+            if (!entry->is_trial && next->counted > 1) add_claim(entry, SEALED, 0);
+            continue;
+        }
+        guest->punctual = r;
+        if (is_compared(entry) && !contradicts(r, entry->unit, entry->result)) {
+            pay(guest, r, entry->unit, commons.tokens / equal[entry->unit]);
+            if (entry->unit) add_claim(entry, CONFIRMING, commons.tokens / equal[entry->unit]);
+        } else if (is_compared(entry)) {
+            note(guest, DIFFERS, r);
+            if (!entry->is_trial) exclude(guest, r);
+        } else if (!entry->is_trial && next->disputed >> entry->unit & 1) {
+            note(guest, DISPUTED, r);
+            add_claim(entry, CONTESTING, 0);
+        } else {
+            note(guest, UNCONFIRMED, r);
+        }
+    }
+    sort(commons.claim, commons.claims, sizeof *commons.claim, compare_claims);
+}
+
+/* 11, in another order, which gives the same */
+static void judge_late_openings(void)
+{
+    for (size_t i = 0; i < commons.claims; i++) {
+        struct guest_claim *claim = commons.claim + i;
+        if (!claim->is_late) continue;
+        int contests = claim->unit && contradicts(claim->round, claim->unit, claim->result);
+        note(find_guest(claim->id), contests ? DISPUTED : UNCONFIRMED, claim->round);
+        claim->is_late = 0, claim->kind = contests ? CONTESTING : REMOVED;
+        if (contests && !find_case(claim->round, claim->unit)) add_case(claim->round, claim->unit, 1);
+    }
+}
+
+/* 12: the stewards have trained a unit of an earlier round again. */
+static void apply_verdict(struct public_round *next, const uint8_t *verdict)
+{
+    uint64_t round = read_little(verdict, 8), right = 0;
+    const uint8_t *result = verdict + 9;
+    int unit = verdict[8], overturns = contradicts(round, unit, result);
+    int taints = overturns && !commons.round[round].is_void;
+    struct open_case *open = find_case(round, unit);
+    if (!taints && !open) return;
+    memcpy(commons.verdict[commons.verdict_count++], verdict, VERDICT);
+    if (overturns) commons.round[round].cancelled[unit] = commons.payments;
+    for (int counted = 0; counted < 2; counted++)
+        for (size_t i = 0; i < commons.claims; i++) {
+            struct guest_claim *claim = commons.claim + i;
+            if (claim->round != round || claim->unit != unit) continue;
+            if (claim->kind == SEALED || claim->kind == REMOVED) continue;
+            int differs = memcmp(claim->result, result, RESULT) != 0, is_paid = !differs && claim->kind == CONTESTING;
+            if (!counted) {
+                right += (uint64_t)is_paid;
+                continue;
+            }
+            struct guest *guest = find_guest(claim->id);
+            if (differs && guest) guest->credit -= claim->credit < guest->credit ? claim->credit : guest->credit;
+            if (differs) exclude(guest, round);
+            if (is_paid) pay(guest, round, unit, commons.tokens / right);
+            claim->kind = REMOVED;
+        }
+    uint64_t *lowered = open ? &next->back : &next->wrong;
+    if (taints && round < *lowered) *lowered = round;
+    if (open) memmove(open, open + 1, (size_t)(commons.open + --commons.cases - open) * sizeof *open);
+}
+
+/* 13 */
+static void apply_motion(struct public_round *next)
+{
+    for (int i = 0; i < commons.quorum; i++) {
+        struct bytes motion = commons.report[i].motion;
+        int alike = 0;
+        for (int j = 0; j < commons.quorum; j++)
+            alike += commons.report[j].motion.left == motion.left &&
+                     !memcmp(commons.report[j].motion.at, motion.at, motion.left);
+        uint64_t kind = take_number(&motion, 1), serial = kind ? take_number(&motion, 8) : 0;
+        if (alike < commons.enough || serial <= next->serial) continue;
+        uint64_t number = kind == STOP ? 0 : read_little(motion.at, 8);
+        next->serial = serial;
+        if (kind == HONEST) next->honest = number;
+        if (kind == STOP && next[-1].stage == TRAINING) next->ending = STOPPED;
+        if (kind == BACK && number <= commons.r && !commons.round[number].is_void && number < next->back)
+            next->back = number;
+        if (kind == REPLACE) replace_steward(&commons.stewards, motion.at, motion.at + 32);
+        return;
+    }
+}
+
+/* 14 */
+static void remove_old(const struct public_round *next)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < commons.cases; i++) {
+        struct open_case *open = commons.open + i;
+        memset(open->kept, 0, sizeof open->kept);
+        if (open->is_challenge || open->round + 4 > commons.r) commons.open[kept++] = *open;
+    }
+    commons.cases = kept, kept = 0;
+    for (size_t i = 0; i < commons.claims; i++) {
+        struct guest_claim claim = commons.claim[i];
+        struct open_case *open = find_case(claim.round, claim.unit);
+        int is_old = claim.round + 4 <= commons.r;
+        if (claim.kind == REMOVED || (claim.kind == SEALED && (is_old || claim.round >= next->back))) continue;
+        if (!is_old || (open && open->kept[claim.kind]++ < 16)) commons.claim[kept++] = claim;
+    }
+    commons.claims = kept;
+}
+
+static int compare_blocks(const void *a, const void *b)
+{
+    return order_of(((const struct guest *)a)->block, ((const struct guest *)b)->block);
+}
+
+static int compare_ranks(const void *a, const void *b)
+{
+    return memcmp(((const struct entry *)a)->rank, ((const struct entry *)b)->rank, 32);
+}
+
+/* 15 to 17. A block has four places, and an excluded guest takes them all. */
+static void give_places(struct public_round *next)
+{
+    uint64_t *taken = allocate(commons.guests * sizeof *taken);
+    sort(commons.guest, commons.guests, sizeof *commons.guest, compare_blocks);
+    for (size_t i = 0; i < commons.guests; i++) {
+        struct guest *guest = commons.guest + i;
+        if (guest->standing == COUNTED ? next[-1].units && commons.r >= guest->punctual + 3
+                                       : next->time - guest->excluded >= 86400000)
+            guest->standing = ON_TRIAL;
+        guest->neighbours = i && guest[-1].block == guest->block ? guest[-1].neighbours : i;
+        taken[guest->neighbours] += guest->standing == EXCLUDED ? 4 : guest->standing == COUNTED;
+        next->guests += guest->standing == COUNTED;
+    }
+    sort(commons.guest, commons.guests, sizeof *commons.guest, compare_ids);
+    for (size_t i = 0; i < commons.entries; i++) {
+        uint8_t bytes[64];
+        memcpy(bytes, commons.seals_hash, 32);
+        memcpy(bytes + 32, commons.entry[i].id, 32);
+        blake(commons.entry[i].rank, bytes, 64);
+    }
+    sort(commons.entry, commons.entries, sizeof *commons.entry, compare_ranks);
+    for (size_t i = 0; i < commons.entries; i++) {
+        struct guest *guest = find_guest(commons.entry[i].id);
+        if (!commons.entry[i].is_open) continue;
+        if (commons.entry[i].is_trial && guest->standing == ON_TRIAL && guest->outcome == CONFIRMED) {
+            if (next->guests < 4096 && taken[guest->neighbours] < 4)
+                guest->standing = COUNTED, next->guests++, taken[guest->neighbours]++;
+            else
+                guest->outcome = NO_PLACE;
+        }
+        next->delivered += guest->standing == COUNTED;
+    }
+    free(taken);
+}
+
+static int compare_worth(const void *a, const void *b)
+{
+    static const int rank[] = {[COUNTED] = 0, [EXCLUDED] = 1, [ON_TRIAL] = 2};
+    const struct guest *first = a, *second = b;
+    if (first->standing != second->standing) return rank[first->standing] - rank[second->standing];
+    return first->punctual != second->punctual ? order_of(second->punctual, first->punctual) : compare_ids(a, b);
+}
+
+/* 18 */
+static void forget_guests(void)
+{
+    if (commons.guests <= 16384) return;
+    sort(commons.guest, commons.guests, sizeof *commons.guest, compare_worth);
+    sort(commons.guest, commons.guests = 16384, sizeof *commons.guest, compare_ids);
+}
+
+/* 19 and 20, but for the hashes of a new model */
+static void plan_round(struct public_round *next)
+{
+    size_t challenges = 0, unsettled = commons.cases;
+    next->below = commons.r;
+    if (next->back != NONE) {
+        struct public_round *target = commons.round + next->back;
+        next->model = target->model, next->trained = target->trained, next->units_trained = target->units_trained;
+        target->is_target = 1;
+        for (; next->below != NONE && next->below >= next->back; next->below = commons.round[next->below].below)
+            commons.round[next->below].is_void = 1;
+        if (next->wrong >= next->back) next->wrong = NONE;
+        if (next->ending == DIVERGED) next->ending = COMPLETE;
+    } else if (next->counted) {
+        next->trained++, next->units_trained += (uint64_t)count_slots(next->counted);
+    }
+    for (size_t i = 0; i < commons.cases; i++) challenges += (size_t)commons.open[i].is_challenge;
+    for (size_t i = 0; i < commons.claims; i++) unsettled += commons.claim[i].kind == SEALED;
+    if (next->ending != COMPLETE || next->trained >= run.rounds) {
+        next->stage = unsettled ? SETTLING : FINISHED;
+        return;
+    }
+    uint64_t units = (next->delivered < next->honest ? next->delivered : next->honest) / commons.copies;
+    next->units = !units || next->back != NONE || challenges >= 64 ? 1 : units < UNITS ? (int)units : UNITS;
+}
+
+/* Derives the next manifest from the entries and the cut's reports, and begins its round. */
+static void close_public_round(void)
+{
+    uint8_t verdicts[STEWARDS * VERDICTS][VERDICT], first_unit[VERDICT] = {0};
+    uint64_t times[STEWARDS];
+    commons.round = grow(commons.round, (size_t)commons.r + 1, sizeof *commons.round);
+    struct public_round *last = commons.round + commons.r, *next = last + 1;
+    *next = (struct public_round){.serial = last->serial, .honest = last->honest, .wrong = last->wrong, .back = NONE,
+                                  .trained = last->trained, .units_trained = last->units_trained,
+                                  .ending = last->ending, .model = last->model};
+    for (int i = 0; i < commons.quorum; i++) times[i] = commons.report[i].time;
+    sort(times, (size_t)commons.quorum, sizeof *times, compare_numbers);
+    next->time = times[commons.quorum / 2] > last->time ? times[commons.quorum / 2] : last->time; /* 4 */
+    add_trials();
+    size_t count = find_verdicts(verdicts);
+    write_little(first_unit, commons.r, 8);
+    const uint8_t *own = find(first_unit, verdicts, count, VERDICT, compare_verdicts);
+    count_units(next, own && last->units ? own + 9 : 0);
+    judge_entries(next);
+    judge_late_openings();
+    commons.verdict_count = 0;
+    for (size_t i = 0; i < count && commons.verdict_count < VERDICTS; i++)
+        if (read_little(verdicts[i], 8) < commons.r) apply_verdict(next, verdicts[i]);
+    apply_motion(next);
+    remove_old(next);
+    give_places(next);
+    forget_guests();
+    plan_round(next);
+    commons.entries = 0, commons.r++;
+}
+
+/* -- Manifests -- */
+
+static void state_root(uint8_t root_hash[32])
+{
+    struct text state = {0, 0, 0};
+    add_number(&state, 1, 1);
+    add_number(&state, commons.guests, 4), add_number(&state, commons.claims, 4), add_number(&state, commons.cases, 4);
+    for (size_t i = 0; i < commons.guests; i++) {
+        const struct guest *guest = commons.guest + i;
+        text_add(&state, guest->id, 32), add_number(&state, guest->block, 8), add_name(&state, guest->name);
+        add_number(&state, (uint64_t)guest->standing, 1), add_number(&state, (uint64_t)guest->outcome, 1);
+        add_number(&state, guest->noted, 8), add_number(&state, guest->punctual, 8);
+        add_number(&state, guest->excluded, 8), add_number(&state, guest->credit, 8);
+    }
+    for (size_t i = 0; i < commons.claims; i++) {
+        const struct guest_claim *claim = commons.claim + i;
+        text_add(&state, claim->id, 32), add_number(&state, claim->round, 8);
+        add_number(&state, (uint64_t)claim->kind, 1);
+        if (claim->kind == SEALED) {
+            text_add(&state, claim->commitment, 32);
+            continue;
+        }
+        add_number(&state, (uint64_t)claim->unit, 1), text_add(&state, claim->result, RESULT);
+        add_number(&state, claim->credit, 8);
+    }
+    for (size_t i = 0; i < commons.cases; i++) {
+        add_number(&state, commons.open[i].round, 8), add_number(&state, (uint64_t)commons.open[i].unit, 1);
+        add_number(&state, (uint64_t)commons.open[i].is_challenge, 1);
+    }
+    part_hash((const uint8_t *)state.at, state.size, root_hash);
+    free(state.at);
+}
+
+static void expect_bytes(struct bytes *from, const void *bytes, size_t size, const char *field)
+{
+    if (size && memcmp(take(from, size), bytes, size)) wrong("the rules give another manifest, in its %s", field);
+}
+
+static void expect_number(struct bytes *from, uint64_t number, int size, const char *field)
+{
+    uint8_t bytes[8];
+    write_little(bytes, number, size);
+    expect_bytes(from, bytes, (size_t)size, field);
+}
+
+/* A manifest has to say what the rules gave. Only a step, its model and the held-out loss are new to us. */
+static void check_public_manifest(struct bytes from)
+{
+    static const uint8_t zeros[32];
+    struct public_round *derived = commons.round + commons.r;
+    int has_step = derived->counted && derived->back == NONE;
+    uint8_t state[32] = {0};
+    blake(derived->hash, from.at, from.left);
+    if (take_number(&from, 1) != 1) unable("its version isn't 1");
+    expect_number(&from, 0, 1, "kind");
+    expect_bytes(&from, run.id, 32, "run");
+    expect_number(&from, commons.r, 8, "round");
+    expect_bytes(&from, commons.r ? derived[-1].hash : zeros, 32, "previous manifest");
+    expect_number(&from, derived->time, 8, "time");
+    expect_number(&from, (uint64_t)derived->stage, 1, "stage");
+    expect_number(&from, (uint64_t)derived->ending, 1, "ending");
+    expect_number(&from, (uint64_t)commons.stewards.count, 1, "stewards");
+    expect_bytes(&from, commons.stewards.id, 32 * (size_t)commons.stewards.count, "stewards");
+    check_roster();
+    expect_number(&from, derived->serial, 8, "last motion");
+    expect_number(&from, derived->honest, 4, "honest guests");
+    expect_number(&from, derived->delivered, 4, "delivered results");
+    expect_number(&from, derived->guests, 4, "counted guests");
+    expect_number(&from, commons.cases, 4, "open cases");
+    expect_number(&from, (uint64_t)derived->units, 1, "units");
+    expect_number(&from, derived->wrong, 8, "wrong round");
+    expect_number(&from, derived->back, 8, "round to go back to");
+    expect_number(&from, derived->counted, 8, "counted units");
+    expect_number(&from, derived->disputed, 8, "disputed units");
+    expect_bytes(&from, derived->results, RESULT * (size_t)count_slots(derived->counted), "results");
+    expect_number(&from, (uint64_t)commons.verdict_count, 1, "verdicts");
+    expect_bytes(&from, commons.verdict, VERDICT * (size_t)commons.verdict_count, "verdicts");
+    take_hash(&from, derived->step);
+    if (is_zero(derived->step) == has_step) wrong("the rules give another manifest, in its step");
+    expect_number(&from, derived->trained, 4, "trained rounds");
+    expect_number(&from, derived->units_trained, 8, "trained units");
+
+    uint8_t *named = allocate(64 + run.exponents.left);
+    memcpy(named, take(&from, 64), 64);
+    expect_number(&from, run.exponents.left, 4, "tensors");
+    memcpy(named + 64, take(&from, run.exponents.left), run.exponents.left);
+    if (!has_step && memcmp(named, derived->model, 64 + run.exponents.left))
+        wrong("the rules give another manifest, in its model");
+    derived->model = named;
+    if (!has_step) expect_number(&from, 0, 8, "held-out loss");
+    double held_out = has_step ? take_double(&from) : 0;
+    if (held_out < 0) wrong("its held-out loss is negative");
+    if (held_out > 0 || derived->back != NONE) now.held_out = held_out, now.measured = held_out > 0 ? commons.r : 0;
+    if (commons.r) state_root(state);
+    expect_bytes(&from, state, 32, "state of the guests");
+    take_end(&from);
+    name_object(derived->step);
+}
+
+/* The next entry, if the last manifest's stewards have certified it. Their certificates lie in tiles, like entries. */
+static struct bytes next_decision(const struct roster *stewards)
+{
+    uint64_t height = history.next, width = history.size - height / 256 * 256;
+    const char *name = tile_name("certificates", height / 256, width < 256 ? (int)width : 256);
+    struct voters voters = {{{0}}, stewards->count, 1};
+    if (height % 256 == 0) commons.tile = (commons.certificates = file_read(name, 1 << 20)).at;
+    at("%s", name);
+    struct bytes certificate = take_slice(&commons.certificates);
+    if (!height && certificate.left) wrong("it has a certificate for the description");
+    if (height % 256 == 255 || height + 1 == history.size) take_end(&commons.certificates);
+    struct bytes entry = next_entry();
+    memcpy(voters.id, stewards->id, sizeof stewards->id);
+    if (height) check_certificate(certificate, &voters, run.id, height, entry);
+    if (height % 256 == 255) free((void *)commons.tile);
+    return entry;
+}
+
+static void check_public_decisions(void)
+{
+    at("checkpoint");
+    if (history.size % 4 != 2) wrong("the log doesn't end with a manifest");
+    read_public_description(next_decision(&commons.stewards));
+    check_public_manifest(next_decision(&commons.stewards));
+    while (history.next < history.size) {
+        const struct roster voters = commons.stewards;
+        for (int phase = SEALS; phase <= CUT; phase++) {
+            struct bytes value = next_decision(&voters);
+            read_reports(value, phase);
+            for (int i = 0; i < commons.quorum && phase != CUT; i++) {
+                struct bytes list = read_object(commons.report[i].list, 3 << 20);
+                phase == SEALS ? read_seals(list, i) : read_openings(list);
+                free((void *)list.at);
+            }
+            at("height %llu", (unsigned long long)history.next - 1);
+            if (phase != SEALS) continue;
+            blake(commons.seals_hash, value.at, value.left);
+            check_seals();
+            make_entries();
+        }
+        close_public_round();
+        check_public_manifest(next_decision(&voters));
+    }
+    check_root();
+}
+
+/* -- Steps: from the first model to the last -- */
+
+/* The model of the manifest that we have reached */
+static struct {
+    size_t *size, count; /* of each tensor; of all */
+    float *numbers;      /* the parameters without gaps, then their momentum */
+    float rate, momentum;
+} outer;
+
+static void vector_hash(const float *numbers, uint8_t root_hash[32])
+{
+    uint8_t(*hashes)[32] = allocate(32 * run.exponents.left);
+    for (size_t i = 0; i < run.exponents.left; numbers += outer.size[i++]) {
+        uint8_t *bytes = allocate(4 * outer.size[i]);
+        for (size_t j = 0; j < outer.size[i]; j++) write_little(bytes + 4 * j, (uint32_t)bits_of(numbers[j]), 4);
+        part_hash(bytes, 4 * outer.size[i], hashes[i]);
+        free(bytes);
+    }
+    tree_root(hashes, run.exponents.left, 0, root_hash);
+    free(hashes);
+}
+
+static int is_model(const uint8_t *named)
+{
+    uint8_t hashes[64];
+    vector_hash(outer.numbers, hashes);
+    outer.momentum > 0 ? vector_hash(outer.numbers + outer.count, hashes + 32) : blake(hashes + 32, 0, 0);
+    return !memcmp(hashes, named, 64);
+}
+
+static float *copy_model(void)
+{
+    return memcpy(allocate(2 * outer.count * sizeof(float)), outer.numbers, 2 * outer.count * sizeof(float));
+}
+
+static void load_first_model(void)
+{
+    float *next = outer.numbers = allocate(2 * object_size(run.params));
+    outer.size = allocate(run.exponents.left * sizeof *outer.size);
+    for (size_t i = 0; i < run.exponents.left; outer.count += outer.size[i++]) {
+        struct bytes all = read_part(run.params, (int)i), numbers = all;
+        for (outer.size[i] = all.left / 4; numbers.left;) *next++ = take_float(&numbers);
+        free((void *)all.at);
+    }
+    at("the run's description");
+    take(&settings.outer, 4);
+    outer.rate = take_float(&settings.outer), outer.momentum = take_float(&settings.outer);
+    if (!is_model(commons.round->model)) wrong("its first model has other tensors, or a momentum");
+}
+
+/* Applies the step of `next` to the model before it, and compares the exponents that follow. */
+static void apply_step(struct bytes step, const struct public_round *next)
+{
+    const struct public_round *last = next - 1;
+    int units = count_slots(next->counted), limit = (1 << (settings.bits - 1)) - 1;
+    float warm = (float)(((double)last->trained + 1) / ((double)last->trained + 7));
+    float momentum = outer.momentum < warm ? outer.momentum : warm, *number = outer.numbers;
+    if (take_number(&step, 1) != 1) unable("its version isn't 1");
+    if (take_number(&step, 1) != (uint64_t)units || take_number(&step, 4) != run.exponents.left)
+        wrong("it is a step of other units or tensors");
+    const uint8_t *scales = take(&step, 2 * run.exponents.left);
+    for (size_t i = 0; i < run.exponents.left; i++) {
+        int shift = scales[2 * i], peak = scales[2 * i + 1], exponent = (int8_t)last->model[64 + i], change = -7;
+        const int8_t *element = (const int8_t *)take(&step, outer.size[i]);
+        double unit = (double)float_of((uint32_t)(127 + exponent) << 23);
+        if (shift > 6 || peak > limit) wrong("a tensor's scale in it is out of range");
+        for (size_t j = 0; j < outer.size[i]; j++, number++) {
+            int sum = element[j] * (1 << shift);
+            if (element[j] == -128 || abs(sum) > units * limit + (1 << shift) / 2) wrong("it has an impossible sum");
+            float mean = (float)((double)sum / (double)(units + 1) * unit), way = mean;
+            if (momentum > 0) {
+                number[outer.count] = fuse(momentum, number[outer.count], mean);
+                way = fuse(momentum, number[outer.count], mean);
+            }
+            *number = fuse(-outer.rate, way, *number);
+        }
+        while (2 * peak << 7 > limit << (change + 7)) change++;
+        exponent += peak ? change : -1;
+        if ((int8_t)next->model[64 + i] != (exponent < -60 ? -60 : exponent > 20 ? 20 : exponent))
+            wrong("it gives tensor %zu another scale than its manifest does", i);
+    }
+    take_end(&step);
+}
+
+/* Checks each manifest's model, and returns the one that the round `wanted` starts from, or 0. */
+static float *check_steps(uint64_t wanted)
+{
+    float *kept = 0;
+    int copies = 0;
+    load_first_model();
+    for (uint64_t r = 0; r < commons.r; r++) {
+        struct public_round *next = commons.round + r + 1;
+        if (r == wanted) kept = copy_model();
+        at("round %llu", (unsigned long long)r + 1);
+        copies += commons.round[r].is_target;
+        if (copies > 64) unable("the run goes back to more models than this program keeps at a time");
+        if (commons.round[r].is_target) commons.round[r].saved = copy_model();
+        if (next->back != NONE) { /* the target is void now, so nothing goes back to it again */
+            free(outer.numbers), copies--;
+            outer.numbers = commons.round[next->back].saved;
+        } else if (next->counted) {
+            struct bytes step = read_object(next->step, 6 + 2 * run.exponents.left + outer.count);
+            at("the step of round %llu", (unsigned long long)r + 1);
+            apply_step(step, next);
+            free((void *)step.at);
+            if (!is_model(next->model)) wrong("it leads to another model than its manifest names");
+        }
+    }
+    char name[65];
+    check_object("latest", strcpy(name, hex(commons.round[commons.r].model, 32)));
+    return kept;
+}
+
+/* -- Units, computed again -- */
+
+/* Compares a step with the one that these sums of its units give. `peaks` has each tensor's largest magnitudes. */
+static void check_sum(const struct public_round *next, const int16_t *sums, uint64_t (*peaks)[UNITS])
+{
+    size_t tensors = run.exponents.left, units = (size_t)count_slots(next->counted);
+    uint8_t *step = allocate(6 + 2 * tensors + outer.count), *element = step + 6 + 2 * tensors, root_hash[32];
+    step[0] = 1, step[1] = (uint8_t)units;
+    write_little(step + 2, tensors, 4);
+    for (size_t i = 0; i < tensors; i++) {
+        const int16_t *sum = sums + trained.tensor[i].at;
+        int shift = 0;
+        for (size_t j = 0; j < outer.size[i]; j++)
+            while (abs(sum[j]) > 127 << shift) shift++;
+        for (size_t j = 0; j < outer.size[i]; j++)
+            *element++ = (uint8_t)(int)nearest((float)sum[j] / (float)(1 << shift));
+        sort(peaks[i], units, sizeof **peaks, compare_numbers);
+        step[6 + 2 * i] = (uint8_t)shift, step[7 + 2 * i] = (uint8_t)peaks[i][units / 2];
+    }
+    part_hash(step, (size_t)(element - step), root_hash);
+    at("the step of round %llu", (unsigned long long)part.from.round + 1);
+    if (memcmp(root_hash, next->step, 32)) wrong("it isn't the sum of its units");
+    printf("The round's step is the sum of its units.\n");
+    free(step);
+}
+
+/* Trains a unit from the parameters `start`. Returns its update, or 0 if it was counted with another result. */
+static int8_t *replay_unit(uint64_t r, int unit, const float *start)
+{
+    uint64_t steps = (uint64_t)settings.steps, bits;
+    struct steps clock = {commons.round[r].trained * steps, run.rounds * steps, steps, run.ramp};
+    uint8_t result[RESULT], (*hashes)[32] = allocate(32 * run.exponents.left);
+    for (int i = 0; i < trained.tensors; start += outer.size[i++]) {
+        const struct tensor *tensor = trained.tensor + i;
+        if (outer.size[i] != (size_t)tensor->rows * (size_t)tensor->columns) wrong("its parameters aren't its model's");
+        memcpy(trained.now + tensor->at, start, outer.size[i] * sizeof *start);
+    }
+    memcpy(trained.before, trained.now, trained.size * sizeof *trained.now);
+    memcpy(part.from.bytes, commons.round[r].model + 64, run.exponents.left);
+    part.from.round = r, part.commit.slot = unit;
+    double loss = train_part(unit ? "the guests" : "the stewards", clock, steps, model.batch, result);
+    int8_t *update = make_update(hashes);
+    tree_root(hashes, run.exponents.left, 0, result);
+    free(hashes);
+    memcpy(&bits, &loss, 8);
+    write_little(result + 32, bits, 8);
+    if (!contradicts(r, unit, result)) {
+        printf("The same bits: its update has the hash %s.\n", hex(result, 8));
+        return update;
+    }
+    free(update);
+    return 0;
+}
+
+static void replay_units(uint64_t r, uint64_t units, const float *start)
+{
+    const struct public_round *next = commons.round + r + 1;
+    struct bytes base = {0, 0};
+    int right = 0;
+    at("round %llu", (unsigned long long)r + 1);
+    check_replayable("a guest");
+    if (run.has_base && model.rank) base = read_part(run.base, 0);
+    at("the run's description");
+    build_model(base, outer.count);
+    start_work(model.batch);
+    load_text(model.batch);
+    int16_t *sums = allocate(trained.size * sizeof *sums);
+    uint64_t(*peaks)[UNITS] = allocate(run.exponents.left * sizeof *peaks);
+    for (int unit = 0; unit < UNITS; unit++) {
+        if (!(units >> unit & 1)) continue;
+        int8_t *update = replay_unit(r, unit, start);
+        if (!update && !commons.round[r].is_void) wrong("the counted result isn't what this work gives");
+        if (!update) {
+            printf("Other bits: the counted result was wrong. The round is void, so the model doesn't hold it.\n");
+            continue;
+        }
+        for (int i = 0; i < trained.tensors; i++)
+            for (size_t j = trained.tensor[i].at; j < trained.tensor[i].at + outer.size[i]; j++) {
+                sums[j] = (int16_t)(sums[j] + update[j]);
+                if ((uint64_t)abs(update[j]) > peaks[i][right]) peaks[i][right] = (uint64_t)abs(update[j]);
+            }
+        free(update);
+        right++;
+    }
+    if (right == count_slots(next->counted) && next->back == NONE) check_sum(next, sums, peaks);
+}
+
+/* -- What it says -- */
+
+static int compare_payments(const void *a, const void *b)
+{
+    const struct payment *first = a, *second = b;
+    return compare_ids(a, b) ? compare_ids(a, b) : order_of(first->round, second->round);
+}
+
+static void tell_credit(void)
+{
+    struct payment *all = commons.payment;
+    size_t count = 0;
+    for (size_t i = 0; i < commons.payments; i++)
+        if (i >= commons.round[all[i].round].cancelled[all[i].unit]) all[count++] = all[i];
+    sort(all, count, sizeof *all, compare_payments);
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        uint64_t credit = 0;
+        for (; end < count && !compare_ids(all + first, all + end); end++) credit += all[end].amount;
+        printf("  %-15s (%s) trained in %s (%llu to %llu), and has credit for %s.\n", all[end - 1].name,
+               hex(all[first].id, 4), plural(end - first, "round"), (unsigned long long)all[first].round + 1,
+               (unsigned long long)all[end - 1].round + 1, plural(credit, "token"));
+    }
+}
+
+static void tell_public_story(void)
+{
+    static const char *const ends[] = {"is done", "was stopped", "diverged"};
+    const struct public_round *last = commons.round + commons.r;
+    const struct person *maker = find_person(run.maker);
+    struct bytes model_field = run.model;
+    uint64_t void_rounds = 0;
+    take(&model_field, 1);
+    printf("\nProven, by signatures:\n");
+    printf("  %s of the public mesh %s (%s) started the run %s (%s) on %s.\n", maker ? maker->name : hex(run.maker, 4),
+           mesh.name, hex(mesh.id, 4), run.name.left ? plain(run.name) : "without a name", hex(run.id, 4),
+           date(run.made));
+    printf("  It teaches the model %s on the text with the hash %s.\n  Its stewards are",
+           plain(take_slice(&model_field)), hex(run.dataset, 8));
+    for (int i = 0; i < commons.stewards.count; i++)
+        printf(" %s (%s)%s", find_person(commons.stewards.id[i])->name, hex(commons.stewards.id[i], 4),
+               i + 1 < commons.stewards.count ? "," : ".\n");
+    tell_credit();
+    for (uint64_t r = 0; r < commons.r; r++) void_rounds += (uint64_t)commons.round[r].is_void;
+    printf("  A quorum agreed on each of %s, and each manifest follows from the reports.\n",
+           plural(history.size - 1, "decision"));
+    printf("  Of %s, %llu became void, and the model has trained %llu of %llu. ", plural(commons.r, "round"),
+           (unsigned long long)void_rounds, (unsigned long long)last->trained, (unsigned long long)run.rounds);
+    printf("The run %s%s.\n", last->stage == TRAINING ? "goes on" : ends[last->ending],
+           last->stage == SETTLING ? ", but its last rounds can still become void" : "");
+    printf("  The parameters have the hash %s.%s\n", hex(last->model, 8),
+           commons.has_objects ? " The steps lead to them, and the file `latest` holds them." : "");
+    tell_claims();
+    printf("  Guests choose their own names, and only the stewards saw their addresses.\n");
+    if (is_listed("model.gguf")) printf("  That model.gguf holds these parameters: 'mycel record verify' checks it.\n");
+}
+
+/* The round to replay, from 0: the wanted one, or the newest that the model holds. NONE: it counted no such unit. */
+static uint64_t choose_units(uint64_t *units)
+{
+    uint64_t r = wanted_round ? wanted_round - 1 : commons.round[commons.r].below;
+    while (!wanted_round && r != NONE && !commons.round[r + 1].counted) r = commons.round[r].below;
+    *units = r < commons.r ? commons.round[r + 1].counted : 0;
+    while (!wanted_round && *units & (*units - 1)) *units &= *units - 1;
+    if (wanted_round && !wants_whole_round) *units &= wanted_slot < UNITS ? (uint64_t)1 << wanted_slot : 0;
+    return *units ? r : NONE;
+}
+
+static void check_public_run(void)
+{
+    read_stewards();
+    check_public_decisions();
+    commons.has_objects = find_object(run.params) || is_listed("latest") || is_listed("model.gguf");
+    if (commons.has_objects) need_object(run.params), need_object(run.dataset);
+    if (commons.has_objects && run.has_base) need_object(run.base);
+    check_objects();
+    uint64_t units, r = choose_units(&units), wrong_round = commons.round[commons.r].wrong;
+    FILE *exported = file_find("model.gguf");
+    if (exported) fclose(exported);
+    if (exported && !is_listed("model.gguf") && wrong_round == NONE) at("model.gguf"), wrong("it isn't listed");
+    const float *start = commons.has_objects ? check_steps(r) : 0;
+    tell_public_story();
+    if (start && (wanted_round || wrong_round == NONE)) replay_units(r, units, start);
+    at("the model");
+    if (wrong_round != NONE) wrong("it holds wrong work from round %llu on", (unsigned long long)wrong_round + 1);
+    at("any work");
+    if (!commons.has_objects)
+        unable("the record has no parameters to start from; it may be exported with --no-objects");
+    if (!start) unable(wanted_round ? "the run counted no such unit" : "the model holds no unit yet");
+}
+
+/* ---- 17  The program ------------------------------------------------------------------------------------------------
+ *
+ * It first checks its own arithmetic. The charter's version then says which kind of record it reads.
+ */
 
 /* Does the compiler keep the rules of arithmetic? `volatile` hides the numbers from it until the program runs. */
 static void check_compiler(void)
@@ -5037,7 +6537,10 @@ int main(int count, char **words)
         check_receipt(words[1], words[2]);
         return EXIT_WHOLE;
     }
-    if (count == 3 && (sscanf(words[2], "%llu/%llu%c", &wanted_round, &wanted_slot, &more) != 2 || !wanted_round))
+    if (count > 1) record = words[1], is_public = has_public_charter();
+    if (count == 3 && is_public && sscanf(words[2], "%llu%c", &wanted_round, &more) == 1 && wanted_round)
+        wants_whole_round = 1;
+    else if (count == 3 && (sscanf(words[2], "%llu/%llu%c", &wanted_round, &wanted_slot, &more) != 2 || !wanted_round))
         count = 0;
     if (count < 2 || count > 3) {
         fprintf(stderr,
@@ -5045,11 +6548,15 @@ int main(int count, char **words)
                 "       audit RECEIPT.json [REQUEST.json]\n\n"
                 "Checks a record that 'mycel record export' wrote, then computes a trainer's part of a round again:\n"
                 "the newest that can be, or that of ROUND and SLOT. Each witness must have cosigned the record.\n"
+                "In a public run SLOT is a unit, and ROUND alone computes all its units and their step again.\n"
                 "Or checks who signed the receipt of an answer.\n");
         return EXIT_UNABLE;
     }
-    record = words[1];
     check_files();
+    if (is_public) {
+        check_public_run();
+        return EXIT_WHOLE;
+    }
     read_charter();
     read_people();
     read_checkpoint();

@@ -2,7 +2,8 @@
  * behaviour.
  *
  *     clang -g -O1 -fsanitize=fuzzer,address,undefined -fno-sanitize-recover llm/audit/fuzz.c -o fuzz
- *     ./fuzz -max_total_time=60
+ *     python3 tests/audit_public.py --fuzz 0 --seeds corpus
+ *     ./fuzz -max_total_time=60 corpus
  *
  * Hashes and signatures keep random bytes out of most of the program. So the first byte picks one of its readers, and
  * the rest is what that reads. Files are pieces of the input, `exit` comes back here, and all memory is given back.
@@ -96,6 +97,8 @@ static void forget(void)
         memset(&file, 0, sizeof file);
     memset(&head, 0, sizeof head), proposals = 0, proposal_count = 0, people = 0, objects = 0,
                                    person_count = object_count = 0, layers = 0;
+    memset(&commons, 0, sizeof commons), memset(&outer, 0, sizeof outer);
+    sums = 0, sum_count = 0, is_public = 0;
 }
 
 /* A mesh of two members, so that manifests and commits find somebody */
@@ -126,10 +129,62 @@ static void describe(struct bytes entry)
     uint8_t id[32];
     blake(id, entry.at, entry.left - 64);
     sprintf(history.name, "mycel/%s", hex(id, 32));
-    jmp_buf outer;
-    memcpy(&outer, &back, sizeof back);
+    jmp_buf before;
+    memcpy(&before, &back, sizeof back);
     if (!setjmp(back)) read_description(entry);
-    memcpy(&back, &outer, sizeof back);
+    memcpy(&back, &before, sizeof back);
+}
+
+/* A public run without its signatures: its id, its training, its stewards, and then for each round its lists of seals,
+ * its lists of openings, its cut's reports and a manifest. An empty manifest isn't compared, so that the rules go on
+ * after a changed report. */
+static void play_public_run(struct bytes from)
+{
+    take_hash(&from, run.id);
+    read_training(take_slice(&from));
+    commons.roster[commons.rosters++] = commons.stewards = take_roster(&from);
+    commons.quorum = 1 + 2 * commons.stewards.count / 3, commons.enough = 1 + (commons.stewards.count - 1) / 3;
+    commons.copies = 1 + take_number(&from, 1), commons.tokens = 1000;
+    begin_public_run(take_number(&from, 1));
+    while (from.left) {
+        for (int i = 0; i < commons.quorum; i++) read_seals(take_slice(&from), i);
+        sort(commons.entry, commons.entries, sizeof *commons.entry, compare_seals);
+        make_entries();
+        for (int i = 0; i < commons.quorum; i++) read_openings(take_slice(&from));
+        for (int i = 0; i < commons.quorum; i++) commons.report[i] = read_report(take_slice(&from), CUT);
+        close_public_round();
+        state_root(commons.seals_hash);
+        struct bytes manifest = take_slice(&from);
+        if (manifest.left) check_public_manifest(manifest);
+    }
+    tell_credit();
+}
+
+/* A step of two units for two tensors of 3 and 5 numbers */
+static void take_public_step(struct bytes step)
+{
+    static const uint8_t named[64 + 2] = {[64] = (uint8_t)-60, 20};
+    static size_t sizes[] = {3, 5};
+    static float numbers[2 * 8];
+    const struct public_round rounds[] = {{.model = named}, {.model = named, .counted = 3}};
+    outer.size = sizes, outer.count = 8, outer.numbers = numbers, outer.rate = outer.momentum = 0.5f;
+    run.exponents.left = 2, settings.bits = 8;
+    apply_step(step, rounds + 1);
+}
+
+static void read_public(int kind, struct bytes input)
+{
+    is_public = 1;
+    switch (kind) {
+    case 0: play_public_run(input); break;
+    case 1: check_files(); break;
+    case 2: read_public_charter(); break;
+    case 3: commons.rosters = 1, mesh.name = "m", read_replacement(input); break;
+    case 4: read_public_description(input); break;
+    case 5: read_certificate(input, 0); break;
+    case 6: commons.quorum = 3, read_reports(input, SEALS); break;
+    default: take_public_step(input);
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -146,14 +201,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     contents = copy, content_size = size - 1;
     if (!curve.d.limb[0]) curve_start();
     forget();
-    if (!setjmp(back)) {
+    if (kind >= 128) {
+        if (!setjmp(back)) read_public(kind % 8, input);
+    } else if (!setjmp(back)) {
         add_people();
         switch (kind % 16) {
         case 0: check_files(); break;
         case 1: read_charter(); break;
         case 2: person_count = 0, read_people(); break;
         case 3: read_checkpoint(); break;
-        case 4: check_object(zeros); break;
+        case 4: check_object("object", zeros); break;
         case 5: check_receipt("receipt", 0); break;
         case 6: write_value(&(struct text){0, 0, 0}, &input, 0); break;
         case 7: read_certificate(input, 0); break;

@@ -1,0 +1,177 @@
+"""The stranger's check (llm/audit/audit.c) agrees with mycel on the records of public runs.
+
+    python3 tests/audit_public.py --mycel zig-out/bin/mycel [--histories 40] [--seed 1] [--crowd] [--cc 'clang -O2']
+
+It checks the stored record bench/records/public, whole and changed. Then it invents histories, in which guests cheat
+and are late and stewards disagree. The rules in audit.c make their manifests, and mycel has to accept these: two
+programs that share no line come to the same bytes. Both have to refuse a manifest that the stewards changed together.
+At last the histories seed the fuzzer llm/audit/fuzz.c, which needs clang.
+"""
+
+import argparse
+import ctypes
+import hashlib
+import json
+import os
+import random
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+from audit import SOURCE, flip, run
+from audit_history import RULES, History, write_sums
+
+STORED = SOURCE.parents[2] / "bench" / "records" / "public"
+
+
+class Checkers:
+    """Both programs."""
+
+    def __init__(self, audit: Path, mycel: Path) -> None:
+        self.audit, self.mycel = audit, mycel
+
+    def refuse(self, record: Path, words: str = "") -> None:
+        """Both call the record wrong, and audit says these words."""
+        run(self.mycel, "record", "verify", record, expect=6)
+        said = run(self.audit, record, expect=6)
+        if words not in said:
+            sys.exit(f"audit doesn't say '{words}':\n{said}")
+
+
+def check_stored(both: Checkers) -> None:
+    """Each counted unit and each step comes out again, but for the units that the stewards have overturned."""
+    run(both.mycel, "record", "verify", STORED, "all", "--replay")
+    shown = json.loads(run(both.mycel, "record", "show", STORED, "--json"))
+    said = run(both.audit, STORED)
+    if "The same bits" not in said or shown["params"][:16] not in said:
+        sys.exit(f"audit computed nothing again, or names another model than {shown['params']}:\n{said}")
+    for past in shown["history"]:
+        overturned = [
+            one for one in shown["verdicts"] if (one["round"], one["finding"]) == (past["round"], "overturned")
+        ]
+        said = run(both.audit, STORED, str(past["round"]), expect=0 if past["counted"] else 2)
+        found = said.count("The same bits"), said.count("Other bits"), "step is the sum" in said or past["void"]
+        if past["counted"] and found != (len(past["counted"]) - len(overturned), len(overturned), True):
+            sys.exit(f"audit on {past}:\n{said}")
+    for part in "0", "999", "1/63", "1/64", "1/":
+        run(both.audit, STORED, part, expect=2)
+
+
+def check_changed(both: Checkers, record: Path) -> None:
+    """Copies with missing, swapped or unlisted files, whose author has written the checksums anew."""
+
+    def changed(change: Callable[[], object]) -> Path:
+        shutil.rmtree(record, ignore_errors=True)
+        shutil.copytree(STORED, record)
+        change()
+        write_sums(record)
+        return record
+
+    def remove(name: str) -> None:
+        (record / name).unlink()
+        (record / f"{name}.index").unlink()
+
+    first = max(
+        (STORED / "objects").glob("?" * 64), key=lambda path: path.stat().st_size == (STORED / "latest").stat().st_size
+    )
+    for path in sorted((STORED / "objects").glob("?" * 64)):
+        both.refuse(changed(lambda name=path.name: remove(f"objects/{name}")), "it is missing")
+    both.refuse(changed(lambda: remove("latest")), "latest")
+    both.refuse(
+        changed(lambda: [shutil.copy(f"{first}{end}", record / f"latest{end}") for end in ("", ".index")]), "latest"
+    )
+    both.refuse(changed(lambda: (record / "council").write_bytes(b"")), "no file of that name")
+
+    sums = changed(lambda: None) / "SHA256SUMS"
+    lines = sums.read_text().splitlines(keepends=True)
+    sums.write_text("".join(line for line in lines if "model.gguf" not in line))
+    both.refuse(record, "model.gguf")
+    (record / "sums").mkdir(exist_ok=True)
+    more = "".join(line for line in lines if "objects/" in line)
+    (record / "sums" / "0").write_text(more)
+    own = f"{hashlib.sha256(more.encode()).hexdigest()}  sums/0\n"
+    sums.write_text(own + "".join(line for line in lines if "objects/" not in line))
+    run(both.mycel, "record", "verify", record)
+    run(both.audit, record)
+    sums.write_text(own + "".join(lines))
+    both.refuse(record, "listed twice")
+    changed(lambda: None)
+
+
+def check_history(both: Checkers, history: History, record: Path) -> None:
+    """Mycel accepts the manifests that audit's rules made. Both refuse one with another byte, and all signatures."""
+    history.write(record)
+    status = 6 if history.holds_wrong_work else 0
+    verified = run(both.mycel, "record", "verify", record, expect=status)
+    shown = subprocess.run(
+        [both.mycel, "record", "show", record, "--json"], capture_output=True, timeout=300, check=False
+    )
+    if not shown.stdout or json.loads(shown.stdout).get("entries") != len(history.entries):
+        sys.exit(f"mycel refuses a history: {verified}")
+    said = run(both.audit, record, expect=status or 2)
+    credit = re.findall(r"has credit for [1-9]", said)
+    if "Proven" not in said or len(credit) != json.loads(shown.stdout)["contributors"]:
+        sys.exit(f"audit and mycel tell different stories:\n{said}\n{shown.stdout.decode()}")
+    history.change_manifest()
+    history.write(record)
+    both.refuse(record, f"height {len(history.entries) - 1}:")
+
+
+def main() -> None:
+    """Checks the stored record, then the histories, then fuzzes."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--mycel", type=Path, default=Path("zig-out/bin/mycel"))
+    parser.add_argument("--flips", type=int, default=40)
+    parser.add_argument("--histories", type=int, default=20)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--crowd", action="store_true", help="add a history with more guests than the state holds")
+    parser.add_argument("--fuzz", type=int, default=3000, help="inputs for the fuzzer; 0: it isn't built")
+    parser.add_argument("--seeds", type=Path, help="keep the fuzzer's seeds in this folder")
+    parser.add_argument("--cc", default=os.environ.get("CC", "cc") + " -O2")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="mycel-audit-") as name:
+        folder = Path(name)
+        both, record, seeds = (
+            Checkers(folder / "audit", options.mycel),
+            folder / "record",
+            options.seeds or folder / "seeds",
+        )
+        run(*options.cc.split(), SOURCE, "-o", both.audit)
+        check_stored(both)
+        check_changed(both, record)
+        chance = random.Random(options.seed)
+        for count in range(options.flips):
+            flip(both.audit, record, chance, hide=count % 2 == 1)
+
+        (folder / "rules.c").write_text(RULES)
+        run(
+            *options.cc.split(),
+            "-w",
+            "-shared",
+            "-fPIC",
+            "-I",
+            SOURCE.parent,
+            folder / "rules.c",
+            "-o",
+            folder / "rules.so",
+        )
+        rules = ctypes.CDLL(str(folder / "rules.so"))
+        seeds.mkdir(exist_ok=True)
+        for seed in range(options.seed, options.seed + options.histories + options.crowd):
+            print(f"history {seed}", flush=True)
+            history = History(rules, STORED, seed, is_crowd=seed == options.seed + options.histories)
+            (seeds / f"public-{seed}").write_bytes(history.fuzzer_seed)
+            check_history(both, history, record)
+        if options.fuzz:
+            sanitizers = "-fsanitize=fuzzer,address,undefined", "-fno-sanitize-recover"
+            run("clang", "-w", *sanitizers, SOURCE.with_name("fuzz.c"), "-o", folder / "fuzz")
+            run(folder / "fuzz", f"-runs={options.fuzz}", f"-seed={options.seed}", f"-artifact_prefix={seeds}/", seeds)
+    print(f"audit agrees with mycel on the stored record, its changed copies and {options.histories} histories")
+
+
+if __name__ == "__main__":
+    main()
