@@ -185,7 +185,7 @@ const struct crowd_scenario crowd_scenarios[] = {
     {"attack", 2, 1000, 3000, 40, PUBLIC_COPIES, .has_faults = true, .has_turnover = true},
     {"thin", 2, 60, 180, 40, 3, .has_faults = true, .has_turnover = true},
     {"formula", 0, 100, 300, 40, 3, .attack = CROWD_COLLUDES},
-    {"bytes", 0, 1000, 0, 12, PUBLIC_COPIES, .has_turnover = true},
+    {"bytes", 0, 1000, 0, 20, PUBLIC_COPIES, .has_turnover = true},
     {"motions", 1, 60, 60, 40, PUBLIC_COPIES, .has_faults = true, .round_began = motions_round, .ended = motions_end},
     {"proof", 2, 24, 80, 30, 2, .attack = CROWD_COLLUDES, .round_began = proof_round, .ended = proof_end},
     {"away", 1, 42, 40, 32, PUBLIC_COPIES, .has_faults = true, .round_began = away_round},

@@ -23,6 +23,7 @@ struct play {
     uint32_t judges;   // stewards that have replayed `judged_unit` of `judged_round`
     uint64_t judged_round;
     uint32_t judged_unit;
+    struct public_motion motion;
     uint64_t takes_ms;
     uint8_t luck;  // changes the hash of the decided seals
 };
@@ -81,6 +82,7 @@ static void fill_reports(struct public_reports *reports, const struct play *p)
     for (uint32_t i = 0; i < QUORUM; i++) {
         struct public_report *r = &reports->items[i];
         r->steward = run.spec.stewards.ids[i];
+        r->motion = p->motion;
         r->held = !p->holders || i < p->holders ? UINT64_MAX : 0;
         r->time_ms = opener->time_ms + (p->takes_ms ? p->takes_ms : 1000);
         if (i < p->judges)
@@ -215,6 +217,19 @@ static void a_seal_can_refute_a_unit_for_exactly_four_rounds(void **state)
     }
 }
 
+static void a_large_run_warms_up_with_the_stewards_unit_alone(void **state)
+{
+    const struct play four = {.acts = {{1, 1}, {2, 1}, {3, 3}, {4, 4}}};
+    run.manifests[0].honest = 1000;  // 64 units, so rounds 0 to 4 warm up
+    while (run.round < 4) assert_int_equal(play(four)->units, 1);
+    assert_int_equal(play(four)->units, 4);
+    struct play back = four;
+    back.motion = (struct public_motion){.kind = PUBLIC_GO_BACK, .serial = 1, .value = 2};
+    assert_int_equal(play(back)->back_round, 2);
+    while (run.round < 6 + 4) assert_int_equal(play(four)->units, 1);
+    assert_int_equal(play(four)->units, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +238,7 @@ int main(void)
         cmocka_unit_test_setup(a_unit_needs_two_blocks_and_three_holders_and_no_dissent, begin),
         cmocka_unit_test_setup(a_verdict_takes_three_stewards_and_bans_new_keys_of_the_block_for_a_day, begin),
         cmocka_unit_test(a_seal_can_refute_a_unit_for_exactly_four_rounds),
+        cmocka_unit_test_setup(a_large_run_warms_up_with_the_stewards_unit_alone, begin),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
