@@ -113,7 +113,8 @@ static const struct public_manifest *play(struct play p)
     qsort(openings, opened.count, sizeof *openings, public_opening_compare);
 
     static struct public_reports reports;
-    struct public_round round = {.spec = &run.spec, .opener = opener, .state = &run.state, .history = {manifest_at}};
+    struct public_round round = {
+        .spec = &run.spec, .opener = opener, .state = &run.state, .history = {manifest_at, NULL}};
     fill_reports(&reports, &p);
     for (uint32_t i = 0; i < QUORUM; i++) lists[i] = sealed;
     assert_int_equal(public_round_take_seals(&round, &reports, lists), CORE_ERR_OK);
@@ -135,14 +136,17 @@ static enum public_standing standing(uint8_t guest)
 // Guests 1 and 2 share a block, and 3 and 4 have their own.
 static void admit_four(void)
 {
-    assert_int_equal(play((struct play){.acts = {{1, 1}, {2, 1}, {3, 3}, {4, 4}}})->guests, 4);
+    assert_int_equal(
+        play((struct play){.acts = {{1, 1, .unit = 0}, {2, 1, .unit = 0}, {3, 3, .unit = 0}, {4, 4, .unit = 0}}})
+            ->guests,
+        4);
 }
 
 static void a_place_lapses_after_three_rounds_without_a_punctual_result(void **state)
 {
     admit_four();
     play((struct play){0});
-    play((struct play){.acts = {{1, 1}, {3, 3, .unit = 1}, {4, 4, .stays_sealed = true}}});
+    play((struct play){.acts = {{1, 1, .unit = 0}, {3, 3, .unit = 1}, {4, 4, .stays_sealed = true}}});
     assert_int_equal(standing(2), PUBLIC_COUNTED);
     play((struct play){0});
     assert_int_equal(standing(1), PUBLIC_COUNTED);
@@ -156,7 +160,14 @@ static void four_of_a_block_get_places_by_lot(void **state)
     uint32_t won[6] = {0};
     for (uint8_t luck = 0; luck < 30; luck++) {
         begin(state);
-        const struct play six = {.acts = {{1, 1}, {2, 1}, {3, 1}, {4, 1}, {5, 1}, {6, 1}, {7, 2}}, .luck = luck};
+        const struct play six = {.acts = {{1, 1, .unit = 0},
+                                          {2, 1, .unit = 0},
+                                          {3, 1, .unit = 0},
+                                          {4, 1, .unit = 0},
+                                          {5, 1, .unit = 0},
+                                          {6, 1, .unit = 0},
+                                          {7, 2, .unit = 0}},
+                                 .luck = luck};
         assert_int_equal(play(six)->guests, 4 + 1);
         for (uint8_t guest = 1; guest <= 6; guest++) {
             const struct public_guest *g = public_guest_find(&run.state, &(struct core_id){{guest}});
@@ -171,14 +182,27 @@ static void four_of_a_block_get_places_by_lot(void **state)
 static void a_unit_needs_two_blocks_and_three_holders_and_no_dissent(void **state)
 {
     admit_four();
-    assert_int_equal(play((struct play){.acts = {{1, 1, 1}, {2, 1, 1}, {3, 3, 2}, {4, 4, 2}}})->counted, 1 | 1 << 2);
+    assert_int_equal(
+        play((struct play){.acts = {{1, 1, .unit = 1}, {2, 1, .unit = 1}, {3, 3, .unit = 2}, {4, 4, .unit = 2}}})
+            ->counted,
+        1 | 1 << 2);
     // A guest can't move to another block, and one on trial neither confirms nor disputes.
-    const struct public_manifest *m =
-        play((struct play){.acts = {{1, 1, 1}, {2, 9, 1}, {3, 3, 2}, {4, 4, 2}, {5, 5, 1}, {6, 6, 2, true}}});
+    const struct public_manifest *m = play((struct play){.acts = {{1, 1, .unit = 1},
+                                                                  {2, 9, .unit = 1},
+                                                                  {3, 3, .unit = 2},
+                                                                  {4, 4, .unit = 2},
+                                                                  {5, 5, .unit = 1},
+                                                                  {6, 6, .unit = 2, .is_wrong = true}}});
     assert_int_equal(m->counted, 1 | 1 << 2);
-    assert_int_equal(play((struct play){.acts = {{1, 1}, {2, 1}, {3, 3, 2}, {4, 4, 2}}, .holders = 2})->counted & 4, 0);
-    assert_int_equal(play((struct play){.acts = {{3, 3, 2}, {4, 4, 2}}, .holders = WITNESSES})->counted & 4, 4);
-    m = play((struct play){.acts = {{1, 1, 2, true}, {3, 3, 2}, {4, 4, 2}}});
+    assert_int_equal(
+        play((struct play){.acts = {{1, 1, .unit = 0}, {2, 1, .unit = 0}, {3, 3, .unit = 2}, {4, 4, .unit = 2}},
+                           .holders = 2})
+                ->counted &
+            4,
+        0);
+    assert_int_equal(
+        play((struct play){.acts = {{3, 3, .unit = 2}, {4, 4, .unit = 2}}, .holders = WITNESSES})->counted & 4, 4);
+    m = play((struct play){.acts = {{1, 1, .unit = 2, .is_wrong = true}, {3, 3, .unit = 2}, {4, 4, .unit = 2}}});
     assert_int_equal(m->counted, 1);
     assert_int_equal(m->disputed, 1 << 2);
 }
@@ -186,26 +210,31 @@ static void a_unit_needs_two_blocks_and_three_holders_and_no_dissent(void **stat
 static void a_verdict_takes_three_stewards_and_bans_new_keys_of_the_block_for_a_day(void **state)
 {
     admit_four();
-    play((struct play){.acts = {{1, 1, 1, true}, {2, 1}, {3, 3, 1}}});
-    play((struct play){.acts = {{2, 1}}, .judges = WITNESSES - 1, .judged_round = 1, .judged_unit = 1});
+    play((struct play){.acts = {{1, 1, .unit = 1, .is_wrong = true}, {2, 1, .unit = 0}, {3, 3, .unit = 1}}});
+    play((struct play){.acts = {{2, 1, .unit = 0}}, .judges = WITNESSES - 1, .judged_round = 1, .judged_unit = 1});
     assert_int_equal(standing(1), PUBLIC_COUNTED);
-    play((struct play){.acts = {{2, 1}}, .judges = WITNESSES, .judged_round = 1, .judged_unit = 1});
+    play((struct play){.acts = {{2, 1, .unit = 0}}, .judges = WITNESSES, .judged_round = 1, .judged_unit = 1});
     assert_int_equal(standing(1), PUBLIC_EXCLUDED);
-    play((struct play){.acts = {{2, 1}, {5, 1}, {6, 6}}, .takes_ms = 24 * HOUR_MS - 1000});
+    play((struct play){.acts = {{2, 1, .unit = 0}, {5, 1, .unit = 0}, {6, 6, .unit = 0}},
+                       .takes_ms = 24 * HOUR_MS - 1000});
     assert_int_equal(standing(2), PUBLIC_COUNTED);
     assert_int_equal(standing(5), PUBLIC_ON_TRIAL);
     assert_int_equal(standing(6), PUBLIC_COUNTED);
-    play((struct play){.acts = {{5, 1}}, .takes_ms = 2000});
+    play((struct play){.acts = {{5, 1, .unit = 0}}, .takes_ms = 2000});
     assert_int_equal(standing(5), PUBLIC_COUNTED);
 }
 
 static void a_seal_can_refute_a_unit_for_exactly_four_rounds(void **state)
 {
-    const struct act sleeper = {1, 1, 1, .stays_sealed = true};
+    const struct act sleeper = {1, 1, .unit = 1, .stays_sealed = true};
     for (uint64_t after = 4; after <= 5; after++) {
         begin(state);
         admit_four();
-        assert_int_equal(play((struct play){.acts = {sleeper, {3, 3, 1, true}, {4, 4, 1, true}}})->counted, 3);
+        assert_int_equal(
+            play((struct play){
+                     .acts = {sleeper, {3, 3, .unit = 1, .is_wrong = true}, {4, 4, .unit = 1, .is_wrong = true}}})
+                ->counted,
+            3);
         while (run.round < 1 + after) play((struct play){0});
         assert_int_equal(play((struct play){.late = sleeper, .late_round = 1})->cases, after == 4);
         play((struct play){0});  // the replay takes its time
@@ -219,7 +248,7 @@ static void a_seal_can_refute_a_unit_for_exactly_four_rounds(void **state)
 
 static void a_large_run_warms_up_with_the_stewards_unit_alone(void **state)
 {
-    const struct play four = {.acts = {{1, 1}, {2, 1}, {3, 3}, {4, 4}}};
+    const struct play four = {.acts = {{1, 1, .unit = 0}, {2, 1, .unit = 0}, {3, 3, .unit = 0}, {4, 4, .unit = 0}}};
     run.manifests[0].honest = 1000;  // 64 units, so rounds 0 to 4 warm up
     while (run.round < 4) assert_int_equal(play(four)->units, 1);
     assert_int_equal(play(four)->units, 4);
