@@ -1,6 +1,6 @@
 // A short public run in the simulator, whose lying stewards and false keys also send what the input makes of their
 // messages. So stewards and guests meet false bytes in each state of a run, and the simulator's invariants must hold.
-// The input is a seed, and a list of lies, each after so many messages.
+// The input is a seed, and a list of lies, each after so many messages. A run is slow, so random lies follow those.
 #include <stdio.h>
 
 #include "bench/sim/peers/crowd_world.h"
@@ -15,7 +15,7 @@ static const void *falsify(struct message *m)
     const bool is_public = m->type >= MESSAGE_STEWARD_NOTE && m->type <= MESSAGE_GUEST_OPEN;
     if (in.at == in.size || !(is_public || m->type == MESSAGE_RUN_PROPOSAL) || until_next--) return NULL;
     const void *memory = mesh_lie(&in, m);
-    until_next = read_u8(&in);
+    until_next = read_u8(&in) % 8;
     return memory;
 }
 
@@ -24,7 +24,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const struct crowd_scenario calm = {.name = "fuzz"};
     struct crowd_report report;
     check(!sign_start());
-    in = reader_over(data, size);
+    static uint8_t lies[1 << 15];
+    const struct core_hash hash = hash_bytes(data, size);
+    in = reader_over(hash.bytes, sizeof hash.bytes);
+    struct rng rng = rng_from(read_u64(&in), 0);
+    for (size_t i = 0; i < sizeof lies; i++) lies[i] = i < size ? data[i] : (uint8_t)rng_u32(&rng);
+    in = reader_over(lies, sizeof lies);
     const uint64_t seed = read_u8(&in) % 4;  // few, so that the signatures are remembered
     until_next = read_u8(&in);
     const struct crowd_options options = {&calm,       seed,        .liars = 2,  .guests = 3,

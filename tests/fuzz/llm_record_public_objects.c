@@ -4,10 +4,11 @@
 #include "fuzz/any_signature.h"
 #include "fuzz/input.h"
 #include "llm/jobs/train/model_spec.h"
+#include "runs/train/public/guest.h"
 #include "runs/train/public/public_report.h"
 #include "runs/train/public/public_state.h"
 
-enum object { MANIFEST, SEAL, OPENING, SEALS, OPENINGS, REPORT, REPORTS, STATE, SPEC, OBJECTS };
+enum object { MANIFEST, SEAL, OPENING, SEALS, OPENINGS, REPORT, REPORTS, STATE, SPEC, GUEST_RECORD, OBJECTS };
 enum { ROOM = 1 << 16, STEWARDS = 4, HEIGHT = 8 };
 
 static struct core_key keys[STEWARDS];
@@ -72,6 +73,38 @@ static bool read_spec(struct slice bytes)
     return true;
 }
 
+// The record that a guest stores (guest.c): it has sealed in round 1.
+static void write_guest_record(struct writer *w)
+{
+    write_u8(w, 1);
+    write_hash(w, &opener.run);
+    write_u64(w, 1);
+    write_u64(w, 2);
+    write_u8(w, 1);
+    public_opening_write(w, &(struct public_opening){.guest = keys[0].id, .round = 1, .result = {{{3}}, 2.5}});
+}
+
+// Returns whether a guest that starts with this record opens a seal, once the stewards say that it may.
+static bool restart_guest(struct slice stored)
+{
+    static struct outbox out;
+    struct guest *g;
+    const struct guest_options options = {.key = keys, .name = "anna", .stewards = opener.stewards, .stored = stored};
+    const struct message notice = {.type = MESSAGE_GUEST_NOTICE,
+                                   .guest_notice = {opener.run, .round = 1, .is_open = 1}};
+    bool opens = false;
+    check((out.effects || !outbox_open(&out, 256, ROOM)) && !guest_open(&g, &options));
+    for (uint32_t i = 0; i < STEWARDS; i++) {
+        guest_link_changed(g, &keys[i].id, true, 1, &out);
+        check(!guest_message(g, &keys[i].id, &notice, 1, &out));
+    }
+    for (size_t i = 0; i < out.count; i++)
+        opens |= out.effects[i].kind == EFFECT_SEND && out.effects[i].message.type == MESSAGE_GUEST_OPEN;
+    outbox_reset(&out);
+    guest_close(g);
+    return opens;
+}
+
 static void write_valid(struct writer *w, enum object object)
 {
     const struct public_result result = {{{3}}, 2.5};
@@ -85,6 +118,7 @@ static void write_valid(struct writer *w, enum object object)
         {.guest = {{1}}, .round = 1, .kind = PUBLIC_CONTESTING, .unit = 1, .result = result}};
     struct public_case cases[] = {{.round = 1, .unit = 1}, {.round = 1, .unit = 2, .is_challenge = true}};
     if (object == SPEC) write_spec(w);
+    if (object == GUEST_RECORD) write_guest_record(w);
     if (object == MANIFEST) public_manifest_encode(w, &opener);
     if (object == SEAL) public_seal_write(w, seals);
     if (object == OPENING) public_opening_write(w, openings);
@@ -160,10 +194,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     write_valid(&w, object);
     struct slice bytes = {data + in.at, size - in.at};
     if (first < 128) bytes = (struct slice){valid, input_spoil(&in, valid, w.size, sizeof valid)};
-    const bool is_accepted = object == SPEC ? read_spec(bytes) : recode(object, bytes, &out);
+    const bool is_accepted =
+        object < SPEC ? recode(object, bytes, &out) : (object == SPEC ? read_spec : restart_guest)(bytes);
     check(is_accepted || size > 1 || first >= 128);
     const size_t signature = object == REPORT ? CORE_SIG_SIZE : 0;
-    if (is_accepted && object != SPEC && bytes.size < ROOM)
+    if (is_accepted && object < SPEC && bytes.size < ROOM)
         check(out.size == bytes.size && memcmp(again, bytes.data, out.size - signature) == 0);
     return 0;
 }

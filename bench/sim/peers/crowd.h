@@ -3,14 +3,14 @@
 //
 // Invariants, which crowd_watch.c checks from outside of the protocol
 //   1. All stewards have one chain, and a reader of it computes the same manifests.
-//   2. No wrong unit with an honest, counted and punctual copy is summed.
+//   2. No wrong unit with an honest, counted and punctual copy is summed, and no unit of a single address block.
 //   3. A wrong unit is void in the end if an honest copy was sealed in time and opened within four rounds.
 //   4. No honest guest is excluded, and none opens its seal before the round's seals are decided.
 //   5. Each model follows from the last and the counted updates. The final one is that of an honest replay, unless it
 //      has a wrong unit without an honest copy.
 //   6. Only a sealed result that is right, or counted and not refuted, earns credit, and a unit at most its tokens.
 //   7. Every verdict is right, and the run goes back, stops or changes its stewards only by a proof or a vote.
-//   8. Nine rounds in ten sum a unit, and the run finishes.
+//   8. Nine rounds in ten sum a unit, no replay delays one, and the run finishes.
 //   9. The run's state and each peer's work in progress stay bounded.
 #ifndef BENCH_SIM_PEERS_CROWD_H
 #define BENCH_SIM_PEERS_CROWD_H

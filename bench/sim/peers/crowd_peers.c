@@ -10,6 +10,7 @@
 enum {
     NOTICED_MS = 10000,  // until gossip calls a steward dead
     HEAD_MS = 30000,     // a real steward announces its head more often, which only costs time here
+    VOTE_MS = 120000,    // until the council adopts the run
     BASE_EVERY = 24,
     TURNOVER_MS = 10 * 3600 * 1000,  // in which as many guests are replaced as there are
     SLEEPS_ONE_IN = 50,
@@ -67,6 +68,7 @@ void crowd_steward_start(struct crowd *c, struct crowd_peer *p)
     if (!p->disk) p->disk = calloc(1, sizeof *p->disk);
     check(p->disk);
     p->crowd = c;
+    c->disturbed_ms = c->now_ms;
     p->options = (struct job_options){
         .key = &p->key,
         .line = &c->line,
@@ -90,7 +92,7 @@ void crowd_steward_start(struct crowd *c, struct crowd_peer *p)
     crowd_set_up(c, p, true);
     job_start(p->job, origin, c->now_ms, &c->out);
     crowd_perform(c, p);
-    crowd_call(c, crowd_council_tell, p, 15000 + crowd_chance(c, 2000));
+    crowd_call(c, crowd_council_tell, p, (c->is_approved ? 1000 : VOTE_MS) + crowd_chance(c, 2000));
     crowd_call(c, tell_members_changed, NULL, 1000);
 }
 
@@ -100,7 +102,7 @@ void crowd_steward_crash(struct crowd *c, struct crowd_peer *p)
     crowd_log(c, "steward %u crashes", p->index);
     crowd_peer_close(p);
     disk_crash(p->disk, &c->rng);
-    p->down_ms = c->now_ms;
+    p->down_ms = c->disturbed_ms = c->now_ms;
     crowd_set_up(c, p, false);
     crowd_watch_crash(c, p);
     crowd_call(c, tell_members_changed, NULL, NOTICED_MS);
@@ -124,6 +126,7 @@ void crowd_steward_cast(struct crowd *c, struct crowd_peer *p, uint32_t topic, s
 
 void crowd_council_tell(struct crowd *c, struct crowd_peer *p)
 {
+    c->is_approved = true;
     crowd_steward_event(c, p, &(struct steward_event){.kind = STEWARD_APPROVED});
     if (!p->job) return;
     const struct public_manifest *head = steward_status(p->job).head;

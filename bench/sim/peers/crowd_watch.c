@@ -9,6 +9,7 @@
 enum {
     // A quorum of 5 in 7 leaves out two stewards, so it has one of any three.
     ENOUGH_STEWARDS = 3,
+    DECISION_MS = 180000,  // at most, with silent proposers
     CLOCK_SLACK_MS = 4 * CROWD_ROUND_MS,
     ROUNDS_TIMES = 30,  // of the rounds that the run wants: beyond them it never ends
 };
@@ -256,6 +257,20 @@ static void check_verdicts(struct crowd *c, const struct public_manifest *m)
     c->report->verdicts += m->verdict_count;
 }
 
+// Returns the set of units that keys of two address blocks have sealed.
+static uint64_t units_of_two_blocks(const struct crowd *c, uint64_t round)
+{
+    const struct crowd_peer *first[PUBLIC_UNITS_MAX] = {0};
+    uint64_t units = 0;
+    for (uint32_t i = CROWD_SEATS; i < c->peer_count; i++) {
+        const struct crowd_copy *copy = find_copy(c->peers[i], round);
+        if (!copy || !(copy->is_right || copy->is_wrong)) continue;
+        if (!first[copy->unit]) first[copy->unit] = c->peers[i];
+        if (first[copy->unit]->block != c->peers[i]->block) units |= UINT64_C(1) << copy->unit;
+    }
+    return units;
+}
+
 // Checks the units that closed the last round, and follows the model.
 static void check_units(struct crowd *c, struct crowd_round *last, struct crowd_round *r)
 {
@@ -273,6 +288,8 @@ static void check_units(struct crowd *c, struct crowd_round *last, struct crowd_
     }
     if (last->wrong & (last->protected | UINT64_C(1) << PUBLIC_STEWARDS_UNIT))
         crowd_fail(c, "round %llu sums a wrong unit that has an honest copy", number(m->round - 1));
+    if (m->counted & ~units_of_two_blocks(c, m->round - 1) & ~(UINT64_C(1) << PUBLIC_STEWARDS_UNIT))
+        crowd_fail(c, "round %llu sums a unit of a single block", number(m->round - 1));
     c->report->wrong_units += (uint64_t)__builtin_popcountll(last->wrong);
     c->report->rounds += last->manifest.units > 0;
     c->report->summing_rounds += count > 0;
@@ -417,6 +434,19 @@ static void watch_reports(struct crowd *c, uint64_t height, struct slice value)
     for (uint32_t i = 0; i < PUBLIC_STEWARDS_MAX; i++) public_list_free(&lists[i]);
 }
 
+// Checks the time of a decision, before it is noted.
+static void check_pace(struct crowd *c, uint64_t height)
+{
+    const enum public_phase phase = public_phase_of(height);
+    const uint64_t took_ms = c->now_ms - c->watch.decided_ms;
+    // A steward that has just come back may have to compute its unit first.
+    const bool is_calm = c->now_ms > c->disturbed_ms + 3 * CROWD_ROUND_MS;
+    if (height == 1 && !c->is_approved) crowd_fail(c, "the run starts before the council's vote");
+    if (phase == PUBLIC_SEALS && took_ms < CROWD_DEADLINE_MS) crowd_fail(c, "seals are decided before the deadline");
+    if (phase == PUBLIC_CUT && is_calm && took_ms > c->spec.deliver_ms + DECISION_MS)
+        crowd_fail(c, "the cut of round %llu takes %llu ms", number(c->watch.round), number(took_ms));
+}
+
 void crowd_watch_decision(struct crowd *c, const struct crowd_peer *p, uint64_t height, struct slice value)
 {
     struct crowd_watch *w = &c->watch;
@@ -428,6 +458,7 @@ void crowd_watch_decision(struct crowd *c, const struct crowd_peer *p, uint64_t 
         return;
     }
     check(height == w->height + 1);
+    check_pace(c, height);
     w->values = crowd_grow(w->values, w->height, sizeof *w->values);
     w->values[w->height++] = hash;
     w->decided_ms = c->now_ms;

@@ -170,6 +170,8 @@ struct crowd {
 
     struct public_motion motions[CROWD_MOTIONS_MAX];  // that the council has adopted
     uint32_t motion_count;
+    bool is_approved;
+    uint64_t disturbed_ms;            // when a steward last crashed or started
     uint32_t lies, tricks, boldness;  // by the seed: crowd_liars.c, crowd_cheats.c
     struct public_seal stolen_seal;
     struct public_opening stolen_opening;
