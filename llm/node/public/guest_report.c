@@ -99,6 +99,10 @@ static void write_activity(const struct guest_part *g, const struct guest_status
     const unsigned long long number = s->head ? s->head->round + 1 : 1;
     char share[3 * AMOUNT_SIZE];
     write_share(g, s, share);
+    if (public_error_is_refusal(s->err) && s->activity == GUEST_FETCHES_INPUTS && !share[0]) {
+        snprintf(out, SENTENCE_SIZE, "waiting until this machine can do the run's work");
+        return;
+    }
     switch (s->activity) {
     case GUEST_SEEKS_STEWARDS:
         snprintf(out, SENTENCE_SIZE, "connecting to the stewards: %u of %u answer, and it needs %u", s->linked,

@@ -60,9 +60,9 @@ static void report_failure(struct public_task *t, enum core_err err)
         runtime_disk_failed(rt, err, "objects of a public run");
         (void)public_task_explain(t, err, "the disk is full; the run goes on here once there is space");
     }
-    // Guests may leave, or name updates that they don't have, at any time.
-    if (err == CORE_ERR_INTERRUPTED || t->work.kind == PUBLIC_WORK_UPDATE) return;
-    event_emit(&rt->events, "problem.work", EV_U64("kind", t->work.kind), EV_U64("round", t->work.round),
+    // Guests may leave, or name updates that they don't have, at any time. A guest's own log has guest.problem.
+    if (err == CORE_ERR_INTERRUPTED || t->work.kind == PUBLIC_WORK_UPDATE || !t->run->all->role->is_steward) return;
+    event_emit(&rt->events, "problem.work", EV_U64("kind", t->work.kind), EV_U64("round", t->work.round + 1),
                EV_TEXT("why", t->result.why[0] ? t->result.why : core_error_text(err)));
 }
 
