@@ -209,7 +209,8 @@ static const char commands[] =
     "<h2>Check it</h2>\n<p>This page proves nothing, but the record beside it does. Download the files that "
     "<a href=\"" RECORD_SUMS "\">" RECORD_SUMS "</a> lists into an empty folder, with this page's folder as URL, and "
     "compare the mesh's id with the one that you trust.</p>\n<pre>"
-    "get() { cut -c67- | xargs -I{} curl -fsS --create-dirs -o {} URL/{}; }\n"
+    // A lying server mustn't name a path outside of the folder.
+    "get() { cut -c67- | grep -xE '[a-z0-9]+([./][a-z0-9]+)*' | xargs -I{} curl -fsS --create-dirs -o {} URL/{}; }\n"
     "curl -fsSO URL/" RECORD_SUMS " &amp;&amp; get &lt; " RECORD_SUMS " &amp;&amp; cat sums/* 2&gt;/dev/null | get\n"
     "mycel record verify .               # signatures, rules and steps\n"
     "mycel record verify . --replay all  # trains every unit again\n"
