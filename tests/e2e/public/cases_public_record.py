@@ -14,6 +14,7 @@ from pathlib import Path
 
 from harness import GUARD, ROOT, World, case, equal, expect, sentences, until
 from support.council import vote
+from support.llm.tiny_model import tiny_gguf
 from support.public_mesh import found, guest, link_of
 from support.records import SMALLEST, ended, files, follow, verify
 
@@ -98,6 +99,25 @@ def an_outsider_gets_the_model_from_a_followed_record(world: World) -> None:
     expect(filecmp.cmp(world.path("copy", "my.gguf"), world.path("steward.gguf"), shallow=False), "the outsider's model differs")
     equal(files(world.path("copy")), sorted([*files(world.path("record")), "my.gguf"]), "the files that the sums list")
     expect("<i>" not in Path(world.path("record", "index.html")).read_text(), "the run's name is markup")
+
+
+@case
+def a_public_adapters_record_has_its_pretrained_model(world: World) -> None:
+    """The stewards alone train an adapter. Its record replays, and gives the files that a steward gives."""
+    stewards = found(world)
+    first = stewards[0]
+    first.run("model", "add", world.file("tiny.gguf", tiny_gguf()), "--name", "tiny")
+    proposed = first.json("train", "--model", "tiny", "--lora", "4", "--data", world.file("text.txt", sentences(20_000)), "--rounds", "3",
+                          "--inner-steps", "2", "--context", "32", "--deadline", "1s", "--honest", "0", "--name", "adapter", "--propose")
+    vote(stewards[:3], proposed["proposal"], "yes")
+    until(lambda: stewards[1].round(proposed["run"]) >= 0, "the run begins")
+    equal(ended(follow(world, stewards[1], "adapter"), 0)[-1]["trained"], 3, "the record's steps")
+    equal(verify(world, "record", "all", "--replay", "--json").good().json["replay"]["steps"], 3, "the replayed steps")
+    stewards[1].run("model", "export", "adapter", "--as", "peft", "-o", "by_steward")
+    world.run("model", "export", "record", "--as", "peft", "-o", "by_outsider").good()
+    names = ["adapter_config.json", "adapter_model.safetensors"]
+    equal(filecmp.cmpfiles(world.path("by_steward"), world.path("by_outsider"), names, shallow=False)[0], names, "the equal files")
+    stewards[1].run("model", "add", "record/model.gguf", "--name", "merged")
 
 
 @case
