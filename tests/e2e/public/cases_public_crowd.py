@@ -3,8 +3,9 @@ import os
 import shutil
 
 from harness import GUARD, TINY_MODEL, World, case, equal, expect, sentences, until
+from support.council import vote
 from support.network.homes import NET, Internet, internet
-from support.public_mesh import await_stewards, link_of, links, vote, with_cards
+from support.public_mesh import await_stewards, link_of, links, with_cards
 
 COVERS = ("runs/train/public", "llm/node/public", "tools/lab/lab_public.c")
 
@@ -50,7 +51,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
                                 "--rounds", "8", "--inner-steps", "2", "--deadline", "5s", "--honest", str(HONEST), "--propose")
         run = proposed["run"]
         equal(proposed["plan"]["units"], 2, "the planned units")
-        vote(stewards[:3], proposed["proposal"])
+        vote(stewards[:3], proposed["proposal"], "yes")
         until(lambda: all(peer.round(run) >= 1 for peer in stewards), "the first round closes")
         creator.kill()
         shutil.rmtree(creator.home)
