@@ -36,7 +36,7 @@ static const struct allowed answer_fields[] = {
 static const char troubles[] =
     "daemon-starved cpu-starved "
     "home-none home-closed home-open home-damaged key-open key-twice certificate-expired certificate-expiring "
-    "cluster-expiring cluster-expired cluster-rotated "
+    "cluster-expiring cluster-expired cluster-rotated steward-replaced "
     "certificate-revoked certificate-disputed certificate-other daemon-none daemon-stopped daemon-disk "
     "daemon-silent daemon-apart port-in-use port-not-here port-forbidden port-closed address-closed bulk-closed "
     "gateway-refuses dht-silent wsl-apart clock-off clock-differs clock-peer clock-behind mesh-wrong mesh-stranger "

@@ -120,8 +120,8 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     vote([s1, s2, s3], propose(s2, "honest", "first", "14"), "yes")
     vote([s1, s2, s3], propose(s2, "back", "first", "2"), "yes")
     until(lambda: s2.closed(run)["public"]["honest"] == 14, "the run counts on 14 guests")
-    until(lambda: "is void already" in s2.run("council", "propose", "back", "first", "2", "--for", "60s", status=None).err
-          if s2.json("runs", "show", run, "--round", "2").get("void") else None, "round 2 is void")
+    until(lambda: s2.json("runs", "show", run, "--round", "2")["void"], "round 2 is void")
+    refused(s2, "round 2 is void already", "council", "propose", "back", "first", "2")
 
     (s5, fifth), (s6, sixth) = card(world, "s5"), card(world, "s6")
     both = propose(s3, "replace", "s1", fifth), propose(s3, "replace", "s2", sixth)
