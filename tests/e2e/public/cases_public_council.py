@@ -97,9 +97,9 @@ def a_replaced_steward_is_told_and_absent_peers_catch_up(world: World) -> None:
 
 
 def start(world: World, stewards: list[Peer], name: str) -> str:
-    """An adopted run of many short rounds."""
+    """An adopted run whose rounds last longer than the signing of two replacements."""
     proposed = stewards[0].json("train", "--data", world.file("text.txt", sentences(50_000)), "--model", world.file("tiny.model", TINY_MODEL),
-                                "--rounds", "1000", "--inner-steps", "2", "--deadline", "3s", "--honest", "28", "--name", name, "--propose")
+                                "--rounds", "1000", "--inner-steps", "2", "--deadline", "7s", "--honest", "28", "--name", name, "--propose")
     proposal = until(lambda: [p for p in proposals(stewards[1]).values() if p["name"] == name], "the proposal is opened")[0]
     equal({key: proposal["plan"][key] for key in ("rounds", "honest", "units")}, {"rounds": 1000, "honest": 28, "units": 2}, "its plan")
     equal(proposal["plan"]["wrong_chance"], 0.5**28, "the chance that all 28 miss one of two units")
@@ -127,8 +127,10 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     both = propose(s3, "replace", "s1", fifth), propose(s3, "replace", "s2", sixth)
     vote([s3, s4], both[0], "yes")
     vote([s3, s4], both[1], "yes")
+    now = s3.round(run)
+    until(lambda: s3.round(run) > now, "a round begins")
     vote([s2], both[0], "yes")
-    until(lambda: "s1" not in members(s3), "the first steward leaves the members")
+    equal(decided([s2], both[0]), "adopted", "the first replacement")
     vote([s2], both[1], "yes")
     until(lambda: s5.run("join", link, "--detach", "--cpus", "1", status=None).status == 0, "the first newcomer joins")
     until(lambda: "s2" not in members(s3), "the second steward leaves the members")
