@@ -1,10 +1,12 @@
 """The founding of a public mesh, its link, and what a guest's peer does and refuses."""
 import base64
 import hashlib
+import json
 import signal
 import subprocess
 
 from harness import Result, World, case, equal, expect, until
+from support.network.homes import NET, internet
 from support.public_mesh import await_stewards, card, found, guest, link_of, links, with_cards
 
 COVERS = ("mesh/identity", "mesh/links_guests.c", "node/home/public_home.c", "node/home/public_join.c", "node/net/steward_links.c",
@@ -142,3 +144,26 @@ def silent_and_wrong_stewards_stop_no_guest(world: World) -> None:
     finally:
         for peer in stewards[1:]:
             peer.kill(signal.SIGCONT)
+
+
+@case
+def guests_behind_one_router_share_an_address_block(world: World) -> None:
+    """Cards get their machines' public addresses by themselves. A steward links 16 guests of one home, and logs none's address."""
+    with internet(world) as net:
+        stewards, cards = [world.peer(f"s{k}") for k in range(4)], []
+        for k, peer in enumerate(stewards):
+            net.public(f"s{k}", 10 + k)
+            made = json.loads(net.mycel(f"s{k}", peer, "init", "commons", "--public", "--name", f"s{k}", "--json"))
+            equal(made["addresses"], [f"{NET}.{10 + k}:6173"], "a card's addresses")
+            cards.append(made["card"])
+        for k, peer in enumerate(stewards):
+            net.mycel(f"s{k}", peer, "init", "commons", "--public", *with_cards(cards))
+            net.mycel(f"s{k}", peer, "up", "--detach", "--cpus", "1")
+        await_stewards(stewards)
+        net.home("a", 21, kind="symmetric")
+        for k in range(17):
+            net.mycel("a1", world.peer(f"g{k}"), "join", link_of(stewards[0]), "--detach", "--cpus", "1")
+        for peer in stewards:
+            until(lambda p=peer: p.json("status")["refused_by"]["links"].get("LIMIT"), "a steward refuses the 17th guest")
+            equal(links(peer)["guests_linked"], 16, "a steward's guests")
+            expect(f"{NET}.21" not in peer.log(), "a guest's address is in a steward's log")
