@@ -20,6 +20,7 @@
 #include "node/daemon.h"
 #include "node/control/verbs.h"
 #include "node/net/relays.h"
+#include "node/net/steward_links.h"
 #include "node/home/standings_file.h"
 
 enum {
@@ -84,7 +85,9 @@ static void each_second(struct node *n)
     disk_space_second(&n->rt, &n->drivers, &n->keeper);
     DRIVERS_EACH(&n->drivers, second, row->second(own));
     node_links_tick(&n->network);
-    if (!charter_is_public(&n->self.charter)) {  // it has no relays
+    if (charter_is_public(&n->self.charter)) {
+        steward_links_second(&n->network);
+    } else {
         reachability_second(&n->reachability);
         relays_second(&n->network);
     }

@@ -159,8 +159,8 @@ static bool read_cards(struct reader *r, struct charter *c)
         if (!read_card(r, &card)) return false;
     c->cards_size = (uint32_t)(r->at - again.at);
     read_bytes(&again, c->cards, c->cards_size);
-    return c->fault_model == FAULT_BYZANTINE && c->policy == POLICY_PUBLIC && !c->created_s &&
-           memcmp(c->nonce, zeros, sizeof zeros) == 0 && c->founder_count >= CHARTER_STEWARDS_LEAST;
+    if (c->created_s || memcmp(c->nonce, zeros, sizeof zeros) != 0) return false;
+    return c->fault_model == FAULT_BYZANTINE && charter_is_public(c) && c->founder_count >= CHARTER_STEWARDS_LEAST;
 }
 
 static bool has_signed(const struct charter *c, uint32_t index, struct slice body)

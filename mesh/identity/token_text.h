@@ -1,6 +1,6 @@
-// The text form of tokens, stewards' cards and public links: a prefix that ends with its version, then base32 (RFC 4648,
-// lower case, no padding) of a u16 size of all bytes, the body, and 4 bytes of their hash. The size tells a text that
-// was cut short from one that was mistyped. Pure; any thread.
+// The text form of tokens, stewards' cards and public links: a prefix that ends with its version, then base32 (RFC
+// 4648, lower case, no padding) of a u16 size of all bytes, the body, and 4 bytes of their hash. The size tells a text
+// that was cut short from one that was mistyped. Pure; any thread.
 #ifndef MESH_IDENTITY_TOKEN_TEXT_H
 #define MESH_IDENTITY_TOKEN_TEXT_H
 

@@ -24,6 +24,7 @@
 #include "node/compute/devices.h"
 #include "node/home/members_file.h"
 #include "node/net/network.h"
+#include "node/net/steward_links.h"
 #include "node/protocol.h"
 #include "node/home/self.h"
 #include "node/runtime.h"

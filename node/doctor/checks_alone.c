@@ -7,6 +7,7 @@
 #include "node/home/self.h"
 #include "node/net/discovery.h"
 #include "node/net/network.h"
+#include "node/net/steward_links.h"
 #include "node/net/seed_dials.h"
 #include "node/parts.h"
 #include "node/protocol.h"

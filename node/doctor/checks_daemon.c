@@ -15,6 +15,7 @@
 #include "node/compute/gpu_refusal.h"
 #include "node/home/members_file.h"
 #include "node/net/network.h"
+#include "node/net/steward_links.h"
 #include "node/net/outside.h"
 #include "node/net/reachability.h"
 #include "node/protocol.h"

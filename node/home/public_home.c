@@ -165,8 +165,8 @@ enum core_err public_home_open(struct home *home, const char *path, struct card 
     return read_card(home, card, why);
 }
 
-enum core_err public_home_seat(const struct home *home, const struct charter *charter, const struct core_key *key,
-                               const char *name, struct node_failure *why)
+enum core_err public_home_install(const struct home *home, const struct charter *charter, const struct core_key *key,
+                                  const char *name, struct node_failure *why)
 {
     uint8_t certificate[CERTIFICATE_MAX], bytes[CHARTER_MAX];
     size_t size;
@@ -240,7 +240,7 @@ enum core_err public_home_found(const char *path, const struct card *cards, uint
         return CORE_ERR_EXISTS;
     }
     err = public_home_open(&home, path, &own, &key, why);
-    if (!err) err = public_home_seat(&home, charter, &key, own.name, why);
+    if (!err) err = public_home_install(&home, charter, &key, own.name, why);
     *created = (struct node_created){.mesh = charter->id, .id = own.key};
     identity_forget(&key, sizeof key);
     home_close(&home);

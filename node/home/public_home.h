@@ -27,7 +27,7 @@ CORE_MUST_USE enum core_err public_home_join(const struct node_join_options *o, 
 CORE_MUST_USE enum core_err public_home_open(struct home *home, const char *path, struct card *card,
                                              struct core_key *key, struct node_failure *why);
 // Writes a steward's certificate, and then the charter, with which the home belongs to the mesh.
-CORE_MUST_USE enum core_err public_home_seat(const struct home *home, const struct charter *charter,
-                                             const struct core_key *key, const char *name, struct node_failure *why);
+CORE_MUST_USE enum core_err public_home_install(const struct home *home, const struct charter *charter,
+                                                const struct core_key *key, const char *name, struct node_failure *why);
 
 #endif

@@ -106,7 +106,7 @@ static enum core_err join_as_steward(struct inquiry *q, struct home *home, struc
     q->newcomer = &key->id;
     if (!err) err = ask_stewards(q, key, card.name, why);
     if (!err) err = write_history(home, q, why);
-    return err ? err : public_home_seat(home, &q->charter, key, card.name, why);
+    return err ? err : public_home_install(home, &q->charter, key, card.name, why);
 }
 
 static enum core_err join_as_guest(struct inquiry *q, struct home *home, struct core_key *key, struct node_failure *why)

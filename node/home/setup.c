@@ -107,11 +107,10 @@ bool setup_read_member(const char *path, struct charter *charter, struct certifi
     uint8_t *bytes[2] = {NULL, NULL};
     size_t size[2];
     snprintf(home.path, sizeof home.path, "%s", path);
-    const bool member =
-        home_has(&home, "key") && home_read(&home, "charter", CHARTER_MAX, &bytes[0], &size[0]) == CORE_ERR_OK &&
-        home_read(&home, "certificate", CERTIFICATE_MAX, &bytes[1], &size[1]) == CORE_ERR_OK &&
-        charter_decode((struct slice){bytes[0], size[0]}, charter) == CORE_ERR_OK &&
-        certificate_verify_own((struct slice){bytes[1], size[1]}, charter, (uint64_t)time(NULL), own) == CORE_ERR_OK;
+    const bool has_files = home_has(&home, "key") && !home_read(&home, "charter", CHARTER_MAX, &bytes[0], &size[0]) &&
+                           !home_read(&home, "certificate", CERTIFICATE_MAX, &bytes[1], &size[1]);
+    const bool member = has_files && !charter_decode((struct slice){bytes[0], size[0]}, charter) &&
+                        !certificate_verify_own((struct slice){bytes[1], size[1]}, charter, (uint64_t)time(NULL), own);
     if (member) {
         *created = (struct node_created){.mesh = charter->id, .id = own->key, .before = true};
         created->runs = home_holder(path) > 0;

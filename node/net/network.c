@@ -176,7 +176,6 @@ void node_links_tick(struct network *net)
     give_up_stalled(net);
     find_mesh(net);
     send_queue_tick(net);
-    steward_links_second(net);
     links_admit_open(net->links,
                      self_is_steward(net->self) || invitations_open(&net->self->invitations, node_wall_s()));
 }

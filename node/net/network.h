@@ -10,7 +10,6 @@
 #include "mesh/links.h"
 #include "node/net/dial_history.h"
 #include "node/net/send_queue.h"
-#include "node/net/steward_links.h"
 
 enum { NODE_LINKS_MAX = 1024, NODE_STRIKES_MAX = 16, NODE_TYPES = 128, NODE_MISSED = 32 };
 enum { NODE_GUESTS_MAX = 8192 };  // links of guests on a steward, which have no `struct node_link`
@@ -53,6 +52,16 @@ struct node_dropped {
     uint64_t blobs;     // bulk data of a round
     uint64_t chunks;    // answers to members with too many requests in progress
     uint64_t waiters;   // members waiting for an index
+};
+
+// Dials of a public mesh's stewards (node/net/steward_links.h).
+struct steward_links {
+    struct steward_link {
+        struct core_id id;
+        uint32_t tries;    // dials since a link last stayed up
+        uint64_t dial_ms;  // earliest time of the next dial
+    } items[CHARTER_FOUNDERS_MAX];
+    uint32_t count;
 };
 
 struct network {

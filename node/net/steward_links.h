@@ -3,18 +3,9 @@
 #ifndef NODE_NET_STEWARD_LINKS_H
 #define NODE_NET_STEWARD_LINKS_H
 
-#include "mesh/identity/charter.h"
+#include <stdint.h>
 
 struct network;
-
-struct steward_links {
-    struct steward_link {
-        struct core_id id;
-        uint32_t tries;    // dials since a link last stayed up
-        uint64_t dial_ms;  // earliest time of the next dial
-    } items[CHARTER_FOUNDERS_MAX];
-    uint32_t count;
-};
 
 void steward_links_second(struct network *net);
 uint32_t steward_links_up(const struct network *net);  // the number of linked stewards
