@@ -26,7 +26,7 @@ struct voted_runs {
     // The facts that voters need, with `name` (docs/reference/json.md). NULL: the description is invalid.
     json_t *(*public_plan)(struct slice description);
     uint64_t (*public_rounds)(const struct job *job);  // number of closed rounds that this peer has
-    // The serial of the last motion that a run in progress has carried out. UINT64_MAX: it hasn't begun, or is finished.
+    // The serial of the last motion that the run has carried out. UINT64_MAX: it hasn't begun, or is finished.
     uint64_t (*public_motion_serial)(const struct job *job);
     bool (*public_is_void)(const struct job *job, uint64_t round);  // the run has gone back to before it
 };

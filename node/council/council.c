@@ -28,8 +28,9 @@ static enum ledger_fault_model model_of(const struct charter *charter)
 
 bool council_is_ours(const struct charter *charter, const struct council_spec *spec)
 {
+    if (spec->is_public != charter_is_public(charter)) return false;
     return hash_equal(&spec->mesh, &charter->id) && spec->model == model_of(charter) &&
-           spec->is_public == charter_is_public(charter) && spec->founder_count == charter->founder_count &&
+           spec->founder_count == charter->founder_count &&
            memcmp(spec->founders, charter->founders, spec->founder_count * sizeof spec->founders[0]) == 0;
 }
 

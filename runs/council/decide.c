@@ -190,11 +190,12 @@ static bool opens_follows(const struct council *c, const struct council_value *v
     struct statement statement;
     struct council_proposal p;
     const struct core_hash id = hash_bytes(v->statement.data, v->statement.size);
-    return read_word(c, v->statement, COUNCIL_PROPOSES, &statement) &&
-           council_has(c->seats, c->count, &statement.author) && !council_proposal_read(statement.body, &p) &&
-           council_fits(c, &statement.author, &p) && !council_was_opened(c, &id) &&
-           council_open_of(c, &statement.author) < OPEN_EACH &&
-           (!c->is_public || stewards_may_open(c, &statement.author, &p, v->closes_ms));
+    if (!read_word(c, v->statement, COUNCIL_PROPOSES, &statement) || council_proposal_read(statement.body, &p))
+        return false;
+    const struct core_id *author = &statement.author;
+    if (c->is_public && !stewards_may_open(c, author, &p, v->closes_ms)) return false;
+    return council_has(c->seats, c->count, author) && council_fits(c, author, &p) && !council_was_opened(c, &id) &&
+           council_open_of(c, author) < OPEN_EACH;
 }
 
 // Counts the votes in a value and checks their signatures. False: some are invalid.
@@ -219,8 +220,8 @@ static bool closes_follows(const struct council *c, const struct council_value *
 {
     const struct council_item *item = council_open_item(c, v->opened);
     uint64_t yes, no;
-    return item && count_votes(c, item, v, &yes, &no) &&
-           (v->late || council_is_won(c, item->count, yes) || council_is_lost(c, item->count, no));
+    if (!item || !count_votes(c, item, v, &yes, &no)) return false;
+    return v->late || council_is_won(c, item->count, yes) || council_is_lost(c, item->count, no);
 }
 
 static bool seats_follow(const struct council *c, const struct council_value *v)

@@ -99,7 +99,8 @@ void council_vote_write(struct writer *w, const struct council_vote *v);
 CORE_MUST_USE enum core_err council_vote_read(struct slice body, struct council_vote *v);
 
 // The body of a COUNCIL_SIGNS statement is a certificate (ROLE, TAKE), or an invitation that only the proposal's author
-// can read (ADMIT), or a steward's signature of the replacement (REPLACE, mesh/identity/roster.h). Its place is the height at which the proposal was opened.
+// can read (ADMIT), or a steward's signature of the replacement (REPLACE, mesh/identity/roster.h).
+// Its place is the height at which the proposal was opened.
 
 // ---- decided values ----
 

@@ -8,7 +8,9 @@ static uint32_t said[MEMBERS];  // set of the kinds of statements
 
 static void driver_work(struct member *m, uint32_t kind, struct slice payload)
 {
-    (void)m, (void)kind, (void)payload;
+    (void)m;
+    (void)kind;
+    (void)payload;
 }
 
 static void say_once(struct member *m, uint64_t place, enum council_statement what, struct slice body)

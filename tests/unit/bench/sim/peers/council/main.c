@@ -87,9 +87,8 @@ static void propose(void *own, bool drops, uint64_t now_ms, struct outbox *out)
     const struct job *job = *(struct job *const *)own;
     uint8_t bytes[256];
     struct writer w = writer_over(bytes, sizeof bytes);
-    struct council_proposal p = {.act = stewards ? COUNCIL_END
-                                        : drops  ? COUNCIL_DROP
-                                                 : COUNCIL_ADOPT,
+    const enum council_act naming = drops ? COUNCIL_DROP : COUNCIL_ADOPT;
+    struct council_proposal p = {.act = stewards ? COUNCIL_END : naming,
                                  .lasts_ms = 2000 + job->options->key->id.bytes[1] * 20,
                                  .made_ms = now_ms,
                                  .size = 1,
