@@ -128,7 +128,8 @@ static struct transfer *same(struct transfers *all, const struct core_hash *root
 {
     for (int i = 0; i < TRANSFERS_MAX && !as->file && !as->only && !as->alone; i++) {
         struct transfer *t = &all->items[i];
-        if (t->fetch && !t->file && !t->only && !t->alone && hash_equal(&t->root, root)) return t;
+        const bool is_shared = !t->file && !t->only && !t->alone;
+        if (t->fetch && is_shared && hash_equal(&t->root, root)) return t;
     }
     return NULL;
 }

@@ -14,10 +14,10 @@
 #include "tools/lab/lab_conf.h"
 #include "tools/lab/verbs.h"
 
-#define STEWARDS 4
-#define HONEST   28  // guests: enough for two units
-#define ROUNDS   8
-#define TEXT(n)  DIGITS(n)
+#define STEWARDS  4
+#define HONEST    28  // guests: enough for two units
+#define ROUNDS    8
+#define TEXT(n)   DIGITS(n)
 #define DIGITS(n) #n
 
 enum { PEERS = STEWARDS + HONEST + 1, CHEAT = PEERS - 1, WORDS_MAX = 24, SAID_SIZE = 8192, POLL_MS = 100 };
@@ -98,7 +98,8 @@ static int admit_guests(struct show *s)
     for (int i = STEWARDS; i < PEERS && !status; i++) {
         snprintf(name, sizeof name, i == CHEAT ? "cheat" : "guest%d", i - STEWARDS + 1);
         if (i == CHEAT) setenv("MYCEL_FAULT", "cheat", 1);
-        status = run_command(s, i, "", WORDS("join", link, "--name", name, "--detach", "--cpus", "1", "--rest", "never"));
+        status =
+            run_command(s, i, "", WORDS("join", link, "--name", name, "--detach", "--cpus", "1", "--rest", "never"));
     }
     unsetenv("MYCEL_FAULT");
     return status;
@@ -127,9 +128,9 @@ static int start_run(struct show *s)
     snprintf(s->said, sizeof s->said, "%s", core_error_text(CORE_ERR_IO));
     if (!write_inputs(text, config)) return fail(s, "writing the text", 1);
     int status = run_command(s, 0, "",
-                             WORDS("train", "--data", text, "--model", config, "--name", "table", "--rounds", TEXT(ROUNDS),
-                                   "--inner-steps", "10", "--deadline", "3s", "--honest", TEXT(HONEST), "--propose",
-                                   "--json", "-q"));
+                             WORDS("train", "--data", text, "--model", config, "--name", "table", "--rounds",
+                                   TEXT(ROUNDS), "--inner-steps", "10", "--deadline", "3s", "--honest", TEXT(HONEST),
+                                   "--propose", "--json", "-q"));
     json_t *answer = json_loads(s->said, 0, NULL);
     snprintf(s->run, sizeof s->run, "%s", field_text(answer, "run", ""));
     snprintf(proposal, sizeof proposal, "%s", field_text(answer, "proposal", ""));
@@ -147,8 +148,8 @@ static void print_round(const struct show *s, const json_t *round)
     const int counted = (int)field_number(round, "counted", 0), disputed = (int)field_number(round, "disputed", 0);
     if (!counted && !disputed) return;
     output_note(&s->call->out, "round %2d: %d unit%s summed%s, loss %.2f; %d guests delivered",
-                (int)field_number(round, "round", 0), counted, counted == 1 ? "" : "s",
-                disputed ? ", 1 disputed" : "", field_number(round, "loss", 0), (int)field_number(round, "delivered", 0));
+                (int)field_number(round, "round", 0), counted, counted == 1 ? "" : "s", disputed ? ", 1 disputed" : "",
+                field_number(round, "loss", 0), (int)field_number(round, "delivered", 0));
 }
 
 // `is_excluded` is set once the cheat is.
@@ -157,7 +158,8 @@ static int follow_run(struct show *s, bool *is_excluded)
     size_t told = 0;
     bool is_done = false;
     for (time_t since = time(NULL); !is_done && nap(since);) {
-        json_t *run = client_ask_quietly(s->peers[0].home, "runs_show", json_pack("{s:s}", "run", s->run), POLL_MS * 50);
+        json_t *run =
+            client_ask_quietly(s->peers[0].home, "runs_show", json_pack("{s:s}", "run", s->run), POLL_MS * 50);
         const json_t *history = json_object_get(run, "history");
         const json_t *guests = json_object_get(json_object_get(run, "public"), "guests");
         for (; told < json_array_size(history); since = time(NULL)) print_round(s, json_array_get(history, told++));

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "core/json_values.h"
 #include "llm/hip/device.h"
@@ -58,8 +59,8 @@ bool train_public_plan(struct session *s, const struct train_request *r, struct 
         spec->deadline_ms = deadline_ms < PUBLIC_DAY_MS ? (uint32_t)deadline_ms : PUBLIC_DAY_MS;
     }
     if (spec->time_ms && spec->deadline_ms) {
-        const uint64_t rounds = spec->time_ms / spec->deadline_ms;
-        spec->rounds = rounds < 1 ? 1 : rounds < RUN_ROUNDS_MAX ? (uint32_t)rounds : RUN_ROUNDS_MAX;
+        const uint64_t rounds = MAX(spec->time_ms / spec->deadline_ms, 1);
+        spec->rounds = (uint32_t)MIN(rounds, RUN_ROUNDS_MAX);
     }
     spec->time_ms = 0;
     spec->hurries = spec->judged_by_voters = plan->follows_line = false;

@@ -469,9 +469,9 @@ static void submit(struct work_parts *p, struct session *s)
         session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the run cannot start");
         return;
     }
-    if (!train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) ||
-        !find_text(p, s, t, &j->spec) || !train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan) ||
-        (charter_is_public(&p->self->charter) && !train_public_plan(s, r, &j->spec, &j->plan))) {
+    const bool is_planned = train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) &&
+                            find_text(p, s, t, &j->spec) && train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan);
+    if (!is_planned || (charter_is_public(&p->self->charter) && !train_public_plan(s, r, &j->spec, &j->plan))) {
         free(j);
         return;
     }
@@ -560,9 +560,9 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     s->state = t;
     s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
     // Refuses invalid requests before megabytes are sent.
+    if (!train_public_allows(p, s, r)) return;
     struct run_spec *spec = calloc(1, sizeof *spec);
-    bool good = spec && train_public_allows(p, s, r) && train_test_take(s, &t->file, &t->test) &&
-                progress_questions_read(s, r->ask) &&
+    bool good = spec && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
                 train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);
     free(spec);
     if (!good) return;

@@ -1,4 +1,4 @@
-// A guest's messages: what it concludes from the stewards' notices, the texts that it pulls, and its seals and openings.
+// A guest's messages: the stewards' notices, the texts that it pulls, and its seals and openings.
 #include <string.h>
 
 #include "runs/train/public/guest_parts.h"
@@ -38,7 +38,8 @@ static bool is_vouched_for(const struct guest *g, const struct message_guest_not
 
 static bool on_run(const struct message_guest_notice *a, const struct message_guest_notice *b)
 {
-    (void)a, (void)b;
+    (void)a;
+    (void)b;
     return true;
 }
 
@@ -59,8 +60,8 @@ static bool on_opening(const struct message_guest_notice *a, const struct messag
 
 static bool on_guest(const struct message_guest_notice *a, const struct message_guest_notice *b)
 {
-    return a->round == b->round && a->standing == b->standing && a->outcome == b->outcome &&
-           a->outcome_round == b->outcome_round && a->credit == b->credit;
+    const bool on_outcome = a->outcome == b->outcome && a->outcome_round == b->outcome_round;
+    return a->round == b->round && a->standing == b->standing && on_outcome && a->credit == b->credit;
 }
 
 static struct message_guest_notice notice_about(const struct guest *g, uint64_t round)

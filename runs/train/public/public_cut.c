@@ -69,8 +69,8 @@ static void find_verdicts(struct cut *c)
 
 static bool is_same_motion(const struct public_motion *a, const struct public_motion *b)
 {
-    return a->kind == b->kind && a->serial == b->serial && a->value == b->value && id_equal(&a->leaves, &b->leaves) &&
-           id_equal(&a->joins, &b->joins);
+    const bool has_same_stewards = id_equal(&a->leaves, &b->leaves) && id_equal(&a->joins, &b->joins);
+    return a->kind == b->kind && a->serial == b->serial && a->value == b->value && has_same_stewards;
 }
 
 // NULL: none.

@@ -133,8 +133,8 @@ static bool is_sound(const struct public_manifest *m)
     const bool has_guests = m->honest <= PUBLIC_PLACES && m->delivered <= m->guests && m->guests <= PUBLIC_PLACES;
     const bool looks_back = (m->back_round == PUBLIC_NO_ROUND || m->back_round < m->round) &&
                             (m->wrong_round == PUBLIC_NO_ROUND || m->wrong_round < m->round);
-    return has_units && has_guests && looks_back && m->round < UINT32_MAX && !(m->counted & m->disputed) &&
-           run_exponents_sound(m->model.exponents, m->model.tensors);
+    if (m->round >= UINT32_MAX || m->counted & m->disputed) return false;
+    return has_units && has_guests && looks_back && run_exponents_sound(m->model.exponents, m->model.tensors);
 }
 
 enum core_err public_manifest_decode(struct slice bytes, struct public_manifest *m)

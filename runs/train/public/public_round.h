@@ -8,7 +8,7 @@
 //   2. A guests' unit counts only if counted guests of two address blocks opened one result in time, no counted guest
 //      opened another, and more than a third of the stewards hold the update.
 //   3. Only a result that differs from a verdict excludes its guest.
-//   4. Only a sealed result that equals a counted or judged unit's earns credit. A unit's copies get at most its tokens.
+//   4. Only a sealed result that equals a counted or judged unit's earns credit. Its copies share a unit's tokens.
 #ifndef RUNS_TRAIN_PUBLIC_PUBLIC_ROUND_H
 #define RUNS_TRAIN_PUBLIC_PUBLIC_ROUND_H
 
@@ -62,9 +62,9 @@ CORE_MUST_USE enum core_err public_round_take_seals(struct public_round *round, 
                                                     const struct public_list *lists);
 CORE_MUST_USE enum core_err public_round_take_openings(struct public_round *round, const struct public_reports *reports,
                                                        const struct public_list *lists);
-// Changes the state, and writes the next manifest without `state`. If public_manifest_steps(next), `model` still has the
-// opener's parameters: sum the counted updates, and call public_manifest_set_step. NOT_FOUND: the history lacks a manifest. After
-// an error the state is unusable.
+// Changes the state, and writes the next manifest without `state`. If public_manifest_steps(next), `model` still has
+// the opener's parameters: sum the counted updates, and call public_manifest_set_step. NOT_FOUND: the history lacks a
+// manifest. After an error the state is unusable.
 CORE_MUST_USE enum core_err public_round_take_cut(struct public_round *round, const struct public_reports *reports,
                                                   struct public_manifest *next);
 void public_round_free(struct public_round *round);

@@ -2,6 +2,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "core/check.h"
 #include "runs/train/trainer.h"
@@ -43,7 +44,7 @@ void public_spec_plan_waits(struct public_spec *spec)
 {
     const uint32_t open_ms = spec->training.deadline_ms / OPEN_PART;
     const uint64_t deliver_ms = DELIVER_LEAST_MS + DELIVER_TRIES * spec->training.elements / HOME_BYTES_PER_MS;
-    spec->open_ms = open_ms < OPEN_LEAST_MS ? OPEN_LEAST_MS : open_ms < OPEN_MOST_MS ? open_ms : OPEN_MOST_MS;
+    spec->open_ms = MIN(MAX(open_ms, OPEN_LEAST_MS), OPEN_MOST_MS);
     spec->deliver_ms = deliver_ms < PUBLIC_DAY_MS ? (uint32_t)deliver_ms : PUBLIC_DAY_MS;
 }
 
@@ -139,7 +140,7 @@ uint64_t public_unit_tokens(const struct public_spec *spec)
 uint32_t public_units(const struct public_spec *spec, uint32_t honest)
 {
     const uint32_t units = honest / spec->copies;
-    return units < 1 ? 1 : units < PUBLIC_UNITS_MAX ? units : PUBLIC_UNITS_MAX;
+    return MIN(MAX(units, 1), PUBLIC_UNITS_MAX);
 }
 
 double public_wrong_chance(uint32_t units, uint32_t honest)

@@ -30,7 +30,8 @@
 
 const struct public_stewards *steward_colleagues(const struct steward *s)
 {
-    return s->has_head ? &s->head.stewards : s->has_newest ? &s->newest.stewards : &s->spec.stewards;
+    if (s->has_head) return &s->head.stewards;
+    return s->has_newest ? &s->newest.stewards : &s->spec.stewards;
 }
 
 uint32_t steward_own_index(const struct steward *s)
@@ -294,9 +295,9 @@ static bool follows(void *own, uint64_t height, struct slice value)
         return !public_reports_decode(value, &s->newest, height, &reports);
     }
     struct public_manifest m;
-    return !public_manifest_decode(value, &m) && hash_equal(&m.run, &s->job->run) &&
-           m.round == public_round_of(height) && hash_equal(&m.previous, &s->newest_hash) &&
-           m.model.tensors == s->spec.training.tensors;
+    if (public_manifest_decode(value, &m)) return false;
+    return hash_equal(&m.run, &s->job->run) && m.round == public_round_of(height) &&
+           hash_equal(&m.previous, &s->newest_hash) && m.model.tensors == s->spec.training.tensors;
 }
 
 static enum consensus_validity judge(void *own, uint64_t height, struct slice value)
@@ -319,7 +320,8 @@ static enum core_err load(void *own, uint64_t height, struct slice value, const 
                           struct slice state, uint64_t now_ms, struct outbox *out)
 {
     struct steward *s = own;
-    (void)now_ms, (void)out;
+    (void)now_ms;
+    (void)out;
     if (state.size || public_manifest_decode(value, &s->newest) ||
         height != public_height(s->newest.round, PUBLIC_MANIFEST))
         return CORE_ERR_MALFORMED;

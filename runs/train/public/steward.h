@@ -12,7 +12,7 @@ extern const struct job_kind public_kind;  // its `spec` is a struct public_spec
 // The driver passes each of these as the result of work (peer_work_done, job_work_done).
 enum steward_event_kind {
     STEWARD_WORK_DONE,  // `result`
-    // `message` of `from`: a STEWARD_NOTE, or a guest's GUEST_ASK, GUEST_PULL, GUEST_SEAL or GUEST_OPEN, with its `block`
+    // `message` of `from`: a STEWARD_NOTE, or a guest's message with its `block`
     STEWARD_MESSAGE,
     STEWARD_GUEST_GONE,  // the link to `from` is down
     // These come from the mesh's council. The driver may repeat them, and does after a restart.

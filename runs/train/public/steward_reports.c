@@ -55,7 +55,8 @@ enum consensus_validity steward_find_lists(struct steward *s, const struct publi
         lacks |= held->state == LIST_WANTED;
         is_bad |= held->state == LIST_BAD;
     }
-    return is_bad ? CONSENSUS_INVALID : lacks ? CONSENSUS_UNKNOWN : CONSENSUS_VALID;
+    if (is_bad) return CONSENSUS_INVALID;
+    return lacks ? CONSENSUS_UNKNOWN : CONSENSUS_VALID;
 }
 
 static void fetch_lists(struct steward *s, struct outbox *out)

@@ -39,6 +39,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
     units, and an outsider gets it from the followed record alone."""
     site = world.path("site")
     with internet(world) as net:
+        net.ip("net", "link set br0 address 02:00:00:00:00:01")  # the gateway's would otherwise change with each lower port's
         net.run("net", "sysctl", "-qw", "net.ipv4.ip_forward=1")
         creator, *others = stewards = found_on_internet(world, net)
         link = link_of(others[0])
