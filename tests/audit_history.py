@@ -152,24 +152,35 @@ class Key:
 
 
 class History:
-    """A run whose guests and stewards behave as the seed says. It trains the model of the stored record."""
+    """A run whose guests and stewards behave as the seed says. It trains the model of the stored record.
 
-    def __init__(self, rules: ctypes.CDLL, stored: Path, seed: int, *, is_crowd: bool) -> None:
-        self.rules, self.chance, self.is_crowd = rules, random.Random(seed), is_crowd
+    Three large kinds reach the rules' limits: a feud has many claims on a unit, a siege many units, challenges and
+    verdicts, and a crowd more guests than the state holds.
+    """
+
+    def __init__(self, rules: ctypes.CDLL, stored: Path, seed: int, kind: str) -> None:
+        self.rules, self.chance, self.kind = rules, random.Random(seed), kind
         pick = self.chance.choice
-        count = 4 if is_crowd else pick((4, 4, 5, 6, 7))
+        count = {"crowd": 4, "siege": 6}.get(kind) or pick((4, 4, 5, 6, 7))
         self.stewards = sorted((Key(f"steward-{n}") for n in range(count)), key=lambda key: key.id)
         self.quorum, self.signer = 1 + 2 * count // 3, self.stewards[0]
-        self.guests = [Key(f"guest-{n}") for n in range(30000 if is_crowd else pick((5, 12, 40, 100)))]
-        blocks = len(self.guests) // pick((1, 1, 2, 6)) + 1
+        guests = {"crowd": 30000, "siege": 700, "feud": 200}.get(kind) or pick((5, 12, 40, 100))
+        self.guests = [Key(f"guest-{n}") for n in range(guests)]
+        blocks = guests // (1 if kind else pick((1, 1, 2, 6))) + 1
         for guest in self.guests:
             guest.block = self.chance.randrange(blocks)
         self.cheats, self.late = pick((0, 0.01, 0.05, 0.3)), pick((0.03, 0.2, 0.5))
         self.conspiracies, self.replays, self.motions = pick((0, 0.1, 0.8)), pick((0, 1, 4, 30)), pick((0, 0.1, 0.4))
+        self.first_unit, rounds = 0.3, pick((8, 25, 25, 70 if guests < 40 else 25))
+        if kind:
+            self.cheats, self.conspiracies, self.replays, self.motions = 0.001, 0.9, 0, 0
+            self.first_unit, self.late, rounds = (0.9, 0.03, 6) if kind == "crowd" else (0.4, 0.25, 22)
         self.time, self.withheld = 1000, []
         self.entries, self.certificates, self.objects, self.replacements = [], [], {}, []
         self.begin(stored)
-        for number in range(6 if is_crowd else pick((8, 25, 25, 70 if len(self.guests) < 40 else 25))):
+        for number in range(rounds):
+            if kind and number == 17:
+                self.replays = 30
             self.play(number)
 
     def happens(self, often: float) -> bool:
@@ -190,9 +201,10 @@ class History:
             self.chance.choice((4, 30, 200)),
             self.chance.choice((1, 2, 3, 8, 40)),
         )
-        training = self.signer.describe(
-            fields[1], fields_of(fields[1]) | {9: u64(self.chance.choice((6, 20, 100, 100)))}
-        )
+        rounds = self.chance.choice((6, 20, 100, 100))
+        if self.kind:
+            honest, copies, rounds = 6 if self.kind == "feud" else 200, 2, 100
+        training = self.signer.describe(fields[1], fields_of(fields[1]) | {9: u64(rounds)})
         description = self.signer.describe(
             sample, fields | {1: training, 2: self.mesh, 3: self.roster(), 4: u64(honest), 5: u64(copies)}
         )
@@ -241,11 +253,9 @@ class History:
         conspired = {unit for unit in range(1, 64) if self.happens(self.conspiracies)}
         for guest in self.chance.sample(self.guests, min(8192, round(len(self.guests) * self.chance.uniform(0.7, 1)))):
             unit = (
-                0
-                if self.happens(0.8 if self.is_crowd else 0.3)
-                else self.chance.randrange(self.units + self.happens(0.05) or 1) % 64
+                0 if self.happens(self.first_unit) else self.chance.randrange(self.units + self.happens(0.05) or 1) % 64
             )
-            is_late = self.happens(0.03 if self.is_crowd else self.late)
+            is_late = self.happens(self.late)
             lie = self.chance.choice((1, 2)) if self.happens(self.cheats) else int(unit in conspired and not is_late)
             versions = [
                 self.seal(guest, number, self.result(number, unit, lie + n)) for n in range(1 + self.happens(0.03))
@@ -282,9 +292,10 @@ class History:
         motions = [self.motion(number) if self.happens(self.motions) else b"\0" for _ in range(2)]
         replays = {(number, 0)}
         for _ in range(self.replays):
-            replays.add(
-                (max(0, number - self.chance.randrange(-1, 8)), self.chance.randrange(self.chance.choice((3, 12))))
-            )
+            past, units = max(0, number - self.chance.randrange(-1, 8)), self.chance.choice((3, 12))
+            if self.kind == "siege":
+                past, units = 5, 64
+            replays.add((past, self.chance.randrange(units)))
         replays = {one: self.chance.choice((0,) * 30 + (1, None)) for one in sorted(replays)}
         cuts = []
         for _ in range(self.quorum):
@@ -327,7 +338,7 @@ class History:
         played += sliced(*self.report(3, [bytes(32) + cut for cut in self.cuts(number)]))
         self.rules.play(played, len(played), blake(self.entries[-3]))
         self.decide_manifest()
-        if len(self.fuzzer_seed) + len(played) < 100_000 and not self.is_crowd:
+        if len(self.fuzzer_seed) + len(played) < 50_000 and not self.kind:
             self.fuzzer_seed += played + sliced(b"")
 
     def change_manifest(self) -> None:

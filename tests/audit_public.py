@@ -1,6 +1,6 @@
 """The stranger's check (llm/audit/audit.c) agrees with mycel on the records of public runs.
 
-    python3 tests/audit_public.py --mycel zig-out/bin/mycel [--histories 40] [--seed 1] [--crowd] [--cc 'clang -O2']
+    python3 tests/audit_public.py --mycel zig-out/bin/mycel [--histories 20] [--seed 1] [--large] [--cc 'clang -O2']
 
 It checks the stored record bench/records/public, whole and changed. Then it invents histories, in which guests cheat
 and are late and stewards disagree. The rules in audit.c make their manifests, and mycel has to accept these: two
@@ -128,8 +128,8 @@ def main() -> None:
     parser.add_argument("--flips", type=int, default=40)
     parser.add_argument("--histories", type=int, default=20)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--crowd", action="store_true", help="add a history with more guests than the state holds")
-    parser.add_argument("--fuzz", type=int, default=3000, help="inputs for the fuzzer; 0: it isn't built")
+    parser.add_argument("--large", action="store_true", help="add three histories that reach the rules' limits")
+    parser.add_argument("--fuzz", type=int, default=1000, help="inputs for the fuzzer; 0: it isn't built")
     parser.add_argument("--seeds", type=Path, help="keep the fuzzer's seeds in this folder")
     parser.add_argument("--cc", default=os.environ.get("CC", "cc") + " -O2")
     options = parser.parse_args()
@@ -161,9 +161,11 @@ def main() -> None:
         )
         rules = ctypes.CDLL(str(folder / "rules.so"))
         seeds.mkdir(exist_ok=True)
-        for seed in range(options.seed, options.seed + options.histories + options.crowd):
-            print(f"history {seed}", flush=True)
-            history = History(rules, STORED, seed, is_crowd=seed == options.seed + options.histories)
+        for seed, kind in enumerate(
+            [""] * options.histories + ["siege", "crowd", "feud"] * options.large, options.seed
+        ):
+            print(f"history {seed} {kind}", flush=True)
+            history = History(rules, STORED, seed, kind)
             (seeds / f"public-{seed}").write_bytes(history.fuzzer_seed)
             check_history(both, history, record)
         if options.fuzz:

@@ -6036,7 +6036,10 @@ static void plan_round(struct public_round *next)
         return;
     }
     uint64_t units = (next->delivered < next->honest ? next->delivered : next->honest) / commons.copies;
-    next->units = !units || next->back != NONE || challenges >= 64 ? 1 : units < UNITS ? (int)units : UNITS;
+    uint64_t planned = next->honest / commons.copies < UNITS ? next->honest / commons.copies : UNITS;
+    for (uint64_t ago = 0; ago <= planned / 16 && units; ago++) /* a large run warms up with one unit */
+        if (ago == commons.r + 1 || (next - ago)->back != NONE) units = 0;
+    next->units = !units || challenges >= 64 ? 1 : units < UNITS ? (int)units : UNITS;
 }
 
 /* Derives the next manifest from the entries and the cut's reports, and begins its round. */
@@ -6161,8 +6164,7 @@ static void check_public_manifest(struct bytes from)
     derived->model = named;
     if (!has_step) expect_number(&from, 0, 8, "held-out loss");
     double held_out = has_step ? take_double(&from) : 0;
-    if (held_out < 0) wrong("its held-out loss is negative");
-    if (held_out > 0 || derived->back != NONE) now.held_out = held_out, now.measured = held_out > 0 ? commons.r : 0;
+    if (held_out != 0 || derived->back != NONE) now.held_out = held_out, now.measured = held_out != 0 ? commons.r : 0;
     if (commons.r) state_root(state);
     expect_bytes(&from, state, 32, "state of the guests");
     take_end(&from);

@@ -137,7 +137,7 @@ STEPS = [
          f"{SIM} mesh --nodes {size(2500, 10000)} --scenario broadcast --seconds 10", BUILT),
     Step("e2e-audit", DEEP, PEERS, 20, f"python3 tests/audit.py --cc clang {size('', '--flips 60')}", BUILT),
     Step("e2e-audit-public", DEEP, CORE, 20,
-         f"python3 tests/audit_public.py --cc 'clang -O1' {size('--histories 12', '--histories 100 --crowd')}", BUILT),
+         f"python3 tests/audit_public.py --cc 'clang -O1' {size('--histories 12', '--histories 100 --large')}", BUILT),
     Step("e2e-torch-suite", DEEP, PEERS, 20, needs=GATE_CASES, expand=suites.torch_suite),
     Step("e2e-deep", DEEP, PEERS, 20, expand=suites.cases),
     Step("e2e-released", DEEP, PEERS, 20, needs=("list-released",), expand=suites.released_cases, may_be_empty=True),
