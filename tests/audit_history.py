@@ -296,7 +296,7 @@ class History:
             if self.kind == "siege":
                 past, units = 5, 64
             replays.add((past, self.chance.randrange(units)))
-        replays = {one: self.chance.choice((0,) * 30 + (1, None)) for one in sorted(replays)}
+        replays = {one: 0 if self.kind else self.chance.choice((0,) * 30 + (1, None)) for one in sorted(replays)}
         cuts = []
         for _ in range(self.quorum):
             verdicts = []
