@@ -180,7 +180,7 @@ class History:
         self.begin(stored)
         for number in range(rounds):
             if kind and number == 17:
-                self.replays = 30
+                self.replays = 45
             self.play(number)
 
     def happens(self, often: float) -> bool:

@@ -2,10 +2,10 @@
 
     python3 tests/audit_public.py --mycel zig-out/bin/mycel [--histories 20] [--seed 1] [--large] [--cc 'clang -O2']
 
-It checks the stored record bench/records/public, whole and changed. Then it invents histories, in which guests cheat
-and are late and stewards disagree. The rules in audit.c make their manifests, and mycel has to accept these: two
-programs that share no line come to the same bytes. Both have to refuse a manifest that the stewards changed together.
-At last the histories seed the fuzzer llm/audit/fuzz.c, which needs clang.
+It checks two stored records: a real run with a dispute, and one that goes back, which it also changes. Then it invents
+histories, in which guests cheat and are late and stewards disagree. The rules in audit.c make their manifests, and
+mycel has to accept these: two programs that share no line come to the same bytes. Both have to refuse a manifest that
+the stewards changed together. At last the histories seed the fuzzer llm/audit/fuzz.c, which needs clang.
 """
 
 import argparse
@@ -18,6 +18,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
@@ -25,7 +26,13 @@ from pathlib import Path
 from audit import SOURCE, flip, run
 from audit_history import RULES, History, write_sums
 
-STORED = SOURCE.parents[2] / "bench" / "records" / "public"
+FIXTURES = SOURCE.parents[2] / "tests" / "fixtures"
+
+
+def unpack(name: str, folder: Path) -> Path:
+    with tarfile.open(FIXTURES / f"{name}-2.0.tar.xz") as tar:
+        tar.extractall(folder / name, filter="data")
+    return folder / name / "record"
 
 
 class Checkers:
@@ -41,32 +48,42 @@ class Checkers:
         if words not in said:
             sys.exit(f"audit doesn't say '{words}':\n{said}")
 
+    def compare_credit(self, record: Path, said: str) -> None:
+        """The guests have the same credit in what audit has said, and in `mycel credits`."""
+        listed = subprocess.run(
+            [self.mycel, "credits", record, "--json"], capture_output=True, timeout=300, check=False
+        )
+        theirs = {(one["id"][:8], str(one["tokens"])) for one in json.loads(listed.stdout)["members"] if one["tokens"]}
+        if different := theirs ^ set(re.findall(r"\((\w{8})\) trained in .* credit for ([1-9]\d*) token", said)):
+            sys.exit(f"audit and mycel give different credit: {sorted(different)}")
 
-def check_stored(both: Checkers) -> None:
+
+def check_stored(both: Checkers, stored: Path) -> None:
     """Each counted unit and each step comes out again, but for the units that the stewards have overturned."""
-    run(both.mycel, "record", "verify", STORED, "all", "--replay")
-    shown = json.loads(run(both.mycel, "record", "show", STORED, "--json"))
-    said = run(both.audit, STORED)
+    run(both.mycel, "record", "verify", stored, "all", "--replay")
+    shown = json.loads(run(both.mycel, "record", "show", stored, "--json"))
+    said = run(both.audit, stored)
     if "The same bits" not in said or shown["params"][:16] not in said:
         sys.exit(f"audit computed nothing again, or names another model than {shown['params']}:\n{said}")
+    both.compare_credit(stored, said)
     for past in shown["history"]:
         overturned = [
             one for one in shown["verdicts"] if (one["round"], one["finding"]) == (past["round"], "overturned")
         ]
-        said = run(both.audit, STORED, str(past["round"]), expect=0 if past["counted"] else 2)
+        said = run(both.audit, stored, str(past["round"]), expect=0 if past["counted"] else 2)
         found = said.count("The same bits"), said.count("Other bits"), "step is the sum" in said or past["void"]
         if past["counted"] and found != (len(past["counted"]) - len(overturned), len(overturned), True):
             sys.exit(f"audit on {past}:\n{said}")
     for part in "0", "999", "1/63", "1/64", "1/":
-        run(both.audit, STORED, part, expect=2)
+        run(both.audit, stored, part, expect=2)
 
 
-def check_changed(both: Checkers, record: Path) -> None:
+def check_changed(both: Checkers, stored: Path, record: Path) -> None:
     """Copies with missing, swapped or unlisted files, whose author has written the checksums anew."""
 
     def changed(change: Callable[[], object]) -> Path:
         shutil.rmtree(record, ignore_errors=True)
-        shutil.copytree(STORED, record)
+        shutil.copytree(stored, record)
         change()
         write_sums(record)
         return record
@@ -76,9 +93,9 @@ def check_changed(both: Checkers, record: Path) -> None:
         (record / f"{name}.index").unlink()
 
     first = max(
-        (STORED / "objects").glob("?" * 64), key=lambda path: path.stat().st_size == (STORED / "latest").stat().st_size
+        (stored / "objects").glob("?" * 64), key=lambda path: path.stat().st_size == (stored / "latest").stat().st_size
     )
-    for path in sorted((STORED / "objects").glob("?" * 64)):
+    for path in sorted((stored / "objects").glob("?" * 64)):
         both.refuse(changed(lambda name=path.name: remove(f"objects/{name}")), "it is missing")
     both.refuse(changed(lambda: remove("latest")), "latest")
     both.refuse(
@@ -113,16 +130,16 @@ def check_history(both: Checkers, history: History, record: Path) -> None:
     if not shown.stdout or json.loads(shown.stdout).get("entries") != len(history.entries):
         sys.exit(f"mycel refuses a history: {verified}")
     said = run(both.audit, record, expect=status or 2)
-    credit = re.findall(r"has credit for [1-9]", said)
-    if "Proven" not in said or len(credit) != json.loads(shown.stdout)["contributors"]:
-        sys.exit(f"audit and mycel tell different stories:\n{said}\n{shown.stdout.decode()}")
+    if "Proven" not in said:
+        sys.exit(f"audit refuses a history: {said}")
+    both.compare_credit(record, said)
     history.change_manifest()
     history.write(record)
     both.refuse(record, f"height {len(history.entries) - 1}:")
 
 
 def main() -> None:
-    """Checks the stored record, then the histories, then fuzzes."""
+    """Checks the stored records, then the histories, then fuzzes."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mycel", type=Path, default=Path("zig-out/bin/mycel"))
     parser.add_argument("--flips", type=int, default=40)
@@ -141,8 +158,10 @@ def main() -> None:
             options.seeds or folder / "seeds",
         )
         run(*options.cc.split(), SOURCE, "-o", both.audit)
-        check_stored(both)
-        check_changed(both, record)
+        stored = unpack("public_record_back", folder)
+        check_stored(both, unpack("public_record", folder))
+        check_stored(both, stored)
+        check_changed(both, stored, record)
         chance = random.Random(options.seed)
         for count in range(options.flips):
             flip(both.audit, record, chance, hide=count % 2 == 1)
@@ -165,14 +184,14 @@ def main() -> None:
             [""] * options.histories + ["siege", "crowd", "feud"] * options.large, options.seed
         ):
             print(f"history {seed} {kind}", flush=True)
-            history = History(rules, STORED, seed, kind)
+            history = History(rules, stored, seed, kind)
             (seeds / f"public-{seed}").write_bytes(history.fuzzer_seed)
             check_history(both, history, record)
         if options.fuzz:
             sanitizers = "-fsanitize=fuzzer,address,undefined", "-fno-sanitize-recover"
             run("clang", "-w", *sanitizers, SOURCE.with_name("fuzz.c"), "-o", folder / "fuzz")
             run(folder / "fuzz", f"-runs={options.fuzz}", f"-seed={options.seed}", f"-artifact_prefix={seeds}/", seeds)
-    print(f"audit agrees with mycel on the stored record, its changed copies and {options.histories} histories")
+    print(f"audit agrees with mycel on the stored records, changed copies and {options.histories} histories")
 
 
 if __name__ == "__main__":
