@@ -14,8 +14,12 @@ def standing(peer: Peer) -> dict:
     return (peer.ask("status") or {}).get("guest") or {}
 
 
-def stored(peer: Peer) -> list[str]:
-    return glob.glob(os.path.join(peer.home, "store", "[cfop]*", "*", "*"))
+def troubles(peer: Peer) -> dict[str, str]:
+    return {p["trouble"]: f"{p['cause']}; {p['remedy']}" for p in (peer.ask("status") or {}).get("problems", [])}
+
+
+def stored(peer: Peer, *folders: str) -> list[str]:
+    return [path for folder in folders for path in glob.glob(os.path.join(peer.home, "store", folder, "*", "*"))]
 
 
 @case
@@ -27,6 +31,7 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     link = link_of(first)
     honest = [guest(world, link, f"g{k}", "--rest", "never") for k in range(5)]
     faulty, cheat = (guest(world, link, fault, "--rest", "never", env={"MYCEL_FAULT": fault}) for fault in ("update", "cheat"))
+    small = guest(world, link, "small", "--rest", "never", "--memory", "1MB")
     with open(world.file("text.txt", sentences(50_000)), "rb") as text:  # Only a request can ask for fewer copies than 14.
         proposed = first.ask("train", file=text.fileno(), plain=True, model_text=TINY_MODEL, rounds=1000, inner_steps=2, deadline_s=2,
                              honest=4, copies=2, propose=True)
@@ -40,7 +45,9 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     until(lambda: first.round(run) >= away + 1, "a round closes without one steward")
     killed.up("--cpus", "1")
     summed = until(lambda: [r for r in first.closed(run)["history"] if r["counted"] == 2], "a guests' unit is summed")[0]["round"]
-    until(lambda: "hw --test" in standing(faulty)["texts"].get("problem", ""), "the faulty guest hears that it computes wrongly")
+    until(lambda: "hw --test" in troubles(faulty).get("guest-wrong", ""), "the faulty guest hears that it computes wrongly")
+    until(lambda: "may use 1 MB" in troubles(small).get("public-unfit", ""), "the small guest refuses the run")
+    equal(stored(small, "chunks"), [], "downloads of the guest that refuses")
     until(lambda: standing(cheat).get("standing") == "excluded", "the cheat is excluded")
     expect("in progress" in first.run("runs", "rm", run, status=None).err, "a run in progress stays")
     expect("vote ends it" in " ".join(first.run("runs", "cancel", run, status=None).err.split()), "no steward cancels alone")
@@ -56,4 +63,4 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     expect("by the stewards' vote" in first.run("runs", "show", run).out, "the run's end in words")
     for peer in (first, killed):
         peer.run("runs", "rm", run)
-        equal(stored(peer), [], "objects after the run's removal")
+        equal(stored(peer, "chunks", "files", "objects", "pins"), [], "objects after the run's removal")
