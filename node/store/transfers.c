@@ -123,10 +123,16 @@ static void settle(struct transfers *all)
     }
 }
 
+// It fetches a whole object into the store, from any member.
+static bool is_plain(const struct transfer *t)
+{
+    return !t->file && !t->only && !t->alone;
+}
+
 // Finds a transfer of the same object into the store; NULL: there is none.
 static struct transfer *same(struct transfers *all, const struct core_hash *root, const struct transfer *as)
 {
-    for (int i = 0; i < TRANSFERS_MAX && !as->file && !as->only && !as->alone; i++) {
+    for (int i = 0; i < TRANSFERS_MAX && is_plain(as); i++) {
         struct transfer *t = &all->items[i];
         const bool is_shared = !t->file && !t->only && !t->alone;
         if (t->fetch && is_shared && hash_equal(&t->root, root)) return t;

@@ -23,8 +23,8 @@ struct offered_objects {
     struct key_table by_hash;
 };
 
-// Offers at most OFFERED_OBJECTS_MAX objects in place of the earlier ones. An object whose index isn't in the store is left out,
-// so call it again once it is.
+// Offers at most OFFERED_OBJECTS_MAX objects in place of the earlier ones.
+// An object whose index isn't in the store is left out, so call it again once it is.
 void offered_objects_set(struct offered_objects *o, struct shared_store *store, const struct core_hash *roots,
                          uint32_t count);
 bool offered_objects_has(const struct offered_objects *o, const struct core_hash *chunk_or_root);

@@ -2,7 +2,7 @@
 // guest share all of this, and differ in their `public_role`. Loop's thread; a worker reads only a run's `spec` and its
 // opened `text`, and uses its `leases`.
 //
-//   found in the home --public_runs_get--> described --public_run_end--> ending --its tasks and objects are gone--> freed
+//   found in the home --public_runs_get--> described --public_run_end--> ending --tasks and objects gone--> freed
 #ifndef LLM_NODE_PUBLIC_PUBLIC_RUNS_H
 #define LLM_NODE_PUBLIC_PUBLIC_RUNS_H
 

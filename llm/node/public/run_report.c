@@ -83,7 +83,8 @@ json_t *public_round_details_json(const struct public_view *v, uint64_t number)
     json_t *o = round_json(&m, public_round_is_void(&v->history, number - 1, v->head->round)), *units = json_array();
     for (uint32_t u = 0; u < opening.units; u++) {
         const bool is_counted = m.counted >> u & 1;
-        const char *state = is_counted ? "counted" : m.disputed >> u & 1 ? "disputed" : "missing";
+        const char *state = m.disputed >> u & 1 ? "disputed" : "missing";
+        if (is_counted) state = "counted";
         json_array_append_new(units, json_pack("{s:i, s:s, s:o, s:o}", "unit", (int)u, "state", state, "loss",
                                                loss_json(m.results[u].loss), "update_root",
                                                is_counted ? json_hash(&m.results[u].update) : json_null()));
@@ -165,7 +166,8 @@ static void add_pace(const struct public_view *v, json_t *run)
 static int by_credit(const void *a, const void *b)
 {
     const struct public_guest *x = *(const struct public_guest *const *)a, *y = *(const struct public_guest *const *)b;
-    return x->credit != y->credit ? (x->credit < y->credit ? 1 : -1) : x < y ? -1 : x > y;
+    if (x->credit != y->credit) return x->credit < y->credit ? 1 : -1;
+    return (x > y) - (x < y);
 }
 
 json_t *public_guests_json(const struct public_state *state, uint32_t most)

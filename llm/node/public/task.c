@@ -166,7 +166,8 @@ static void come_from_device(struct worker_job *job)
 void public_task_on_device(struct public_task *t, public_step *step, public_stage *then)
 {
     leave_loop(t, step, then);
-    t->job.job.name = t->work.kind == PUBLIC_WORK_SUM ? "measure" : t->work.is_replay ? "replay" : "train";
+    t->job.job.name = t->work.is_replay ? "replay" : "train";
+    if (t->work.kind == PUBLIC_WORK_SUM) t->job.job.name = "measure";
     t->job.subject = t->run->id;
     t->job.for_others = !t->run->all->role->is_steward;
     t->job.memory_bytes = work_memory(t->parts->bases, &t->run->spec.training, 0);

@@ -6,8 +6,8 @@
 //   ON_LOOP --public_task_line_up--> BEHIND --the earlier task of its kind has ended--> ON_LOOP
 //   ON_LOOP --public_task_end, or a stage's error--> answered and freed
 //
-// Invariants: a task is answered at most once, and always unless it was dropped or the peer stops; a task on a thread is
-// freed only when it is back; its run outlives it.
+// Invariants: a task is answered at most once, and always unless it was dropped or the peer stops; a task on a thread
+// is freed only when it is back; its run outlives it.
 #ifndef LLM_NODE_PUBLIC_TASK_H
 #define LLM_NODE_PUBLIC_TASK_H
 
@@ -68,8 +68,8 @@ void public_task_line_up(struct public_task *t, public_stage *then);
 void public_task_on(struct public_task *t, struct worker *worker, public_step *step, public_stage *then);
 // The caller has set the device job's `kind`, `gflop` and `aside`. The step may be repeated on another device.
 void public_task_on_device(struct public_task *t, public_step *step, public_stage *then);
-// Leases an object until that round, and fetches it from the request's sources, or without any from the stewards, unless
-// it is here. `size_limit` 0: any size.
+// Leases an object until that round, and fetches it from the request's sources, or without any from the stewards,
+// unless it is here. `size_limit` 0: any size.
 void public_task_fetch(struct public_task *t, const struct core_hash *root, uint64_t size_limit, uint64_t until,
                        public_stage *then);
 void public_task_end(struct public_task *t, enum core_err err);

@@ -1,4 +1,4 @@
-// PUBLIC_WORK_INPUTS: the objects that a peer needs once for a run. It refuses a run before it downloads anything large.
+// PUBLIC_WORK_INPUTS: the objects that a peer needs once for a run. It refuses a run before any large download.
 //
 //   check the numerics and the memory -> fetch the indices -> check the disk -> fetch the objects -> open them
 //   -> on a steward, compute the model of round 0
@@ -22,7 +22,8 @@ static uint32_t list_inputs(const struct public_run *run, struct core_hash roots
     const struct run_spec *training = &run->spec.training;
     roots[0] = training->dataset;
     roots[1] = training->base;
-    return (run->all->role->is_steward ? training->has_base : run_spec_frozen(training) != NULL) ? 2 : 1;
+    const bool needs_base = run->all->role->is_steward ? training->has_base : run_spec_frozen(training) != NULL;
+    return needs_base ? 2 : 1;
 }
 
 static enum core_err check_machine(struct public_task *t)

@@ -1,6 +1,6 @@
 // PUBLIC_WORK_SUM: a steward's outer step.
 //
-//   get the model -> sum the updates, make the step, apply it, and store both -> measure the held-out loss, if it is due
+//   get the model -> sum the updates, make the step, apply it, and store both -> measure the held-out loss if due
 #include <math.h>
 #include <stdlib.h>
 
