@@ -134,8 +134,7 @@ static struct transfer *same(struct transfers *all, const struct core_hash *root
 {
     for (int i = 0; i < TRANSFERS_MAX && is_plain(as); i++) {
         struct transfer *t = &all->items[i];
-        const bool is_shared = !t->file && !t->only && !t->alone;
-        if (t->fetch && is_shared && hash_equal(&t->root, root)) return t;
+        if (t->fetch && is_plain(t) && hash_equal(&t->root, root)) return t;
     }
     return NULL;
 }

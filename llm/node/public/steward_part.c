@@ -57,13 +57,13 @@ const struct job *steward_part_current(const struct public_runs *all)
         const bool is_over = steward_part_is_over(all, job);
         if (!steward_status(job).head && steward_part_is_stranded(all, job)) continue;
         if (serial && !is_over && serial < open_serial) {
-open = job;
-open_serial = serial;
-}
+            open = job;
+            open_serial = serial;
+        }
         if (is_over && serial > finished_serial) {
-finished = job;
-finished_serial = serial;
-}
+            finished = job;
+            finished_serial = serial;
+        }
     }
     return open ? open : finished;
 }

@@ -24,17 +24,17 @@ def stored(peer: Peer, *folders: str) -> list[str]:
 
 @case
 def a_public_run_sums_only_checked_units(world: World) -> None:
-    """Guests' units are summed and replay with equal bits. A faulty guest is told so, a cheat is excluded, a steward that was killed
-    catches up, and the run's removal leaves no object."""
+    """Guests' units are summed and replay with equal bits. A faulty guest is told so, a cheat is excluded, a steward
+    that was killed catches up, and the run's removal leaves no object."""
     stewards = found(world)
     first, killed = stewards[0], stewards[3]
-    link = link_of(first)
-    honest = [guest(world, link, f"g{k}", "--rest", "never") for k in range(5)]
-    faulty, cheat = (guest(world, link, fault, "--rest", "never", env={"MYCEL_FAULT": fault}) for fault in ("update", "cheat"))
-    small = guest(world, link, "small", "--rest", "never", "--memory", "1MB")
-    with open(world.file("text.txt", sentences(50_000)), "rb") as text:  # Only a request can ask for fewer copies than 14.
-        proposed = first.ask("train", file=text.fileno(), plain=True, model_text=TINY_MODEL, rounds=1000, inner_steps=2, deadline_s=2,
-                             honest=4, copies=2, propose=True)
+    link, awake = link_of(first), ("--rest", "never")
+    honest = [guest(world, link, f"g{k}", *awake) for k in range(5)]
+    faulty, cheat = (guest(world, link, fault, *awake, env={"MYCEL_FAULT": fault}) for fault in ("update", "cheat"))
+    small = guest(world, link, "small", *awake, "--memory", "1MB")
+    with open(world.file("text.txt", sentences(50_000)), "rb") as text:  # Only a request can ask for so few copies.
+        proposed = first.ask("train", file=text.fileno(), plain=True, model_text=TINY_MODEL, rounds=1000,
+                             inner_steps=2, deadline_s=2, honest=4, copies=2, propose=True)
     expect(proposed and proposed["exit"] == 0, f"the proposal: {proposed}")
     run = proposed["run"]
     vote(stewards[:3], proposed["proposal"], "yes")
@@ -44,22 +44,24 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     away = first.round(run)
     until(lambda: first.round(run) >= away + 1, "a round closes without one steward")
     killed.up("--cpus", "1")
-    summed = until(lambda: [r for r in first.closed(run)["history"] if r["counted"] == 2], "a guests' unit is summed")[0]["round"]
-    until(lambda: "hw --test" in troubles(faulty).get("guest-wrong", ""), "the faulty guest hears that it computes wrongly")
+    summed = until(lambda: [r["round"] for r in first.closed(run)["history"] if r["counted"] == 2],
+                   "a guests' unit is summed")
+    until(lambda: "hw --test" in troubles(faulty).get("guest-wrong", ""), "the faulty guest is told so")
     until(lambda: "may use 1 MB" in troubles(small).get("public-unfit", ""), "the small guest refuses the run")
     equal(stored(small, "chunks"), [], "downloads of the guest that refuses")
     until(lambda: standing(cheat).get("standing") == "excluded", "the cheat is excluded")
     expect("in progress" in first.run("runs", "rm", run, status=None).err, "a run in progress stays")
-    expect("vote ends it" in " ".join(first.run("runs", "cancel", run, status=None).err.split()), "no steward cancels alone")
+    expect("vote ends it" in first.run("runs", "cancel", run, status=None).err, "no steward cancels alone")
     vote(stewards[:3], first.json("council", "propose", "end", run)["id"], "yes")
 
-    ends = [until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends") for peer in stewards]
-    equal(len({end["params_hash"] for end in ends}), 1, "the stewards' models")
-    until(lambda: killed.closed(run)["public"]["archived_round"] == ends[0]["round"], "the steward that was away has the whole record")
-    expect(killed.json("runs", "verify", run, "--round", str(summed), "--unit", "1")["equal"], "the replay of a guests' unit")
+    until(lambda: all(peer.closed(run).get("state") == "cancelled" for peer in stewards), "the run ends")
+    equal(len({peer.closed(run)["params_hash"] for peer in stewards}), 1, "the stewards' models")
+    until(lambda: killed.closed(run)["public"]["archived_round"] == first.round(run),
+          "the steward that was away has the whole record")
+    expect(killed.json("runs", "verify", run, "--round", str(summed[0]), "--unit", "1")["equal"], "a unit's replay")
     credit = {g["name"]: g["credit"] for g in first.json("credits")["public_runs"][0]["guests"]}
-    expect(not credit.get("update") and any(credit.get(f"g{k}") for k in range(5)), f"credit goes to confirmed results: {credit}")
-    expect(all(word in honest[0].log() for word in ("guest.computes", "guest.fetches", "guest.needs")), "a guest tells its plan")
+    expect(not credit.get("update") and any(credit.get(f"g{k}") for k in range(5)), f"the guests' credit: {credit}")
+    expect(all(f"guest.{word}" in honest[0].log() for word in ("computes", "fetches", "needs")), "a guest's plan")
     expect("by the stewards' vote" in first.run("runs", "show", run).out, "the run's end in words")
     for peer in (first, killed):
         peer.run("runs", "rm", run)
