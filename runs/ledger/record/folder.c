@@ -417,7 +417,8 @@ enum core_err record_folder_since(struct record_folder *f, const char *path)
     if (err) return err;
     if (checkpoint_read(note, &old)) return wrong(f, "%s: invalid checkpoint", path);
     if (strcmp(old.name, f->checkpoint.name) != 0) return wrong(f, "%s: it is of another record", path);
-    err = find_signer(f, path, note, &signer);
+    // All stewards publish the same log, and a folder has only its own exporter's certificate.
+    if (!record_folder_is_public(f)) err = find_signer(f, path, note, &signer);
     if (err) return err;
     if (old.size > f->record.count)
         return wrong(f, "the record is truncated: it ends at height %u, and had reached %llu by that checkpoint",

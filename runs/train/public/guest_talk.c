@@ -250,6 +250,9 @@ static uint64_t ask_pause_ms(const struct guest *g)
 
 void guest_talk(struct guest *g, struct outbox *out)
 {
+    // The next run may begin at once, and false keys would have its units to themselves.
+    const struct public_manifest *head = guest_manifest_at(g, g->run.round);
+    if (head && head->stage == PUBLIC_FINISHED && g->ask_ms > g->now_ms + ASK_SOON_MS) g->ask_ms = g->now_ms;
     if (g->now_ms >= g->ask_ms) {
         send_to(g, g->linked, &(struct message){.type = MESSAGE_GUEST_ASK}, out);
         g->ask_ms = g->now_ms + ask_pause_ms(g);
