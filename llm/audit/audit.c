@@ -926,8 +926,10 @@ static int compare_sums(const void *a, const void *b)
 static void check_listed_once(void)
 {
     sort(sums, sum_count, sizeof *sums, compare_sums);
-    for (size_t i = 1; i < sum_count; i++)
-        if (!compare_sums(sums + i - 1, sums + i)) at("%s", sums[i] + 66), wrong("it is listed twice");
+    for (size_t i = 1; i < sum_count; i++) {
+        at("%s", sums[i] + 66);
+        if (!compare_sums(sums + i - 1, sums + i)) wrong("it is listed twice");
+    }
 }
 
 static int is_listed(const char *name)
@@ -5368,7 +5370,8 @@ static void read_public_charter(void)
     blake(mesh.id, body, (size_t)(charter.at - body));
     for (int i = 0; i < founders->count; i++) check_card(founders->id[i], details[i], take(&charter, 64));
     take_end(&charter);
-    commons.quorum = 1 + 2 * founders->count / 3, commons.enough = 1 + (founders->count - 1) / 3;
+    commons.quorum = 1 + 2 * founders->count / 3;
+    commons.enough = 1 + (founders->count - 1) / 3;
 }
 
 static void read_replacement(struct bytes from)
@@ -5415,13 +5418,15 @@ static void read_stewards(void)
         read_replacement(take_slice(&all));
     struct person *stewards = people;
     size_t count = person_count;
-    people = 0, person_count = 0;
+    people = 0;
+    person_count = 0;
     read_people();
     for (size_t i = 0; i < person_count; i++)
         if (!find(people + i, stewards, count, sizeof *people, compare_people))
             wrong("%s never was a steward", people[i].name);
     read_checkpoint();
-    people = stewards, person_count = count;
+    people = stewards;
+    person_count = count;
 }
 
 /* The run's stewards have to be the mesh's, as they were then or later. */
@@ -5519,6 +5524,7 @@ static int compare_verdicts(const void *a, const void *b)
 /* All of a report but its signature, which the caller checks */
 static struct report read_report(struct bytes from, int phase)
 {
+    static const size_t motion_size[] = {[HONEST] = 8, [BACK] = 8 + 8, [STOP] = 8, [REPLACE] = 8 + 64};
     struct report report;
     if (take_number(&from, 1) != 1) unable("a report's version isn't 1");
     if (memcmp(take(&from, 32), run.id, 32)) wrong("a report in it is of another run");
@@ -5532,7 +5538,7 @@ static struct report read_report(struct bytes from, int phase)
     report.motion = from;
     uint64_t kind = take_number(&from, 1);
     if (kind > REPLACE) wrong("a report in it has an unknown motion");
-    take(&from, kind == REPLACE ? 8 + 64 : kind == BACK ? 8 + 8 : kind ? 8 : 0);
+    take(&from, motion_size[kind]);
     if (kind == HONEST && take_number(&from, 8) > 4096) wrong("a motion in it counts on too many guests");
     report.motion.left -= from.left;
 
@@ -5567,7 +5573,10 @@ static void read_reports(struct bytes from, int phase)
 
 static void need_object(const uint8_t hash[32])
 {
-    if (!find_object(hash)) at("objects/%s", hex(hash, 32)), wrong("it is missing");
+    if (!find_object(hash)) {
+        at("objects/%s", hex(hash, 32));
+        wrong("it is missing");
+    }
     name_object(hash);
 }
 
@@ -5602,7 +5611,8 @@ static void read_seals(struct bytes list, int number)
         take_hash(&list, seal->commitment);
         take_name(&list, seal->name);
         memcpy(seal->signature, take(&list, 64), 64);
-        seal->block = take_number(&list, 8), seal->list = number;
+        seal->block = take_number(&list, 8);
+        seal->list = number;
         if (i && compare_ids(seal - 1, seal) >= 0) wrong("its guests don't ascend");
     }
     take_end(&list);
@@ -5688,7 +5698,10 @@ static int contradicts(uint64_t round, int unit, const uint8_t *result)
 
 static void note(struct guest *guest, int outcome, uint64_t round)
 {
-    if (guest && guest->standing != EXCLUDED && guest->noted <= round) guest->outcome = outcome, guest->noted = round;
+    if (guest && guest->standing != EXCLUDED && guest->noted <= round) {
+        guest->outcome = outcome;
+        guest->noted = round;
+    }
 }
 
 static void pay(struct guest *guest, uint64_t round, int unit, uint64_t amount)
@@ -5706,8 +5719,10 @@ static void pay(struct guest *guest, uint64_t round, int unit, uint64_t amount)
 static void exclude(struct guest *guest, uint64_t round)
 {
     if (!guest || guest->standing == EXCLUDED) return;
-    guest->standing = EXCLUDED, guest->excluded = commons.round[commons.r + 1].time;
-    guest->outcome = DIFFERS, guest->noted = round;
+    guest->standing = EXCLUDED;
+    guest->excluded = commons.round[commons.r + 1].time;
+    guest->outcome = DIFFERS;
+    guest->noted = round;
 }
 
 /* 1: each guest's seals, which are sorted, become one entry at most. */
@@ -5722,7 +5737,8 @@ static void make_entries(void)
         int alike = 0;
         while (end < count && !compare_ids(all + end, &entry)) end++;
         for (size_t i = first; i < end && alike < commons.enough; i++) {
-            entry.block = all[i].block, alike = 0;
+            entry.block = all[i].block;
+            alike = 0;
             for (size_t j = first; j < end; j++) alike += all[j].block == entry.block;
         }
         entry.is_trial = !guest || guest->standing == ON_TRIAL;
@@ -5751,10 +5767,12 @@ static void read_openings(struct bytes list)
         struct guest_claim *claim = find(&key, commons.claim, commons.claims, sizeof key, compare_claims);
         if (key.round == commons.r && entry && !memcmp(entry->commitment, commitment, 32) &&
             unit < commons.round[commons.r].units) {
-            entry->is_open = 1, entry->unit = unit;
+            entry->is_open = 1;
+            entry->unit = unit;
             memcpy(entry->result, list.at - RESULT, RESULT);
         } else if (claim && claim->kind == SEALED && !memcmp(claim->commitment, commitment, 32)) {
-            claim->is_late = 1, claim->unit = unit;
+            claim->is_late = 1;
+            claim->unit = unit;
             memcpy(claim->result, list.at - RESULT, RESULT);
         }
     }
@@ -5872,7 +5890,8 @@ static void judge_late_openings(void)
         if (!claim->is_late) continue;
         int contests = claim->unit && contradicts(claim->round, claim->unit, claim->result);
         note(find_guest(claim->id), contests ? DISPUTED : UNCONFIRMED, claim->round);
-        claim->is_late = 0, claim->kind = contests ? CONTESTING : REMOVED;
+        claim->is_late = 0;
+        claim->kind = contests ? CONTESTING : REMOVED;
         if (contests && !find_case(claim->round, claim->unit)) add_case(claim->round, claim->unit, 1);
     }
 }
@@ -5940,7 +5959,8 @@ static void remove_old(const struct public_round *next)
         memset(open->kept, 0, sizeof open->kept);
         if (open->is_challenge || open->round + 4 > commons.r) commons.open[kept++] = *open;
     }
-    commons.cases = kept, kept = 0;
+    commons.cases = kept;
+    kept = 0;
     for (size_t i = 0; i < commons.claims; i++) {
         struct guest_claim claim = commons.claim[i];
         struct open_case *open = find_case(claim.round, claim.unit);
@@ -5987,10 +6007,13 @@ static void give_places(struct public_round *next)
         struct guest *guest = find_guest(commons.entry[i].id);
         if (!commons.entry[i].is_open) continue;
         if (commons.entry[i].is_trial && guest->standing == ON_TRIAL && guest->outcome == CONFIRMED) {
-            if (next->guests < 4096 && taken[guest->neighbours] < 4)
-                guest->standing = COUNTED, next->guests++, taken[guest->neighbours]++;
-            else
+            if (next->guests < 4096 && taken[guest->neighbours] < 4) {
+                guest->standing = COUNTED;
+                next->guests++;
+                taken[guest->neighbours]++;
+            } else {
                 guest->outcome = NO_PLACE;
+            }
         }
         next->delivered += guest->standing == COUNTED;
     }
@@ -6020,14 +6043,17 @@ static void plan_round(struct public_round *next)
     next->below = commons.r;
     if (next->back != NONE) {
         struct public_round *target = commons.round + next->back;
-        next->model = target->model, next->trained = target->trained, next->units_trained = target->units_trained;
+        next->model = target->model;
+        next->trained = target->trained;
+        next->units_trained = target->units_trained;
         target->is_target = 1;
         for (; next->below != NONE && next->below >= next->back; next->below = commons.round[next->below].below)
             commons.round[next->below].is_void = 1;
         if (next->wrong >= next->back) next->wrong = NONE;
         if (next->ending == DIVERGED) next->ending = COMPLETE;
     } else if (next->counted) {
-        next->trained++, next->units_trained += (uint64_t)count_slots(next->counted);
+        next->trained++;
+        next->units_trained += (uint64_t)count_slots(next->counted);
     }
     for (size_t i = 0; i < commons.cases; i++) challenges += (size_t)commons.open[i].is_challenge;
     for (size_t i = 0; i < commons.claims; i++) unsettled += commons.claim[i].kind == SEALED;
@@ -6039,7 +6065,8 @@ static void plan_round(struct public_round *next)
     uint64_t planned = next->honest / commons.copies < UNITS ? next->honest / commons.copies : UNITS;
     for (uint64_t ago = 0; ago <= planned / 16 && units; ago++) /* a large run warms up with one unit */
         if (ago == commons.r + 1 || (next - ago)->back != NONE) units = 0;
-    next->units = !units || challenges >= 64 ? 1 : units < UNITS ? (int)units : UNITS;
+    if (!units || challenges >= 64) units = 1;
+    next->units = units < UNITS ? (int)units : UNITS;
 }
 
 /* Derives the next manifest from the entries and the cut's reports, and begins its round. */
@@ -6070,7 +6097,8 @@ static void close_public_round(void)
     give_places(next);
     forget_guests();
     plan_round(next);
-    commons.entries = 0, commons.r++;
+    commons.entries = 0;
+    commons.r++;
 }
 
 /* -- Manifests -- */
@@ -6079,27 +6107,37 @@ static void state_root(uint8_t root_hash[32])
 {
     struct text state = {0, 0, 0};
     add_number(&state, 1, 1);
-    add_number(&state, commons.guests, 4), add_number(&state, commons.claims, 4), add_number(&state, commons.cases, 4);
+    add_number(&state, commons.guests, 4);
+    add_number(&state, commons.claims, 4);
+    add_number(&state, commons.cases, 4);
     for (size_t i = 0; i < commons.guests; i++) {
         const struct guest *guest = commons.guest + i;
-        text_add(&state, guest->id, 32), add_number(&state, guest->block, 8), add_name(&state, guest->name);
-        add_number(&state, (uint64_t)guest->standing, 1), add_number(&state, (uint64_t)guest->outcome, 1);
-        add_number(&state, guest->noted, 8), add_number(&state, guest->punctual, 8);
-        add_number(&state, guest->excluded, 8), add_number(&state, guest->credit, 8);
+        text_add(&state, guest->id, 32);
+        add_number(&state, guest->block, 8);
+        add_name(&state, guest->name);
+        add_number(&state, (uint64_t)guest->standing, 1);
+        add_number(&state, (uint64_t)guest->outcome, 1);
+        add_number(&state, guest->noted, 8);
+        add_number(&state, guest->punctual, 8);
+        add_number(&state, guest->excluded, 8);
+        add_number(&state, guest->credit, 8);
     }
     for (size_t i = 0; i < commons.claims; i++) {
         const struct guest_claim *claim = commons.claim + i;
-        text_add(&state, claim->id, 32), add_number(&state, claim->round, 8);
+        text_add(&state, claim->id, 32);
+        add_number(&state, claim->round, 8);
         add_number(&state, (uint64_t)claim->kind, 1);
         if (claim->kind == SEALED) {
             text_add(&state, claim->commitment, 32);
             continue;
         }
-        add_number(&state, (uint64_t)claim->unit, 1), text_add(&state, claim->result, RESULT);
+        add_number(&state, (uint64_t)claim->unit, 1);
+        text_add(&state, claim->result, RESULT);
         add_number(&state, claim->credit, 8);
     }
     for (size_t i = 0; i < commons.cases; i++) {
-        add_number(&state, commons.open[i].round, 8), add_number(&state, (uint64_t)commons.open[i].unit, 1);
+        add_number(&state, commons.open[i].round, 8);
+        add_number(&state, (uint64_t)commons.open[i].unit, 1);
         add_number(&state, (uint64_t)commons.open[i].is_challenge, 1);
     }
     part_hash((const uint8_t *)state.at, state.size, root_hash);
@@ -6164,7 +6202,10 @@ static void check_public_manifest(struct bytes from)
     derived->model = named;
     if (!has_step) expect_number(&from, 0, 8, "held-out loss");
     double held_out = has_step ? take_double(&from) : 0;
-    if (held_out != 0 || derived->back != NONE) now.held_out = held_out, now.measured = held_out != 0 ? commons.r : 0;
+    if (held_out != 0 || derived->back != NONE) {
+        now.held_out = held_out;
+        now.measured = held_out != 0 ? commons.r : 0;
+    }
     if (commons.r) state_root(state);
     expect_bytes(&from, state, 32, "state of the guests");
     take_end(&from);
@@ -6263,7 +6304,8 @@ static void load_first_model(void)
     }
     at("the run's description");
     take(&settings.outer, 4);
-    outer.rate = take_float(&settings.outer), outer.momentum = take_float(&settings.outer);
+    outer.rate = take_float(&settings.outer);
+    outer.momentum = take_float(&settings.outer);
     if (!is_model(commons.round->model)) wrong("its first model has other tensors, or a momentum");
 }
 
@@ -6295,7 +6337,8 @@ static void apply_step(struct bytes step, const struct public_round *next)
         }
         while (2 * peak << 7 > limit << (change + 7)) change++;
         exponent += peak ? change : -1;
-        if ((int8_t)next->model[64 + i] != (exponent < -60 ? -60 : exponent > 20 ? 20 : exponent))
+        if (exponent < -60) exponent = -60;
+        if ((int8_t)next->model[64 + i] != (exponent < 20 ? exponent : 20))
             wrong("it gives tensor %zu another scale than its manifest does", i);
     }
     take_end(&step);
@@ -6315,7 +6358,8 @@ static float *check_steps(uint64_t wanted)
         if (copies > 64) unable("the run goes back to more models than this program keeps at a time");
         if (commons.round[r].is_target) commons.round[r].saved = copy_model();
         if (next->back != NONE) { /* the target is void now, so nothing goes back to it again */
-            free(outer.numbers), copies--;
+            free(outer.numbers);
+            copies--;
             outer.numbers = commons.round[next->back].saved;
         } else if (next->counted) {
             struct bytes step = read_object(next->step, 6 + 2 * run.exponents.left + outer.count);
@@ -6337,7 +6381,8 @@ static void check_sum(const struct public_round *next, const int16_t *sums, uint
 {
     size_t tensors = run.exponents.left, units = (size_t)count_slots(next->counted);
     uint8_t *step = allocate(6 + 2 * tensors + outer.count), *element = step + 6 + 2 * tensors, root_hash[32];
-    step[0] = 1, step[1] = (uint8_t)units;
+    step[0] = 1;
+    step[1] = (uint8_t)units;
     write_little(step + 2, tensors, 4);
     for (size_t i = 0; i < tensors; i++) {
         const int16_t *sum = sums + trained.tensor[i].at;
@@ -6347,7 +6392,8 @@ static void check_sum(const struct public_round *next, const int16_t *sums, uint
         for (size_t j = 0; j < outer.size[i]; j++)
             *element++ = (uint8_t)(int)nearest((float)sum[j] / (float)(1 << shift));
         sort(peaks[i], units, sizeof **peaks, compare_numbers);
-        step[6 + 2 * i] = (uint8_t)shift, step[7 + 2 * i] = (uint8_t)peaks[i][units / 2];
+        step[6 + 2 * i] = (uint8_t)shift;
+        step[7 + 2 * i] = (uint8_t)peaks[i][units / 2];
     }
     part_hash(step, (size_t)(element - step), root_hash);
     at("the step of round %llu", (unsigned long long)part.from.round + 1);
@@ -6369,7 +6415,8 @@ static int8_t *replay_unit(uint64_t r, int unit, const float *start)
     }
     memcpy(trained.before, trained.now, trained.size * sizeof *trained.now);
     memcpy(part.from.bytes, commons.round[r].model + 64, run.exponents.left);
-    part.from.round = r, part.commit.slot = unit;
+    part.from.round = r;
+    part.commit.slot = unit;
     double loss = train_part(unit ? "the guests" : "the stewards", clock, steps, model.batch, result);
     int8_t *update = make_update(hashes);
     tree_root(hashes, run.exponents.left, 0, result);
@@ -6489,13 +6536,19 @@ static void check_public_run(void)
     read_stewards();
     check_public_decisions();
     commons.has_objects = find_object(run.params) || is_listed("latest") || is_listed("model.gguf");
-    if (commons.has_objects) need_object(run.params), need_object(run.dataset);
+    if (commons.has_objects) {
+        need_object(run.params);
+        need_object(run.dataset);
+    }
     if (commons.has_objects && run.has_base) need_object(run.base);
     check_objects();
     uint64_t units, r = choose_units(&units), wrong_round = commons.round[commons.r].wrong;
     FILE *exported = file_find("model.gguf");
     if (exported) fclose(exported);
-    if (exported && !is_listed("model.gguf") && wrong_round == NONE) at("model.gguf"), wrong("it isn't listed");
+    if (exported && !is_listed("model.gguf") && wrong_round == NONE) {
+        at("model.gguf");
+        wrong("it isn't listed");
+    }
     const float *start = commons.has_objects ? check_steps(r) : 0;
     tell_public_story();
     if (start && (wanted_round || wrong_round == NONE)) replay_units(r, units, start);
@@ -6539,7 +6592,10 @@ int main(int count, char **words)
         check_receipt(words[1], words[2]);
         return EXIT_WHOLE;
     }
-    if (count > 1) record = words[1], is_public = has_public_charter();
+    if (count > 1) {
+        record = words[1];
+        is_public = has_public_charter();
+    }
     if (count == 3 && is_public && sscanf(words[2], "%llu%c", &wanted_round, &more) == 1 && wanted_round)
         wants_whole_round = 1;
     else if (count == 3 && (sscanf(words[2], "%llu/%llu%c", &wanted_round, &wanted_slot, &more) != 2 || !wanted_round))

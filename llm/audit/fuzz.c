@@ -97,8 +97,11 @@ static void forget(void)
         memset(&file, 0, sizeof file);
     memset(&head, 0, sizeof head), proposals = 0, proposal_count = 0, people = 0, objects = 0,
                                    person_count = object_count = 0, layers = 0;
-    memset(&commons, 0, sizeof commons), memset(&outer, 0, sizeof outer);
-    sums = 0, sum_count = 0, is_public = 0;
+    memset(&commons, 0, sizeof commons);
+    memset(&outer, 0, sizeof outer);
+    sums = 0;
+    sum_count = 0;
+    is_public = 0;
 }
 
 /* A mesh of two members, so that manifests and commits find somebody */
@@ -143,8 +146,10 @@ static void play_public_run(struct bytes from)
     take_hash(&from, run.id);
     read_training(take_slice(&from));
     commons.roster[commons.rosters++] = commons.stewards = take_roster(&from);
-    commons.quorum = 1 + 2 * commons.stewards.count / 3, commons.enough = 1 + (commons.stewards.count - 1) / 3;
-    commons.copies = 1 + take_number(&from, 1), commons.tokens = 1000;
+    commons.quorum = 1 + 2 * commons.stewards.count / 3;
+    commons.enough = 1 + (commons.stewards.count - 1) / 3;
+    commons.copies = 1 + take_number(&from, 1);
+    commons.tokens = 1000;
     begin_public_run(take_number(&from, 1));
     while (from.left) {
         for (int i = 0; i < commons.quorum; i++) read_seals(take_slice(&from), i);
@@ -167,8 +172,12 @@ static void take_public_step(struct bytes step)
     static size_t sizes[] = {3, 5};
     static float numbers[2 * 8];
     const struct public_round rounds[] = {{.model = named}, {.model = named, .counted = 3}};
-    outer.size = sizes, outer.count = 8, outer.numbers = numbers, outer.rate = outer.momentum = 0.5f;
-    run.exponents.left = 2, settings.bits = 8;
+    outer.size = sizes;
+    outer.count = 8;
+    outer.numbers = numbers;
+    outer.rate = outer.momentum = 0.5f;
+    run.exponents.left = 2;
+    settings.bits = 8;
     apply_step(step, rounds + 1);
 }
 
@@ -179,10 +188,17 @@ static void read_public(int kind, struct bytes input)
     case 0: play_public_run(input); break;
     case 1: check_files(); break;
     case 2: read_public_charter(); break;
-    case 3: commons.rosters = 1, mesh.name = "m", read_replacement(input); break;
+    case 3:
+        commons.rosters = 1;
+        mesh.name = "m";
+        read_replacement(input);
+        break;
     case 4: read_public_description(input); break;
     case 5: read_certificate(input, 0); break;
-    case 6: commons.quorum = 3, read_reports(input, SEALS); break;
+    case 6:
+        commons.quorum = 3;
+        read_reports(input, SEALS);
+        break;
     default: take_public_step(input);
     }
 }
