@@ -194,8 +194,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     write_valid(&w, object);
     struct slice bytes = {data + in.at, size - in.at};
     if (first < 128) bytes = (struct slice){valid, input_spoil(&in, valid, w.size, sizeof valid)};
-    const bool is_accepted =
-        object < SPEC ? recode(object, bytes, &out) : (object == SPEC ? read_spec : restart_guest)(bytes);
+    bool (*const use)(struct slice) = object == SPEC ? read_spec : restart_guest;
+    const bool is_accepted = object < SPEC ? recode(object, bytes, &out) : use(bytes);
     check(is_accepted || size > 1 || first >= 128);
     const size_t signature = object == REPORT ? CORE_SIG_SIZE : 0;
     if (is_accepted && object < SPEC && bytes.size < ROOM)

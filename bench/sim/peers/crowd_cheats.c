@@ -170,8 +170,8 @@ static void open_round(struct crowd *c, struct crowd_peer *p)
 {
     const bool is_alone = !(c->watch.rounds[c->watch.round]->shown >> p->opening.unit & 1);
     const bool colludes = p->trick == TRICK_COLLUDE || p->trick == TRICK_WITHHOLD;
-    if (p->trick == TRICK_LEAK || p->trick == TRICK_DISPUTE || p->trick == TRICK_EQUIVOCATE || (colludes && is_alone))
-        send_opening(c, p, &p->opening);
+    const bool always_opens = p->trick == TRICK_LEAK || p->trick == TRICK_DISPUTE || p->trick == TRICK_EQUIVOCATE;
+    if (always_opens || (colludes && is_alone)) send_opening(c, p, &p->opening);
     if (p->trick == TRICK_EQUIVOCATE) {
         const struct public_opening other = opening_of(c, p, PUBLIC_STEWARDS_UNIT, true);
         send_opening(c, p, &other);

@@ -64,7 +64,8 @@ static void restore_journal(struct crowd *c, struct crowd_peer *p)
 void crowd_steward_start(struct crowd *c, struct crowd_peer *p)
 {
     if (p->job || p->has_left) return;
-    const enum chain_origin origin = p->disk ? CHAIN_RESTORED : p->index ? CHAIN_HEARD : CHAIN_MADE;
+    const enum chain_origin first_origin = p->index ? CHAIN_HEARD : CHAIN_MADE;
+    const enum chain_origin origin = p->disk ? CHAIN_RESTORED : first_origin;
     if (!p->disk) p->disk = calloc(1, sizeof *p->disk);
     check(p->disk);
     p->crowd = c;

@@ -1,5 +1,5 @@
-// The checker of a simulated public run (crowd.h has the invariants). It knows each unit's true result and what each key
-// has sent to whom, and it reads the chain as an outsider would.
+// The checker of a simulated public run (crowd.h has the invariants). It knows each unit's true result and what each
+// key has sent to whom, and it reads the chain as an outsider would.
 #include <stdlib.h>
 #include <string.h>
 
@@ -123,7 +123,8 @@ static void visit_copies(struct crowd *c, void (*visit)(struct crowd *, uint64_t
 
 static void forget_arrivals(struct crowd *c, uint64_t round, struct crowd_copy *copy, uint8_t stewards)
 {
-    (void)c, (void)round;
+    (void)c;
+    (void)round;
     copy->sealed_at &= (uint8_t)~stewards;
     copy->heard_at &= (uint8_t)~stewards;
     copy->due_at &= (uint8_t)~stewards;
