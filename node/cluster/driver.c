@@ -205,7 +205,7 @@ static void checks(void *own, struct checks *out)
     if (!is_cluster(c)) return;
     const struct slice bytes = {self->certificate, self->certificate_size};
     if (certificate_verify(bytes, &self->charter, &self->revoked, 0, &certificate) == CORE_ERR_REVOKED)
-        checks_cluster_rotated(out, "its own list");
+        checks_add_once(out, TROUBLE_CLUSTER_ROTATED, "its own list");
     // An administrator's certificate has no end, but it is the one who must act.
     checks_cluster_end(out, self->own.roles & ROLE_SPONSOR ? c->members_end_s : self->own.expires_s, node_wall_s());
     if (seed_dials_failures(c->parts->discovery->seeds, why))

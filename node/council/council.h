@@ -125,7 +125,6 @@ const struct job *council_roster_awaits(const struct council_part *c, const stru
 void council_roster_offer(const struct council_part *c, const struct core_id *to);
 // Puts the new replacements of a history in force. Errors of roster_apply; REFUSED: the mesh isn't public.
 CORE_MUST_USE enum core_err council_roster_take(struct council_part *c, struct slice history);
-bool council_is_replaced(const struct council_part *c);  // this peer was a steward, and knows that it is none now
 void council_roster_checks(const struct council_part *c, struct checks *checks);
 
 // ---- council_runs.c ----

@@ -47,7 +47,7 @@ void council_public_tick(struct council_part *c)
     const struct job *now = council_now(c);
     if (!now) return;
     council_roster_tick(c, now);
-    for (uint32_t i = 0; !council_is_replaced(c) && (item = council_at(now, i)); i++)
+    for (uint32_t i = 0; !self_is_replaced(c->self) && (item = council_at(now, i)); i++)
         if (item->what.act == COUNCIL_START && item->outcome == COUNCIL_ADOPTED)
             council_run_join(c, &item->run, item->what.description);
 }
@@ -80,7 +80,11 @@ const char *council_public_fault(const struct council_part *c, const struct coun
         if (card_decode(p->card, &card) || !id_equal(&card.key, &p->joins)) return "its card is invalid";
         return strcmp(card.mesh_name, c->self->charter.name) ? "its card is for another mesh" : NULL;
     }
-    if (p->act != COUNCIL_START) return NULL;
+    // A quorum that has removed a run could adopt a decision about it, but not carry it out.
+    if (p->act != COUNCIL_START)
+        return item->outcome == COUNCIL_OPEN && tombstones_has(peer_tombstones(c->protocol->peer), &p->object)
+                   ? "this steward has removed the run"
+                   : NULL;
     json_t *plan = plan_of(c, p->description);
     if (!plan) return "it describes no valid public run";
     json_decref(plan);
@@ -145,7 +149,7 @@ void council_public_about(const struct council_part *c, json_t *o, const struct 
 
 bool council_has_seat(const struct council_part *c, struct session *s)
 {
-    if (!council_is_replaced(c)) return true;
+    if (!self_is_replaced(c->self)) return true;
     session_fail(s, CORE_ERR_REFUSED, "run this on a steward", "the other stewards have replaced this peer");
     return false;
 }
@@ -231,14 +235,14 @@ static bool read_replace(struct council_part *c, struct session *s, struct counc
     static uint8_t bytes[CARD_MAX];
     const struct roster *roster = &c->self->revoked.roster;
     const char *text = session_text(s, "to");
-    char why[TOKEN_WHY_MAX] = "it is missing";
+    char why[TOKEN_WHY_MAX] = "the newcomer's card is missing";
     struct card card;
     if (!read_steward(roster, s, &p->member)) return false;
     if (roster->serial == ROSTER_REPLACEMENTS_MAX) {
         session_fail(s, CORE_ERR_LIMIT, "found a new public mesh", "a mesh can replace at most %d stewards",
                      ROSTER_REPLACEMENTS_MAX);
     } else if (!text || card_text_decode(text, &card, why)) {
-        session_fail(s, CORE_ERR_USAGE, remedy, "invalid card: %s", why);
+        session_fail(s, CORE_ERR_USAGE, remedy, "%s", why);
     } else if (strcmp(card.mesh_name, c->self->charter.name) != 0) {
         session_fail(s, CORE_ERR_USAGE, remedy, "the card is for the mesh '%s', not for '%s'", card.mesh_name,
                      c->self->charter.name);
@@ -264,6 +268,11 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
                      COUNCIL_DAILY_MAX);
         return false;
     }
+    if (now && council_is_busy_with(now, &c->self->key.id)) {
+        session_fail(s, CORE_ERR_LIMIT, "the stewards must decide one first: 'mycel council ls'",
+                     "this steward has too many open proposals");
+        return false;
+    }
     switch (p->act) {
     case COUNCIL_END: return read_run(c, s, p);
     case COUNCIL_HONEST: return read_honest(c, s, p);
@@ -279,11 +288,12 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
 enum core_err council_public_may_start(const struct council_part *c, const struct council_proposal *p)
 {
     const struct job *now = council_now(c);
-    if (!self_is_steward(c->self) || council_is_replaced(c) || p->act != COUNCIL_START) return CORE_ERR_REFUSED;
+    if (!self_is_steward(c->self) || self_is_replaced(c->self) || p->act != COUNCIL_START) return CORE_ERR_REFUSED;
     json_t *plan = plan_of(c, p->description);
     if (!plan) return CORE_ERR_MALFORMED;
     json_decref(plan);
     const struct core_id *self = &c->self->key.id;
-    const bool is_full = now && (council_waiting_limit(now, self) || council_is_spent(now, self, node_wall_ms()));
+    const bool is_full = now && (council_is_busy_with(now, self) || council_waiting_limit(now, self) ||
+                                 council_is_spent(now, self, node_wall_ms()));
     return is_full ? CORE_ERR_LIMIT : CORE_ERR_OK;
 }

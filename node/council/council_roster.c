@@ -32,11 +32,6 @@ static struct slice history_of(const struct self *self)
     return (struct slice){self->roster_history, self->roster_history_size};
 }
 
-bool council_is_replaced(const struct council_part *c)
-{
-    return self_is_steward(c->self) && !roster_has(&c->self->revoked.roster, &c->self->key.id);
-}
-
 // ---- spreading ----
 
 void council_roster_offer(const struct council_part *c, const struct core_id *to)
@@ -72,7 +67,7 @@ enum core_err council_roster_take(struct council_part *c, struct slice history)
     self->revoked.roster = roster;
     err = home_write(&c->rt->home, "roster", history_of(self));
     if (err) runtime_disk_failed(c->rt, err, "roster");  // after a restart, the first link brings it again
-    event_emit(&c->rt->events, council_is_replaced(c) ? "problem.replaced" : "mesh.roster",
+    event_emit(&c->rt->events, self_is_replaced(c->self) ? "problem.replaced" : "mesh.roster",
                EV_U64("replacements", roster.serial));
     offer_to_all(c);
     c->roster.drop_ms = c->rt->now_ms + TELL_MS;
@@ -133,7 +128,7 @@ void council_roster_tick(struct council_part *c, const struct job *now)
     }
     const uint32_t serial = c->self->revoked.roster.serial + 1;
     const struct council_item *item = council_replacement(now, serial);
-    if (!item || council_is_replaced(c) || council_public_fault(c, item)) return;
+    if (!item || self_is_replaced(c->self) || council_public_fault(c, item)) return;
     const struct replacement r = {serial, item->what.member, item->what.card};
     sign(c, now, item, &r);
     complete(c, item, &r);
@@ -141,5 +136,5 @@ void council_roster_tick(struct council_part *c, const struct job *now)
 
 void council_roster_checks(const struct council_part *c, struct checks *checks)
 {
-    if (council_is_replaced(c)) checks_add(checks, TROUBLE_STEWARD_REPLACED, NULL, NULL);
+    if (self_is_replaced(c->self)) checks_add_once(checks, TROUBLE_STEWARD_REPLACED, c->self->own.name);
 }

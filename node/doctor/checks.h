@@ -83,8 +83,8 @@ struct checks_home_facts {
 void checks_home(struct checks *c, const struct checks_home_facts *f);
 // Reports the end of a cluster file, if it is past or near. `ends_s` 0: it has none.
 void checks_cluster_end(struct checks *c, uint64_t ends_s, uint64_t now_s);
-// Reports once that the cluster refuses this peer's certificate.
-void checks_cluster_rotated(struct checks *c, const char *who);
+// For a trouble of this peer that several others may report.
+void checks_add_once(struct checks *c, enum trouble trouble, const char *who);
 
 struct checks_daemon_facts {
     const char *home, *socket;
@@ -156,7 +156,7 @@ struct checks_dial_facts {
     const char *name, *address;
     enum link_reason reason;
     bool told_by_peer;  // the other side gave the reason
-    bool cluster;
+    bool cluster, steward;
 };
 void checks_dial(struct checks *c, const struct checks_dial_facts *f);
 

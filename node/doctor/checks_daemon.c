@@ -157,7 +157,8 @@ static void dials(const struct work_parts *p, struct checks *c)
                                                    .address = note->address,
                                                    .reason = note->reason,
                                                    .told_by_peer = note->told_by_peer,
-                                                   .cluster = charter_is_cluster(&p->self->charter)});
+                                                   .cluster = charter_is_cluster(&p->self->charter),
+                                                   .steward = self_is_steward(p->self)});
     }
 }
 

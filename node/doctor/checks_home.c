@@ -38,11 +38,11 @@ void checks_cluster_end(struct checks *c, uint64_t ends_s, uint64_t now_s)
         checks_add(c, TROUBLE_CLUSTER_EXPIRING, NULL, "in", checks_span(text, ends_s - now_s), NULL);
 }
 
-void checks_cluster_rotated(struct checks *c, const char *who)
+void checks_add_once(struct checks *c, enum trouble trouble, const char *who)
 {
     for (uint32_t i = 0; i < c->count; i++)
-        if (c->lines[i].trouble == TROUBLE_CLUSTER_ROTATED) return;
-    checks_add(c, TROUBLE_CLUSTER_ROTATED, NULL, "who", who, NULL);
+        if (c->lines[i].trouble == trouble) return;
+    checks_add(c, trouble, NULL, "who", who, NULL);
 }
 
 static void certificate(struct checks *c, const struct checks_home_facts *f)

@@ -168,8 +168,13 @@ void checks_dial(struct checks *c, const struct checks_dial_facts *f)
         checks_add(c, TROUBLE_MESH_RELEASE, NULL, "who", f->name, "address", f->address, "version", NODE_VERSION, NULL);
         break;
     case LINK_REVOKED:
-        if (f->told_by_peer && f->cluster) checks_cluster_rotated(c, f->name);
-        if (f->told_by_peer && !f->cluster) checks_add(c, TROUBLE_CERTIFICATE_REVOKED, NULL, "who", f->name, NULL);
+        if (!f->told_by_peer) break;
+        if (f->cluster)
+            checks_add_once(c, TROUBLE_CLUSTER_ROTATED, f->name);
+        else if (f->steward)
+            checks_add_once(c, TROUBLE_STEWARD_REPLACED, f->name);
+        else
+            checks_add(c, TROUBLE_CERTIFICATE_REVOKED, NULL, "who", f->name, NULL);
         break;
     case LINK_EXPIRED:
         if (f->cluster) break;  // its members end together, and each reports that itself

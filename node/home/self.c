@@ -289,6 +289,11 @@ bool self_is_steward(const struct self *self)
     return self->own.roles & ROLE_STEWARD;
 }
 
+bool self_is_replaced(const struct self *self)
+{
+    return self_is_steward(self) && !roster_has(&self->revoked.roster, &self->key.id);
+}
+
 bool self_shows_load(const struct self *self)
 {
     return self->options->shows_load || charter_is_cluster(&self->charter);

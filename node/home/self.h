@@ -79,6 +79,7 @@ CORE_MUST_USE enum core_err self_invitations_save(const struct self *self, const
 // The peer's role in a public mesh; both are false in any other. The present stewards are in `revoked.roster`.
 bool self_is_guest(const struct self *self);
 bool self_is_steward(const struct self *self);
+bool self_is_replaced(const struct self *self);  // it was a steward, and knows that it is none now
 
 // May other members see this machine's load?
 bool self_shows_load(const struct self *self);

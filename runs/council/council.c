@@ -189,6 +189,11 @@ static void forget_gone(struct council *c)
             council_forget_waiting(c, i - 1);
 }
 
+bool council_is_busy_with(const struct job *job, const struct core_id *author)
+{
+    return council_open_of(job->own, author) >= OPEN_EACH;
+}
+
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author)
 {
     const struct council *c = job->own;

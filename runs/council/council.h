@@ -53,6 +53,8 @@ bool council_trusted(const struct job *job, const struct core_id *founder);
 uint32_t council_turn(const struct job *job);
 // Number of proposals that wait to be opened.
 uint32_t council_waiting(const struct job *job);
+// Would another proposal of this author wait until one of its open ones is decided?
+bool council_is_busy_with(const struct job *job, const struct core_id *author);
 // The limit of waiting proposals that another one of this author would exceed; 0: there is room.
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author);
 

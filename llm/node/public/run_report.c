@@ -251,6 +251,8 @@ static json_t *waiting_json(const struct public_view *v)
         return wait_json(v, true, cause, "it keeps trying");
     }
     if (status.wait == STEWARD_IS_IDLE) return json_null();
+    if (self_is_replaced(v->all->parts->self))
+        return wait_json(v, true, "was replaced by the stewards' vote", "the run goes on at the others");
     if (steward_part_is_stranded(v->all, v->job))
         return wait_json(v, false, "too many of its stewards were replaced",
                          "`mycel runs rm RUN` removes it; propose it again");

@@ -12,6 +12,8 @@
 #include "llm/node/public/work.h"
 #include "llm/record/public_plan.h"
 #include "node/home/disk_space.h"
+#include "node/home/self.h"
+#include "node/node.h"
 #include "node/runtime.h"
 
 enum { INPUTS_MAX = 2 };
@@ -76,6 +78,12 @@ static enum core_err measure_inputs(struct public_task *t, struct compute *none)
     }
     if (!t->missing_bytes) return CORE_ERR_OK;
     const uint64_t needed = t->missing_bytes + MAX(largest, public_disk_bytes(&t->run->spec.training));
+    const uint64_t whole = t->input_bytes + public_disk_bytes(&t->run->spec.training);
+    const uint64_t limit = t->parts->self->options->disk_bytes;
+    if (limit && whole > limit)
+        return public_task_explain(t, CORE_ERR_NO_SPACE,
+                                   "the run's data and model need %.1f MB of disk, and this peer's --disk is %.1f MB",
+                                   (double)whole / 1e6, (double)limit / 1e6);
     if (!disk_space_short(&t->parts->rt->home, needed)) return CORE_ERR_OK;
     return public_task_explain(t, CORE_ERR_NO_SPACE,
                                "the run's data and model need %.0f MB more on the disk of this peer's home, beside "

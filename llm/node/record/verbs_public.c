@@ -58,6 +58,7 @@ static void add_page(json_t *answer, const struct work_parts *p, const struct jo
     json_object_set_new(answer, "charter", hex_json(charter, charter_encode(&self->charter, charter)));
     json_object_set_new(answer, "certificate", hex_json(self->certificate, self->certificate_size));
     json_object_set_new(answer, "replacements", hex_json(self->roster_history, self->roster_history_size));
+    json_object_set_new(answer, "is_replaced", json_boolean(self_is_replaced(self)));
     json_object_set_new(answer, "train_bytes", train_bytes_json(p->store, &steward_status(job).spec->training.dataset));
     json_object_set_new(answer, "decisions", page_json(job, from));
 }

@@ -37,7 +37,8 @@ bool train_public_allows(const struct work_parts *p, struct session *s, const st
     if (!r->propose) return refuse(s, "add --propose", "in a public mesh, only a quorum of stewards starts a run");
     if (!is_count(r->honest, 0))
         return refuse(s, "give --honest N, from 0 to 4096; a round has one unit for every 14",
-                      "a public run needs the number of honest guests that the stewards count on");
+                      train_given(r->honest) ? "the number of honest guests is out of range"
+                                             : "a public run needs the number of honest guests that the stewards count on");
     if (train_given(r->copies) && !is_count(r->copies, 1))
         return refuse(s, "give 1 to 4096", "the number of copies is out of range");
     if (r->from)
@@ -103,7 +104,8 @@ enum core_err train_public_propose(struct work_parts *p, struct session *s, cons
     if (err == CORE_ERR_TOO_LARGE)
         snprintf(why, CONFIG_WHY_SIZE, "its description, with %u tensors, doesn't fit into a proposal",
                  training->tensors);
-    if (err == CORE_ERR_LIMIT) snprintf(why, CONFIG_WHY_SIZE, "this steward has made too many proposals of late");
+    if (err == CORE_ERR_LIMIT)
+        snprintf(why, CONFIG_WHY_SIZE, "this steward has too many proposals, open or of today: 'mycel council ls'");
     if (!err)
         session_end(s, 0,
                     json_pack("{s:o, s:o, s:i, s:o}", "proposal", json_hash(&id), "run", json_hash(&run), "quorum",

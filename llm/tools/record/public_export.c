@@ -46,9 +46,17 @@ struct exporter {
     size_t note_size;
 };
 
+static enum core_err refuse_replaced(struct exporter *e)
+{
+    snprintf(e->log->why, sizeof e->log->why,
+             "the other stewards have replaced this peer; the same command resumes on one of them");
+    return CORE_ERR_REFUSED;
+}
+
 // Pauses if a follower may try again after this error.
 static bool waits(struct exporter *e, enum core_err *err)
 {
+    if (e->follows && *err == CORE_ERR_NOT_FOUND && e->log->is_replaced) *err = refuse_replaced(e);
     const bool is_passing = e->follows && (*err == CORE_ERR_UNREACHABLE || *err == CORE_ERR_NOT_FOUND);
     if (is_passing && !e->has_noted_wait) output_note(&e->log->call->out, "Waiting: %s.", e->log->why);
     e->has_noted_wait = is_passing;
@@ -271,7 +279,8 @@ static int follow(struct exporter *e)
         if (out->progress && !out->quiet)
             fprintf(stderr, "\r\033[Kround %llu\r", (unsigned long long)e->reader.head.round);
         if (!has_round(e)) record_follow_pause(0.5);
-        const enum core_err err = client_interrupted() ? CORE_ERR_INTERRUPTED : pull(e);
+        enum core_err err = client_interrupted() ? CORE_ERR_INTERRUPTED : pull(e);
+        if (!err && !has_round(e) && e->log->is_replaced) err = refuse_replaced(e);
         const int status = err ? report_error(e, err) : has_round(e) ? make_change(e) : 0;
         if (status) return status;
     }

@@ -115,6 +115,7 @@ static bool take_mesh(struct public_log *log, const json_t *answer)
     const bool are_more = is_valid && replacements.size > r->replacements.size;
     free_bytes(are_more ? r->replacements : replacements);
     if (are_more) r->replacements = replacements;
+    log->is_replaced = field_true(answer, "is_replaced");
     log->train_bytes = (int64_t)field_number(answer, "train_bytes", -1);
     if (!is_valid || r->member_count) return is_valid;
     is_valid = read_hex(json_object_get(answer, "charter"), &charter) && !charter_decode(charter, &r->charter) &&

@@ -14,6 +14,7 @@ struct public_log {
     uint32_t room;
     uint32_t peer_entries;  // at the last request
     int64_t train_bytes;    // of the data's first part; -1: the peer lacks the data
+    bool is_replaced;       // the peer is no steward any more, so its log stands still
     char why[RECORD_WHY_SIZE];
 };
 

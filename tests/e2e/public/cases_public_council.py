@@ -1,7 +1,10 @@
 """The votes of a public mesh's stewards: their quorum, and the replacement of one of them."""
+import os
+
 from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
 from support.council import decided, proposals, vote
 from support.public_mesh import await_stewards, card, found, guest, link_of, links
+from support.records import ended, follow
 
 COVERS = ("runs/council", "node/council", "mesh/identity/roster.c", "tools/council.c")
 GATE_CASES = ("three_of_four_stewards_replace_the_first",)
@@ -123,6 +126,8 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     until(lambda: s2.json("runs", "show", run, "--round", "2")["void"], "round 2 is void")
     refused(s2, "round 2 is void already", "council", "propose", "back", "first", "2")
 
+    follower = follow(world, s1, run)
+    until(lambda: os.path.exists(world.path("record", "SHA256SUMS")), "the first steward publishes the record")
     (s5, fifth), (s6, sixth) = card(world, "s5"), card(world, "s6")
     both = propose(s3, "replace", "s1", fifth), propose(s3, "replace", "s2", sixth)
     vote([s3, s4], both[0], "yes")
@@ -132,6 +137,7 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     vote([s2], both[0], "yes")
     equal(decided([s2], both[0]), "adopted", "the first replacement")
     vote([s2], both[1], "yes")
+    ended(follower, 4)
     until(lambda: s5.run("join", link, "--detach", "--cpus", "1", status=None).status == 0, "the first newcomer joins")
     until(lambda: "s2" not in members(s3), "the second steward leaves the members")
     until(lambda: s6.run("join", link, "--detach", "--cpus", "1", status=None).status == 0, "the second newcomer joins")
@@ -144,3 +150,6 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     ends = [until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends") for peer in (s3, s4, s5, s6)]
     equal(len({end["params_hash"] for end in ends}), 1, "the stewards' models")
     expect(queued not in str(s3.json("runs")), "the removed run stays away")
+    for honest in range(4):
+        propose(s4, "honest", "first", str(honest))
+    refused(s4, "too many open proposals", "council", "propose", "honest", "first", "4")

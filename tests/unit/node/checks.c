@@ -535,6 +535,11 @@ static void a_cluster_names_its_file(void **state)
     has(c, TROUBLE_CLUSTER_ROTATED, "n1 says so");
     checks_add(c, TROUBLE_SEEDS_SILENT, NULL, "why", "n1, port 6174: connection refused", NULL);
     has(c, TROUBLE_SEEDS_SILENT, "6174");
+    c = start(state);
+    checks_dial(c, &(struct checks_dial_facts){.name = "s1", .reason = LINK_REVOKED, .told_by_peer = true, .steward = true});
+    checks_dial(c, &(struct checks_dial_facts){.name = "s2", .reason = LINK_REVOKED, .told_by_peer = true, .steward = true});
+    assert_int_equal(troubles(c), 1);
+    has(c, TROUBLE_STEWARD_REPLACED, "by a vote");
 }
 
 // Run last: a trouble without a test is one that nobody has seen.
