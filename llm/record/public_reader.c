@@ -277,8 +277,9 @@ enum core_err public_reader_take_round(struct public_reader *r)
     check(public_reader_has_round(r));
     for (uint64_t at = height + 1 - PUBLIC_PHASES; at <= height && !err; at++) err = check_certificate(r, at);
     if (err) return err;
-    if (public_manifest_decode(r->record->values[height], &m) || m.round != r->head.round + 1 ||
-        !hash_equal(&m.run, &r->run) || !hash_equal(&m.previous, &previous) || m.model.tensors != r->head.model.tensors)
+    const bool is_of_run = !public_manifest_decode(r->record->values[height], &m) && hash_equal(&m.run, &r->run) &&
+                           m.model.tensors == r->head.model.tensors;
+    if (!is_of_run || m.round != r->head.round + 1 || !hash_equal(&m.previous, &previous))
         return refuse_height(r, height, "it isn't the run's next manifest");
     if (find_roster(r, &m.stewards) == r->roster_count)
         return refuse_height(r, height, "its stewards don't follow from the charter and the replacements");

@@ -45,8 +45,8 @@ static enum core_err load_first_model(struct public_reader *r, struct public_wei
 
 static bool models_equal(const struct public_model *a, const struct public_model *b)
 {
-    return a->trained == b->trained && a->units == b->units && hash_equal(&a->params, &b->params) &&
-           hash_equal(&a->outer, &b->outer) && a->tensors == b->tensors &&
+    const bool counts_equal = a->trained == b->trained && a->units == b->units && a->tensors == b->tensors;
+    return counts_equal && hash_equal(&a->params, &b->params) && hash_equal(&a->outer, &b->outer) &&
            memcmp(a->exponents, b->exponents, a->tensors) == 0;
 }
 
@@ -253,7 +253,8 @@ static enum core_err replay_round(struct replay *p, uint64_t round)
 
 static enum core_err begin_compared(void *context, const char *name)
 {
-    (void)context, (void)name;
+    (void)context;
+    (void)name;
     return CORE_ERR_OK;
 }
 

@@ -138,9 +138,8 @@ static json_t *verdict_json(const struct public_reader *r, const struct public_v
     struct public_manifest closer = {0};
     if (v->round < r->head.round) public_reader_manifest(r, v->round + 1, &closer);
     const bool was_counted = closer.counted >> v->unit & 1;
-    const char *finding = !was_counted                                                ? "not_counted"
-                          : public_result_equal(&closer.results[v->unit], &v->result) ? "upheld"
-                                                                                      : "overturned";
+    const char *finding = "not_counted";
+    if (was_counted) finding = public_result_equal(&closer.results[v->unit], &v->result) ? "upheld" : "overturned";
     return json_pack("{s:I, s:i, s:I, s:o, s:s}", "round", (json_int_t)v->round + 1, "unit", (int)v->unit, "judged",
                      (json_int_t)judged, "update", json_hash(&v->result.update), "finding", finding);
 }

@@ -221,13 +221,13 @@ static const struct command commands[] = {
      "trust yes|no        whether a founder signs decisions about members\n"
      "honest RUN N        set the number of honest guests that a public run counts on\n"
      "back RUN ROUND      take a public run back to before that round\n"
-     "replace PEER CARD   give a steward's seat to the holder of a card\n"
+     "replace PEER CARD   replace a steward by the holder of a card\n"
      "To propose a run, use 'mycel train --propose'; with --from RUN it replaces a run in progress. If more than "
      "half of the members agree, every peer carries out the decision (docs/mesh.md). A public mesh has only runs, "
      "end and the last three. They take more than two thirds of the stewards, whose votes are final.",
      command_council_propose},
-    {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0, "vote; your last vote counts, or in a public mesh your first", NULL,
-     command_council_vote},
+    {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0,
+     "vote; your last vote counts, or in a public mesh your first", NULL, command_council_vote},
     {"council", "heirs", "PEER...|auto|none", 0, 8, false, NULL, 0, "choose who may invite if the founder is lost",
      "If the only founder's peer is away for 14 days, its heirs may invite others (docs/mesh.md). The founder "
      "names them: members, 'auto' for the first three that it admitted, or 'none'.",

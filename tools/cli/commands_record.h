@@ -25,7 +25,8 @@ static const struct flag record_cosign_flags[] = {WITNESS_FLAG};
     {"record", "verify", "DIR|FILE [PART]", 1, 2, false, FLAGS(record_verify_flags), \
      "verify a record, a model file, or a proof", \
      "Exit status 6: it is wrong, and the first error is named. In a run, PART is ROUND/SLOT: a unit, the work of " \
-     "one member in one round. In a public run it is ROUND/UNIT, ROUND, FIRST-LAST or all. In a kernel it is a part's number; the recorded source is compiled and run in the " \
+     "one member in one round. In a public run it is ROUND/UNIT, ROUND, FIRST-LAST or all. " \
+     "In a kernel it is a part's number; the recorded source is compiled and run in the " \
      "sandbox. A GGUF file of 'model export RUN' is compared with a second export by this home's peer. A proof is " \
      "a small file that shows to anyone that a unit is wrong.", \
      command_record_verify}, \

@@ -1,5 +1,5 @@
-// The commands record verify, show and cosign, and credits DIR. They open the folder and check what all records have; its entries are
-// then read by kernel_verify.c, or by the application (tools/application.h).
+// The commands record verify, show and cosign, and credits DIR. They open the folder and check what all records have;
+// its entries are then read by kernel_verify.c, or by the application (tools/application.h).
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -37,8 +37,9 @@ bool train_public_allows(const struct work_parts *p, struct session *s, const st
     if (!r->propose) return refuse(s, "add --propose", "in a public mesh, only a quorum of stewards starts a run");
     if (!is_count(r->honest, 0))
         return refuse(s, "give --honest N, from 0 to 4096; a round has one unit for every 14",
-                      train_given(r->honest) ? "the number of honest guests is out of range"
-                                             : "a public run needs the number of honest guests that the stewards count on");
+                      train_given(r->honest)
+                          ? "the number of honest guests is out of range"
+                          : "a public run needs the number of honest guests that the stewards count on");
     if (train_given(r->copies) && !is_count(r->copies, 1))
         return refuse(s, "give 1 to 4096", "the number of copies is out of range");
     if (r->from)

@@ -1,4 +1,5 @@
-// `record export`: a run's record as a folder, written once (export.c) or kept up with the run (follow.c); public_export.c does both for a public run. One thread.
+// `record export`: a run's record as a folder, written once (export.c) or kept up with the run (follow.c);
+// public_export.c does both for a public run. One thread.
 #ifndef LLM_TOOLS_RECORD_EXPORT_H
 #define LLM_TOOLS_RECORD_EXPORT_H
 

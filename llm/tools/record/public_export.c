@@ -137,7 +137,10 @@ static enum core_err keep_object(struct exporter *e, const struct core_hash *roo
 {
     struct slice bytes;
     const int file = open_kept(e, root);
-    if (file >= 0) return close(file), CORE_ERR_OK;
+    if (file >= 0) {
+        close(file);
+        return CORE_ERR_OK;
+    }
     const enum core_err err = get_object(e, root, kind, &bytes);
     record_file_free(bytes);
     return err;
@@ -281,7 +284,8 @@ static int follow(struct exporter *e)
         if (!has_round(e)) record_follow_pause(0.5);
         enum core_err err = client_interrupted() ? CORE_ERR_INTERRUPTED : pull(e);
         if (!err && !has_round(e) && e->log->is_replaced) err = refuse_replaced(e);
-        const int status = err ? report_error(e, err) : has_round(e) ? make_change(e) : 0;
+        if (err) return report_error(e, err);
+        const int status = has_round(e) ? make_change(e) : 0;
         if (status) return status;
     }
     return 0;
@@ -317,7 +321,8 @@ static void announce(const struct exporter *e)
     const double lists = (double)public_quorum(&r->spec.stewards) * r->spec.honest * LIST_BYTES_A_GUEST;
     const double round = lists + (e->keeps_objects ? (double)public_step_size(training) : 0);
     const double models = 2.5 * sizeof(float) * (double)tensors_parameters(spec_model(training));
-    const double stored = e->keeps_objects ? models + (double)(e->log->train_bytes > 0 ? e->log->train_bytes : 0) : 0;
+    const double data = e->log->train_bytes > 0 ? (double)e->log->train_bytes : 0;
+    const double stored = e->keeps_objects ? models + data : 0;
     const double kept_rounds = e->appender.edge.count / (double)PUBLIC_PHASES;
     record_follow_note_disk(&e->draft, training->rounds, round, stored, kept_rounds ? stored + kept_rounds * round : 0);
 }

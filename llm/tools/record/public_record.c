@@ -104,11 +104,11 @@ static void print_findings(const json_t *story)
     for (size_t i = skip_older(list, "verdicts"); i < json_array_size(list); i++) {
         const json_t *verdict = json_array_get(list, i);
         const char *finding = field_text(verdict, "finding", "");
+        const char *words = "it wasn't summed";
+        if (strcmp(finding, "upheld") == 0) words = "the summed result was right";
+        if (strcmp(finding, "overturned") == 0) words = "the summed result was WRONG";
         printf("Stewards replayed round %.0f, unit %.0f: %s.\n", field_number(verdict, "round", 0),
-               field_number(verdict, "unit", 0),
-               strcmp(finding, "upheld") == 0       ? "the summed result was right"
-               : strcmp(finding, "overturned") == 0 ? "the summed result was WRONG"
-                                                    : "it wasn't summed");
+               field_number(verdict, "unit", 0), words);
     }
     list = json_object_get(story, "exclusions");
     for (size_t i = skip_older(list, "exclusions"); i < json_array_size(list); i++) {
@@ -240,7 +240,8 @@ static int verify_models(struct call *call, struct record_folder *f, struct publ
     if (!err && call->out.json) output_json(json_incref(story));
     if (!err && !call->out.json) print_verified(f, reader, story);
     json_decref(story);
-    return err ? record_refuse(call, f->path, err, f->why) : is_wrong ? core_error_exit(CORE_ERR_VERIFY_FAILED) : 0;
+    if (err) return record_refuse(call, f->path, err, f->why);
+    return is_wrong ? core_error_exit(CORE_ERR_VERIFY_FAILED) : 0;
 }
 
 int public_record_verify(struct call *call, struct record_folder *f, json_t *witnesses)

@@ -536,8 +536,8 @@ static void a_cluster_names_its_file(void **state)
     checks_add(c, TROUBLE_SEEDS_SILENT, NULL, "why", "n1, port 6174: connection refused", NULL);
     has(c, TROUBLE_SEEDS_SILENT, "6174");
     c = start(state);
-    checks_dial(c, &(struct checks_dial_facts){.name = "s1", .reason = LINK_REVOKED, .told_by_peer = true, .steward = true});
-    checks_dial(c, &(struct checks_dial_facts){.name = "s2", .reason = LINK_REVOKED, .told_by_peer = true, .steward = true});
+    const struct checks_dial_facts old = {.name = "s1", .reason = LINK_REVOKED, .told_by_peer = true, .steward = true};
+    for (int i = 0; i < 2; i++) checks_dial(c, &old);
     assert_int_equal(troubles(c), 1);
     has(c, TROUBLE_STEWARD_REPLACED, "by a vote");
 }

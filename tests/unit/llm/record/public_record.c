@@ -384,7 +384,10 @@ static void appending_writes_no_more_in_a_long_log(void **state)
     struct record r = m->record;
     struct record_folder f;
     size_t written[ENTRIES / STRIDE + 1] = {0};
-    for (uint32_t i = 0; i < ENTRIES; i++) values[i] = m->values[i > 0], certificates[i] = m->certificates[i > 0];
+    for (uint32_t i = 0; i < ENTRIES; i++) {
+        values[i] = m->values[i > 0];
+        certificates[i] = m->certificates[i > 0];
+    }
     r.values = values;
     r.certificates = certificates;
     clear();
