@@ -180,7 +180,7 @@ static void set_up(void)
                                       .step = {{4}},
                                       .model = {.trained = 1, .units = 1, .params = {{5}}, .tensors = 2},
                                       .state = {{6}}};
-    for (uint8_t i = 0; i < STEWARDS; i++) opener.stewards.ids[i] = keys[i].id = (struct core_id){{0xf0, i}};
+    for (uint8_t i = 0; i < (uint8_t)STEWARDS; i++) opener.stewards.ids[i] = keys[i].id = (struct core_id){{0xf0, i}};
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

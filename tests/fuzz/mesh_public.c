@@ -16,7 +16,7 @@ static void make_valid(void)
     const struct address_list at = {.items = {{.host = "example.org", .port = 1}}, .count = 1};
     struct card cards[CHARTER_STEWARDS_LEAST];
     check(sign_start() == CORE_ERR_OK);
-    for (uint8_t i = 0; i < CHARTER_STEWARDS_LEAST; i++) {
+    for (uint8_t i = 0; i < (uint8_t)CHARTER_STEWARDS_LEAST; i++) {
         const struct core_key key = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
         check(card_make(&key, "fuzz", "s", &at, &cards[i]) == CORE_ERR_OK);
     }

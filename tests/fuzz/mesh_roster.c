@@ -20,7 +20,7 @@ static void prepare(void)
     uint8_t card[CARD_MAX];
     struct writer w = writer_over(history, sizeof history);
     check(sign_start() == CORE_ERR_OK);
-    for (uint8_t i = 0; i < STEWARDS + REPLACED; i++) {
+    for (uint8_t i = 0; i < (uint8_t)(STEWARDS + REPLACED); i++) {
         const struct core_key key = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
         check(card_make(&key, "fuzz", "steward", &addresses, &cards[i]) == CORE_ERR_OK);
     }

@@ -126,7 +126,8 @@ STEPS = [
     Step("sim-known", DEEP, CORE, 20, f"{CALL} known_seeds", BUILT),
     Step("sim-same-rounds", DEEP, CORE, 10, f"{CALL} same_trace --vary --seeds 10", BUILT),
     Step("sim-same-mesh", DEEP, CORE, 10, f"{CALL} same_trace mesh --vary --seeds 10", BUILT),
-    *(Step(f"sim-public/{first}", DEEP, CORE, 20, f"{SIM} public --guests 100 --cheats 300 --seed {first} --seeds 100", BUILT)
+    *(Step(f"sim-public/{first}", DEEP, CORE, 20,
+           f"{SIM} public --guests 100 --cheats 300 --seed {first} --seeds 100", BUILT)
       for first in (1, 101)),
     Step("sim-public-large", DEEP, CORE, 20, f"{SIM} public --seeds 3", BUILT),
     Step("sim-life", DEEP, CORE, 20, f"{SIM} life --count {size(2000, 100000)}", BUILT),

@@ -226,8 +226,8 @@ static const struct command commands[] = {
      "half of the members agree, every peer carries out the decision (docs/mesh.md). A public mesh has only runs, "
      "end and the last three. They take more than two thirds of the stewards, whose votes are final.",
      command_council_propose},
-    {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0,
-     "vote; your last vote counts, or in a public mesh your first", NULL, command_council_vote},
+    {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0, "vote; the last one counts (public mesh: the first)", NULL,
+     command_council_vote},
     {"council", "heirs", "PEER...|auto|none", 0, 8, false, NULL, 0, "choose who may invite if the founder is lost",
      "If the only founder's peer is away for 14 days, its heirs may invite others (docs/mesh.md). The founder "
      "names them: members, 'auto' for the first three that it admitted, or 'none'.",

@@ -195,7 +195,8 @@ void crowd_cheats_start(struct crowd *c)
 {
     static const uint32_t one_in[] = {1, 4, 16, 64};
     struct rng rng = rng_from(c->options.seed, 1);
-    c->tricks = rng_u32(&rng) | rng_u32(&rng);
+    c->tricks = rng_u32(&rng);
+    c->tricks |= rng_u32(&rng);
     c->boldness = one_in[rng_below(&rng, sizeof one_in / sizeof *one_in)];
     for (uint32_t i = 0; i < c->options.cheats; i++) {
         if (i % PUBLIC_BLOCK_PLACES == 0) c->blocks++;

@@ -36,7 +36,8 @@ static bool tells(const struct crowd *c, enum steward_lie lie)
 void crowd_liars_start(struct crowd *c)
 {
     struct rng rng = rng_from(c->options.seed, 2);
-    c->lies = rng_u32(&rng) | rng_u32(&rng);
+    c->lies = rng_u32(&rng);
+    c->lies |= rng_u32(&rng);
     for (uint32_t i = 0; i < c->options.liars; i++) c->peers[CROWD_STEWARDS - 1 - i]->is_liar = true;
 }
 

@@ -1,4 +1,5 @@
 """The votes of a public mesh's stewards: their quorum, and the replacement of one of them."""
+
 import os
 
 from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
@@ -12,7 +13,9 @@ GATE_CASES = ("three_of_four_stewards_replace_the_first",)
 
 def refused(peer: Peer, cause: str, *words: str) -> None:
     result = peer.run(*words, status=None)
-    expect(result.status != 0 and cause in " ".join(result.err.split()), f"{words} is refused with {cause!r}: {result.err}")
+    expect(
+        result.status != 0 and cause in " ".join(result.err.split()), f"{words} is refused with {cause!r}: {result.err}"
+    )
 
 
 def propose(peer: Peer, *words: str) -> str:
@@ -29,20 +32,23 @@ def join(newcomer: Peer, link: str) -> None:
 
 @case
 def three_of_four_stewards_replace_the_first(world: World) -> None:
-    """Two can't. Three can while the first is gone for good, a guest follows to the newcomer, and the newcomer votes."""
+    """Two can't. Three can while the first is gone for good, a guest follows to the newcomer, and the newcomer
+    votes."""
     first, *others = stewards = found(world)
     link = link_of(first)
     visitor = guest(world, link, "g1")
     newcomer, text = card(world, "s5")
-    for words, cause in ((("propose", "trust", "yes"), "doesn't vote on 'trust'"),
-                         (("propose", "shut-out", "s2"), "doesn't vote on 'shut-out'"),
-                         (("propose", "replace", "s2", text, "--anew"), "has no --anew"),
-                         (("shut-out", "s2"), "has no shut-out"),
-                         (("heirs", "auto"), "has no heirs"),
-                         (("propose", "honest", "none", "5"), "adopted no run 'none'"),
-                         (("propose", "replace", "s9", text), "steward 's9' not found"),
-                         (("propose", "replace", "s2", text[:-9]), "the card is truncated"),
-                         (("propose", "replace", "s2", card(world, "s6", mesh="other")[1]), "is for the mesh 'other'")):
+    for words, cause in (
+        (("propose", "trust", "yes"), "doesn't vote on 'trust'"),
+        (("propose", "shut-out", "s2"), "doesn't vote on 'shut-out'"),
+        (("propose", "replace", "s2", text, "--anew"), "has no --anew"),
+        (("shut-out", "s2"), "has no shut-out"),
+        (("heirs", "auto"), "has no heirs"),
+        (("propose", "honest", "none", "5"), "adopted no run 'none'"),
+        (("propose", "replace", "s9", text), "steward 's9' not found"),
+        (("propose", "replace", "s2", text[:-9]), "the card is truncated"),
+        (("propose", "replace", "s2", card(world, "s6", mesh="other")[1]), "is for the mesh 'other'"),
+    ):
         refused(first, cause, "council", *words)
     refused(visitor, "a guest has no part in the council", "council", "ls")
 
@@ -68,14 +74,18 @@ def three_of_four_stewards_replace_the_first(world: World) -> None:
 
 @case
 def a_replaced_steward_is_told_and_absent_peers_catch_up(world: World) -> None:
-    """The first newcomer completes the second replacement's quorum, and a steward and a guest that were off learn of it."""
+    """The first newcomer completes the second replacement's quorum, and a steward and a guest that were off learn of
+    it."""
     s1, s2, s3, s4 = found(world)
     link = link_of(s1)
     visitor = guest(world, link, "g1")
     (s5, fifth), (s6, sixth) = card(world, "s5"), card(world, "s6")
     visitor.run("down")
     vote([s2, s3, s4], propose(s2, "replace", "s1", fifth), "yes")
-    until(lambda: "steward-replaced" in str(s1.ask("status")["problems"]), lambda: f"s1 is told: {s1.ask('status')['problems']}")
+    until(
+        lambda: "steward-replaced" in str(s1.ask("status")["problems"]),
+        lambda: f"s1 is told: {s1.ask('status')['problems']}",
+    )
     refused(s1, "have replaced this peer", "council", "propose", "replace", "s2", sixth)
     until(lambda: links(s1)["stewards_linked"] == 0, "its links close")
     s1.run("down")
@@ -101,10 +111,32 @@ def a_replaced_steward_is_told_and_absent_peers_catch_up(world: World) -> None:
 
 def start(world: World, stewards: list[Peer], name: str) -> str:
     """An adopted run whose rounds last longer than the signing of two replacements."""
-    proposed = stewards[0].json("train", "--data", world.file("text.txt", sentences(50_000)), "--model", world.file("tiny.model", TINY_MODEL),
-                                "--rounds", "1000", "--inner-steps", "2", "--deadline", "7s", "--honest", "28", "--name", name, "--propose")
-    proposal = until(lambda: [p for p in proposals(stewards[1]).values() if p["name"] == name], "the proposal is opened")[0]
-    equal({key: proposal["plan"][key] for key in ("rounds", "honest", "units")}, {"rounds": 1000, "honest": 28, "units": 2}, "its plan")
+    proposed = stewards[0].json(
+        "train",
+        "--data",
+        world.file("text.txt", sentences(50_000)),
+        "--model",
+        world.file("tiny.model", TINY_MODEL),
+        "--rounds",
+        "1000",
+        "--inner-steps",
+        "2",
+        "--deadline",
+        "7s",
+        "--honest",
+        "28",
+        "--name",
+        name,
+        "--propose",
+    )
+    proposal = until(
+        lambda: [p for p in proposals(stewards[1]).values() if p["name"] == name], "the proposal is opened"
+    )[0]
+    equal(
+        {key: proposal["plan"][key] for key in ("rounds", "honest", "units")},
+        {"rounds": 1000, "honest": 28, "units": 2},
+        "its plan",
+    )
     equal(proposal["plan"]["wrong_chance"], 0.5**28, "the chance that all 28 miss one of two units")
     vote(stewards, proposal["id"], "yes")
     return proposed["run"]
@@ -112,7 +144,8 @@ def start(world: World, stewards: list[Peer], name: str) -> str:
 
 @case
 def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
-    """Votes change a run's guests and take it back. It survives two quick replacements, which make a queued run void."""
+    """Votes change a run's guests and take it back. It survives two quick replacements, which make a queued run
+    void."""
     s1, s2, s3, s4 = found(world)
     link = link_of(s1)
     run, queued = start(world, [s2, s3, s4], "first"), start(world, [s2, s3, s4], "second")
@@ -147,7 +180,10 @@ def stewards_steer_a_run_and_replace_two_in_a_row(world: World) -> None:
     equal(s3.json("runs", "show", queued)["state"], "void", "the queued run")
     s3.run("runs", "rm", queued)
     vote([s4, s5, s6], propose(s6, "end", "first"), "yes")
-    ends = [until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends") for peer in (s3, s4, s5, s6)]
+    ends = [
+        until(lambda p=peer: (shown := p.closed(run)).get("state") == "cancelled" and shown, "the run ends")
+        for peer in (s3, s4, s5, s6)
+    ]
     equal(len({end["params_hash"] for end in ends}), 1, "the stewards' models")
     expect(queued not in str(s3.json("runs")), "the removed run stays away")
     for honest in range(4):

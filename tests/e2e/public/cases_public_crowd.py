@@ -1,4 +1,5 @@
 """Public runs with enough real guests for two units."""
+
 import os
 import shutil
 
@@ -15,7 +16,20 @@ HONEST, CHEATS = 28, 10
 def home_in_own_block(net: Internet, number: int) -> str:
     """A machine behind a router whose outer address is alone in its /24 (of RFC 2544's range). Returns its host."""
     net.home(f"h{number}-", 100 + number)
-    net.run(f"rh{number}-", "nft", "insert", "rule", "ip", "nat", "postrouting", "oifname", "wan", "snat", "to", f"198.18.{number}.1")
+    net.run(
+        f"rh{number}-",
+        "nft",
+        "insert",
+        "rule",
+        "ip",
+        "nat",
+        "postrouting",
+        "oifname",
+        "wan",
+        "snat",
+        "to",
+        f"198.18.{number}.1",
+    )
     net.ip("net", f"route add 198.18.{number}.0/24 via {NET}.{100 + number}")
     return f"h{number}-1"
 
@@ -35,21 +49,55 @@ def found_on_internet(world: World, net: Internet) -> list:
 
 @case
 def strangers_behind_routers_train_an_honest_model(world: World) -> None:
-    """Ten cheats collude against 28 honest guests, and the run's creator leaves for good. The model has the bits of a replay of all its
-    units, and an outsider gets it from the followed record alone."""
+    """Ten cheats collude against 28 honest guests, and the run's creator leaves for good. The model has the bits of a
+    replay of all its units, and an outsider gets it from the followed record alone."""
     site = world.path("site")
     with internet(world) as net:
-        net.ip("net", "link set br0 address 02:00:00:00:00:01")  # the gateway's would otherwise change with each lower port's
+        net.ip(
+            "net", "link set br0 address 02:00:00:00:00:01"
+        )  # the gateway's would otherwise change with each lower port's
         net.run("net", "sysctl", "-qw", "net.ipv4.ip_forward=1")
         creator, *others = stewards = found_on_internet(world, net)
         link = link_of(others[0])
         for number in range(1, HONEST + CHEATS + 1):
             name, fault = (f"g{number}", "") if number <= HONEST else (f"cheat{number}", "cheat")
-            net.run(home_in_own_block(net, number), "env", f"MYCEL_FAULT={fault}", world.binary, "--home", world.peer(name).home, "join", link,
-                    "--name", name, "--detach", "--cpus", "1", "--rest", "never")
-        until(lambda: all(links(peer).get("guests_linked") == HONEST + CHEATS for peer in stewards), "all guests link to all stewards")
-        proposed = creator.json("train", "--data", world.file("text.txt", sentences(50_000)), "--model", world.file("tiny.model", TINY_MODEL),
-                                "--rounds", "8", "--inner-steps", "2", "--deadline", "5s", "--honest", str(HONEST), "--propose")
+            net.run(
+                home_in_own_block(net, number),
+                "env",
+                f"MYCEL_FAULT={fault}",
+                world.binary,
+                "--home",
+                world.peer(name).home,
+                "join",
+                link,
+                "--name",
+                name,
+                "--detach",
+                "--cpus",
+                "1",
+                "--rest",
+                "never",
+            )
+        until(
+            lambda: all(links(peer).get("guests_linked") == HONEST + CHEATS for peer in stewards),
+            "all guests link to all stewards",
+        )
+        proposed = creator.json(
+            "train",
+            "--data",
+            world.file("text.txt", sentences(50_000)),
+            "--model",
+            world.file("tiny.model", TINY_MODEL),
+            "--rounds",
+            "8",
+            "--inner-steps",
+            "2",
+            "--deadline",
+            "5s",
+            "--honest",
+            str(HONEST),
+            "--propose",
+        )
         run = proposed["run"]
         equal(proposed["plan"]["units"], 2, "the planned units")
         vote(stewards[:3], proposed["proposal"], "yes")

@@ -1,4 +1,5 @@
 """The founding of a public mesh, its link, and what a guest's peer does and refuses."""
+
 import base64
 import hashlib
 import json
@@ -9,8 +10,15 @@ from harness import Result, World, case, equal, expect, until
 from support.network.homes import NET, internet
 from support.public_mesh import await_stewards, card, found, guest, link_of, links, with_cards
 
-COVERS = ("mesh/identity", "mesh/links_guests.c", "node/home/public_home.c", "node/home/public_join.c", "node/net/steward_links.c",
-          "node/control/verbs_public.c", "tools/public_mesh.c")
+COVERS = (
+    "mesh/identity",
+    "mesh/links_guests.c",
+    "node/home/public_home.c",
+    "node/home/public_join.c",
+    "node/net/steward_links.c",
+    "node/control/verbs_public.c",
+    "tools/public_mesh.c",
+)
 MAIN_CASES = ("stewards_found_a_public_mesh_and_a_guest_joins",)
 GATE_CASES = ("founding_a_public_mesh_explains_its_errors",)
 
@@ -21,10 +29,18 @@ def says(result: Result, text: str) -> None:
 
 @case
 def stewards_found_a_public_mesh_and_a_guest_joins(world: World) -> None:
-    """Four stewards get one mesh and one link. A guest joins through the only one that runs, finds the others later, and is no member."""
+    """Four stewards get one mesh and one link. A guest joins through the only one that runs, finds the others later,
+    and is no member."""
     stewards, cards = map(list, zip(*(card(world, f"s{k}") for k in range(1, 5)), strict=True))
-    orders = [with_cards(cards), with_cards(cards[::-1]), with_cards(cards[:2] + cards[3:]), ["--with", world.file("cards", "\n".join(cards))]]
-    meshes = {peer.json("init", "commons", "--public", *order)["mesh"] for peer, order in zip(stewards, orders, strict=True)}
+    orders = [
+        with_cards(cards),
+        with_cards(cards[::-1]),
+        with_cards(cards[:2] + cards[3:]),
+        ["--with", world.file("cards", "\n".join(cards))],
+    ]
+    meshes = {
+        peer.json("init", "commons", "--public", *order)["mesh"] for peer, order in zip(stewards, orders, strict=True)
+    }
     equal(len(meshes), 1, "mesh ids")
     stewards[0].up("--cpus", "1")
     link = link_of(stewards[0])
@@ -57,26 +73,31 @@ def founding_a_public_mesh_explains_its_errors(world: World) -> None:
     (peer, own), *others = (card(world, f"s{k}") for k in range(1, 5))
     cards = [text for _, text in others]
     middle = len(cards[0]) // 2
-    damaged = cards[0][:middle] + ("a" if cards[0][middle] != "a" else "b") + cards[0][middle + 1:]
-    for given, cause in ((cards[:2], "4 to 16 stewards, not 3"),
-                         ([*cards, card(world, "s5", mesh="other")[1]], "the card of s5 is for the mesh 'other'"),
-                         ([*cards[1:], damaged], "card 3 of --with: the card is corrupt"),
-                         ([cards[0][:-9], *cards[1:]], "card 1 of --with: the card is truncated"),
-                         ([*cards, cards[1]], "two cards have the key of s3"),
-                         (["nothing"], "is no card")):
+    damaged = cards[0][:middle] + ("a" if cards[0][middle] != "a" else "b") + cards[0][middle + 1 :]
+    for given, cause in (
+        (cards[:2], "4 to 16 stewards, not 3"),
+        ([*cards, card(world, "s5", mesh="other")[1]], "the card of s5 is for the mesh 'other'"),
+        ([*cards[1:], damaged], "card 3 of --with: the card is corrupt"),
+        ([cards[0][:-9], *cards[1:]], "card 1 of --with: the card is truncated"),
+        ([*cards, cards[1]], "two cards have the key of s3"),
+        (["nothing"], "is no card"),
+    ):
         result = peer.run("init", "commons", "--public", *with_cards(given), status=None)
         expect(result.status != 0, f"it founded a mesh in spite of: {cause}")
         says(result, cause)
     says(peer.run("up", "--detach", status=None), "has a steward's card, but no mesh yet")
     equal(peer.json("init", "commons", "--public")["card"], own, "the card, asked for again")
     says(peer.run("init", "commons", "--public", "--name", "other", status=None), "with another --name")
-    says(world.peer("new").run("init", "commons", "--public", *with_cards([own, *cards]), status=None), "had no card yet")
+    says(
+        world.peer("new").run("init", "commons", "--public", *with_cards([own, *cards]), status=None), "had no card yet"
+    )
     says(world.founder().run("invite", "--public", status=2), "this mesh is private")
 
 
 @case
 def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
-    """It has no listening socket, its doctor is content, it redials a restarted steward, and a home with a card isn't made a guest."""
+    """It has no listening socket, its doctor is content, it redials a restarted steward, and a home with a card isn't
+    made a guest."""
     stewards = found(world)
     link = link_of(stewards[0])
     visitor = guest(world, link, "g1")
@@ -84,7 +105,11 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     listening = subprocess.run(["ss", "-Hltunp"], capture_output=True, text=True, check=True).stdout
     expect(f"pid={stewards[0].pid()}," in listening and f"pid={visitor.pid()}," not in listening, listening)
     for peer in (visitor, stewards[0]):
-        lines = [line for line in peer.json("doctor", status=None)["checks"] if line["check"] in ("mesh", "address", "certificate", "home", "port")]
+        lines = [
+            line
+            for line in peer.json("doctor", status=None)["checks"]
+            if line["check"] in ("mesh", "address", "certificate", "home", "port")
+        ]
         expect(lines and all(line["state"] in ("pass", "skip") for line in lines), f"doctor: {lines}")
     stewards[1].kill()
     until(lambda: links(visitor)["stewards_linked"] == 3, "the guest misses the steward")
@@ -116,14 +141,15 @@ def link_with(body: bytes) -> str:
 def stewards_of(body: bytes) -> list[bytes]:
     rest, found_ones = body[37:], []
     while rest:
-        found_ones.append(rest[:33 + rest[32]])
-        rest = rest[33 + rest[32]:]
+        found_ones.append(rest[: 33 + rest[32]])
+        rest = rest[33 + rest[32] :]
     return found_ones
 
 
 @case
 def silent_and_wrong_stewards_stop_no_guest(world: World) -> None:
-    """One right answer is enough among silent stewards and those of another mesh, and a roster older than the link's is none."""
+    """One right answer is enough among silent stewards and those of another mesh, and a roster older than the link's is
+    none."""
     stewards = found(world)
     body = body_of(link_of(stewards[0]))
     equal(link_with(body), link_of(stewards[0]), "the link, made by its specification")
@@ -132,8 +158,13 @@ def silent_and_wrong_stewards_stop_no_guest(world: World) -> None:
         peer.run("init", "commons", "--public", *with_cards(list(cards)))
         peer.up("--cpus", "1")
     newer = link_with(body[:32] + (1).to_bytes(4, "little") + body[36:])
-    says(world.peer("g0").run("join", newer, "--detach", status=None), "none of the link's 4 stewards gave a valid answer")
-    mixed = link_with(body[:36] + b"\x08" + b"".join(sorted(stewards_of(body) + stewards_of(body_of(link_of(strangers[0]))))))
+    says(
+        world.peer("g0").run("join", newer, "--detach", status=None),
+        "none of the link's 4 stewards gave a valid answer",
+    )
+    mixed = link_with(
+        body[:36] + b"\x08" + b"".join(sorted(stewards_of(body) + stewards_of(body_of(link_of(strangers[0])))))
+    )
     mesh = stewards[0].json("status")["mesh"]
     for peer in stewards[1:]:
         peer.kill(signal.SIGSTOP)
@@ -148,7 +179,8 @@ def silent_and_wrong_stewards_stop_no_guest(world: World) -> None:
 
 @case
 def guests_behind_one_router_share_an_address_block(world: World) -> None:
-    """Cards get their machines' public addresses by themselves. A steward links 16 guests of one home, and logs none's address."""
+    """Cards get their machines' public addresses by themselves. A steward links 16 guests of one home, and logs none's
+    address."""
     with internet(world) as net:
         stewards, cards = [world.peer(f"s{k}") for k in range(4)], []
         for k, peer in enumerate(stewards):
@@ -164,6 +196,8 @@ def guests_behind_one_router_share_an_address_block(world: World) -> None:
         for k in range(17):
             net.mycel("a1", world.peer(f"g{k}"), "join", link_of(stewards[0]), "--detach", "--cpus", "1")
         for peer in stewards:
-            until(lambda p=peer: p.json("status")["refused_by"]["links"].get("LIMIT"), "a steward refuses the 17th guest")
+            until(
+                lambda p=peer: p.json("status")["refused_by"]["links"].get("LIMIT"), "a steward refuses the 17th guest"
+            )
             equal(links(peer)["guests_linked"], 16, "a steward's guests")
             expect(f"{NET}.21" not in peer.log(), "a guest's address is in a steward's log")

@@ -1,4 +1,5 @@
 """A public run from its vote to its removal, on real stewards and guests."""
+
 import glob
 import os
 
@@ -35,8 +36,18 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     small = guest(world, link, "small", *awake, "--memory", "1MB")
     cramped = guest(world, link, "cramped", *awake, "--disk", "100kB")
     with open(world.file("text.txt", sentences(50_000)), "rb") as text:  # Only a request can ask for so few copies.
-        proposed = first.ask("train", file=text.fileno(), plain=True, model_text=TINY_MODEL, rounds=1000,
-                             inner_steps=2, deadline_s=2, honest=4, copies=2, propose=True)
+        proposed = first.ask(
+            "train",
+            file=text.fileno(),
+            plain=True,
+            model_text=TINY_MODEL,
+            rounds=1000,
+            inner_steps=2,
+            deadline_s=2,
+            honest=4,
+            copies=2,
+            propose=True,
+        )
     expect(proposed and proposed["exit"] == 0, f"the proposal: {proposed}")
     run = proposed["run"]
     vote(stewards[:3], proposed["proposal"], "yes")
@@ -46,13 +57,19 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     away = first.round(run)
     until(lambda: first.round(run) >= away + 1, "a round closes without one steward")
     killed.up("--cpus", "1")
-    summed = until(lambda: [r["round"] for r in first.closed(run)["history"] if r["counted"] == 2],
-                   "a guests' unit is summed")
-    row = until(lambda: [r for r in honest[0].json("runs")["runs"] if r["round"]], lambda: f"a guest's list: {honest[0].json('runs')}")[0]
+    summed = until(
+        lambda: [r["round"] for r in first.closed(run)["history"] if r["counted"] == 2], "a guests' unit is summed"
+    )
+    row = until(
+        lambda: [r for r in honest[0].json("runs")["runs"] if r["round"]],
+        lambda: f"a guest's list: {honest[0].json('runs')}",
+    )[0]
     equal(row["state"], "running", "the run on a guest")
     until(lambda: "hw --test" in troubles(faulty).get("guest-wrong", ""), "the faulty guest is told so")
     until(lambda: "may use 1 MB" in troubles(small).get("public-unfit", ""), "the small guest refuses the run")
-    until(lambda: "--disk is 0.1 MB" in troubles(cramped).get("public-unfit", ""), "the guest with little disk refuses it")
+    until(
+        lambda: "--disk is 0.1 MB" in troubles(cramped).get("public-unfit", ""), "the guest with little disk refuses it"
+    )
     equal(stored(small, "chunks") + stored(cramped, "chunks"), [], "downloads of the guests that refuse")
     until(lambda: standing(cheat).get("standing") == "excluded", "the cheat is excluded")
     expect("in progress" in first.run("runs", "rm", run, status=None).err, "a run in progress stays")
@@ -61,8 +78,10 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
 
     until(lambda: all(peer.closed(run).get("state") == "cancelled" for peer in stewards), "the run ends")
     equal(len({peer.closed(run)["params_hash"] for peer in stewards}), 1, "the stewards' models")
-    until(lambda: killed.closed(run)["public"]["archived_round"] == first.round(run),
-          "the steward that was away has the whole record")
+    until(
+        lambda: killed.closed(run)["public"]["archived_round"] == first.round(run),
+        "the steward that was away has the whole record",
+    )
     expect(killed.json("runs", "verify", run, "--round", str(summed[0]), "--unit", "1")["equal"], "a unit's replay")
     credit = {g["name"]: g["credit"] for g in first.json("credits")["public_runs"][0]["guests"]}
     expect(not credit.get("update") and any(credit.get(f"g{k}") for k in range(5)), f"the guests' credit: {credit}")
@@ -72,8 +91,10 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
         peer.run("runs", "rm", run)
         equal(stored(peer, "chunks", "files", "objects", "pins"), [], "objects after the run's removal")
     back = stewards[1].json("council", "propose", "back", run, "1")["id"]
-    until(lambda: "has removed the run" in first.run("council", "vote", back, "yes", status=None).err,
-          "a steward can't vote to go back in a run that it has removed")
+    until(
+        lambda: "has removed the run" in first.run("council", "vote", back, "yes", status=None).err,
+        "a steward can't vote to go back in a run that it has removed",
+    )
 
 
 def wrong_round(peer: Peer, run: str) -> int | None:
@@ -82,12 +103,17 @@ def wrong_round(peer: Peer, run: str) -> int | None:
 
 def let_cheats_in(world: World, steward: Peer, run: str, name: str) -> int | None:
     """The first round that sums their unit. Each cheat stays until it draws the stewards' unit, which excludes it."""
-    cheats = [guest(world, link_of(steward), f"{name}-{k}", "--rest", "never", env={"MYCEL_FAULT": "cheat"}) for k in range(6)]
+    cheats = [
+        guest(world, link_of(steward), f"{name}-{k}", "--rest", "never", env={"MYCEL_FAULT": "cheat"}) for k in range(6)
+    ]
 
     def summed() -> list[int]:
         return [r["round"] for r in steward.closed(run).get("history", []) if r["counted"] == 2]
 
-    until(lambda: summed() or sum(standing(peer).get("standing") != "excluded" for peer in cheats) < 2, "the cheats win or lose")
+    until(
+        lambda: summed() or sum(standing(peer).get("standing") != "excluded" for peer in cheats) < 2,
+        "the cheats win or lose",
+    )
     for peer in cheats:
         peer.kill()
     now = steward.round(run)
@@ -97,12 +123,23 @@ def let_cheats_in(world: World, steward: Peer, run: str, name: str) -> int | Non
 
 @case
 def a_late_proof_gives_status_6_until_the_stewards_go_back(world: World) -> None:
-    """The stewards count on honest guests that don't exist, so a wrong unit is summed. A replay proves it afterwards."""
+    """The stewards count on honest guests that don't exist, so a wrong unit is summed. A replay proves it
+    afterwards."""
     stewards = found(world)
     first = stewards[0]
     with open(world.file("text.txt", sentences(12_000)), "rb") as text:
-        proposed = first.ask("train", file=text.fileno(), plain=True, model_text=SMALLEST, rounds=1000, inner_steps=2,
-                             deadline_s=1, honest=2, copies=1, propose=True)
+        proposed = first.ask(
+            "train",
+            file=text.fileno(),
+            plain=True,
+            model_text=SMALLEST,
+            rounds=1000,
+            inner_steps=2,
+            deadline_s=1,
+            honest=2,
+            copies=1,
+            propose=True,
+        )
     run = proposed["run"]
     vote(stewards[:3], proposed["proposal"], "yes")
     wrong = next(filter(None, (let_cheats_in(world, first, run, f"cheat{k}") for k in range(12))))
@@ -111,7 +148,9 @@ def a_late_proof_gives_status_6_until_the_stewards_go_back(world: World) -> None
     for peer in stewards:
         until(lambda p=peer: wrong_round(p, run) == wrong, "each steward has the proof")
     shown = stewards[1].run("runs", "show", run, status=6)
-    expect(f"back {run[:8]} {wrong}" in " ".join((shown.out + shown.err).split()), f"the remedy: {shown.out}{shown.err}")
+    expect(
+        f"back {run[:8]} {wrong}" in " ".join((shown.out + shown.err).split()), f"the remedy: {shown.out}{shown.err}"
+    )
     first.run("record", "export", run, "-o", "spoilt", status=None)
     verify(world, "spoilt").good(6)
     world.run("model", "export", "spoilt", "-o", "spoilt.gguf").good(6)
@@ -120,4 +159,7 @@ def a_late_proof_gives_status_6_until_the_stewards_go_back(world: World) -> None
     until(lambda: wrong_round(first, run) is None, "the run goes back")
     vote(stewards[:3], first.json("council", "propose", "end", run)["id"], "yes")
     ended(follow(world, first, run), 0)
-    expect(verify(world, "record", "all", "--replay", "--json").good().json["replay"]["equal"], "the replay of what remains")
+    expect(
+        verify(world, "record", "all", "--replay", "--json").good().json["replay"]["equal"],
+        "the replay of what remains",
+    )

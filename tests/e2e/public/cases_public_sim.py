@@ -1,6 +1,7 @@
 """Public runs in the simulator, which checks the invariants of bench/sim/peers/crowd.h itself.
 
 The 200 seeds of the attack, and its three at full size, are steps of --deep."""
+
 import json
 import math
 from typing import Any
@@ -22,14 +23,19 @@ def wrong_units_agree_with_the_formula(world: World, words: str) -> None:
     """Units go without an honest copy nearly independently, so the variance is at most the expected number."""
     run = simulate(world, f"--scenario formula {words}")["run"]
     wrong, expected = run["wrong_units"], run["expected_wrong_units"]
-    expect(expected > 25 and abs(wrong - expected) <= 4 * math.sqrt(expected), f"{wrong} wrong units, where {expected} are expected")
+    expect(
+        expected > 25 and abs(wrong - expected) <= 4 * math.sqrt(expected),
+        f"{wrong} wrong units, where {expected} are expected",
+    )
 
 
 @case
 def a_simulated_attack_gets_no_refuted_unit_in(world: World) -> None:
     run = simulate(world, "--guests 100 --cheats 300 --seeds 2")["run"]
     equal(run["wrong_units"], 0, "wrong units at 14 copies")
-    expect(run["excluded"] > 0 and run["units"] > 2 * run["rounds"], f"cheats are caught, and guests' units count: {run}")
+    expect(
+        run["excluded"] > 0 and run["units"] > 2 * run["rounds"], f"cheats are caught, and guests' units count: {run}"
+    )
     run = simulate(world, "--scenario thin --seeds 2")["run"]
     expect(run["wrong_units"] > 0 and run["void_rounds"] > 0, f"at 3 copies, late openings refute wrong units: {run}")
     wrong_units_agree_with_the_formula(world, "--guests 60 --cheats 120")

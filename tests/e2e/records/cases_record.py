@@ -45,7 +45,8 @@ def a_record_is_checked_by_strangers(world: World) -> None:
     expect("ends at height" in " ".join(good.out.split()), good.out)
     world.run("model", "export", folder, "-o", "recorded.gguf").good()
     peer.run("record", "verify", "recorded.gguf")
-    equal([member["units"] for member in world.run("credits", folder, "--json").good().json["members"]], [2, 2], "the record's credits")
+    members = world.run("credits", folder, "--json").good().json["members"]
+    equal([member["units"] for member in members], [2, 2], "the record's credits")
     told = world.run("record", "show", folder).good().out
     expect("letters" in told and "ben" in told and max(map(len, told.splitlines())) <= 80, told)
     expect("source made up; licence CC0-1.0" in " ".join(told.split()), f"what is claimed of the data isn't told: {told}")

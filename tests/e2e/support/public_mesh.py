@@ -1,4 +1,5 @@
 """A public mesh on loopback: its stewards and guests."""
+
 from harness import Peer, World, free_port, until
 
 
@@ -20,7 +21,10 @@ def links(peer: Peer) -> dict[str, int]:
 def await_stewards(stewards: list[Peer]) -> None:
     """Waits until each of the stewards counts all others of them as alive."""
     for peer in stewards:
-        until(lambda p=peer: (p.ask("status") or {}).get("peers_up", 0) >= len(stewards) - 1, f"{peer.home} meets the stewards")
+        until(
+            lambda p=peer: (p.ask("status") or {}).get("peers_up", 0) >= len(stewards) - 1,
+            f"{peer.home} meets the stewards",
+        )
 
 
 def found(world: World, count: int = 4, *flags: str, env: dict[str, str] | None = None) -> list[Peer]:

@@ -157,7 +157,7 @@ static void bulk_goes_both_ways_over_a_guests_link(void **state)
     dial(1, 0);
     until(joined(0, 1));
     for (int from = 0; from < 2; from++) {
-        for (uint8_t i = 0; i < CHUNKS; i++) {
+        for (uint8_t i = 0; i < (uint8_t)CHUNKS; i++) {
             const struct message m = {.type = MESSAGE_CHUNK, .chunk.hash = {{i}}, .bulk = {bytes, sizeof bytes}};
             assert_int_equal(links_send(peers[from].links, &peers[!from].key.id, &m), CORE_ERR_OK);
         }

@@ -163,6 +163,6 @@ int main(void)
         cmocka_unit_test(a_history_is_bounded),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
-    for (uint8_t i = 0; i < KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
+    for (uint8_t i = 0; i < (uint8_t)KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 // Messages for peers without a link: whoever waits for an answer hears that its question was dropped.
 #include "unit/mesh/peers.h"
 
+#include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/runtime.h"
 
@@ -8,6 +9,7 @@ static void a_message_dropped_after_a_failed_dial_is_told(void **state)
 {
     struct runtime *rt = calloc(1, sizeof *rt);
     struct network *net = calloc(1, sizeof *net);
+    static struct self self;
     const struct core_key lost = key_of(9), other = key_of(8);
     const struct message m = {.type = MESSAGE_PING};
     struct core_id missed;
@@ -15,6 +17,7 @@ static void a_message_dropped_after_a_failed_dial_is_told(void **state)
     open_peer(0);
     rt->now_ms = 5000;
     net->rt = rt;
+    net->self = &self;
     net->links = peers[0].links;
     send_queue_dial_failed(net, &lost.id);
     send_queue_dial_failed(net, &other.id);

@@ -326,7 +326,7 @@ int main(void)
         cmocka_unit_test(replacements_in_force_strand_a_run),
     };
     if (sign_start() || outbox_open(&out, 1024, 1 << 20)) return 1;
-    for (uint8_t i = 0; i < KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
+    for (uint8_t i = 0; i < (uint8_t)KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
     qsort(keys, KEYS, sizeof *keys, by_id);
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     job_close(job);

@@ -70,7 +70,7 @@ static int begin(void **state)
     run.spec.honest = UNITS;
     run.spec.copies = 1;
     run.spec.stewards.count = STEWARDS;
-    for (uint8_t i = 0; i < STEWARDS; i++) run.spec.stewards.ids[i] = (struct core_id){{0xf0, i}};
+    for (uint8_t i = 0; i < (uint8_t)STEWARDS; i++) run.spec.stewards.ids[i] = (struct core_id){{0xf0, i}};
     public_manifest_first(&run.manifests[0], &run.spec, &(struct core_hash){{7}});
     return 0;
 }
