@@ -4,7 +4,7 @@ import os
 
 from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
 from support.council import decided, proposals, vote
-from support.public_mesh import await_stewards, card, found, guest, link_of, links
+from public.meshes import await_stewards, card, found, guest, link_of, links
 from support.records import ended, follow
 
 COVERS = ("runs/council", "node/council", "mesh/identity/roster.c", "tools/council.c")

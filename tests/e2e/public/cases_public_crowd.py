@@ -6,7 +6,7 @@ import shutil
 from harness import GUARD, TINY_MODEL, World, case, equal, expect, sentences, until
 from support.council import vote
 from support.network.homes import NET, Internet, internet
-from support.public_mesh import await_stewards, link_of, links, with_cards
+from public.meshes import await_stewards, link_of, links, with_cards
 
 COVERS = ("runs/train/public", "llm/node/public", "tools/lab/lab_public.c")
 

@@ -8,7 +8,7 @@ import subprocess
 
 from harness import Result, World, case, equal, expect, until
 from support.network.homes import NET, internet
-from support.public_mesh import await_stewards, card, found, guest, link_of, links, with_cards
+from public.meshes import await_stewards, card, found, guest, link_of, links, with_cards
 
 COVERS = (
     "mesh/identity",

@@ -16,7 +16,7 @@ from pathlib import Path
 from harness import GUARD, ROOT, World, case, equal, expect, sentences, until
 from support.council import vote
 from support.llm.tiny_model import tiny_gguf
-from support.public_mesh import found, guest, link_of
+from public.meshes import found, guest, link_of
 from support.records import SMALLEST, ended, files, follow, verify
 
 COVERS = ("llm/record", "llm/tools/record", "llm/node/record", "runs/ledger/record", "tools/record")

@@ -5,7 +5,7 @@ import os
 
 from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
 from support.council import vote
-from support.public_mesh import found, guest, link_of
+from public.meshes import found, guest, link_of
 from support.records import SMALLEST, ended, follow, verify
 
 COVERS = ("llm/node/public", "runs/train/public", "llm/tools/train/public_run_text.c", "llm/record/public_plan.c")

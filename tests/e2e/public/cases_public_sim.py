@@ -31,6 +31,7 @@ def wrong_units_agree_with_the_formula(world: World, words: str) -> None:
 
 @case
 def a_simulated_attack_gets_no_refuted_unit_in(world: World) -> None:
+    """At 14 copies no wrong unit is summed. At 3, late openings refute some, and their number fits the formula."""
     run = simulate(world, "--guests 100 --cheats 300 --seeds 2")["run"]
     equal(run["wrong_units"], 0, "wrong units at 14 copies")
     expect(
@@ -43,12 +44,14 @@ def a_simulated_attack_gets_no_refuted_unit_in(world: World) -> None:
 
 @case
 def simulated_public_runs_survive_their_rare_events(world: World) -> None:
+    """One seed of each scripted scenario keeps the invariants."""
     for scenario in SCRIPTED:
         simulate(world, f"--scenario {scenario}")
 
 
 @case
 def simulated_public_runs_hold_for_many_seeds(world: World) -> None:
+    """Twelve more seeds of each scenario, a run whose places are all taken, and the formula over ten seeds."""
     for scenario in ("thin", *SCRIPTED):
         simulate(world, f"--scenario {scenario} --seed 2 --seeds 12")
     simulate(world, "--scenario full")
@@ -57,6 +60,7 @@ def simulated_public_runs_hold_for_many_seeds(world: World) -> None:
 
 @case
 def a_guest_among_a_thousand_moves_few_more_bytes(world: World) -> None:
+    """A guest's mean bytes in a round are at most 1.5 times those among 16 guests."""
     report = simulate(world, "--scenario bytes --compare")
     many, few = report["run"], report["beside"]
     equal((many["guests"], few["guests"]), (1000, 16), "guests")
