@@ -143,14 +143,13 @@ static const struct flag sim_ephemeral_flags[] = {
 };
 
 static const struct flag sim_public_flags[] = {
-    {"scenario", 0, FLAG_TEXT, "NAME",
-     "attack (default), thin, formula, bytes, motions, proof, away, faulty, restart, rest, empty or full", false},
+    {"scenario", 0, FLAG_TEXT, "NAME", "events in the run (attack)", false},
     {"guests", 0, FLAG_NUMBER, "N", "honest guests (the scenario's)", false},
     {"cheats", 0, FLAG_NUMBER, "N", "false keys (the scenario's)", false},
     {"liars", 0, FLAG_NUMBER, "N", "lying stewards, at most 2 (the scenario's)", false},
     {"rounds", 0, FLAG_COUNT, "N", "outer steps (the scenario's)", false},
     {"copies", 0, FLAG_COUNT, "N", "honest guests for each unit (the scenario's)", false},
-    {"compare", 0, FLAG_SWITCH, NULL, "also run without the attack; if there is none, with 16 guests", false},
+    {"compare", 0, FLAG_SWITCH, NULL, "also run without the attack, or else with 16 guests", false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},
     {"jobs", 0, FLAG_COUNT, "N", "number of processes " USUAL(SIM_PROCESSES), false},
