@@ -418,6 +418,7 @@ enum fetch_verdict fetch_chunk(struct fetch *f, const struct core_id *from, cons
         verdict = take(f, r, peer, m, now_ms);
     } else if (r->peer == peer) {
         f->peers[peer].refusals++;
+        if (r->item == ITEM_INDEX) f->peers[peer].timeouts = 0;  // It has now answered for the whole object.
         f->found[peer].empty = true;
         fetch_disappointed(f, r);
         fetch_request_failed(f, r);

@@ -359,6 +359,7 @@ static void get_failed(struct session *s, enum core_err err)
     }
     char name[64];
     struct keep_object o;
+    struct core_id holder;
     const bool is_missing = err == CORE_ERR_NOT_FOUND || err == CORE_ERR_UNREACHABLE;
     if (is_missing && any && member_has_other_release(k->protocol->peer, &last.member))
         session_fail(s, CORE_ERR_UNREACHABLE, OTHER_RELEASE_REMEDY, "%s has it, but " OTHER_RELEASE_CAUSE,
@@ -370,6 +371,10 @@ static void get_failed(struct session *s, enum core_err err)
     else if (err == CORE_ERR_NOT_FOUND && !keep_find(k->keep, &g->root, &o) && o.confined && o.copies)
         session_fail(s, CORE_ERR_REFUSED, "ask on the peer that has submitted the task",
                      "permission denied: the object belongs to a task whose --host doesn't name this peer");
+    else if (err == CORE_ERR_UNREACHABLE && keeper_holders(k, &g->root, &holder, 1))
+        session_fail(s, err, "give the same command again",
+                     "%s has it, but a member hasn't answered, and none has sent all of it",
+                     member_name(k->protocol->peer, &holder, name));
     else if (is_missing)
         session_fail(s, CORE_ERR_NOT_FOUND, "'mycel store ls' lists what there is", "no peer has the object");
     else if (err == CORE_ERR_NO_SPACE)

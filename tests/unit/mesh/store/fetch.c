@@ -259,6 +259,21 @@ static void failures_have_reasons(void **state)
     assert_int_equal(fails_with(HONEST, HONEST, 0), CORE_ERR_UNREACHABLE);
 }
 
+// As when the first request is lost, since the link to a restarted peer isn't up yet.
+static void a_refusal_ends_a_silence(void **state)
+{
+    struct world *w = make(1, 1, &plain);
+    w->kinds[0] = SILENT;
+    fetch_start(w->fetch, &w->index.root, w->ids, 1, 0, &w->out);
+    for (uint32_t i = 0; i < 200 && fetch_progress(w->fetch).state != FETCH_FAILED; i++) {
+        collect(w);
+        if (!next_answer(w)) fetch_tick(w->fetch, w->now = fetch_next_ms(w->fetch), &w->out);
+        w->kinds[0] = REFUSES;
+    }
+    assert_int_equal(fetch_failure(w->fetch), CORE_ERR_NOT_FOUND);
+    drop(w);
+}
+
 static void size_limit(void **state)
 {
     struct fetch_options o = plain;
@@ -403,6 +418,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_seeds),
         cmocka_unit_test(failures_have_reasons),
+        cmocka_unit_test(a_refusal_ends_a_silence),
         cmocka_unit_test(size_limit),
         cmocka_unit_test(chunks_are_named_only_to_readers),
         cmocka_unit_test(liars_are_left_and_named),
