@@ -5,6 +5,7 @@
 
 #include "client/refusal.h"
 #include "core/json_values.h"
+#include "node/borrowers.h"
 #include "node/compute/devices.h"
 #include "node/control/control_server.h"
 #include "node/control/names.h"
@@ -58,6 +59,8 @@ static bool lends_to(const struct ranks *all, const struct core_id *member, cons
         .member = *member, .program = {bytes, words.size}, .is_script = true, .outlasts_drain = have_begun};
     if (!o->lend_percent || !o->lends_tasks)
         snprintf(why, TASK_WHY_SIZE, "lends no tasks (mycel lend tasks)");
+    else if (!borrowers_serves(tasks->borrowers, member))
+        snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(REFUSAL_LENDS_TO_OTHERS));
     else if (ranks_find_evicting_part(tasks))
         snprintf(why, TASK_WHY_SIZE, "%s", refusal_words(REFUSAL_OWNERS_TASKS));
     else
@@ -105,7 +108,8 @@ static json_t *offer_json(const struct ranks *all, const struct core_id *asker, 
     const bool is_needed =
         tasks->devices->rests[0] || (o->when_idle && !tasks->idle.idle) || ranks_find_evicting_part(tasks);
     const bool is_changing = tasks->sandbox == SANDBOX_TRYING || tasks->rt->now_ms < tasks->drains_ms;
-    const bool may_return = o->lend_percent && o->lends_tasks && (is_needed || is_changing);
+    const bool is_willing = o->lend_percent && o->lends_tasks && borrowers_serves(tasks->borrowers, asker);
+    const bool may_return = is_willing && (is_needed || is_changing);
     json_t *offer = json_pack("{s:o, s:b}", "why", json_path(is_allowed ? "" : why), "may_return", may_return);
     json_object_set_new(offer, "no_mount", json_path(mount_trial_obstacle(all, member)));
     json_object_set_new(offer, "watches_homes", json_boolean(all->mount_trial.watches_homes));

@@ -146,6 +146,8 @@ def two_people_share_a_spool_host(world: World) -> None:
     lab.begin("--", "true", by=cleo).ends(REFUSED, "dora")
     lab.wait(lab.submit("--", "true"))
     expect(not Spool(dora, anna).folder.exists(), "an ephemeral member has no spool")
+    dora.run("lend", "drain")  # That passes, like a trial of the sandbox, but Cleo would wait in vain.
+    lab.begin("--", "true", by=cleo).ends(REFUSED, "dora lends itself to others")
 
 
 @case
