@@ -51,6 +51,12 @@ bool verbs_public_refuse(const struct self *self, struct session *s, const char 
                      "this peer's mesh is public, and a public mesh %s", why);
         return true;
     }
+    if (!self_is_guest(self) && strcmp(verb, "leave") == 0) {
+        session_fail(s, CORE_ERR_REFUSED,
+                     "`mycel council propose replace NAME CARD` asks for that, and `mycel down` stops this peer",
+                     "a steward leaves only by a vote, and counts as away until another one replaces it");
+        return true;
+    }
     why = self_is_guest(self) ? find_refusal(of_guests, sizeof of_guests / sizeof *of_guests, verb) : NULL;
     if (why)
         session_fail(s, CORE_ERR_REFUSED, "`mycel status` shows what it trains",

@@ -1,6 +1,7 @@
 #include "node/doctor/checks_alone.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "node/doctor/checks.h"
 #include "node/doctor/checks_text.h"
@@ -53,9 +54,21 @@ static const struct dial_note *last_failure(const struct work_parts *p)
     return last;
 }
 
+static void check_quorum(const struct work_parts *p, struct checks *c)
+{
+    const struct roster *roster = &p->self->revoked.roster;
+    const uint32_t present = steward_links_present(p->network), quorum = roster_quorum(roster);
+    const uint64_t since_ms = MAX(p->network->stewards.quorum_ms, p->self->started_ms);
+    char a[CHECKS_SHORT], b[CHECKS_SHORT], d[CHECKS_SHORT];
+    if (present >= quorum || p->rt->now_ms < since_ms + MEET_MS || self_is_replaced(p->self)) return;
+    checks_add(c, TROUBLE_STEWARDS_FEW, NULL, "count", checks_number(a, present), "known",
+               checks_number(b, roster->count), "quorum", checks_number(d, quorum), NULL);
+}
+
 void checks_alone(const struct work_parts *p, struct checks *c)
 {
     const char *expected = expectation(p);
+    if (!expected && charter_is_public(&p->self->charter)) check_quorum(p, c);
     if (!expected) return;
     const struct dial_note *failure = last_failure(p);
     char why[2 * ADDRESS_TEXT_MAX], time[CHECKS_SHORT];

@@ -114,6 +114,9 @@
     X(MESH_ALONE, "mesh-alone", MESH, FAIL, "this peer should have members, but has had no link for {time}: {why}",    \
       "check that the other machines run and aren't overloaded, and that this one reaches their ports for links; "     \
       "this peer keeps dialling")                                                                                      \
+    X(STEWARDS_FEW, "stewards-few", MESH, FAIL,                                                                        \
+      "only {count} of {known} stewards are within reach, and every round and vote needs {quorum}",                    \
+      "check this machine's network; if it works, the run waits until their owners start them")                        \
     X(SEEDS_SILENT, "seeds-silent", MESH, WARN, "no seed of the cluster answers ({why})",                              \
       "start a seed, and open both of its TCP ports, the one for links and the next; this peer keeps asking")          \
     X(MESH_SPLIT, "mesh-split", MESH, FAIL,                                                                            \

@@ -62,6 +62,7 @@ struct steward_links {
         uint64_t dial_ms;  // earliest time of the next dial
     } items[CHARTER_FOUNDERS_MAX];
     uint32_t count;
+    uint64_t quorum_ms;  // when this peer last reached a quorum of them; 0: never
 };
 
 struct network {

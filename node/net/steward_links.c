@@ -42,6 +42,7 @@ void steward_links_second(struct network *net)
     const uint64_t now_ms = net->rt->now_ms;
     follow_roster(net);
     if (self_is_guest(net->self) && steward_links_up(net)) net->linked_ms = now_ms;
+    if (steward_links_present(net) >= roster_quorum(roster)) net->stewards.quorum_ms = now_ms;
     if (self_is_steward(net->self) && !roster_has(roster, &net->self->key.id)) return;
     for (uint32_t i = 0; i < roster->count; i++) {
         struct steward_link *s = &net->stewards.items[i];
@@ -64,4 +65,9 @@ uint32_t steward_links_up(const struct network *net)
     uint32_t count = 0;
     for (uint32_t i = 0; i < roster->count; i++) count += links_is_up(net->links, &roster->stewards[i].id);
     return count;
+}
+
+uint32_t steward_links_present(const struct network *net)
+{
+    return steward_links_up(net) + roster_has(&net->self->revoked.roster, &net->self->key.id);
 }

@@ -8,6 +8,7 @@
 struct network;
 
 void steward_links_second(struct network *net);
-uint32_t steward_links_up(const struct network *net);  // the number of linked stewards
+uint32_t steward_links_up(const struct network *net);       // the number of linked stewards
+uint32_t steward_links_present(const struct network *net);  // the same, with this peer if it is one
 
 #endif

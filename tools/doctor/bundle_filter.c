@@ -40,7 +40,7 @@ static const char troubles[] =
     "certificate-revoked certificate-disputed certificate-other daemon-none daemon-stopped daemon-disk "
     "daemon-silent daemon-apart port-in-use port-not-here port-forbidden port-closed address-closed bulk-closed "
     "gateway-refuses dht-silent wsl-apart clock-off clock-differs clock-peer clock-behind mesh-wrong mesh-stranger "
-    "mesh-alone "
+    "mesh-alone stewards-few "
     "mesh-nobody mesh-split mesh-older mesh-newer mesh-release mesh-offline member-expired member-dead member-suspect "
     "member-slow lend-shared "
     "lend-namesake lend-damaged founder-alone founder-missed founder-away run-stalled run-unfit disk-full "

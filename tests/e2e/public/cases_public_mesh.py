@@ -63,6 +63,7 @@ def stewards_found_a_public_mesh_and_a_guest_joins(world: World) -> None:
     says(stewards[0].run("store", "put", world.path("cards"), status=None), "a public mesh stores only")
     says(visitor.run("invite", "--public", status=None), "a guest invites nobody")
     says(visitor.run("task", "run", "--", "true", status=None), "a public mesh runs no tasks")
+    says(stewards[0].run("leave", status=4), "a steward leaves only by a vote")
     visitor.run("leave")
     until(lambda: links(stewards[0])["guests_linked"] == 0, "the guest's link ends")
 
@@ -97,7 +98,7 @@ def founding_a_public_mesh_explains_its_errors(world: World) -> None:
 @case
 def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     """It has no listening socket, its doctor is content, it redials a restarted steward, and a home with a card isn't
-    made a guest."""
+    made a guest. Guests and stewards report a missing quorum."""
     stewards = found(world)
     link = link_of(stewards[0])
     visitor = guest(world, link, "g1")
@@ -121,7 +122,14 @@ def a_guest_listens_nowhere_and_returns_to_its_stewards(world: World) -> None:
     newcomer, _ = card(world, "s5")
     says(newcomer.run("join", link, "--detach", status=None), "haven't voted it in")
     says(world.peer("g2").run("join", link[:-20], status=None), "the link is truncated")
-    for peer in stewards:
+    for peer in stewards[2:]:
+        peer.run("down")
+    for peer in (visitor, stewards[0]):
+        until(lambda p=peer: "only 2 of 4 stewards" in str(p.json("status")["problems"]), "the quorum is missed")
+        equal(peer.json("status")["healthy"], False, "the health without a quorum")
+    stewards[2].up("--cpus", "1")
+    until(lambda: visitor.json("status")["healthy"] and stewards[0].json("status")["healthy"], "the quorum is back")
+    for peer in stewards[:3]:
         peer.run("down")
     until(lambda: "no steward answers" in str(visitor.json("status")["problems"]), "the guest reports that it is alone")
 

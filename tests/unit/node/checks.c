@@ -548,7 +548,7 @@ static void every_trouble_was_named(void **state)
     // These are tested in node/inspect, and in end-to-end cases, such as cases_inspect and cases_gpu_health.
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
     seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = seen[TROUBLE_DRIVER_HANGS] = true;
-    seen[TROUBLE_MESH_ALONE] = true;
+    seen[TROUBLE_MESH_ALONE] = seen[TROUBLE_STEWARDS_FEW] = true;
     seen[TROUBLE_PUBLIC_UNFIT] = seen[TROUBLE_GUEST_WRONG] = true;
     for (int t = TROUBLE_SANDBOX_APPARMOR; t <= TROUBLE_GPU_AMD_NODES; t++) seen[t] = true;
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
