@@ -105,10 +105,30 @@ static void print_all(const json_t *answer, const struct output *out)
         char a[TEXT_SIZE], b[TEXT_SIZE];
         double tokens = 0;
         json_array_foreach(guests, k, guest) tokens += field_number(guest, "credit", 0);
+        const bool is_only_self = field_true(run, "only_self");
         printf("%sPublic run %.8s: %s with a credit of %s tokens\n", has_table || i ? "\n" : "",
-               field_text(run, "id", ""), text_things(a, (double)json_array_size(guests), "guest"),
+               field_text(run, "id", ""),
+               is_only_self ? "this guest," : text_things(a, (double)json_array_size(guests), "guest"),
                text_count(b, tokens));
         if (json_array_size(guests)) credits_print_guests(guests, out);
+        if (is_only_self) output_note(out, "The run's record has the other guests: 'mycel credits DIR' lists them.");
+    }
+}
+
+static void print_guests_csv(const json_t *runs)
+{
+    const json_t *run, *guest;
+    size_t i, k;
+    printf("run,name,id,standing,credit\r\n");
+    json_array_foreach(runs, i, run)
+    {
+        json_array_foreach(json_object_get(run, "guests"), k, guest)
+        {
+            printf("%s,", field_text(run, "id", ""));
+            csv_text(stdout, field_text(guest, "name", ""));
+            printf(",%s,%s,%" JSON_INTEGER_FORMAT "\r\n", field_text(guest, "id", ""),
+                   field_text(guest, "standing", ""), json_integer_value(json_object_get(guest, "credit")));
+        }
     }
 }
 
@@ -155,7 +175,10 @@ int command_credits(struct call *call)
         output_json(answer);
         return status;
     }
-    if (csv)
+    const json_t *public_runs = json_object_get(answer, "public_runs");
+    if (csv && public_runs)
+        print_guests_csv(public_runs);
+    else if (csv)
         print_csv(answer);
     else
         print_all(answer, &call->out);

@@ -206,7 +206,8 @@ void public_add_credits(struct public_runs *all, json_t *credits)
     json_t *runs = json_array();
     for (uint32_t i = 0; view_at(all, i, &v); i++) {
         json_t *guests = v.job ? public_guests_json(steward_status(v.job).state, UINT32_MAX) : own_credit_json(all);
-        json_array_append_new(runs, json_pack("{s:o, s:o}", "id", json_hash(&v.run), "guests", guests));
+        json_array_append_new(
+            runs, json_pack("{s:o, s:b, s:o}", "id", json_hash(&v.run), "only_self", !v.job, "guests", guests));
     }
     json_object_set_new(credits, "public_runs", runs);
 }

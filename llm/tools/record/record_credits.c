@@ -12,17 +12,19 @@
 
 enum { SHOWN_MOST = 25 };
 
-static void print_csv(const json_t *members)
+static void print_csv(const json_t *members, bool is_public)
 {
     size_t i;
     const json_t *m;
-    printf("name,id,units,tokens\r\n");
+    printf("name,id,units,tokens%s\r\n", is_public ? ",excluded" : "");
     json_array_foreach(members, i, m)
     {
         csv_text(stdout, field_text(m, "name", ""));
         putchar(',');
         csv_text(stdout, field_text(m, "id", ""));
-        printf(",%.0f,%.0f\r\n", field_number(m, "units", 0), field_number(m, "tokens", 0));
+        printf(",%.0f,%.0f", field_number(m, "units", 0), field_number(m, "tokens", 0));
+        if (is_public) printf(",%s", field_true(m, "excluded") ? "true" : "false");
+        printf("\r\n");
     }
 }
 
@@ -62,7 +64,7 @@ static int report(struct call *call, const struct record_folder *f, json_t *memb
     if (call->out.json)
         output_json(json_pack("{s:o, s:b, s:O}", "run", json_hash(&run), "public", is_public, "members", members));
     else if (args_text(&call->args, "as", "text")[0] == 'c')
-        print_csv(members);
+        print_csv(members, is_public);
     else
         print_table(members, is_public, &call->out);
     json_decref(members);

@@ -1,11 +1,13 @@
 """The record of a public run: followed on real stewards, published as static files, and read without any peer."""
 
+import csv
 import filecmp
 import functools
 import html
 import http.server
 import os
 import re
+import shutil
 import signal
 import subprocess
 import tarfile
@@ -107,6 +109,7 @@ def an_outsider_gets_the_model_from_a_followed_record(world: World) -> None:
     follower.send_signal(signal.SIGINT)
     ended(follower, 130)
     interrupted = verify(world, "record", "--json").good().json["round"]
+    shutil.copy(world.path("record", "checkpoint"), world.path("by_first"))
     until(lambda: first.round(run) > interrupted, "a round closes without the follower")
     away.up("--cpus", "1")
     follower = follow(world, away, until(lambda: away.round(run) >= 0 and run, "the steward knows the run again"))
@@ -121,6 +124,7 @@ def an_outsider_gets_the_model_from_a_followed_record(world: World) -> None:
     equal(
         (report["stage"], report["ending"], report["signer"]["name"]), ("finished", "stopped", "s4"), "the record's end"
     )
+    verify(world, "record", "--since", "by_first").good()
 
     at_steward = until(
         lambda: (story := first.json("record", "show", run))["stage"] == "finished" and story, "the run ends on all"
@@ -130,6 +134,10 @@ def an_outsider_gets_the_model_from_a_followed_record(world: World) -> None:
     )
     equal([excluded["name"] for excluded in at_steward["exclusions"]], ["cheat"], "the excluded guests")
     credit = {g["id"]: g["credit"] for g in first.json("credits")["public_runs"][0]["guests"] if g["credit"]}
+    rows = list(csv.DictReader(first.run("credits", "--as", "csv").out.splitlines()))
+    equal({row["id"]: int(row["credit"]) for row in rows if row["credit"] != "0"}, credit, "a steward's CSV")
+    equal([row["name"] for row in rows if row["standing"] == "excluded"], ["cheat"], "its excluded guests")
+    expect("this guest, with a credit" in guests[0].run("credits").out, "a guest counts only itself")
     first.run("model", "export", run, "-o", "steward.gguf")
     first.run("record", "export", run, "-o", "lists", "--no-objects")
     for peer in (*guests, *stewards):
@@ -202,6 +210,8 @@ def a_stored_public_record_replays(world: World) -> None:
     report = verify(world, "record", "all", "--replay", "--json").good().json
     equal((report["replay"]["equal"], report["replay"]["units"]), (True, report["units"]), "the replay of all units")
     equal([excluded["name"] for excluded in shown(world)["exclusions"]], ["cheat"], "the excluded guests")
+    rows = csv.DictReader(world.run("credits", "record", "--as", "csv").good().out.splitlines())
+    equal([row["name"] for row in rows if row["excluded"] == "true"], ["cheat"], "the excluded guests in the CSV")
     with open(world.path("record", "latest"), "r+b") as file:
         file.write(b"other")
     world.run("model", "export", "record", "-o", "model.gguf").good(6)
