@@ -97,6 +97,25 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
     )
 
 
+@case
+def guests_go_on_to_the_next_run(world: World) -> None:
+    """The second run has other data, and begins when the first has ended. The guest earns credit in both."""
+    stewards = found(world)
+    first = stewards[0]
+    visitor = guest(world, link_of(first), "g1", "--rest", "never")
+    runs = []
+    for size in (12_000, 13_000):
+        data = ("--data", world.file(f"{size}.txt", sentences(size)), "--model", world.file("small.model", SMALLEST))
+        pace = ("--rounds", "1000", "--inner-steps", "2", "--deadline", "1s")
+        proposed = first.json("train", *data, *pace, "--honest", "1", "--propose")
+        vote(stewards[:3], proposed["proposal"], "yes")
+        runs.append(proposed["run"])
+        until(lambda: first.round(runs[0]) >= 0, "the first run begins")
+    for run in runs:
+        until(lambda r=run: (now := standing(visitor)).get("run") == r and now["credit"], "the guest earns credit")
+        vote(stewards[:3], first.json("council", "propose", "end", run)["id"], "yes")
+
+
 def wrong_round(peer: Peer, run: str) -> int | None:
     return (peer.ask("runs_show", run=run).get("wrong_work") or {}).get("first_round")
 
