@@ -3,6 +3,8 @@
 #include <dlfcn.h>
 #include <stddef.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "tsan_start.h"
 
@@ -25,6 +27,22 @@ __attribute__((disable_sanitizer_instrumentation)) int setrlimit(__rlimit_resour
 }
 
 #if __has_feature(thread_sanitizer)
+// At its start, ThreadSanitizer makes a file in /tmp. In a job's sandbox that would wait for ever, since only the
+// started supervisor answers lookups there (node/job/mount_supervisor.c). So that starts again, with another folder.
+// The supervisor also forks beside that one thread, and its child starts threads, which needs an option.
+__attribute__((disable_sanitizer_instrumentation)) void tsan_prepare(char **words, char **variables)
+{
+    enum { SANDBOX_PROGRAM_PID = 2, VARIABLES_MAX = 1024 };
+    static char folder[] = "TEST_TMPDIR=/dev/null", options[] = "TSAN_OPTIONS=die_after_fork=0", *all[VARIABLES_MAX];
+    size_t same = 0;
+    while (variables[0] && folder[same] && variables[0][same] == folder[same]) same++;
+    if (!folder[same] || syscall(SYS_getpid) != SANDBOX_PROGRAM_PID) return;
+    all[0] = folder;
+    all[1] = options;
+    for (size_t i = 0; variables[i] && i + 3 < VARIABLES_MAX; i++) all[i + 2] = variables[i];
+    syscall(SYS_execve, words[0], words, all);
+}
+
 typedef int box_opener(unsigned char *plain, const unsigned char *box, unsigned long long size,
                        const unsigned char *nonce, const unsigned char *key);
 box_opener crypto_box_open_easy_afternm;

@@ -9,7 +9,16 @@
 #if defined(__has_feature)
 #if __has_feature(thread_sanitizer)
 void __tsan_init(void);
-__attribute__((section(".preinit_array"), used)) static void (*const tsan_start)(void) = __tsan_init;
+// A program may define it. It runs first, so it can't be instrumented, or call an intercepted function.
+__attribute__((weak)) void tsan_prepare(char **words, char **variables);
+
+__attribute__((disable_sanitizer_instrumentation)) static void start_tsan(int count, char **words, char **variables)
+{
+    (void)count;
+    if (tsan_prepare) tsan_prepare(words, variables);
+    __tsan_init();
+}
+__attribute__((section(".preinit_array"), used)) static void (*const tsan_start)(int, char **, char **) = start_tsan;
 
 const char *__tsan_default_suppressions(void);
 __attribute__((weak)) const char *__tsan_default_suppressions(void)
