@@ -2,7 +2,7 @@
 """The simulator against real processes: one scenario in both, message counts by type and times compared.
 
 16 peers join at once through one, are left alone for 3 s, then broadcast 5 times a second (1 KiB) for 12 s while one of
-them is killed, and rest for 20 s. Real peers are `mycel bench mesh-node` on loopback; simulated ones
+them is killed, and rest for 20 s. Real peers are `mycel bench mesh-node` in a network namespace; simulated ones
 `mycel sim mesh --storm --scenario kill`. Prints a table; the exit status is 1 where something differs by more than the
 factors below. One run of real peers is judged; where it differs, two more are made and the middle of each figure counts, and
 once more two, since a machine that stands still for a second changes a run, not a mesh.
@@ -29,6 +29,9 @@ RUNS_MOST = 5  # of real peers, where they differ
 DETECT_FACTOR, DETECT_SLACK_MS = 2.0, 500
 PORTS = set()  # those that free_address gave
 ACT_S, REST_S, QUIET_S, RATE, SIZE = 12, 20, 3, 5, 1024
+# Peers take another machine on 127.0.0.1 for a tunnel, whose kernel says nothing of the way, and so ping more often.
+ADDRESS = "192.0.2.1"
+OWN_NETWORK = f'ip link set lo up && ip address add {ADDRESS}/32 dev lo && FIDELITY_INSIDE=1 exec "$@"'
 GUARD_S = 180  # for what only a real fault keeps from coming
 
 
@@ -37,10 +40,10 @@ def free_address():
     while True:
         port = random.randrange(20_000, 32_000)
         with socket.socket() as s, contextlib.suppress(OSError):
-            s.bind(("127.0.0.1", port))
+            s.bind((ADDRESS, port))
             if port not in PORTS:
                 PORTS.add(port)
-                return f"127.0.0.1:{port}"
+                return f"{ADDRESS}:{port}"
 
 
 class Real:
@@ -185,6 +188,9 @@ def main():
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--json", action="store_true")
     a = parser.parse_args()
+    if "FIDELITY_INSIDE" not in os.environ:
+        user = ["--map-root-user"] if os.geteuid() else []
+        os.execvp("unshare", ["unshare", *user, "--net", "sh", "-c", OWN_NETWORK, "sh", sys.executable, *sys.argv])
     here = together([simulated(a.mycel, a.nodes, seed) for seed in range(1, 11)], statistics.fmean)
     here["false"] = bool(here["false"])  # none in any seed
     runs = [real(a.mycel, a.nodes, seed) for seed in range(1, a.runs + 1)]
