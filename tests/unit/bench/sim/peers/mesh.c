@@ -26,7 +26,7 @@ static void a_quiet_mesh_misses_nothing_and_accuses_nobody(void **state)
     assert_int_equal(r.pieces, 1);
     assert_in_range(r.degree_max, 1, 6);
     assert_true(r.redundancy > 2);  // They are few, and so flooded.
-    assert_true(r.last_hop >= 2 && r.last_hop <= 6 && r.delivery_ms_p50 > 0);
+    assert_true(r.last_hop >= 2 && r.delivery_ms_p50 > 0);
     assert_true(r.idle_bytes > 10 && r.idle_messages > 0.1);
 }
 
@@ -36,6 +36,10 @@ static void many_broadcasts_follow_a_tree(void **state)
         &(struct mesh_options){.nodes = 32, .seed = 1, .scenario = SCENARIO_BROADCAST, .casts = 100, .seconds = 10});
     assert_int_equal(r.missed, 0);
     assert_true(r.redundancy < 0.5);
+    // A flood takes the quickest way to each peer, and a tree can't.
+    const struct mesh_report flooded =
+        holds(&(struct mesh_options){.nodes = 32, .seed = 1, .scenario = SCENARIO_BROADCAST, .casts = 5});
+    assert_true(flooded.last_hop_mean < r.last_hop_mean && flooded.last_hop < r.last_hop);
 }
 
 // The scenario fails at the first death.

@@ -345,7 +345,7 @@ static void a_hostile_stranger_changes_nothing(void **state)
 static void a_hostile_member_is_borne(void **state)
 {
     struct sim_report report, sum = {0};
-    for (uint64_t seed = 1; seed <= 8; seed++) {
+    for (uint64_t seed = 1; seed <= 8 || (!sum.disputes && seed <= 100); seed++) {  // One in ten has a dispute.
         const struct sim_options options = {.nodes = 4 + (uint32_t)seed % 4,
                                             .rounds = 4,
                                             .seed = seed,
