@@ -52,7 +52,7 @@ def another_programs_server_answers_for_a_peer(world: World) -> None:
     peer.run("serve", "stop", server.url)
     peer.run("serve", "stop", older.url)
     equal(peer.json("serve", "ls")["servers"], [], "what is lent")
-    expect("4711" not in peer.log() and key not in peer.log(), "the log holds what was asked, or the key")
+    expect("unusual" not in peer.log() and key not in peer.log(), "the log holds what was asked, or the key")
     server.close()
     older.close()
 
@@ -136,7 +136,7 @@ def a_person_asks_by_a_key_and_no_more_than_it_allows(world: World) -> None:
     url = peer.json("serve", "ls")["address"]
     peer.run("serve", "revoke", "anna")
     expect("revoked" in ask(url, "/v1/models", key=anna)[1]["error"]["message"], "a revoked key")
-    expect("who=anna questions=2" in peer.log() and "4711" not in peer.log() and anna not in peer.log(), "the log")
+    expect("who=anna questions=2" in peer.log() and "unusual" not in peer.log() and anna not in peer.log(), "the log")
     server.close()
 
 

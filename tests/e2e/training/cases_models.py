@@ -209,7 +209,7 @@ def a_model_is_asked_while_it_learns(world):
     run = json.loads(out.splitlines()[0])["plan"]["run"]
     told = peer.show(run)["asked"]
     equal((told["answers"], told["before"]), (asked[-1]["answers"], asked[0]["answers"]), "what is told of the run")
-    expect("4711" not in peer.log(), "a question stands in the log")
+    expect("unusual" not in peer.log(), "a question stands in the log")
     peer.run("train", "--model", "tiny", "--data", data, *["--ask", "more"] * 9, status=2)
 
 
