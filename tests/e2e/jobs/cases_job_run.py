@@ -128,10 +128,14 @@ def unsuited_environments_give_way_to_lent_ones(world: World) -> None:
     """The lender tries the user's Python, and the job says why it takes another."""
     lent = stand_in(world)
     start, own = begin(world, lent), stand_in(world, "own")
-    # As if it needed a library that only the starter has.
-    next(pathlib.Path(own).glob("lib/*/site-packages")).joinpath("needs.pth").write_text(
-        f"import os; os.path.exists({world.file('library', '')!r}) or os._exit(1)")
-    job = start("--host", "ben", "--", "python", "-c", "import sys; print('in', sys.prefix, end='.')", environment=own)
+    # As if it needed a library that only the starter has. Unlike one of the system, this file would count as missed.
+    library = world.file("library", "")
+    for program, real in [(path, path.resolve()) for path in pathlib.Path(own).glob("bin/python*")]:
+        program.unlink()
+        program.write_text(f'#!/bin/bash\ntest -e {library} && exec -a "$0" {real} "$@"\n')
+        program.chmod(0o755)
+    job = start("--host", "ben", "--without", library, "--", "python", "-c",
+                "import sys; print('in', sys.prefix, end='.')", environment=own)
     job.ends(0, "in its lent environment", f"in {lent}.")
 
 
