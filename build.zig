@@ -15,7 +15,8 @@
 //!   zig build fuzz                 libFuzzer targets into zig-out/fuzz (clang), tests/fuzz/*.c
 //!   zig build hostile              the attacker of the end-to-end tests, zig-out/tests/hostile
 //!   zig build test:device          what needs a GPU: tests/device (skipped aloud where there is none)
-//!   zig build device               the same as a program to be carried, zig-out/device
+//!   zig build test-device          only builds that program, zig-out/tests/test-device
+//!   zig build device               a folder for any Linux that checks and measures mycel on a GPU, zig-out/device
 //!   zig build fake                 the library that plays a GPU's driver (tests/fake), zig-out/tests/libfakegpu.so
 //!   zig build deb                  the Debian package, zig-out/mycel_VERSION_ARCH.deb
 //!   zig build portable             mycel for any Linux, zig-out/portable
@@ -255,7 +256,7 @@ pub fn build(b: *std.Build) void {
         b.step("program", "bin/mycel alone, without symbols").dependOn(&b.addInstallArtifact(alone, .{}).step);
         const stripped = lean.addCopyFile(alone.getEmittedBin(), "bin/mycel");
         _ = lean.addCopyFile(mycelBench(&c, true).getEmittedBin(), "lib/mycel/mycel-bench");
-        client.copyInto(&c, lean);
+        client.copyInto(&c, &.{lean});
         package.addFileArg(stripped);
         package.addArg("zig-out");
         package.has_side_effects = true;
@@ -375,10 +376,11 @@ fn runStep(b: *std.Build, exe: *std.Build.Step.Compile, name: []const u8, about:
 }
 
 /// tests/device: the kernel tests of tests/unit/llm/hip and the golden trajectory again, on a real GPU.
-fn deviceTests(c: *Context) *std.Build.Step.Compile {
+pub fn deviceTests(c: *Context) *std.Build.Step.Compile {
     const b = c.b;
     const view = layers.Module{ .name = "tests/device", .sees = &.{ "core", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model" } };
     const root = c.moduleOf(view);
+    root.strip = c.whole;
     device.addSources(b, root);
     c.linkWith(root, view.sees);
     linkSystem(root, "cmocka");

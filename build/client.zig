@@ -98,11 +98,13 @@ pub fn libraries(c: *build.Context, strip: bool) Libraries {
     return .{ .shared = shared, .static = static };
 }
 
-/// The same without symbols, for packages, beside the programs that lie in `folder`.
-pub fn copyInto(c: *build.Context, folder: *std.Build.Step.WriteFile) void {
+/// The same without symbols, for packages, beside the programs that lie in each of `folders`.
+pub fn copyInto(c: *build.Context, folders: []const *std.Build.Step.WriteFile) void {
     const made = libraries(c, true);
-    _ = folder.addCopyFile(made.shared.getEmittedBin(), "lib/libmycel.so.1");
-    _ = folder.addCopyFile(made.static.getEmittedBin(), "lib/libmycel.a");
+    for (folders) |folder| {
+        _ = folder.addCopyFile(made.shared.getEmittedBin(), "lib/libmycel.so.1");
+        _ = folder.addCopyFile(made.static.getEmittedBin(), "lib/libmycel.a");
+    }
 }
 
 /// Makes `steps` install lib/, include/mycel.h and pkg-config's file.

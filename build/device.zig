@@ -1,8 +1,7 @@
-//! tests/device: one program with all that only a real GPU can prove, run here or carried to a machine that has one.
+//! tests/device: one program with all that only a real GPU can prove, and the folder that carries it to a machine with one.
 const std = @import("std");
 const layers = @import("layers.zig");
 const sources = @import("sources.zig");
-const system = @import("system.zig");
 
 /// Unit tests of llm/ that run there too, each with its main under another name.
 const borrowed = [_][]const u8{ "hip/gemm", "hip/attention", "hip/elements", "hip/rows", "hip/frozen", "hip/answer", "hip/recurrence", "hip/fast", "hip/tokens", "model/written", "model/answer", "model/golden", "model/adapter" };
@@ -19,8 +18,6 @@ pub fn addSources(b: *std.Build, root: *std.Build.Module) void {
         }) catch @panic("OOM");
         root.addCSourceFile(.{ .file = b.path(b.fmt("tests/unit/llm/{s}.c", .{file})), .flags = flags });
     }
-    // Carried with the two libraries that a bare machine lacks beside it.
-    root.addRPathSpecial("$ORIGIN");
 }
 
 pub fn steps(b: *std.Build, exe: *std.Build.Step.Compile) void {
@@ -32,11 +29,17 @@ pub fn steps(b: *std.Build, exe: *std.Build.Step.Compile) void {
     const test_run = sources.asTest(b, run);
     test_run.stdio = .inherit;
     b.step("test:device", "What needs a GPU (tests/device)").dependOn(&test_run.step);
-    const place = b.step("device", "The tests that need a GPU, to be carried, into zig-out/device");
-    const program = b.addInstallArtifact(exe, .{ .dest_dir = .{ .override = .{ .custom = "device" } } });
-    place.dependOn(&program.step);
-    for ([_][2][]const u8{ .{ "cmocka", "cmocka" }, .{ "libsodium", "sodium" } }) |names| {
-        const path = system.sharedObject(b, names[0], names[1]) orelse continue; // the linker names a missing one
-        place.dependOn(&b.addInstallFile(.{ .cwd_relative = path }, b.fmt("device/{s}", .{std.fs.path.basename(path)})).step);
-    }
+    const program = b.addInstallArtifact(exe, .{ .dest_dir = .{ .override = .{ .custom = "tests" } } });
+    b.step("test-device", "Only build that, into zig-out/tests").dependOn(&program.step);
+}
+
+/// `programs` has bin/ and lib/, built for any Linux (build/portable.zig) with the libraries of `libraries`.
+pub fn folderStep(b: *std.Build, programs: std.Build.LazyPath, libraries: std.Build.LazyPath) void {
+    const package = b.addSystemCommand(&.{"build/package/device.sh"});
+    package.setCwd(b.path("."));
+    package.addDirectoryArg(programs);
+    package.addDirectoryArg(libraries);
+    package.addArg(b.getInstallPath(.prefix, "device"));
+    package.has_side_effects = true;
+    b.step("device", "The folder that checks and measures mycel on a GPU, into zig-out/device").dependOn(&package.step);
 }

@@ -3,6 +3,7 @@
 const std = @import("std");
 const build = @import("../build.zig");
 const client = @import("client.zig");
+const device = @import("device.zig");
 const gpu = @import("gpu.zig");
 const page = @import("page.zig");
 
@@ -20,13 +21,16 @@ pub fn steps(b: *std.Build, image_files: std.Build.LazyPath) *std.Build.Step {
         const step = b.step(b.fmt("portable:{t}", .{arch}), b.fmt("The same for {t} alone", .{arch}));
         step.dependOn(archive(b, arch, one, teller));
         all.dependOn(step);
-        if (arch == b.graph.host.result.cpu.arch) b.step("image", "A container image of it into zig-out/image").dependOn(image(b, one));
+        if (arch != b.graph.host.result.cpu.arch) continue;
+        b.step("image", "A container image of it into zig-out/image").dependOn(image(b, one));
+        device.folderStep(b, one.for_gpus, one.libraries);
     }
     return all;
 }
 
-/// `mycel` lies beside the other programs and libraries; `alone` needs none of them built.
-const Built = struct { mycel: std.Build.LazyPath, alone: std.Build.LazyPath, libraries: std.Build.LazyPath };
+/// `mycel` lies beside the other programs and libraries; `alone` needs none of them built. `for_gpus` is a folder with
+/// tests/device in place of the benchmarks.
+const Built = struct { mycel: std.Build.LazyPath, alone: std.Build.LazyPath, for_gpus: std.Build.LazyPath, libraries: std.Build.LazyPath };
 
 fn programs(b: *std.Build, arch: std.Target.Cpu.Arch, image_files: std.Build.LazyPath) Built {
     const libraries = b.addSystemCommand(&.{ "build/package/libraries.sh", @tagName(arch) });
@@ -50,8 +54,11 @@ fn programs(b: *std.Build, arch: std.Target.Cpu.Arch, image_files: std.Build.Laz
     const alone = build.mycel(&c, true).getEmittedBin();
     const program = lean.addCopyFile(alone, "bin/mycel");
     _ = lean.addCopyFile(build.mycelBench(&c, true).getEmittedBin(), "lib/mycel/mycel-bench");
-    client.copyInto(&c, lean);
-    return .{ .mycel = program, .alone = alone, .libraries = folder };
+    const for_gpus = b.addWriteFiles();
+    _ = for_gpus.addCopyFile(alone, "bin/mycel");
+    _ = for_gpus.addCopyFile(build.deviceTests(&c).getEmittedBin(), "bin/test-device");
+    client.copyInto(&c, &.{ lean, for_gpus });
+    return .{ .mycel = program, .alone = alone, .for_gpus = for_gpus.getDirectory(), .libraries = folder };
 }
 
 fn archive(b: *std.Build, arch: std.Target.Cpu.Arch, built: Built, teller: std.Build.LazyPath) *std.Build.Step {

@@ -1,6 +1,7 @@
-"""The same transformer's training step in PyTorch, on the CPU: step_torch.py LAYERS WIDTH HEADS INNER CONTEXT BATCH
-THREADS eager|compiled. Shapes, gated feed-forward, norms, rotary positions, tied head, clipping and AdamW are ours
-(llm/model/model.h); attention is its fused one. For each line "N" on stdin: N steps, "TIME SECONDS" for each."""
+"""The same transformer's training step in PyTorch: step_torch.py LAYERS WIDTH HEADS INNER CONTEXT BATCH THREADS
+eager|compiled [DEVICE fp32|bf16]. It runs on the CPU in fp32 unless told otherwise; bf16 means autocast. Shapes, gated
+feed-forward, norms, rotary positions, tied head, clipping and AdamW are ours (llm/model/model.h); attention is its
+fused one. For each line "N" on stdin: N steps, "TIME SECONDS" for each."""
 import sys
 import time
 
@@ -8,6 +9,7 @@ import torch
 import torch.nn.functional as F
 
 LAYERS, WIDTH, HEADS, INNER, CONTEXT, BATCH, THREADS = map(int, sys.argv[1:8])
+DEVICE, PRECISION = sys.argv[9:] or ("cpu", "fp32")
 VOCAB, HEAD = 256, WIDTH // HEADS
 clock = time.process_time if THREADS == 1 else time.perf_counter  # other programs hardly touch the former
 torch.set_num_threads(THREADS)
@@ -32,7 +34,7 @@ class Model(torch.nn.Module):
 
     def rotate(self, x):
         a, b = x.chunk(2, -1)
-        return torch.cat((a * self.cosines - b * self.sines, b * self.cosines + a * self.sines), -1)
+        return torch.cat((a * self.cosines - b * self.sines, b * self.cosines + a * self.sines), -1).to(x.dtype)
 
     def forward(self, tokens, targets):
         x = F.embedding(tokens, self.table)
@@ -48,7 +50,7 @@ class Model(torch.nn.Module):
         return F.cross_entropy(logits.view(-1, VOCAB), targets.view(-1))
 
 
-model = Model()
+model = Model().to(DEVICE)
 decays = [p for p in model.parameters() if p.dim() > 1]
 rest = [p for p in model.parameters() if p.dim() == 1]
 optimiser = torch.optim.AdamW([{"params": decays, "weight_decay": 0.1}, {"params": rest, "weight_decay": 0.0}],
@@ -57,8 +59,9 @@ forward = torch.compile(model) if sys.argv[8] == "compiled" else model
 
 
 def step():
-    text = torch.randint(0, VOCAB, (BATCH, CONTEXT + 1))
-    loss = forward(text[:, :-1].contiguous(), text[:, 1:].contiguous())
+    text = torch.randint(0, VOCAB, (BATCH, CONTEXT + 1), device=DEVICE)
+    with torch.autocast(DEVICE, torch.bfloat16, enabled=PRECISION == "bf16"):
+        loss = forward(text[:, :-1].contiguous(), text[:, 1:].contiguous())
     optimiser.zero_grad(set_to_none=True)
     loss.backward()
     torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)

@@ -32,6 +32,7 @@ ncurses        6.4-4             a35710b02a3de6ab8f9da7fa2e3726a609cc26c936ad85b
 curl           7.88.1-10+deb12u15 2744f12e3aef161c0361743fa1b318296b122e566e47f381e4a63320fbcc23f4
 zeromq3        4.3.4-6           dfc0e1a03950bff1891b60de3eb41605e9d1d804af063e4b565602165be8c3fe
 openssl        3.0.20-1~deb12u2  a614474a2773c23b10c0d65f4eccbcf93fdac4749afb7c26d76e1b0340154d3d
+cmocka         1.1.5-2.1         9f94190b571e059dd6a359c7effd40b982c6c2796959ea201cf41e7cac0b6730
 TABLE
 }
 
@@ -192,6 +193,13 @@ build_openssl() {
     cp libcrypto.a "$out/$lib/"
     cp -r include/openssl "$out/usr/include/"
 }
+# For tests/device alone, so releases don't get its licence.
+build_cmocka() {
+    quiet portable-cc -O2 -fPIC -w -Iinclude -DHAVE_{SIGNAL_H,STRINGS_H,INTTYPES_H,SIGLONGJMP,STRSIGNAL,GCC_THREAD_LOCAL_STORAGE} \
+        -c src/cmocka.c -o cmocka.o
+    quiet portable-ar rcs "$out/$lib/libcmocka.a" cmocka.o
+    cp include/cmocka.h "$out/usr/include/"
+}
 
 ready=''
 while read -r name version sha; do
@@ -204,8 +212,10 @@ while read -r name version sha; do
     ready=1
     fetch "$name" "$version" "$sha"
     (cd "$work/$name" && echo "$name $version" && "build_$name")
-    mkdir -p "$out/made" "$out/licences"
-    cp "$work/$name/debian/copyright" "$out/licences/$name"
+    licences=$out/licences
+    [ "$name" != cmocka ] || licences+=-of-tests
+    mkdir -p "$out/made" "$licences"
+    cp "$work/$name/debian/copyright" "$licences/$name"
     echo "$recipe" >"$made"
     rm -rf "${work:?}/$name"
 done < <(packages)

@@ -20,4 +20,6 @@ int model_answer_main(void);
 int compare_tests(void);  // compare.c
 int rates_tests(void);    // rates.c
 
+int fill_main(const char *name);  // fill.c
+
 #endif

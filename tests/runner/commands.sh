@@ -123,8 +123,8 @@ check_declarations() {
 # What is carried to a machine with a GPU, on the emulated one.
 device_tests() {
     local fake=$PWD/zig-out/tests/libfakegpu.so
-    zig build device fake || return 1
-    MYCEL_CUDA_LIBRARY=$fake MYCEL_CUBLASLT_LIBRARY=$fake MYCEL_FAKE_DEVICES=1 zig-out/device/test-device "$([ -n "$full" ] || echo short)"
+    zig build test-device fake || return 1
+    MYCEL_CUDA_LIBRARY=$fake MYCEL_CUBLASLT_LIBRARY=$fake MYCEL_FAKE_DEVICES=1 zig-out/tests/test-device "$([ -n "$full" ] || echo short)"
 }
 
 # A task, a kernel and a step on the runtime without llm/, which shares its objects with the whole program.

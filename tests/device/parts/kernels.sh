@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# The part `kernels`: one CUDA program's times by `mycel cc` and by the vendor's compiler, and the built-in kernels'
+# rates beside cuBLAS and beside a copy. Each row runs in a process of its own, so that a slow one costs only its limit.
+# shellcheck source=tests/device/parts/vendor.sh
+. "$SHARE/tests/device/parts/vendor.sh"
+
+# The vendors' sums of floats have any order, and their compilers fuse products.
+TOLERANCE=1e-3
+
+# time_row PROGRAM ROW: sets `us`, `first_ms` and `sum`.
+time_row() {
+    step "$1-$2" 30 env MYCEL_ON=gpu "$WORK/kernels-$1" time "$(size 256 1)" "$2" && read -r _ us first_ms sum <"$1-$2.out"
+}
+
+report_row() {
+    local us first_ms sum theirs="" their_sum="" fused="" remark=""
+    if [ -n "$has_rival" ]; then
+        if time_row vendor "$1"; then theirs=$us their_sum=$sum; else remark="$VENDOR_COMPILER: $(rival_failed "vendor-$1")"; fi
+    fi
+    case $1 in *-product | bodies | functions) time_row fused "$1" && fused=$us ;; esac
+    if ! time_row mycel "$1"; then
+        row "$1" "" "$theirs" "" "" "" "$(step_failed "mycel-$1")"
+        return
+    fi
+    if grep -aq " on the cores" "mycel-$1.err"; then remark="it ran on the cores"; fi
+    if [ -n "$theirs" ] && ! { is_number "${sum#-}" && is_number "${their_sum#-}" &&
+        [ "$(calculate "($sum - ($their_sum))^2 <= ($TOLERANCE * $their_sum)^2" %d)" = 1 ]; }; then
+        remark=$(failed "its results add up to $sum, and $VENDOR_COMPILER's to $their_sum")
+    fi
+    row "$1" "$us" "$theirs" "$(ratio "$theirs" "$us")" "$(ratio "$theirs" "$fused")" "$first_ms" "$remark"
+}
+
+report_textbook_kernels() {
+    local has_rival="" name
+    build_kernels || { say "\`mycel cc\` $(step_failed build-kernels)"; return; }
+    if ! has_vendor_compiler; then
+        say "The rival is $(left_out "$VENDOR_COMPILER isn't installed.")" ""
+    elif write_vendor_build . && step build-vendor 300 sh build.sh "$WORK/kernels-vendor"; then
+        has_rival=yes
+        say "The rival is $(describe_vendor_compiler)." ""
+        step build-fused 600 mycel cc -O2 --fuse "$FIGURES/kernels.cu" -lcublas -o "$WORK/kernels-fused"
+    else
+        say "The rival $VENDOR_COMPILER is $(rival_failed build-vendor)" ""
+    fi
+    table row "mycel, µs" "$VENDOR_COMPILER, µs" speed-up "with \`--fuse\`" "mycel's first time, ms" remark
+    for name in $("$WORK/kernels-mycel"); do report_row "$name"; done
+}
+
+report_textbook_kernels
+say "" "The built-in kernels:"
+for test in product_rates memory_rates; do
+    step $test 120 test-device rates $test || say "" "\`$test\` $(step_failed $test)"
+    sed -i '/^\[/d' $test.out
+    quote_output $test.out
+done
