@@ -11,9 +11,9 @@
 #include "bench/rivals.h"
 #include "core/check.h"
 #include "core/library.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/guards.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/cpu/guards.h"
 
 enum { SIDE = 512, INPUT_BYTES = SIDE * SIDE * 4, OUT_BYTES = SIDE * SIDE * 4, RIVAL_TOTALS = 128 };
 

@@ -12,7 +12,7 @@ const version = @import("version.zig");
 const own_folders = [_][]const u8{ "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader", "hip/arrays/queue", "hip/toolkit" }; // beside client/
 const of_core = [_][]const u8{ "core/blake2b.c", "core/bytes.c", "core/check.c", "core/cpu.c", "core/error.c", "core/file.c", "core/pool.c" };
 const of_sums = [_][]const u8{ "gossip/reduce/exact.c", "gossip/reduce/exchange_exact.c", "gossip/reduce/exchange_float.c", "gossip/reduce/exchange_vectors.c", "gossip/reduce/patch.c", "gossip/reduce/tiles.c" };
-const of_kernels = [_][]const u8{ "hip/user/box.c", "hip/user/buffers.c", "hip/user/bundle.c", "hip/user/cache.c", "hip/user/cpu_image.c", "hip/user/dependencies.c", "hip/user/hit_program.c", "hip/user/interim.c", "hip/user/launch.c", "hip/user/ordered_run.c", "hip/user/printed.c", "hip/user/race_detector.c", "hip/user/reach.c", "hip/user/reach_piece.c", "hip/user/reach_spans.c", "hip/user/reach_strides.c", "hip/user/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c", "sched/spread_ranges.c" };
+const of_kernels = [_][]const u8{ "hip/user/formats/box.c", "hip/user/formats/buffers.c", "hip/user/formats/bundle.c", "hip/user/formats/cache.c", "hip/user/cpu/cpu_image.c", "hip/user/formats/dependencies.c", "hip/user/formats/hit_program.c", "hip/user/cpu/interim.c", "hip/user/formats/launch.c", "hip/user/cpu/ordered_run.c", "hip/user/formats/printed.c", "hip/user/cpu/race_detector.c", "hip/user/formats/reach.c", "hip/user/formats/reach_piece.c", "hip/user/formats/reach_spans.c", "hip/user/formats/reach_strides.c", "hip/user/cpu/thread_races.c", "hip/gpu/driver.c", "hip/gpu/driver_lifetime.c", "hip/gpu/gpu_system.c", "hip/gpu/gpu_upload.c", "hip/launcher/gpu_list.c", "hip/launcher/gpu_session.c", "sched/cgroup.c", "sched/spread.c", "sched/spread_ranges.c" };
 const of_variables = [_][]const u8{ "kernel_cpu_adder", "kernel_cpu_tracer", "kernel_kind_names", "kernel_targets", "kernel_types" };
 
 const whole_modules = [_][]const u8{"client"} ++ own_folders;
@@ -132,7 +132,7 @@ fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.
             if (sources.contains(&single_files, file)) root.addCSourceFile(.{ .file = b.path(file), .flags = own });
         }
     }
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user", "sched", "hip/toolkit/include" })), .flags = flags });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user/cpu", "hip/user/device", "hip/user/formats", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/compiler", "sched", "hip/toolkit/include" })), .flags = flags });
     return root;
 }
 

@@ -31,12 +31,12 @@ pub fn library(b: *std.Build, target: std.Build.ResolvedTarget, images: std.Buil
     }
     // What AMD's side needs to run a user's kernel as it was compiled for the CPU; the linker drops the rest.
     // Its thread-local variables mustn't lie on the heap, which is hidden from kernels.
-    for ([_][]const u8{ "hip/user/bundle.c", "hip/user/buffers.c", "hip/user/cpu_image.c", "core/bytes.c", "core/check.c", "core/cpu.c" }) |file| {
+    for ([_][]const u8{ "hip/user/formats/bundle.c", "hip/user/formats/buffers.c", "hip/user/cpu/cpu_image.c", "core/bytes.c", "core/check.c", "core/cpu.c" }) |file| {
         root.addCSourceFile(.{ .file = b.path(file), .flags = &(layers.flags ++ .{ "-fvisibility=hidden", "-ftls-model=initial-exec", "-ffunction-sections", "-fdata-sections" }) });
     }
     const cpp = &[_][]const u8{ "-std=c++20", "-g0", "-fno-exceptions", "-fno-rtti", "-ffp-contract=off", "-Wall", "-Wextra", "-Werror" };
     for ([_][]const u8{ "tests/fake/kernels.cpp", "tests/fake/program_kernel.cpp" }) |file| root.addCSourceFile(.{ .file = b.path(file), .flags = cpp });
-    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "tests/fake", "hip", "hip/gpu", "llm/hip", "llm/hip/gpu", "llm/hip/gpu/kernels", "hip/user" }), .flags = &layers.flags });
+    root.addCSourceFile(.{ .file = sources.stampOf(b, &.{ "tests/fake", "hip", "hip/gpu", "llm/hip", "llm/hip/gpu", "llm/hip/gpu/kernels", "hip/user/cpu", "hip/user/device", "hip/user/formats", "hip/user/analysis", "hip/user/compiler" }), .flags = &layers.flags });
     root.addObjectFile(translated(b, target, images));
     root.linkSystemLibrary("m", .{ .use_pkg_config = .no });
     return b.addLibrary(.{ .name = "fakegpu", .linkage = .dynamic, .root_module = root }).getEmittedBin();

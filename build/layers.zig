@@ -57,21 +57,30 @@ pub const runtime = [_]Module{
     .{ .name = "runs/train", .parts = &.{"program"}, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs", "runs/train/update" }, .libs = &.{"m"} },
     .{ .name = "runs/train/public", .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs", "runs/train/update", "runs/train" }, .libs = &.{"m"} },
     .{ .name = "sched/steps", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "sched" } },
-    // Users' own kernels.
-    .{ .name = "hip/user", .parts = &.{"device"}, .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user" } },
+    // Users' own kernels (hip/user/README.md).
+    .{ .name = "hip/user/device", .light = true, .sees = &.{"hip"} },
+    .{ .name = "hip/user/formats", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip/user/device" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/cpu", .light = true, .sees = &.{ "core", "gossip/reduce", "hip/user/device", "hip/user/formats" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/ir", .light = true, .sees = &.{ "core", "hip/user/formats", "hip/user/cpu" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/analysis", .light = true, .sees = &.{ "core", "hip/user/device", "hip/user/formats", "hip/user/ir" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/passes", .light = true, .sees = &.{ "core", "gossip/reduce", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/vectoriser", .light = true, .sees = &.{ "core", "gossip/reduce", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/user/compiler", .light = true, .sees = &.{ "core", "gossip/reduce", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/vectoriser" }, .libs = &.{ "m", "pthread" } },
+    // It has no sources. Its tests and fuzzers run these layers together.
+    .{ .name = "hip/user", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/vectoriser", "hip/user/compiler" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/launcher", .light = true, .sees = &.{ "core", "gossip/reduce", "hip", "hip/user/formats", "hip/user/cpu" } },
     // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
-    .{ .name = "hip/arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/queue", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/queue", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/leader" }, .libs = &.{ "m", "pthread" } },
     // It has no sources. Its tests and fuzzers run these parts together.
-    .{ .name = "hip/arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/keeper", "hip/arrays/holder", "hip/arrays/leader", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/keeper", "hip/arrays/holder", "hip/arrays/leader", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
     // The runtime and the libraries of programs that `mycel cc` builds. Only libmycel has them.
-    .{ .name = "hip/toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/toolkit", .parts = &.{"include"}, .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/queue" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "runs/group", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" }, .libs = &.{"sodium"} },
     .{
         .name = "node",
@@ -90,7 +99,7 @@ pub const runtime = [_]Module{
         .parts = &.{ "film", "gpus", "kernel", "scripts", "total", "workers" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node", "node/runs" },
     },
     // Users' jobs, in the workers of node/task.
     .{
@@ -98,14 +107,14 @@ pub const runtime = [_]Module{
         .parts = &.{ "network", "spool" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node/job/mount", "node", "node/runs", "node/task" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/atlas", "hip", "runs", "runs/task", "hip/user/formats", "hip/launcher", "hip/arrays/keeper", "node/sandbox", "node/job/mount", "node", "node/runs", "node/task" },
     },
     // Shards in memory, and steps over them in the workers of node/task.
     .{
         .name = "node/steps",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "runs/task", "sched/steps", "hip/user", "hip/launcher", "node/sandbox", "node", "node/task", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "runs", "runs/task", "sched/steps", "hip/user/formats", "hip/user/cpu", "hip/launcher", "node/sandbox", "node", "node/task", "node/runs" },
     },
     .{
         .name = "node/group",
@@ -144,7 +153,7 @@ pub const runtime = [_]Module{
         .threads = true,
         .toolkit = true,
         .parts = &.{ "cc", "cli", "cluster", "doctor", "job", "kernel", "look", "open", "record", "store", "task", "text" },
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "node/atlas", "runs", "runs/task", "hip/user", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/holder", "hip/arrays/queue", "node/sandbox", "node/job/mount", "node", "node/task", "node/job", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "node/atlas", "runs", "runs/task", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/holder", "hip/arrays/queue", "node/sandbox", "node/job/mount", "node", "node/task", "node/job", "node/steps", "node/group", "node/council", "node/apps", "node/inspect", "node/cluster", "hip", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "node/runs" },
         .libs = &.{ "jansson", "ncursesw", "tinfo", "pthread", "png", "z", "zstd" },
     },
     // `mycel lab`: real peers, started as a user starts them.
@@ -216,7 +225,7 @@ pub const llm = [_]Module{
         .name = "llm/node/train/launch",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/user", "hip/launcher", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "node/sandbox", "node", "node/runs", "llm/node/models", "node/task" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/launcher", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "llm/jobs/train", "runs/task", "node/sandbox", "node", "node/runs", "llm/node/models", "node/task" },
     },
     // Parts of tasks in which a model reads a file.
     .{
@@ -271,7 +280,7 @@ pub const programs = [_]Module{
     .{
         .name = "bench",
         .light = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "runs/task", "hip/user", "runs/council", "node" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "runs/task", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "runs/council", "node" },
         .libs = &.{ "jansson", "zmq" },
     },
 };

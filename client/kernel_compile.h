@@ -10,7 +10,7 @@
 // The caller frees both slices.
 struct kernel_compiled {
     struct slice bundle;
-    struct slice dependencies;  // hip/user/dependencies.h; empty: they aren't known
+    struct slice dependencies;  // hip/user/formats/dependencies.h; empty: they aren't known
     long member_targets;        // as the peer has named them to the child; 0 without a peer
 };
 
@@ -18,8 +18,8 @@ struct kernel_compiled {
 uint64_t kernel_identity(const struct mycel_kernel *k);
 const char *kernel_source_text(const struct mycel_kernel *k);
 bool kernel_has_option(const struct mycel_kernel *k, const char *option);
-// Makes a bundle of hip/user/queued.h for the block and the axes of `like`. `m` NULL: for this machine's processor,
-// and otherwise for the members'. `variable`, unless NULL, is set for the child: "NAME=VALUE".
+// Makes a bundle of hip/user/compiler/queued.h for the block and the axes of `like`. `m` NULL: for this machine's
+// processor, and otherwise for the members'. `variable`, unless NULL, is set for the child: "NAME=VALUE".
 int kernel_compile_bundle(const struct mycel_kernel *k, struct mycel *m, struct mycel_launch like, const char *variable,
                           struct kernel_compiled *made);
 // Writes the kernel's source, name and options, and passes on the names of the programs that would compile it.

@@ -149,7 +149,7 @@ struct driver {
     void (*lends)(void *own, struct writer *w);  // what it lends beside this peer's devices (node/look/map.c)
     // Adds what loops over arrays have sent from here (node/look/map_exchanges.h). `only`: this member's; NULL: all.
     void (*exchanges)(const void *own, const struct core_id *only, struct writer *list);
-    uint32_t (*targets)(const void *own);  // of the devices that it lends to kernels (hip/user/bundle.h)
+    uint32_t (*targets)(const void *own);  // of the devices that it lends to kernels (hip/user/formats/bundle.h)
     // The shards in its memory, as `status` lists them. `only`: those of this member; NULL: all.
     json_t *(*shards)(void *own, const struct core_id *only);
     json_t *(*arrays)(void *own, const struct core_id *only);       // the same for arrays that kernels change

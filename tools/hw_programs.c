@@ -14,7 +14,7 @@
 #include "core/file.h"
 #include "core/text.h"
 #include "hip/foreign_cards.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 #include "node/folder_glob.h"
 #include "node/lent_python.h"
 #include "node/sandbox/folder.h"

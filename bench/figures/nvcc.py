@@ -94,7 +94,7 @@ def loaded_bytes(code: list[Instruction]) -> int:
 
 
 def count_loop(code: list[Instruction], iteration_bytes: int) -> float:
-    """Our images also have the loop of a helper (hip/user/buffers.h), which multiplies no floats."""
+    """Our images also have the loop of a helper (hip/user/formats/buffers.h), which multiplies no floats."""
     loops = [code[i.target:end + 1] for end, i in enumerate(code) if i.target is not None and i.target < end]
     hot = max((loop for loop in loops if any(re.match("FFMA|FMUL|HFMA2", i.name) for i in loop)), key=loaded_bytes)
     return len(hot) * iteration_bytes / loaded_bytes(hot)

@@ -40,8 +40,8 @@ NEVER_EXITS = ("node/atlas/", "node/job/mount/", "node/sandbox/")  # libraries w
 FORBIDDEN_IN_PURE = {"clock_gettime", "gettimeofday", "time", "rand", "random", "getenv", "printf", "fprintf", "fopen", "socket",
                      "randombytes_buf", "random_bytes"}
 UNSAFE = {"gets", "strcpy", "strcat", "sprintf", "vsprintf", "strtok", "atoi", "atol", "atof"}
-# LLVM's text holds users' strings and names, so the files that read it ask its tokens (hip/user/ir.h).
-IR_LEXER = "hip/user/ir.c"
+# LLVM's text holds users' strings and names, so the files that read it ask its tokens (hip/user/ir/ir.h).
+IR_LEXER = "hip/user/ir/ir.c"
 READS_IR = re.compile(r"\b(ir_(find|behind|next_name|has_word|definition|function|instruction|rewrite)|flow_is)\(")
 RAW_SEARCH = re.compile(r"""\b(strstr|strcasestr|memmem|memchr|sscanf|strchr|strrchr|strcspn|strpbrk)\((?!")(?!.*// not LLVM's text$)""", re.M)
 CALL = re.compile(r"\b(\w+) *\(")

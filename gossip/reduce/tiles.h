@@ -1,5 +1,5 @@
-// Merge of the changes that a kernel's parts have made to its arrays (hip/user/changes.h has their format and rules).
-// It lies here since libmycel merges, too. Pure; any thread.
+// Merge of the changes that a kernel's parts have made to its arrays (hip/user/formats/changes.h has their format and
+// rules). It lies here since libmycel merges, too. Pure; any thread.
 #ifndef GOSSIP_REDUCE_TILES_H
 #define GOSSIP_REDUCE_TILES_H
 

@@ -6,7 +6,7 @@
 
 #include "hip/launcher/gpu_session.h"
 #include "hip/launcher/step.h"
-#include "hip/user/cpu_image.h"
+#include "hip/user/cpu/cpu_image.h"
 
 enum { LAUNCHER_CALL_PARTS = 1024 };
 

@@ -1,10 +1,10 @@
-// The engine on one core. A kernel that leaves its buffers ends the process (hip/user/guards.h). Any access beyond a
-// shard's rows must fault, but a guard begins with a page. So a shard that doesn't fill whole pages runs twice: as it
+// The engine on one core. A kernel that leaves its buffers ends the process (hip/user/cpu/guards.h). Any access beyond
+// a shard's rows must fault, but a guard begins with a page. So a shard that doesn't fill whole pages runs twice: as it
 // is mapped, with a guard in front, for nothing; and then as a copy that ends at a guard.
 #include <string.h>
 
 #include "hip/launcher/engine.h"
-#include "hip/user/guards.h"
+#include "hip/user/cpu/guards.h"
 
 static bool load_image(struct launcher *c)
 {

@@ -224,7 +224,7 @@ static void find_reach(const struct launcher *l, const struct launcher_part *par
     kernel_reach_find(reach, &l->bundle, &call, launcher_step_blocks(&l->step, part->number));
 }
 
-// Whether one launch of so many blocks can give each part its own totals (hip/user/buffers.h).
+// Whether one launch of so many blocks can give each part its own totals (hip/user/formats/buffers.h).
 static bool tells_parts_apart(const struct launcher *l, uint32_t blocks)
 {
     const struct kernel_launch *launch = &l->step.launch;

@@ -1,11 +1,12 @@
 // Arrays that are written anywhere, in a GPU's memory; inside this folder. Each stream has its own copy of them. After
-// a part, only the bytes that it may have written (hip/user/reach.h) are fetched and restored. Where that is much more
-// than its share, the GPU first marks the chunks that differ from the given array (hip/user/buffers.h). One thread.
+// a part, only the bytes that it may have written (hip/user/formats/reach.h) are fetched and restored. Where that is
+// much more than its share, the GPU first marks the chunks that differ from the given array
+// (hip/user/formats/buffers.h). One thread.
 #ifndef HIP_LAUNCHER_GPU_ARRAYS_H
 #define HIP_LAUNCHER_GPU_ARRAYS_H
 
 #include "hip/launcher/engine.h"
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 
 enum { GPU_ARRAY_MARKS = 1024 };  // an array has at most so many chunks
 

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "hip/user/box.h"
+#include "hip/user/formats/box.h"
 
 enum {
     PAGE = 2 << 20,

@@ -4,7 +4,8 @@
 //   call     u32 first part | u32 count | the plan's text, with its zero byte. With a count of 0 it only loads the plan
 //   answer   a record for each part in ascending order, sent when it has run; fewer after LAUNCHER_BATCH_MS
 //   record   u64 microseconds | u64 size | so many bytes, filled up to a multiple of 8: the buffer of each total and
-//            `out` (hip/user/buffers.h), each filled up likewise, and the arrays' changes (hip/user/changes.h)
+//            `out` (hip/user/formats/buffers.h), each filled up likewise, and the arrays' changes
+//            (hip/user/formats/changes.h)
 //   note     empty: a GPU begins or goes on. A text: this device can't run the plan, and it exits
 //
 // Steps have calls of their own (step.h). A fault ends the process, with its cause on standard error. It is the fault
@@ -14,7 +15,7 @@
 
 #include "core/warm_frames.h"
 #include "hip/facts.h"
-#include "hip/user/changes.h"
+#include "hip/user/formats/changes.h"
 
 enum {
     LAUNCHER_RECORD_HEAD = 16,

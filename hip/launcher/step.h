@@ -2,13 +2,14 @@
 // the grid has only its own rows. One launcher serves all steps of a connection on its core or GPU, and keeps their
 // inputs.
 //
-//   arguments  u8 flags | slice launch (hip/user/launch.h) | u32 shards | u32 blocks of a shard, 0 for an even cut |
-//              u32 seconds | for each number: slice text with its zero byte, empty for the launch's own |
+//   arguments  u8 flags | slice launch (hip/user/formats/launch.h) | u32 shards |
+//              u32 blocks of a shard, 0 for an even cut | u32 seconds |
+//              for each number: slice text with its zero byte, empty for the launch's own |
 //              for each input and inout: u8 source | INLINE: slice bytes; ROWS: u64 bytes of a row;
 //              PATCHED: slice patch (gossip/reduce/patch.h), for an inout that is otherwise WHOLE
 //              | with OWN_ROWS: slice source | u64 rows
 //   inputs     the bundle, and then each input that isn't INLINE.  outputs: each `out`, and with arrays
-//              their changes (hip/user/changes.h) | u8 0
+//              their changes (hip/user/formats/changes.h) | u8 0
 //
 //   call       u32 LAUNCHER_STEP_CALL | u32 descriptors | u32 count, and so many u64 serials to forget | u32 shards |
 //              if there are shards: u32 bytes of the arguments | a memory for the bundle and each WHOLE input |
@@ -17,7 +18,7 @@
 //   output     u8 the launcher keeps it | if so, a memory; else a descriptor. A GPU keeps its copy for later steps
 //   memory     u64 serial | u8 its descriptor comes along, since the launcher doesn't have it
 //   answer     empty without shards; else u32 shards that ran, the first ones | u64 microseconds | u64 bytes uploaded |
-//              the aggregate of their totals (hip/user/results.h)
+//              the aggregate of their totals (hip/user/formats/results.h)
 //
 // Over offers (OWN_ROWS) each holder has a grid of its own, in one shard. The leader sends the launch of a single row,
 // and the holder writes its number of rows into its copy of the arguments. A number whose text is "rows" gets it, too.

@@ -14,7 +14,7 @@
 #include "core/file.h"
 #include "gossip/reduce/patch.h"
 #include "hip/launcher/gpu_copies.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 
 enum { COPIED_MOST = 1 << 20 };  // bytes of a shared array that is copied so that it ends at a guard
 

@@ -6,7 +6,7 @@
 #include "hip/arrays/common/spans.h"
 #include "hip/arrays/cores/threads.h"
 #include "core/blake2b.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum { TIME_PART = 10 };
 #define FIRST_NS UINT64_C(1000000000)

@@ -1,5 +1,5 @@
-// Proof that no block of a launch accesses what another one stores, by the kernel's reach (hip/user/reach.h) and the
-// launch's numbers. It covers grids with rows, grid-stride loops, and scratch memory whose size is an argument.
+// Proof that no block of a launch accesses what another one stores, by the kernel's reach (hip/user/formats/reach.h)
+// and the launch's numbers. It covers grids with rows, grid-stride loops, and scratch memory whose size is an argument.
 // Each function is called with the lock of host.h.
 //
 // The grid is halved again and again, and each box's halves are compared. That takes two evaluations of the reach for

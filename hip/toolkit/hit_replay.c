@@ -228,7 +228,7 @@ static bool divide(enum hit_operation operation, uint64_t a, uint64_t b, uint32_
     return true;
 }
 
-// The kernel selects another value wherever it shifts by its width or more (hip/user/undefined.h).
+// The kernel selects another value wherever it shifts by its width or more (hip/user/passes/undefined.h).
 static uint64_t compute(enum hit_operation operation, uint64_t a, uint64_t b, uint32_t bits)
 {
     const int64_t x = with_sign(a, bits), y = with_sign(b, bits);

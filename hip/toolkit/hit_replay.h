@@ -1,12 +1,12 @@
-// Replay of a recorder's hits (hip/user/hit_program.h) on the host. It changes copies of the deferred arrays' pages,
-// and writes back only what it has stored. So a list costs time by its hits, and not by its size. One thread.
+// Replay of a recorder's hits (hip/user/formats/hit_program.h) on the host. It changes copies of the deferred arrays'
+// pages, and writes back only what it has stored. So a list costs time by its hits, and not by its size. One thread.
 //
 // Invariant: a block is replayed wholly or not at all. The copies are then as one core leaves the arrays behind it.
 #ifndef HIP_TOOLKIT_HIT_REPLAY_H
 #define HIP_TOOLKIT_HIT_REPLAY_H
 
 #include "hip/arrays/common/calls.h"
-#include "hip/user/hit_program.h"
+#include "hip/user/formats/hit_program.h"
 #include "hip/toolkit/hit_table.h"
 
 struct hit_replay;

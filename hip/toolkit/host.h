@@ -1,5 +1,5 @@
-// State of a whole program's runtime (hip/user/host_calls.h): its one queue, and the units of its source files
-// (hip/user/unit.h). One lock guards all of it. A function here is called with the lock, and returns an enum
+// State of a whole program's runtime (hip/user/device/host_calls.h): its one queue, and the units of its source files
+// (hip/user/passes/unit.h). One lock guards all of it. A function here is called with the lock, and returns an enum
 // mycel_host_error.
 //
 //   1. After a failure of the queue or of compiling, every call returns MYCEL_HOST_FAULT.
@@ -12,8 +12,8 @@
 #include <pthread.h>
 
 #include "hip/arrays/common/calls.h"
-#include "hip/user/host_calls.h"
-#include "hip/user/unit.h"
+#include "hip/user/device/host_calls.h"
+#include "hip/user/passes/unit.h"
 
 struct host_array {
     uint64_t size;
@@ -33,7 +33,7 @@ struct host_variable {
 enum host_variant {
     HOST_EXACT_SUMS,
     HOST_ROUNDED_SUMS,
-    HOST_ANY_BLOCK,  // one image for many sizes of blocks (hip/user/queued.h); it has no sums
+    HOST_ANY_BLOCK,  // one image for many sizes of blocks (hip/user/compiler/queued.h); it has no sums
     HOST_VARIANTS,
 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "hip/arrays/queue/queue.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 #include "hip/toolkit/host.h"
 #include "hip/toolkit/host_memory.h"
 

@@ -18,10 +18,10 @@
 #include "hip/arrays/queue/queue.h"
 #include "hip/arrays/queue/staying.h"
 #include "client/profiler.h"
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
-#include "hip/user/race_detector.h"
-#include "hip/user/reach.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/race_detector.h"
+#include "hip/user/formats/printed.h"
+#include "hip/user/formats/reach.h"
 #include "hip/toolkit/host_lists.h"
 #include "hip/toolkit/host_memory.h"
 
@@ -144,7 +144,7 @@ static int find_code(struct launch *l, enum host_variant variant)
 
 // ---- its values ----
 
-// Texture references follow the program's own arguments (hip/user/unit.h).
+// Texture references follow the program's own arguments (hip/user/passes/unit.h).
 static struct slice find_argument(const struct launch *l, void **arguments, uint32_t index)
 {
     struct reader sizes = reader_over(l->kernel->argument_sizes.data + 4 * (size_t)index, 4);

@@ -1,5 +1,5 @@
-// Launches of kernels with lists of hits or flags (hip/user/hit_recorder.h). They use all devices, and have the bits of
-// one core. Each function is called with the lock of host.h.
+// Launches of kernels with lists of hits or flags (hip/user/compiler/hit_recorder.h). They use all devices, and have
+// the bits of one core. Each function is called with the lock of host.h.
 #ifndef HIP_TOOLKIT_HOST_LISTS_H
 #define HIP_TOOLKIT_HOST_LISTS_H
 

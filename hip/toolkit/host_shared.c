@@ -15,7 +15,7 @@
 
 #include "hip/arrays/gpus/devices.h"
 #include "hip/arrays/queue/queue.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 #include "hip/toolkit/host_memory.h"
 #include "hip/toolkit/written_pages.h"
 

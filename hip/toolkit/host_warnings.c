@@ -1,12 +1,12 @@
 // Warnings about a program's kernels, and their failed asserts. An engine knows an assert only by its number
-// (hip/user/guards.h), whose text is in the kernel's module.
+// (hip/user/cpu/guards.h), whose text is in the kernel's module.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "hip/arrays/queue/queue.h"
-#include "hip/user/guards.h"
-#include "hip/user/module.h"
+#include "hip/user/cpu/guards.h"
+#include "hip/user/ir/module.h"
 #include "hip/toolkit/host.h"
 
 static _Atomic bool has_asserted;

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "hip/user/guards.h"
+#include "hip/user/cpu/guards.h"
 #include "gossip/reduce/aggregate.h"
 #include "node/compute/devices.h"
 #include "node/home/self.h"

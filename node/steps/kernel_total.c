@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "core/text.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 #include "gossip/reduce/aggregate.h"
 
 enum { NAME_SIZE = 64, EFFORTS = 3, INTEGER_MOST = 2 * EXACT_SINGLE_MAX };

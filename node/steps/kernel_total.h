@@ -1,5 +1,6 @@
-// Totals of kernels' steps. A launcher's aggregate (hip/user/results.h) gets one more field on its peer, which says how
-// much its device has done. The leader takes these out again, and rounds the rest for libmycel. Pure; any thread.
+// Totals of kernels' steps. A launcher's aggregate (hip/user/formats/results.h) gets one more field on its peer, which
+// says how much its device has done. The leader takes these out again, and rounds the rest for libmycel. Pure; any
+// thread.
 //
 //   field   key: u8 0 | member's name | u8 0 | device's name; the sums of blocks, microseconds, and bytes uploaded
 //   total   slice devices, as `kernel run --json` has them | with LAUNCHER_RAW_TOTAL the aggregate; else for each

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
-#include "hip/user/cache.h"
+#include "hip/user/formats/cache.h"
 #include "node/task/kernel/kernel_command.h"
 #include "node/sandbox/folder.h"
 #include "node/sandbox/unconfined.h"

@@ -7,7 +7,8 @@
 //   8 u64 processors that a part needs   9 u64 bytes of memory that it needs   10 u64 1: it needs a GPU
 //   32 and above: the tail (tail.h)
 //   0x8001 u64 first short part: short parts are begun last, so that all peers end together. Advisory
-//   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/bundle.h). Advisory
+//   0x8002 u64 the targets that a kernel was compiled for, as a mask of kernel_targets (hip/user/formats/bundle.h).
+//          Advisory
 //   0x8003 u64 priority among its creator's tasks: parts of a higher one get a slot first. Advisory
 //
 // If two peers have to run each part so that their results can be compared, the first word is "mycel:twice", followed

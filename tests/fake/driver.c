@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hip/user/buffers.h"
+#include "hip/user/formats/buffers.h"
 #include "llm/hip/gpu/gpu_args.h"
 #include "tests/fake/arena.h"
 #include "tests/fake/fake.h"

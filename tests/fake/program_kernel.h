@@ -1,5 +1,5 @@
-// What a program's kernel does on a GPU by its address table (hip/user/address_table.h), for AMD's side, which runs the
-// CPU's image. Its running sums are those of GPUs (hip/user/device/sums.inc).
+// What a program's kernel does on a GPU by its address table (hip/user/device/address_table.h), for AMD's side, which
+// runs the CPU's image. Its running sums are those of GPUs (hip/user/device/sums.inc).
 #ifndef TESTS_FAKE_PROGRAM_KERNEL_H
 #define TESTS_FAKE_PROGRAM_KERNEL_H
 
@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "hip/user/address_table.h"
+#include "hip/user/device/address_table.h"
 
 #ifdef __cplusplus
 extern "C" {

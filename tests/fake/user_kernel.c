@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hip/user/cpu_image.h"
-#include "hip/user/guards.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/cpu/guards.h"
 #include "tests/fake/gfx942.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 #include "tests/fake/program_kernel.h"
 #include "tests/fake/reach.h"
 #include "tests/fake/run.h"
@@ -65,7 +65,7 @@ static void forge_answer(void)
     close(fd);
 }
 
-// The helper of hip/user/buffers.h, which a CPU's image lacks.
+// The helper of hip/user/formats/buffers.h, which a CPU's image lacks.
 static void scan(const struct kernel_call *call)
 {
     const uint64_t *now = (const uint64_t *)(uintptr_t)call->values[0],

@@ -1,7 +1,7 @@
-// Users' kernels (hip/user/buffers.h) on the emulated GPU. NVIDIA's side runs the PTX that it gets, translated by
-// ptx2c.py and compiled by this machine's C compiler. AMD's side checks that it got a code object for a GPU, and runs
-// the kernel's source as it was compiled for this CPU: it finds that in the bundle that the process has in its memory.
-// With MYCEL_FAKE_GFX942 it runs the code object itself (gfx942.h).
+// Users' kernels (hip/user/formats/buffers.h) on the emulated GPU. NVIDIA's side runs the PTX that it gets, translated
+// by ptx2c.py and compiled by this machine's C compiler. AMD's side checks that it got a code object for a GPU, and
+// runs the kernel's source as it was compiled for this CPU: it finds that in the bundle that the process has in its
+// memory. With MYCEL_FAKE_GFX942 it runs the code object itself (gfx942.h).
 #ifndef TESTS_FAKE_USER_KERNEL_H
 #define TESTS_FAKE_USER_KERNEL_H
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "core/check.h"
-#include "hip/user/dependencies.h"
+#include "hip/user/formats/dependencies.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "core/check.h"
-#include "hip/user/changes.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/results.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/formats/changes.h"
+#include "hip/user/formats/results.h"
 
 static void read_totals(const struct kernel_launch *l, struct slice totals)
 {

@@ -4,7 +4,7 @@
 
 #include "core/check.h"
 #include "fuzz/input.h"
-#include "hip/user/printed.h"
+#include "hip/user/formats/printed.h"
 
 enum { WORDS = 256, TEXT_WORDS = 8 };
 

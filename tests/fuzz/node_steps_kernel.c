@@ -3,7 +3,7 @@
 
 #include "core/check.h"
 #include "fuzz/input.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 #include "gossip/reduce/aggregate.h"
 #include "node/steps/kernel_total.h"
 

@@ -4,7 +4,7 @@
 
 #include "core/check.h"
 #include "fuzz/input.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 #include "node/home/self.h"
 #include "node/task/kernel/kernel_batch.h"
 #include "node/task/kernel/kernel_report.h"

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 #include "tools/cc/cc_flags.h"
 
 #define CC_SKIP_MISSING_HEADERS "-Xclang -MG -Xclang -dependency-file -Xclang /dev/null -Xclang -MT -Xclang source"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 #include "tools/cc/libraries.h"
 
 enum { OPTION_FILES_MAX = 256, OPTION_BYTES_MAX = 64 << 20 };

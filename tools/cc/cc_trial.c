@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "core/defaults.h"
-#include "hip/user/compile.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/module.h"
+#include "hip/user/compiler/compile.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/ir/module.h"
 #include "tools/cc/cc.h"
 
 // Only the loader finds a call of a library's function that no image gets. No image enters the compiler's own process.

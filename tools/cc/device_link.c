@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hip/user/unit.h"
-#include "hip/user/whole.h"
+#include "hip/user/compiler/whole.h"
+#include "hip/user/passes/unit.h"
 #include "tools/cli/verbs.h"
 
 static const char marker[] = "\x7fmycel relocatable module 1";  // with its NUL

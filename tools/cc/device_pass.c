@@ -1,14 +1,14 @@
-// The device's pass over one source file: Clang gives a module, of which hip/user/unit.h makes a unit. It has the
-// highest __CUDA_ARCH__ that the flags name, or the lowest if the kernels can't be compiled so.
+// The device's pass over one source file: Clang gives a module, of which hip/user/passes/unit.h makes a unit. It has
+// the highest __CUDA_ARCH__ that the flags name, or the lowest if the kernels can't be compiled so.
 #include "tools/cc/cc.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/fusion.h"
-#include "hip/user/undefined.h"
-#include "hip/user/unit.h"
-#include "hip/user/whole.h"
+#include "hip/user/compiler/whole.h"
+#include "hip/user/passes/fusion.h"
+#include "hip/user/passes/undefined.h"
+#include "hip/user/passes/unit.h"
 #include "tools/cc/libraries.h"
 #include "tools/cli/verbs.h"
 
@@ -76,7 +76,7 @@ static bool depends_on_arch(const struct cc_build *b, const struct cc_source *s,
     return !hash_equal(&own, &other);
 }
 
-// Whether hip/user/signature.c has refused a function or variable that the file only declares.
+// Whether hip/user/analysis/signature.c has refused a function or variable that the file only declares.
 static bool names_other_file(const struct device_pass *p)
 {
     return strstr(p->why, "other file");

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/file.h"
-#include "hip/user/headers.h"
+#include "hip/user/device/headers.h"
 #include "tools/cc/cc.h"
 
 extern const char toolkit_headers[];

@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/tokens.h"
-#include "hip/user/whole.h"
+#include "hip/user/compiler/tokens.h"
+#include "hip/user/compiler/whole.h"
 
 enum { MARGIN = 8 };  // empty tokens in front and behind, so that a pattern needs no check of bounds
 

@@ -16,8 +16,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "hip/user/undefined.h"
-#include "hip/user/whole.h"
+#include "hip/user/compiler/whole.h"
+#include "hip/user/passes/undefined.h"
 #include "tools/cc/libraries.h"
 #include "tools/cli/verbs.h"
 

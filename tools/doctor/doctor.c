@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "core/error.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 #include "node/doctor/doctor.h"
 #include "tools/cli/client.h"
 #include "tools/cli/commands.h"

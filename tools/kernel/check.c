@@ -4,7 +4,7 @@
 // arrays are traced.
 #include <string.h>
 
-#include "hip/user/cpu_image.h"
+#include "hip/user/cpu/cpu_image.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"

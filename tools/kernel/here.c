@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hip/user/cpu_image.h"
-#include "hip/user/guards.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/cpu/guards.h"
 #include "gossip/reduce/aggregate.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"

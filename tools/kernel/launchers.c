@@ -21,7 +21,7 @@
 
 #include "core/check.h"
 #include "core/file.h"
-#include "hip/user/guards.h"
+#include "hip/user/cpu/guards.h"
 #include "gossip/reduce/aggregate.h"
 #include "node/sandbox/folder.h"
 #include "tools/cli/client.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hip/user/inventory.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/inventory.h"
+#include "hip/user/compiler/toolchain.h"
 #include "tools/cli/client.h"
 #include "tools/kernel/run.h"
 

@@ -12,9 +12,9 @@
 
 #include "core/file.h"
 #include "core/sign.h"
-#include "hip/user/background.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/printed.h"
+#include "hip/user/compiler/background.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/formats/printed.h"
 #include "runs/task/verdicts.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/cli/client.h"

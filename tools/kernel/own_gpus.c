@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "hip/launcher/gpu_list.h"
-#include "hip/user/cpu_image.h"
+#include "hip/user/cpu/cpu_image.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/launchers.h"
 

@@ -1,6 +1,6 @@
 // Commands for libmycel and Python: `kernel compile` makes bundles for queues (client/kernel_compile.h), and `kernel
 // describe` prints a signature. A peer starts `kernel holder` in its sandbox (hip/arrays/holder/holder.h).
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -12,11 +12,11 @@
 #include "hip/arrays/holder/holder.h"
 #include "core/file.h"
 #include "hip/launcher/gpu_list.h"
-#include "hip/user/background.h"
-#include "hip/user/cache.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/module.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/background.h"
+#include "hip/user/compiler/toolchain.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/formats/cache.h"
+#include "hip/user/ir/module.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "core/json_values.h"
-#include "hip/user/cpu_image.h"
+#include "hip/user/cpu/cpu_image.h"
 #include "node/task/inputs.h"
 #include "tools/cli/client.h"
 #include "tools/kernel/run.h"

@@ -4,9 +4,9 @@
 #define TOOLS_KERNEL_RUN_H
 
 #include "hip/launcher/launcher.h"
-#include "hip/user/compile.h"
-#include "hip/user/printed.h"
-#include "hip/user/results.h"
+#include "hip/user/compiler/compile.h"
+#include "hip/user/formats/printed.h"
+#include "hip/user/formats/results.h"
 #include "tools/cli/call.h"
 
 struct kernel_run {
@@ -20,7 +20,7 @@ struct kernel_run {
     uint32_t room;                              // blocks whose elements each `out` holds
     char undivided[KERNEL_WHY_SIZE];            // why the grid must be one part, on one core or GPU; or ""
     char *given;                                // the request's; malloc'd
-    bool is_queued;                             // its bundle is one of hip/user/queued.h
+    bool is_queued;                             // its bundle is one of hip/user/compiler/queued.h
     double compile_seconds;                     // for the profile of a library that has attached the command
     struct kernel_recording *recording;         // for --record, or NULL
     json_t *warnings;                           // texts for --json, or NULL
@@ -35,7 +35,7 @@ struct kernel_run {
     } steps;
     // ---- filled by whoever runs it, with each `out` ----
     struct kernel_merge merge;
-    struct slice totals;  // the merged aggregate (hip/user/results.h); malloc'd
+    struct slice totals;  // the merged aggregate (hip/user/formats/results.h); malloc'd
     json_t *devices;      // see kernel_run_add_device
     json_t *more;         // further fields for --json, or NULL
 };
@@ -88,7 +88,7 @@ int kernel_run_try_shared(struct call *call, struct kernel_run *run);
 // A launcher can't replace its bundle. So this clears the request's `takes_interim`, unless the launch `may_take`
 // interim code, and one of its blocks shows that it is short.
 int kernel_run_weigh_interim(struct call *call, struct kernel_run *run, bool may_take);
-// Traces blocks for the steps of about `limit_ms`, and reports a harmful race (hip/user/races.h).
+// Traces blocks for the steps of about `limit_ms`, and reports a harmful race (hip/user/passes/races.h).
 int kernel_run_try_races(struct call *call, struct kernel_run *run, uint64_t limit_ms);
 // Cuts the launch into at most `most` parts, or one if it is `undivided`. False: a part is too large.
 bool kernel_run_cut(const struct kernel_run *run, struct launcher_plan *plan, uint32_t most);

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "hip/user/includes.h"
-#include "hip/user/module.h"
-#include "hip/user/source.h"
+#include "hip/user/compiler/includes.h"
+#include "hip/user/compiler/source.h"
+#include "hip/user/ir/module.h"
 #include "runs/ledger/record/write.h"
 
 struct snapshot {

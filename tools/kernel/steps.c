@@ -16,7 +16,7 @@
 #include "client/kernel_step.h"
 #include "core/file.h"
 #include "hip/launcher/step.h"
-#include "hip/user/binding.h"
+#include "hip/user/compiler/binding.h"
 #include "tools/cli/input.h"
 #include "tools/cli/verbs.h"
 #include "tools/kernel/run.h"

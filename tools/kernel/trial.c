@@ -5,7 +5,7 @@
 //   inputs    Does the first block read in front of an input? In a run, the rest of that page hides it.
 //   arrays    Does the first block go outside of one of its own arrays, as a larger --block makes it do?
 //   shared    Does the first block give another result when it runs again? Then it reads what an earlier block left.
-//   races     Does a block read what another writes to an array (hip/user/races.h)? The merge sees only writes.
+//   races     Does a block read what another writes to an array (hip/user/passes/races.h)? The merge sees only writes.
 //             Do a block's threads race, and does another order of them give other bits?
 //   parts     Does a block reach beyond its part's elements of an `out`? Then that is scattered.
 //
@@ -18,10 +18,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hip/user/cpu_image.h"
-#include "hip/user/ordered_run.h"
-#include "hip/user/race_detector.h"
-#include "hip/user/races.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/cpu/ordered_run.h"
+#include "hip/user/cpu/race_detector.h"
+#include "hip/user/passes/races.h"
 #include "node/task/kernel/kernel_task.h"
 #include "tools/kernel/run.h"
 

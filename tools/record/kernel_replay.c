@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "hip/user/guards.h"
-#include "hip/user/results.h"
+#include "hip/user/cpu/guards.h"
+#include "hip/user/formats/results.h"
 #include "runs/ledger/record/write.h"
 #include "tools/cli/client.h"
 

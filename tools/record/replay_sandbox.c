@@ -13,8 +13,8 @@
 
 #include "core/check.h"
 #include "core/file.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
+#include "hip/user/cpu/cpu_image.h"
 #include "node/sandbox/folder.h"
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hip/user/toolchain.h"
-#include "hip/user/unit.h"
+#include "hip/user/compiler/toolchain.h"
+#include "hip/user/passes/unit.h"
 #include "node/task/compiler.h"
 #include "node/task/inputs.h"
 #include "tools/cc/cc.h"
@@ -24,7 +24,7 @@ struct findings {
     bool loads_toolkit;  // by its absolute path, which no worker has
 };
 
-// A unit begins with its size, and with the absolute path of the mycel that has built it (hip/user/unit.h).
+// A unit begins with its size, and with the absolute path of the mycel that has built it (hip/user/passes/unit.h).
 static bool contains_unit(struct slice file)
 {
     uint8_t magic[4];

@@ -5,8 +5,9 @@
 
 #include "client/kernel_compile.h"
 
-// A kernel for one size of blocks, and any grid: a bundle (hip/user/bundle.h) of kernel_compile_for_queue
-// (hip/user/queued.h). One of kernel_compile runs too, but without the search for races, and unchecked for atomics.
+// A kernel for one size of blocks, and any grid: a bundle (hip/user/formats/bundle.h) of kernel_compile_for_queue
+// (hip/user/compiler/queued.h). One of kernel_compile runs too, but without the search for races, and unchecked for
+// atomics.
 struct mycel_code;
 int mycel_code_open(struct mycel_queue *q, const void *bundle, size_t bytes, struct mycel_code **out);  // copies it
 void mycel_code_close(struct mycel_code *code);  // queued launches still have it

@@ -7,9 +7,9 @@
 #include "hip/arrays/common/digest.h"
 #include "hip/arrays/common/tally.h"
 #include "client/profiler.h"
-#include "hip/user/interim.h"
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/interim.h"
+#include "hip/user/formats/printed.h"
 
 _Static_assert(sizeof((struct mycel_call){0}).values / sizeof(struct mycel_value) == KERNEL_PARAMETERS_MAX,
                "a call has a value for each parameter");

@@ -9,9 +9,9 @@
 #include "hip/arrays/common/calls.h"
 #include "hip/arrays/common/memory.h"
 #include "core/hash.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/reach.h"
-#include "hip/user/usage.h"
+#include "hip/user/analysis/usage.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/formats/reach.h"
 
 enum {
     ARRAY_WHY_SIZE = 640,
@@ -65,7 +65,7 @@ struct mycel_array {
 };
 
 struct array_use {
-    uint8_t flags, alignment, granule;  // as in hip/user/queued.h
+    uint8_t flags, alignment, granule;  // as in hip/user/compiler/queued.h
     uint8_t merge;
     uint16_t totals;
 };
@@ -115,7 +115,7 @@ struct mycel_code {
     struct kernel_bins bins;
     uint16_t traits;                                   // enum kernel_trait
     bool traces_all;                                   // `traced` has KERNEL_TRACES_ALL_SECTION
-    bool is_interim;                                   // hip/user/interim.h; never on a holder
+    bool is_interim;                                   // hip/user/cpu/interim.h; never on a holder
     bool caches_trials;                                // hip/arrays/cores/trial_cache.h
     struct array_widening widenings[ARRAY_WIDENINGS];  // the latest first, under its queue's lock
     _Atomic uint64_t striped_serial;                   // of its last striped launch; 0: none
@@ -129,7 +129,7 @@ struct mycel_code {
     uint32_t tried_nulls;           // a bit for each parameter that was null in a trial before a GPU's launch
     bool has_warned_of_cores, has_warned_of_order;
     uint64_t runs, untraced_blocks;  // the latter since the last search for races
-    uint64_t block_steps;            // of a traced block in that search (hip/user/cpu_image.h)
+    uint64_t block_steps;            // of a traced block in that search (hip/user/cpu/cpu_image.h)
     double block_ns;                 // 0: unknown
     uint32_t width;                  // the cores of its last launch
     struct array_pace pace;
@@ -235,7 +235,7 @@ void array_release(struct mycel_array *a);
 // Copies an untrusted bundle. MALFORMED, UNKNOWN_VERSION, NO_MEMORY.
 CORE_MUST_USE enum core_err array_code_new(struct slice bundle, struct mycel_code **out);
 void array_code_unload(struct mycel_code *code);  // its images, whose state a fault has left behind
-// The same kernel with its final images (hip/user/interim.h). NULL: they aren't ready.
+// The same kernel with its final images (hip/user/cpu/interim.h). NULL: they aren't ready.
 struct mycel_code *array_code_new_final(const struct mycel_code *interim);
 void array_code_release(struct mycel_code *code);
 

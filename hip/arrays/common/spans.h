@@ -1,9 +1,9 @@
-// Arithmetic of spans (hip/user/reach.h), and layouts, which give each byte of an array to one holder. Messages carry
-// the bytes that two spans have in common *packed*: in ascending order, without addresses. Pure; any thread.
+// Arithmetic of spans (hip/user/formats/reach.h), and layouts, which give each byte of an array to one holder. Messages
+// carry the bytes that two spans have in common *packed*: in ascending order, without addresses. Pure; any thread.
 #ifndef HIP_ARRAYS_COMMON_SPANS_H
 #define HIP_ARRAYS_COMMON_SPANS_H
 
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 #include "sched/spread.h"
 
 enum { ARRAY_PAGE = 4096, ARRAY_SHARE_BITS = 30 };

@@ -1,6 +1,6 @@
-// Tally lists: the changes that some blocks have made to a launch's tallies (hip/user/bins.h), with an entry for each
-// element that they have touched. Cores and holders merge them in any order, with the same bits. A list has the same
-// form in memory and in messages:
+// Tally lists: the changes that some blocks have made to a launch's tallies (hip/user/analysis/bins.h), with an entry
+// for each element that they have touched. Cores and holders merge them in any order, with the same bits. A list has
+// the same form in memory and in messages:
 //
 //   entry   number: 32 * (its key - the last entry's key, or 0) + its enum kernel_reduction | value
 //   key     1 + (operand << 48 | the element's offset in its array) / 4; keys ascend

@@ -1,5 +1,5 @@
-// Totals of a queued launch: the buffers of hip/user/buffers.h, one behind the other, each filled up to a multiple of
-// 8 bytes. Cores and holders merge them in any order, with the same bits. Pure; any thread.
+// Totals of a queued launch: the buffers of hip/user/formats/buffers.h, one behind the other, each filled up to a
+// multiple of 8 bytes. Cores and holders merge them in any order, with the same bits. Pure; any thread.
 #ifndef HIP_ARRAYS_COMMON_TOTALS_H
 #define HIP_ARRAYS_COMMON_TOTALS_H
 

@@ -12,10 +12,10 @@
 #include "hip/arrays/cores/placement.h"
 #include "client/profiler.h"
 #include "hip/user/device/operations.inc"
-#include "hip/user/guards.h"
-#include "hip/user/interim.h"
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/guards.h"
+#include "hip/user/cpu/interim.h"
+#include "hip/user/formats/printed.h"
 
 enum { BYTES_PER_NS = 8, NEAR_BYTES = 1 << 30, ELEMENT_WIDEST = 16 };
 

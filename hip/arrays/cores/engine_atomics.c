@@ -13,8 +13,8 @@
 
 #include "hip/arrays/common/tally.h"
 #include "hip/arrays/cores/engine_parts.h"
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/formats/printed.h"
 
 enum {
     FIRST_SLICE = 16,       // the first slice is this part of a core's share

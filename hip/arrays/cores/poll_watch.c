@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "hip/user/steady_loops.h"
+#include "hip/user/analysis/steady_loops.h"
 
 enum { WINDOW_ROUNDS = 8 * STEADY_PAUSES_MAX, WORD = 4 };
 #define INTERVAL_NS  UINT64_C(2000000000)

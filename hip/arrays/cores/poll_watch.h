@@ -1,8 +1,8 @@
 // Deadlock detector for a launch whose threads wait (waiting_blocks.h). All streams are one queue, so a copy that
 // should release a kernel waits behind it. Every 2 s, the image reports its polls for a *window* of rounds.
 //
-// A launch is *stuck* if its loops are steady (hip/user/steady_loops.h), no polled word has changed in the window, and
-// the host reaches none of them. No time decides that, so a long kernel is never stuck.
+// A launch is *stuck* if its loops are steady (hip/user/analysis/steady_loops.h), no polled word has changed in the
+// window, and the host reaches none of them. No time decides that, so a long kernel is never stuck.
 //
 //   stuck, and a queued operation writes a polled word   the launch fails. A member assumes such an operation
 //   stuck, and none does                                 a warning after 10 s: the program may exit without it

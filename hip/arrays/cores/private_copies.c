@@ -8,7 +8,7 @@
 
 #include "hip/arrays/common/tally.h"
 #include "core/check.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 // An index of 32 bits into elements of 16 bytes reaches so far.
 #define GUARD_BYTES (UINT64_C(1) << 36)

@@ -8,8 +8,8 @@
 #include "hip/arrays/cores/fibers.h"
 #include "hip/arrays/cores/running_sums.h"
 #include "hip/arrays/cores/trial_cache.h"
-#include "hip/user/ordered_run.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/ordered_run.h"
 
 #define MS              ((uint64_t)KERNEL_STEPS_PER_MS)
 #define FIRST_STEPS     (10 * MS)

@@ -1,11 +1,12 @@
 // Trial before a launch: some of its blocks run traced on the arrays themselves, and all their writes are undone. It
-// finds races between blocks (hip/user/race_detector.h) and between a block's threads (hip/user/thread_races.h), and
-// reads in front of an array. Its limits are steps (hip/user/cpu_image.h), so it finds the same in every run. The
-// engine's thread.
+// finds races between blocks (hip/user/cpu/race_detector.h) and between a block's threads
+// (hip/user/cpu/thread_races.h), and reads in front of an array. Its limits are steps (hip/user/cpu/cpu_image.h), so it
+// finds the same in every run. The engine's thread.
 //
 // A race between threads fails the launch only if it is harmful: it loses a write, or two orders of the traced blocks'
-// threads give different bits (hip/user/ordered_run.h). So does one between blocks if these "may race", as a program's
-// do on one machine. Its first launch then has a further trial for them. Other races between blocks always fail.
+// threads give different bits (hip/user/cpu/ordered_run.h). So does one between blocks if these "may race", as a
+// program's do on one machine. Its first launch then has a further trial for them. Other races between blocks always
+// fail.
 //
 // A program's trial also finds accesses in the margins of its arrays. It leaves any fault to the launch itself.
 //
@@ -17,8 +18,8 @@
 #define HIP_ARRAYS_CORES_TRIAL_H
 
 #include "hip/arrays/cores/stray_reads.h"
-#include "hip/user/race_detector.h"
-#include "hip/user/thread_races.h"
+#include "hip/user/cpu/race_detector.h"
+#include "hip/user/cpu/thread_races.h"
 
 struct array_trial {
     // ---- given; the rest is zero ----

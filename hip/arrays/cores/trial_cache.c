@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "core/blake2b.h"
-#include "hip/user/cache.h"
+#include "hip/user/formats/cache.h"
 
 enum { SAMPLES = 17, SAMPLE_BYTES = 256 };  // of an array. The former is odd, so they lie in different columns
 

@@ -1,5 +1,5 @@
 // Cache of passed trials (trial.h), so that a program needn't repeat the same search in each run. For each image and
-// size of blocks, the cache of kernels (hip/user/cache.h) has the last first launch in which nothing was found.
+// size of blocks, the cache of kernels (hip/user/formats/cache.h) has the last first launch in which nothing was found.
 //
 // An entry has only a sample of the arrays, so one with harmless data could vouch for a launch with a race. A kernel
 // that has had a race is therefore *barred*, and gets no entry any more. The engine's thread.

@@ -1,5 +1,6 @@
-// Scheduler for a launch whose blocks may wait for each other (hip/user/waiting.h). They take turns on one core, so the
-// launch has the same bits everywhere. A block that doesn't wait runs to its end, and blocks begin in ascending order.
+// Scheduler for a launch whose blocks may wait for each other (hip/user/analysis/waiting.h). They take turns on one
+// core, so the launch has the same bits everywhere. A block that doesn't wait runs to its end, and blocks begin in
+// ascending order.
 //
 //   a round   each waiting block has a turn; then new blocks begin, until as many wait as a device has room for
 //

@@ -1,6 +1,6 @@
 // Engine that runs operations on this machine's GPUs, and on its cores (engine.h) where those are asked for or needed.
-// The kernel's reach (hip/user/reach.h) says which bytes a share of a launch needs and changes, so only those move
-// (places.h). A plan (spread.h) begins with one GPU, and takes more devices if that pays, or if the
+// The kernel's reach (hip/user/formats/reach.h) says which bytes a share of a launch needs and changes, so only those
+// move (places.h). A plan (spread.h) begins with one GPU, and takes more devices if that pays, or if the
 // arrays need their memory.
 //
 //   a launch   cut into shares -> obtain -> bring what each lacks -> run side by side -> note the writes -> publish

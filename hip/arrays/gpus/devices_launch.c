@@ -6,8 +6,8 @@
 #include "hip/arrays/common/totals.h"
 #include "hip/arrays/gpus/devices_parts.h"
 #include "client/profiler.h"
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/formats/printed.h"
 
 static int lack_memory(struct array_devices *d)
 {

@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "hip/arrays/gpus/devices_parts.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 uint32_t devices_place_of(const struct array_devices *d, const struct array_gpu_share *s)
 {

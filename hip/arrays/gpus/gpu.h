@@ -12,7 +12,7 @@
 
 #include "hip/arrays/common/operation.h"
 #include "hip/launcher/gpu_session.h"
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 
 enum {
     ARRAY_GPUS_MAX = 16,

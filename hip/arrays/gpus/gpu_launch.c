@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "hip/user/guards.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/guards.h"
 
 enum {
     LENT_LAUNCH_S = 10,

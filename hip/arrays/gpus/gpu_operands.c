@@ -1,14 +1,14 @@
 // What a launch has on a GPU beside its arrays (gpu_launch.h):
 //
 //   the scratch   address table | gap | operand | gap | operand .. gap. These are totals, structs and constants
-//   the sums      locks | entries of arrays | entries of shared memory (hip/user/address_table.h)
+//   the sums      locks | entries of arrays | entries of shared memory (hip/user/device/address_table.h)
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "hip/arrays/gpus/gpu_launch.h"
-#include "hip/user/address_table.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/device/address_table.h"
 
 enum {
     SHARED_SUMS_MOST = 256 << 20,

@@ -6,7 +6,7 @@
 #ifndef HIP_ARRAYS_GPUS_MIRROR_H
 #define HIP_ARRAYS_GPUS_MIRROR_H
 
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 
 struct mirror_segment {
     uint64_t end;

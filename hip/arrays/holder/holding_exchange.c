@@ -9,7 +9,7 @@
 #include "hip/arrays/holder/holding_parts.h"
 #include "hip/arrays/holder/patches.h"
 #include "core/check.h"
-#include "hip/user/race_detector.h"
+#include "hip/user/cpu/race_detector.h"
 
 enum {
     WINDOWS = 8 << 20,  // bytes that all others may have under way to one holder

@@ -16,7 +16,7 @@
 #include "hip/arrays/leader/steps.h"
 #include "core/blake2b.h"
 #include "core/check.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum {
     PASSES_WANTED = 2,  // of a device before the loop ends, since its first audit may be of one small launch

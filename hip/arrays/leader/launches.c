@@ -14,7 +14,7 @@
 #include "hip/arrays/leader/ranges.h"
 #include "hip/arrays/leader/reductions.h"
 #include "hip/arrays/leader/steps.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum {
     KEY_WORDS = 9 + ARRAY_HOLDERS_MAX + 7 * KERNEL_PARAMETERS_MAX,

@@ -1,6 +1,6 @@
 // The partition of a launch, a fill or a copy: each holder's blocks, and the bytes that must travel for them. It
-// follows from the kernel's footprint (hip/user/reach.h) and the arrays' layouts (spans.h). Pure, but for memory; any
-// thread.
+// follows from the kernel's footprint (hip/user/formats/reach.h) and the arrays' layouts (spans.h). Pure, but for
+// memory; any thread.
 //
 // A grid is partitioned along the axis that costs least. Its slices are shared as the plan says, or as the layout of an
 // array that it writes is, whichever costs less. If the copies don't fit, each holder runs its blocks in several

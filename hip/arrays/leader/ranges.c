@@ -16,7 +16,7 @@
 #include "hip/arrays/leader/steps.h"
 #include "hip/arrays/leader/tallies.h"
 #include "core/check.h"
-#include "hip/user/interim.h"
+#include "hip/user/cpu/interim.h"
 
 enum {
     FREE_PROBES = 4,         // of a kernel; the later ones ..

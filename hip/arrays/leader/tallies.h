@@ -1,5 +1,5 @@
-// Tallies on a mesh: a part of the leader (leader.h). A launch with tallies (hip/user/bins.h) is shared as ranges
-// (ranges.h). In a *tallied* range each holder changes private copies, and the lists of these changes
+// Tallies on a mesh: a part of the leader (leader.h). A launch with tallies (hip/user/analysis/bins.h) is shared as
+// ranges (ranges.h). In a *tallied* range each holder changes private copies, and the lists of these changes
 // (hip/arrays/common/tally.h) are merged up the tree to the leader. They pass from range to range as totals do. Once
 // the last range has run, the owners of the tallies get the whole list; the leader sends nothing else meanwhile.
 //

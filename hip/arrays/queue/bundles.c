@@ -8,11 +8,11 @@
 #include "client/explain.h"
 #include "client/json_field.h"
 #include "core/blake2b.h"
-#include "hip/user/cache.h"
-#include "hip/user/dependencies.h"
-#include "hip/user/interim.h"
-#include "hip/user/module.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/cpu/interim.h"
+#include "hip/user/formats/cache.h"
+#include "hip/user/formats/dependencies.h"
+#include "hip/user/ir/module.h"
 
 static void take_member_targets(void *targets, const char *json)
 {

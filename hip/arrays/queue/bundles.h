@@ -1,9 +1,9 @@
-// Lookup of a queue's bundles in the cache on disk (hip/user/cache.h), so that a warm start needs no process. Only a
-// miss starts the compiler driver. Any thread.
+// Lookup of a queue's bundles in the cache on disk (hip/user/formats/cache.h), so that a warm start needs no process.
+// Only a miss starts the compiler driver. Any thread.
 //
 // The key covers all that the driver would be told. The entry is the driver's list of the files that it has used
-// (hip/user/dependencies.h), followed by the bundle. Without a list, nothing is stored. Nor is a bundle with interim
-// images.
+// (hip/user/formats/dependencies.h), followed by the bundle. Without a list, nothing is stored. Nor is a bundle with
+// interim images.
 #ifndef HIP_ARRAYS_QUEUE_BUNDLES_H
 #define HIP_ARRAYS_QUEUE_BUNDLES_H
 

@@ -18,7 +18,7 @@
 #include "hip/arrays/queue/staying.h"
 #include "client/explain.h"
 #include "client/profiler.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum {
     READ_SIZE = 256 << 10,

@@ -12,7 +12,7 @@
 #include "client/kernel_compile.h"
 #include "client/profiler.h"
 #include "hip/gpu/gpu_system.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum { CODES_MAX = 1024 };  // of a queue
 

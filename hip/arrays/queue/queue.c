@@ -19,7 +19,7 @@
 #include "core/blake2b.h"
 #include "core/check.h"
 #include "core/pool.h"
-#include "hip/user/race_detector.h"
+#include "hip/user/cpu/race_detector.h"
 
 enum {
     DEPTH = 4096,            // serials; a caller that gets so far ahead waits for ..

@@ -139,7 +139,7 @@ struct queue_part {
     bool is_later;     // than the first part of its launch
     bool keeps_order;  // a kernel that shows its order runs on one core
 };
-// Runs them, and waits. Each total gets its buffer (hip/user/buffers.h) in place of its results.
+// Runs them, and waits. Each total gets its buffer (hip/user/formats/buffers.h) in place of its results.
 CORE_MUST_USE int queue_call_part(struct mycel_queue *q, const struct mycel_call *call, struct queue_part part);
 // It is on a mesh, and has no audits, which must see each value before the program does. So it takes targets.
 bool queue_defers_results(const struct mycel_queue *q);

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "hip/user/printed.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/formats/printed.h"
 
 enum { TIME_PART = 4, PLACE_SIZE = 32 };
 
@@ -42,7 +42,7 @@ static bool has_atomics(const struct array_operation *op, bool must_not_commute)
     return false;
 }
 
-// For a kernel that uses no old value. Each cause keeps its arrays from being tallies (hip/user/bins.h).
+// For a kernel that uses no old value. Each cause keeps its arrays from being tallies (hip/user/analysis/bins.h).
 static const char *find_reason(const struct array_operation *op)
 {
     const uint16_t traits = op->code->traits;

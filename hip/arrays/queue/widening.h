@@ -6,8 +6,8 @@
 // A launch is *striped* if its threads take several strides, and it can't be widened. A loop with both kinds would move
 // whole arrays from one to the other, so all launches then keep their grids.
 //
-// Invariant: a widened launch gives the same bits. Its loop is elastic (hip/user/stride_loop.h), its atomics are
-// totals, and no iteration of a block may access what another iteration of that block writes.
+// Invariant: a widened launch gives the same bits. Its loop is elastic (hip/user/analysis/stride_loop.h), its atomics
+// are totals, and no iteration of a block may access what another iteration of that block writes.
 #ifndef HIP_ARRAYS_QUEUE_WIDENING_H
 #define HIP_ARRAYS_QUEUE_WIDENING_H
 

@@ -1,5 +1,5 @@
-// Shifts by a constant of the width or more, with the results of hip/user/undefined.h. `mycel cc` respells such an
-// `a << n` as `a << promote << mark() << n`, which needs no brackets, and stays a constant expression.
+// Shifts by a constant of the width or more, with the results of hip/user/passes/undefined.h. `mycel cc` respells such
+// an `a << n` as `a << promote << mark() << n`, which needs no brackets, and stays a constant expression.
 #pragma once
 #pragma GCC system_header
 

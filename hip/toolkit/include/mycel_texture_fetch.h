@@ -9,7 +9,7 @@
 
 // ---- references ----
 
-// A launch passes the host's copy of each reference that its kernel reaches (hip/user/unit.h).
+// A launch passes the host's copy of each reference that its kernel reaches (hip/user/passes/unit.h).
 struct textureReference {
     mutable mycel_image mycel_bound;
     int normalized;

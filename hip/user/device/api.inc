@@ -1,4 +1,4 @@
-// The host's runtime in one dialect, over libmycel's calls (hip/user/host_calls.h). api_cuda.inc and api_hip.inc
+// The host's runtime in one dialect, over libmycel's calls (hip/user/device/host_calls.h). api_cuda.inc and api_hip.inc
 // define MYCEL_API(name) and MYCEL_PREFIX, and include it. C and C++.
 //
 // There is one device. All streams are one queue, which keeps every order that a program may rely on.

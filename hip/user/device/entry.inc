@@ -33,7 +33,7 @@ struct mycel_argument {
 #if defined(MYCEL_USAGE)
 #define MYCEL_ARGUMENT(i) mycel_argument{mycel_number(i), i}
 #elif defined(MYCEL_GPU)
-// In a launch of several parts, each has its own totals (hip/user/buffers.h).
+// In a launch of several parts, each has its own totals (hip/user/formats/buffers.h).
 MYCEL_INLINE uint64_t mycel_of_part(uint64_t value, uint64_t parts, unsigned first_block)
 {
     if (!parts) return value;
@@ -47,7 +47,7 @@ MYCEL_INLINE uint64_t mycel_of_part(uint64_t value, uint64_t parts, unsigned fir
 #define MYCEL_ARGUMENT(i) mycel_argument{mycel_this.values[i], i}
 #endif
 
-// The helpers of hip/user/buffers.h. CPUs need no scan, and fill at each call.
+// The helpers of hip/user/formats/buffers.h. CPUs need no scan, and fill at each call.
 #ifdef MYCEL_GPU
 #define MYCEL_SCAN                                                                                                  \
     if (!mycel_this.blocks && !mycel_this.over) {                                                                   \

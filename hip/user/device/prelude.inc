@@ -1,5 +1,5 @@
 // Prelude of a user's source. Both are preprocessed once for all targets, and then cut to what the kernel reaches
-// (hip/user/excerpt.h). The runtime comes after that, so its macros pass through here as names.
+// (hip/user/compiler/excerpt.h). The runtime comes after that, so its macros pass through here as names.
 //
 // Functions in the headers below are templates, so a function of the source with the same parameters wins.
 

@@ -78,7 +78,7 @@ using uintptr_t = unsigned long;
 #else
 #define __constant__ const
 #endif
-#if MYCEL_SHARED  // hip/user/excerpt.c
+#if MYCEL_SHARED  // hip/user/compiler/excerpt.c
 __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] asm("mycel_dynamic");
 #endif
 #define MYCEL_INLINE  static inline __device__
@@ -93,7 +93,7 @@ __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] 
 #define MYCEL_THREADS (MYCEL_BLOCK_X * MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)
 #define MYCEL_BLOCK_ROWS (MYCEL_BLOCK_Y * MYCEL_BLOCK_Z)  // a GPU's block has y and z as one axis
 #define MYCEL_BALLOT  32  // as the lane of mycel_shuffle: all lanes' values, 0 or 1, as bits. It also orders memory
-#ifndef MYCEL_WARPS  // enum kernel_warps of hip/user/barriers.h, for GPUs
+#ifndef MYCEL_WARPS  // enum kernel_warps of hip/user/analysis/barriers.h, for GPUs
 #define MYCEL_WARPS 0
 #endif
 #define MYCEL_WHOLE_WARPS 2
@@ -103,7 +103,7 @@ __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] 
 
 // ---- threads ----
 
-struct mycel_call {  // struct kernel_call of hip/user/buffers.h
+struct mycel_call {  // struct kernel_call of hip/user/formats/buffers.h
     unsigned first_block, blocks;
     uint64_t over, values[32];
 #if MYCEL_ROWS  // a launcher of release 1.1 doesn't pass them
@@ -226,7 +226,7 @@ MYCEL_INLINE uint64_t mycel_all() { return mycel_this.over; }
 #endif
 #endif
 
-#if defined(MYCEL_GPU) && defined(MYCEL_BOXES)  // hip/user/buffers.h
+#if defined(MYCEL_GPU) && defined(MYCEL_BOXES)  // hip/user/formats/buffers.h
 MYCEL_INLINE unsigned mycel_blocks_x(), mycel_blocks_y();
 MYCEL_INLINE unsigned mycel_block()
 {
@@ -316,7 +316,7 @@ MYCEL_INLINE void mycel_name_partners(unsigned mask);
 #else
 MYCEL_INLINE void mycel_name_partners(unsigned) {}
 #endif
-// Kernels for AMD's waves of 64 would get another thread's value. hip/user/guards.h knows the address.
+// Kernels for AMD's waves of 64 would get another thread's value. hip/user/cpu/guards.h knows the address.
 MYCEL_INLINE void mycel_require_own_warp(bool inside)
 {
 #ifdef MYCEL_GPU
@@ -384,7 +384,7 @@ template <class T> MYCEL_INLINE T __shfl_up(T value, unsigned by)
     return __shfl_up(value, by, 32);
 }
 
-// Their layouts are in hip/user/buffers.h.
+// Their layouts are in hip/user/formats/buffers.h.
 struct mycel_fsum {
     uint64_t words[2][34], flags;
 };

@@ -1,7 +1,7 @@
 // Vector types, such as float4, with CUDA's sizes and alignments. In a CUDA source they are aggregates; a HIP source
 // also gets the constructors. HIP's operators work in both, element by element.
 
-// The cutter (hip/user/excerpt.c) learns the dialect after these lines, and knows an operator by its concept.
+// The cutter (hip/user/compiler/excerpt.c) learns the dialect after these lines, and knows an operator by its concept.
 #ifndef MYCEL_ANYWHERE
 #define MYCEL_HIP_HAS(...) MYCEL_IN_HIP __VA_ARGS__
 #define MYCEL_MAKER        MYCEL_SPARE constexpr

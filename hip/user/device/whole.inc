@@ -1,5 +1,5 @@
 // Prelude of a file that Clang's HIP mode compiles whole, host code and all. The device pass gives one module for all
-// targets (hip/user/module.h): whatever differs between them is a call of a function of link.inc.
+// targets (hip/user/ir/module.h): whatever differs between them is a call of a function of link.inc.
 //
 // The driver defines MYCEL_HOSTED if the system's headers are there, MYCEL_PROGRAM for `mycel cc`, and MYCEL_HIP if the
 // source is in HIP's dialect.

@@ -12,7 +12,7 @@
 #define NODE_TASK_KERNEL_KERNEL_RECIPE_H
 
 #include "core/hash.h"
-#include "hip/user/compile.h"
+#include "hip/user/compiler/compile.h"
 
 enum {
     KERNEL_RECIPE_FILES_MAX = 4096,

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/json_values.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 #include "node/control/names.h"
 #include "node/protocol.h"
 #include "node/task/kernel/kernel_task.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/text.h"
-#include "hip/user/cpu_image.h"
+#include "hip/user/cpu/cpu_image.h"
 #include "node/compute/devices.h"
 #include "node/doctor/checks.h"
 #include "node/home/self.h"

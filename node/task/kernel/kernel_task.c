@@ -6,7 +6,7 @@
 #include "core/check.h"
 #include "core/signed.h"
 #include "core/text.h"
-#include "hip/user/results.h"
+#include "hip/user/formats/results.h"
 #include "runs/task/task.h"
 
 enum { KEY_SIZE = 1 + 4 + CORE_HASH_SIZE };

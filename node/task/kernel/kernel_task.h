@@ -2,9 +2,9 @@
 //
 //   program   mycel:kernel NAME cpu|gpu|both PLAN    (hip/launcher/launcher.h); +PLAN in the form of 1.2
 //   files     the bundle and the inputs, sent along
-//   value     the part's totals (hip/user/results.h). If the kernel has an `out` or an array, a further field names an
-//             object of the store by its key: u8 0 | u32 part | hash
-//   object    the part's elements of each `out` | with arrays: their changes (hip/user/changes.h) | u8 0
+//   value     the part's totals (hip/user/formats/results.h). If the kernel has an `out` or an array, a further field
+//             names an object of the store by its key: u8 0 | u32 part | hash
+//   object    the part's elements of each `out` | with arrays: their changes (hip/user/formats/changes.h) | u8 0
 //
 // So the total lists every object, and two replicas agree only if their `out` does.
 #ifndef NODE_TASK_KERNEL_KERNEL_TASK_H

@@ -51,7 +51,7 @@ SERVICE_KEY_VARIABLE = re.compile(r"(.*_)?(API_?KEY|(ACCESS|PRIVATE)_KEY|(HF|HUB
                                   re.IGNORECASE)
 SWITCH_VALUE = re.compile(r"|\d{1,3}|true|false|none|yes|no|on|off", re.IGNORECASE)
 SECRET_VALUE = re.compile(r"://[^/\s]+@|(?i:password)=\S|" + _launch_secrets.SHAPE.decode())
-# A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/unit.h).
+# A program of `mycel cc` names the mycel and the compiler that make its kernels (hip/user/passes/unit.h).
 UNIT_TOOLS = re.compile(rb"MYU1.{8}(/[^\0]+)\0.{4}([^\0]*)\0", re.DOTALL)
 
 

@@ -11,7 +11,7 @@ from support.tasks import lenders
 
 COVERS = ("hip/arrays", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus", "hip/arrays/holder", "hip/arrays/keeper", "hip/arrays/leader", "hip/arrays/queue",
           "python/mycel/_hip/_arrays.py", "python/mycel/_hip/_array_launch.py", "python/mycel/_hip/_slices.py", "python/mycel/_hip/_conversions.py",
-          "hip/user/queued.c", "hip/user/race_detector.c", "node/task/workers/warm_holder.c")
+          "hip/user/compiler/queued.c", "hip/user/cpu/race_detector.c", "node/task/workers/warm_holder.c")
 MAIN_CASES = ("arrays_outlive_a_holder",)
 
 

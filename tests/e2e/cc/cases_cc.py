@@ -8,9 +8,9 @@ from harness import Skipped, World, case, equal, expect
 from support.kernels.cc import start
 from support.tasks import lenders
 
-COVERS = ("tools/cc", "hip/toolkit", "hip/toolkit/host.c", "hip/toolkit/host_launch.c", "hip/user/printed.c",
+COVERS = ("tools/cc", "hip/toolkit", "hip/toolkit/host.c", "hip/toolkit/host_launch.c", "hip/user/formats/printed.c",
           "hip/toolkit/host_units.c",
-          "hip/user/unit.c", "hip/user/lanes_bounds.c", "hip/user/module.c", "hip/user/device", "examples/kernels/plate.cu")
+          "hip/user/passes/unit.c", "hip/user/vectoriser/lanes_bounds.c", "hip/user/ir/module.c", "hip/user/device", "examples/kernels/plate.cu")
 
 
 @case

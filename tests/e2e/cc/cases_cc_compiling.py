@@ -13,9 +13,9 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/toolkit/host_held.c", "client/compile_note.c", "hip/user/dynamic_memory.c", "hip/user/compile.c", "hip/user/cache.c",
-          "hip/user/dependencies.c", "hip/arrays/queue/bundles.c", "hip/user/interim.c",
-          "hip/user/background.c", "hip/user/budget.c")
+COVERS = ("hip/toolkit/host_held.c", "client/compile_note.c", "hip/user/ir/dynamic_memory.c", "hip/user/compiler/compile.c", "hip/user/formats/cache.c",
+          "hip/user/formats/dependencies.c", "hip/arrays/queue/bundles.c", "hip/user/cpu/interim.c",
+          "hip/user/compiler/background.c", "hip/user/analysis/budget.c")
 MAIN_CASES = ()
 GATE_CASES = ("kernels_are_compiled_side_by_side", "large_kernels_begin_with_interim_code")
 

@@ -7,9 +7,9 @@ from support.kernels.cc import build, start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/lockstep.c", "hip/user/marks.c", "hip/user/stride_loop.c", "hip/arrays/queue/widening.c",
+COVERS = ("hip/user/analysis/lockstep.c", "hip/user/passes/marks.c", "hip/user/analysis/stride_loop.c", "hip/arrays/queue/widening.c",
           "hip/arrays/cores/trial.c", "hip/arrays/cores/trial_cache.c", "hip/arrays/queue/bundles.c",
-          "hip/user/ordered_run.c")
+          "hip/user/cpu/ordered_run.c")
 MAIN_CASES = ()
 LONG_CASES = ("many_generated_warps_keep_step",)
 

@@ -6,9 +6,9 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/thread_races.c", "hip/arrays/cores/trial_reports.c", "hip/arrays/cores/stray_reads.c",
+COVERS = ("hip/user/cpu/thread_races.c", "hip/arrays/cores/trial_reports.c", "hip/arrays/cores/stray_reads.c",
           "hip/arrays/queue/queue_warnings.c", "hip/toolkit/host_warnings.c",
-          "hip/user/waiting.c", "hip/arrays/cores/waiting_blocks.c", "hip/arrays/cores/engine_atomics.c", "hip/arrays/cores/private_copies.c")
+          "hip/user/analysis/waiting.c", "hip/arrays/cores/waiting_blocks.c", "hip/arrays/cores/engine_atomics.c", "hip/arrays/cores/private_copies.c")
 
 COMMON = r"""#include <assert.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@ from support.kernels.cc import start
 from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/undefined.c", "hip/user/steady_loops.c", "hip/arrays/cores/poll_watch.c",
+COVERS = ("hip/user/passes/undefined.c", "hip/user/analysis/steady_loops.c", "hip/arrays/cores/poll_watch.c",
           "hip/arrays/queue/queue_writers.c", "hip/arrays/cores/trial_reports.c",
           "tools/cc/respelling.c", "hip/toolkit/include/mycel_shifts.h", "hip/toolkit/include/mycel_thrust")
 MAIN_CASES = ()

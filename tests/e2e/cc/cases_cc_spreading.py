@@ -15,7 +15,7 @@ from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
 COVERS = ("hip/arrays/leader/ranges.c", "hip/arrays/leader/tallies.c", "hip/arrays/common/tally.c", "hip/arrays/gpus/gpu_tallies.c",
-          "hip/arrays/holder/holding_tallies.c", "hip/arrays/queue/progress.c", "hip/user/bins.c", "sched/spread_ranges.c",
+          "hip/arrays/holder/holding_tallies.c", "hip/arrays/queue/progress.c", "hip/user/analysis/bins.c", "sched/spread_ranges.c",
           "hip/toolkit/host_exposure.c", "hip/arrays/queue/staying.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member", "tallies_have_one_result_everywhere")

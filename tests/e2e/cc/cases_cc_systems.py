@@ -7,7 +7,7 @@ from harness import World, case, equal
 from support.fresh_system import need_sandbox
 from support.kernels.cc import start
 
-COVERS = ("tools/cc/clang.c", "tools/cc/link.c", "hip/user/toolchain.c")
+COVERS = ("tools/cc/clang.c", "tools/cc/link.c", "hip/user/compiler/toolchain.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_newer_gcc_hides_no_library",)
 GREETING = """

@@ -7,7 +7,7 @@ from support.closed_lab import lending_lab, on_system
 from support.kernels.cc import start
 from support.tasks import lenders
 
-COVERS = ("node/task/compiler.c", "tools/task/task_compiler.c", "client/kernel_driver.c", "hip/user/cache.c")
+COVERS = ("node/task/compiler.c", "tools/task/task_compiler.c", "client/kernel_driver.c", "hip/user/formats/cache.c")
 MAIN_CASES = ()
 GATE_CASES = ("a_program_runs_as_work_units",)
 

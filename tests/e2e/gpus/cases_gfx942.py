@@ -11,7 +11,7 @@ from support.kernels.fake_gpus import lanes, prefer_gpus
 from support.kernels.gfx942 import executed, go, on_gfx942
 from support.llm.training import small_run
 
-COVERS = ("tests/fake/gfx942", "tests/fake/gfx942.c", "hip/user/gpu_code.c")
+COVERS = ("tests/fake/gfx942", "tests/fake/gfx942.c", "hip/user/passes/gpu_code.c")
 MAIN_CASES = ()
 EXAMPLES = Path(ROOT, "examples", "kernels")
 

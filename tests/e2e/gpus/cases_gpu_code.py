@@ -9,7 +9,7 @@ from support.kernels.cc import FUSED, start
 from support.kernels.fake_gpus import FAKE, emulated
 from support.tasks import lenders
 
-COVERS = ("hip/user/fusion.c", "hip/user/gpu_code.c", "hip/user/device/half.inc", "hip/user/device/half_bits.inc", "hip/user/device/half_link.inc",
+COVERS = ("hip/user/passes/fusion.c", "hip/user/passes/gpu_code.c", "hip/user/device/half.inc", "hip/user/device/half_bits.inc", "hip/user/device/half_link.inc",
           "hip/user/device/entry.inc", "hip/launcher/gpu_session.c", "tests/fake/ptx2c.py")
 MAIN_CASES = ()
 

@@ -12,7 +12,7 @@ from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
 COVERS = ("hip/arrays/gpus/devices.c", "hip/arrays/gpus/devices_launch.c", "hip/arrays/gpus/devices_shares.c", "hip/arrays/gpus/gpu_launch.c", "hip/arrays/gpus/gpu_operands.c", "hip/arrays/queue/queue_here.c",
-          "hip/user/translation.c", "hip/user/device/sums.inc", "hip/toolkit/host_shared.c")
+          "hip/user/passes/translation.c", "hip/user/device/sums.inc", "hip/toolkit/host_shared.c")
 MAIN_CASES = ()
 GATE_CASES = ("launches_are_queued_on_a_gpu", "every_kind_of_launch_runs_on_a_gpu",
               "every_kind_of_launch_runs_as_gfx942")

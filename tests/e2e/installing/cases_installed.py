@@ -12,7 +12,7 @@ from support.fresh_system import need_sandbox
 from support.network.ssh_hosts import ssh_hosts
 from support.wheel import TOOLS, install, run
 
-COVERS = ("build/package", "hip/user/toolchain.c", "python/mycel/_base/_advice.py", "tests/installed-examples", "tools/cluster/program_archive.c")
+COVERS = ("build/package", "hip/user/compiler/toolchain.c", "python/mycel/_base/_advice.py", "tests/installed-examples", "tools/cluster/program_archive.c")
 MAIN_CASES = ()
 GATE_CASES = ("an_installation_is_complete_and_can_be_removed", "examples_after_installing")
 LONG_CASES = ("examples_from_a_wheel",)

@@ -18,7 +18,7 @@ from support.kernels.launches import check, mix
 from support.records import files, flip, sum_anew
 from support.tasks import lenders
 
-COVERS = ("tools/record", "tools/kernel", "node/task/kernel", "runs/ledger/record", "hip/user/includes.c")
+COVERS = ("tools/record", "tools/kernel", "node/task/kernel", "runs/ledger/record", "hip/user/compiler/includes.c")
 
 # Headers beside the source, through -I, above those, named by a macro, and for devices only.
 SOURCES = {

@@ -6,7 +6,8 @@ import released_scripts
 from harness import ROOT, World, case, expect
 from support.fresh_system import need_sandbox
 
-COVERS = ("python", "tools/task", "tools/kernel", "hip/user", "hip/arrays", "tests/everyday")
+COVERS = ("python", "tools/task", "tools/kernel", "hip/user/formats", "hip/user/compiler", "hip/arrays",
+          "tests/everyday")
 MAIN_CASES = ()
 
 

@@ -13,8 +13,8 @@ from support.releases import case_for, named
 from support.stored_data import KERNEL_THREADS, PARTS, SWEEP, SWEEP_FOLDER, TEXTS, TOGETHER_ROWS, VERSIONS, unpack
 from support.tasks import came
 
-COVERS = ("runs", "node", "mesh/identity", "mesh/store", "hip/user", "tools", "python/mycel/_scripts",
-          "python/mycel/torch", "python/mycel/_ranks", "tests/fixtures/stored")
+COVERS = ("runs", "node", "mesh/identity", "mesh/store", "hip/user/formats", "hip/user/cpu", "tools",
+          "python/mycel/_scripts", "python/mycel/torch", "python/mycel/_ranks", "tests/fixtures/stored")
 MAIN_CASES = ()
 GATE_CASES = (*(name for kind, versions in VERSIONS.items() for name in named(f"stored_{kind}", versions)),
               "a_spoiled_journal_fails_these_cases")

@@ -15,7 +15,9 @@ from support.kernels.fake_gpus import FAKE, fake
 from support.kernels.launches import gpu_lender, here, npy, run_kept_program
 from support.tasks import lenders
 
-COVERS = ("hip/user", "hip/launcher", "tools/kernel", "node/task/kernel", "docs/kernels.md", "python/mycel/_hip/_kept.py")
+COVERS = ("hip/user", "hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes",
+          "hip/user/vectoriser", "hip/user/compiler", "hip/user/device", "hip/launcher", "tools/kernel",
+          "node/task/kernel", "docs/kernels.md", "python/mycel/_hip/_kept.py")
 MAIN_CASES = ("arrays_have_one_result_on_all_devices",)
 
 # A cell's two fields are written by different blocks, and `turned` is the picture's transpose.

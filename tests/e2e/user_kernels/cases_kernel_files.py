@@ -10,7 +10,9 @@ from support.apps import environment
 from support.kernels.fake_gpus import FAKE, fake
 from support.kernels.launches import here
 
-COVERS = ("hip/user", "tools/kernel", "client/kernel.c", "python/mycel/_hip/_kernels.py")
+COVERS = ("hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes",
+          "hip/user/vectoriser", "hip/user/compiler", "hip/user/device", "tools/kernel", "client/kernel.c",
+          "python/mycel/_hip/_kernels.py")
 
 PROGRAM = """#include <cstdio>
 #include <cuda_runtime.h>

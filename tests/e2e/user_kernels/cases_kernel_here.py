@@ -11,7 +11,9 @@ from typing import Any
 from harness import GUARD, ROOT, Skipped, World, case, equal, expect
 from support.kernels.launches import here, npy
 
-COVERS = ("hip/user", "tools/kernel", "examples/kernels", "docs/kernels.md")
+COVERS = ("hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes",
+          "hip/user/vectoriser", "hip/user/compiler", "hip/user/device", "tools/kernel", "examples/kernels",
+          "docs/kernels.md")
 LONG_CASES = ("kernels_give_the_published_results",)
 
 EXAMPLES = Path(ROOT, "examples", "kernels")

@@ -8,7 +8,8 @@ from harness import GUARD, ROOT, World, case, equal, expect
 from support.kernels.launches import here, npy
 from support.tasks import lenders
 
-COVERS = ("hip/user", "hip/launcher", "tools/kernel")
+COVERS = ("hip/user/formats", "hip/user/cpu", "hip/user/ir", "hip/user/analysis", "hip/user/passes",
+          "hip/user/vectoriser", "hip/user/compiler", "hip/user/device", "hip/launcher", "tools/kernel")
 MAIN_CASES = ()
 GATE_CASES = ("a_kernel_has_one_result_or_one_refusal",)
 

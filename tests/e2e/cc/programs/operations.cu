@@ -63,7 +63,7 @@ KERNEL(barriers)
     PUT(s[0]), PUT(__syncthreads_count(b & 1)), PUT(__syncthreads_or(b % 200 == 0)), PUT(__syncthreads_and(b % 200 != 0));
 }
 
-// Threads reach the barrier in different iterations, or end before it (hip/user/gpu_code.h).
+// Threads reach the barrier in different iterations, or end before it (hip/user/passes/gpu_code.h).
 KERNEL(divergent_barriers)
 {
     BEGIN;

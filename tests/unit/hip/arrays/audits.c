@@ -6,7 +6,7 @@
 #include "hip/arrays/leader/log.h"
 #include "hip/arrays/leader/plan.h"
 #include "audited_loops.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 #include "programs.h"
 
 static void finish(void)

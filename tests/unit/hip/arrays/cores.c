@@ -11,7 +11,7 @@
 #include "hip/arrays/common/calls.h"
 #include "hip/arrays/cores/cores.h"
 #include "core/pool.h"
-#include "hip/user/buffers.h"
+#include "hip/user/formats/buffers.h"
 #include "native_kernel.h"
 
 enum { BLOCKS = 5000, CALLERS = 3, BYTES = 300001 };

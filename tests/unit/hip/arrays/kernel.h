@@ -15,7 +15,7 @@
 
 #include "hip/arrays/holder/holding.h"
 #include "core/check.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 enum { FROM, TO, N, REPEATS, WX, WY, WR, W0, RX, RY, RR, R0, APART, TOTAL, PARAMETERS };
 enum { BLOCK_X = 8, BLOCK_Y = 4 };

@@ -8,7 +8,7 @@
 #include "hip/arrays/cores/engine_parts.h"
 #include "hip/arrays/queue/queue.h"
 #include "core/check.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 struct native_parameter {
     uint8_t uses, merge;  // enum kernel_use and enum kernel_reduction

@@ -1,4 +1,4 @@
-// A range of blocks as launches of the driver, which are read as hip/user/buffers.h defines them.
+// A range of blocks as launches of the driver, which are read as hip/user/formats/buffers.h defines them.
 #include "hip/launcher/gpu_session.h"
 #include "unit_test.h"
 

@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "hip/user/host_calls.h"
+#include "hip/user/device/host_calls.h"
 #include "hip/toolkit/written_pages.h"
 
 enum { THREADS = 4, TURNS = 50, PAGES = 600 };

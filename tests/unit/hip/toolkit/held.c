@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hip/user/host_calls.h"
-#include "hip/user/unit.h"
+#include "hip/user/device/host_calls.h"
+#include "hip/user/passes/unit.h"
 
 enum { KERNELS = 3, PATIENCE_MS = 60000 };
 

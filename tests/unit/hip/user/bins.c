@@ -1,7 +1,7 @@
 // The recognition of tallies: the kernels that get bin sets, and those whose order would show in private copies.
 #include "unit/hip/user/modules.h"
 
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 
 static struct built b;
 

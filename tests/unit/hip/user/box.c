@@ -3,7 +3,7 @@
 
 #include <stdbool.h>
 
-#include "hip/user/box.h"
+#include "hip/user/formats/box.h"
 
 // Consecutive blocks form a box if the smallest box around them has no others.
 static bool is_box(const uint32_t grid[3], uint32_t first, uint32_t count)

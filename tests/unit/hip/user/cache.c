@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hip/user/cache.h"
+#include "hip/user/formats/cache.h"
 
 enum { SMALL_ENTRIES = 2100, MIB = 1 << 20 };
 

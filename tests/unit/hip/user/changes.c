@@ -1,5 +1,5 @@
 // Changes of arrays: any cut merges to what one pass leaves, and only what was written travels.
-#include "hip/user/changes.h"
+#include "hip/user/formats/changes.h"
 
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/philox.h"
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 

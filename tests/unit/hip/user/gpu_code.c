@@ -1,9 +1,9 @@
 // Instructions of GPUs' images where threads wait for each other or divide, and the loop that has all barriers as one.
-#include "hip/user/gpu_code.h"
+#include "hip/user/passes/gpu_code.h"
 
 #include <elf.h>
 
-#include "hip/user/toolchain.h"
+#include "hip/user/compiler/toolchain.h"
 #include "unit/hip/user/harness.h"
 
 // From AMD's manuals of instructions: the first word of each, and the bits of it that name it.

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/user/compile.h"
-#include "hip/user/cpu_image.h"
-#include "hip/user/results.h"
+#include "hip/user/compiler/compile.h"
+#include "hip/user/cpu/cpu_image.h"
+#include "hip/user/formats/results.h"
 
 // Without a cache, so that each test compiles.
 static inline int use_own_zig(void **state)

@@ -1,8 +1,8 @@
 // The recognition of lists of hits and flags: the forms that get a recorder, and those that must not.
 #include "unit/hip/user/modules.h"
 
-#include "hip/user/hit_program.h"
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
+#include "hip/user/formats/hit_program.h"
 
 enum { N = 1, LIST = 2, OTHER = 4, FIRST_LINE = 3 };  // bits of the parameters; the body's line
 

@@ -4,8 +4,8 @@
 
 #include "unit/hip/user/harness.h"
 
-#include "hip/user/unit.h"
-#include "hip/user/whole.h"
+#include "hip/user/compiler/whole.h"
+#include "hip/user/passes/unit.h"
 
 static inline void keep_module(void *source, const char *module)
 {

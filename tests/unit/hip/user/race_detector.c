@@ -1,5 +1,5 @@
 // The race detector's own memory. Its findings are tested with compiled kernels (tests/e2e/arrays/cases_arrays.py).
-#include "hip/user/race_detector.h"
+#include "hip/user/cpu/race_detector.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 // The reach of a range of blocks: narrow for usual kernels, and never too narrow for any index.
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 
 #include "unit/hip/user/harness.h"
 #include "unit/hip/user/spans.h"

@@ -1,5 +1,5 @@
 // Spans of compiled kernels: a share of the grid needs nothing outside of them, and they hold little else.
-#include "hip/user/queued.h"
+#include "hip/user/compiler/queued.h"
 #include "unit/hip/user/modules.h"
 #include "unit/hip/user/spans.h"
 

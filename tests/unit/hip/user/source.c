@@ -1,7 +1,7 @@
 // Whole files: Clang or the cutter leaves host code out, and what the kernel reaches stays as it is, or is refused.
 #include "unit/hip/user/harness.h"
 
-#include "hip/user/inventory.h"
+#include "hip/user/compiler/inventory.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 

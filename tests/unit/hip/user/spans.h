@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_HIP_USER_SPANS_H
 #define TESTS_UNIT_HIP_USER_SPANS_H
 
-#include "hip/user/reach.h"
+#include "hip/user/formats/reach.h"
 
 struct spans {
     uint32_t count;

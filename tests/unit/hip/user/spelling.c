@@ -1,7 +1,7 @@
 // A kernel's code doesn't depend on how its strings, names, types and file are spelled.
 #include "unit/hip/user/harness.h"
 
-#include "hip/user/ir.h"
+#include "hip/user/ir/ir.h"
 
 // Each row of `spellings` defines the macros in capitals. The kernel has a barrier in a loop that only some threads
 // enter, so the marks, the vectoriser and AMD's corrections all read its text.

@@ -1,7 +1,7 @@
 // The usage analysis, and the files that an input refuses.
 #include "unit/hip/user/harness.h"
 
-#include "hip/user/formats.h"
+#include "hip/user/formats/formats.h"
 
 static struct built b;
 
