@@ -46,9 +46,11 @@ check_textbook_kernels() {
     echo "$verdict"
 }
 
-# The faster device may finish a small kernel before the other begins, so the kernel grows until both have a share.
+# The faster device may finish a small kernel before the other begins. So the GPU loads the kernel ahead, and the
+# kernel grows until both have a share.
 check_shared_kernel() {
     local over run=(kernel run "$EXAMPLES/primes.hip" count=sum:1 --json)
+    step shared 120 "${CORES[@]}" "${run[@]}" --over 1e3 --on gpu || { step_failed shared; return; }
     for over in $(size "1e5 1e6 1e7 1e8" "1e7 1e8 1e9 1e10"); do
         step shared 120 "${CORES[@]}" "${run[@]}" --over "$over" || { step_failed shared; return; }
         if ! grep -q '"peer":"cores"' shared.out || ! grep -q "\"device\":\"$GPU\"" shared.out; then continue; fi
@@ -68,8 +70,7 @@ check_round() {
     local token slot
     {
         step start 60 mycel --home trainer init check --name trainer "${LISTEN[@]}" &&
-            step start 60 mycel --home trainer up --detach --gpus "$GPU" && start_on_gpu trainer &&
-            token=$(mycel --home trainer invite -q) &&
+            start_preferring_gpu trainer && token=$(mycel --home trainer invite -q) &&
             step start 60 mycel --home auditor join - --name auditor "${LISTEN[@]}" --detach --gpus none --rest never <<<"$token"
     } || { step_failed start; return; }
     step round 180 mycel --home trainer train "${RUN[@]}" --seed 1 --rounds 2 || { step_failed round; return; }
@@ -102,7 +103,7 @@ check_public_unit() {
     for steward in steward{2..4}; do
         step public 60 mycel --home "$steward" up --detach --rest never --gpus none || { step_failed public; return; }
     done
-    { step start 60 mycel --home steward1 up --detach --gpus "$GPU" && start_on_gpu steward1; } || { step_failed start; return; }
+    start_preferring_gpu steward1 || { step_failed start; return; }
     step public 120 mycel --home steward1 train "${RUN[@]}" --rounds 1 --deadline "$(size 10s 3s)" --honest 1 --propose --json -q ||
         { step_failed public; return; }
     proposal=$(field proposal <public.out)

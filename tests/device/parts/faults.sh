@@ -81,7 +81,7 @@ list_descendants() {
 kill_launchers() {
     local pid status=1
     for pid in $(list_descendants "$("${LENDER[@]}" status --json | field pid)"); do
-        tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline" | grep -q "^[^ ]* kernel launcher $GPU" && kill -KILL "$pid" && status=0
+        tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline" | grep -q "^[^ ]* kernel launcher ${GPU%:*}" && kill -KILL "$pid" && status=0
     done
     return $status
 }
@@ -93,25 +93,24 @@ check_killed_launcher() {
     for ((turns = $(size 10 100000); turns < 1 << 32; turns *= 4)); do
         words=("$FAULTS" --name spin --over "$SPINNERS" from=0 "turns=$turns" x=out:u64:1 --json)
         step unharmed 120 "${RUN[@]}" "${words[@]}" || { step_failed unharmed; return; }
-        seconds=$(field seconds <unharmed.out)
-        [ "${seconds%.*}" -ge 3 ] || continue
+        seconds=$(grep -o '"devices":.*' unharmed.out | field seconds)
+        [ "$(calculate "$seconds >= 3" %d)" = 1 ] || continue
         step killed 120 "${RUN[@]}" "${words[@]}" &
         task=$!
         sleep "$(calculate "$seconds / 2")"
-        if ! kill_launchers || [ -s killed.out ]; then
-            wait $task
+        if grep -q '"hash"' killed.out; then continue; fi
+        if ! kill_launchers; then
+            failed "no launcher was found"
         elif ! wait $task; then
             step_failed killed
-            return
         elif [ "$(field hash <killed.out)" = "$(field hash <unharmed.out)" ]; then
             echo "passed: the task ended with the same hash"
-            return
         else
             failed "the hashes differ"
-            return
         fi
+        return
     done
-    failed "no launcher was found"
+    failed "the kernel was never long enough"
 }
 
 # report_fault NAME TITLE COMMAND...

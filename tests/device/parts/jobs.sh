@@ -40,6 +40,7 @@ compare_rates() {
 
 report_jobs() {
     local mode
+    report_job echo "\`echo\`" compare_steps echo hello
     if [ -z "$device" ]; then
         row PyTorch "" "" "$(left_out "no PyTorch for this GPU is installed")"
     else
@@ -89,8 +90,11 @@ fi
 device=$(find_torch_device)
 mkdir project
 cp "$SHARE"/{examples/ranks/train.py,bench/rivals/step_torch.py,tests/device/jax_sum.py} project
-table program "at home, s" "as a job, s" "the job's result"
-report_job true "\`echo\`" compare_steps echo done
-report_jobs
+if "${AS_LENDER[@]}" test -w /dev/fuse; then
+    table program "at home, s" "as a job, s" "the job's result"
+    report_jobs
+else
+    say "Jobs are $(left_out "an ordinary user may not open /dev/fuse here.")"
+fi
 say ""
 [ -z "$device" ] || report_collectives

@@ -41,10 +41,10 @@ report_training() {
 }
 
 start_peer_with_model() {
-    step model 240 python3 "$FIGURES/random_model.py" model "$(size tiny usual)" "$device" &&
-        step model 60 "${PEER[@]}" init check --name peer "${LISTEN[@]}" &&
-        step model 60 "${PEER[@]}" up --detach --gpus "$GPU" && { start_on_gpu peer || ! cp start.err model.err; } &&
-        step model 300 "${PEER[@]}" model add model --name random --weights q8_0
+    step start 240 python3 "$FIGURES/random_model.py" model "$(size tiny usual)" "$device" &&
+        step start 60 "${PEER[@]}" init check --name peer "${LISTEN[@]}" &&
+        "$(size start_preferring_gpu start_with_gpu)" peer &&
+        step start 300 "${PEER[@]}" model add model --name random --weights q8_0
 }
 
 # The last round's rate counts, since the first one uploads the model.
@@ -74,7 +74,8 @@ report_lora() {
 
 # A written token reads each weight once, so the memory's bandwidth bounds its rate.
 report_serving() {
-    local address=127.0.0.1:$(find_free_port) bandwidth bytes read written together
+    local address bandwidth bytes read written together
+    address=127.0.0.1:$(find_free_port)
     table "that model in Q8_0, served" tokens/s "share of the memory's bandwidth"
     if ! step serve 120 "${PEER[@]}" serve random --listen "$address" ||
         ! step serve 240 python3 "$FIGURES/served.py" "$address" random "$SHARE/text.txt" "$(size tiny usual)"; then
@@ -103,5 +104,5 @@ elif start_peer_with_model; then
     say ""
     report_serving
 else
-    say "The language model $(step_failed model)"
+    say "The language model $(step_failed start)"
 fi

@@ -9,6 +9,7 @@
 NOBODY=65534
 LISTEN=(--listen 127.0.0.1:0)
 CORES=(mycel --home "$PWD/cores")
+AS_LENDER=()
 LENDER=(mycel --home "$PWD/lender/home")
 
 # For an address that must be known before its program listens.
@@ -32,9 +33,9 @@ prepare_lender() {
     chown $NOBODY:$NOBODY lender
     local groups
     groups=$(stat -c %g /dev/kfd /dev/dri/renderD* /dev/nvidia[0-9]* 2>/dev/null | grep -vx 0 | sort -u | paste -sd ,)
-    LENDER=(setpriv --reuid "$NOBODY" --regid "$NOBODY" --groups "${groups:-$NOBODY}"
-        env -u XDG_RUNTIME_DIR -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u MYCEL_PROGRAM -u CUDA_CACHE_PATH
-        "HOME=$PWD/lender" "TMPDIR=$PWD/lender" "$WORK/program/bin/mycel" --home "$PWD/lender/home")
+    AS_LENDER=(setpriv --reuid "$NOBODY" --regid "$NOBODY" --groups "${groups:-$NOBODY}")
+    LENDER=("${AS_LENDER[@]}" env -u XDG_RUNTIME_DIR -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u MYCEL_PROGRAM
+        -u CUDA_CACHE_PATH "HOME=$PWD/lender" "TMPDIR=$PWD/lender" "$WORK/program/bin/mycel" --home "$PWD/lender/home")
 }
 
 has_tried_sandbox() {
@@ -77,19 +78,25 @@ stop_lending() {
     step stop 60 "${CORES[@]}" down
 }
 
-# A peer trains on its faster device, which for a small model may be the processor. So a peer that is down gets
-# stored rates in which its processor is slow. That rate changes only if the processor trains after all.
-SLOW_GFLOPS=1e-9
-
-# start_on_gpu HOME: restarts a peer that has the GPU, so that it trains there.
-start_on_gpu() {
-    step start 120 mycel --home "$1" hw --measure && step start 60 mycel --home "$1" down &&
-        sed -i "/\"name\": \"cpu\"/,/}/s/\"gflops\": [^,]*/\"gflops\": $SLOW_GFLOPS/" "$1/rates" &&
-        step start 60 mycel --home "$1" up --detach --rest never --gpus "$GPU"
+read_cpu_rate() {
+    mycel --home "$1" hw --json | grep -o '"lanes":.*' | field gflops
 }
 
+# start_with_gpu HOME FLAG...: starts a peer, and waits until it has measured its devices.
+start_with_gpu() {
+    step start 60 mycel --home "$1" up --detach --rest never --gpus "$GPU" "${@:2}" &&
+        step start 120 mycel --home "$1" hw --measure && read_cpu_rate "$1" >"$1.rate"
+}
+
+# A peer trains on its faster device, which for a small model may be the processor. So this one gets stored rates in
+# which its processor is slow. They hold for one number of threads.
+start_preferring_gpu() {
+    start_with_gpu "$1" --cpus 1 && step start 60 mycel --home "$1" down &&
+        sed -i '/"name": "cpu"/,/}/s/\("g[a-z_]*"\): [^,]*/\1: 1e-9/' "$1/rates" &&
+        step start 60 mycel --home "$1" up --detach --rest never --gpus "$GPU" --cpus 1 && read_cpu_rate "$1" >"$1.rate"
+}
+
+# A peer corrects a device's rate whenever that has trained.
 has_trained_on_gpu_alone() {
-    local lanes
-    lanes=$(mycel --home "$1" hw --json | grep -o '"lanes":.*') &&
-        [ "$(calculate "$(field gflops <<<"$lanes") <= $SLOW_GFLOPS" %d)" = 1 ] && ! grep -q ' device.lost ' "$1/log"
+    [ -s "$1.rate" ] && [ "$(read_cpu_rate "$1")" = "$(<"$1.rate")" ]
 }
