@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-#define MYCEL_VERSION "2.0.0"  // of the library, the program and the Python package
+#define MYCEL_VERSION "2.1.0"  // of the library, the program and the Python package
 
 enum mycel_error {
     MYCEL_OK,

@@ -11,8 +11,8 @@
 #include "core/sign.h"
 
 // The wire version, in each message's head. Peers link only if theirs are equal, so a release raises it for any change
-// of a message or of its rules. Releases 0.1 to 1.8 have version 2.
-enum { MESSAGE_VERSION = 3 };
+// of a message or of its rules. Releases 0.1 to 1.8 have version 2, and 2.0 has version 3.
+enum { MESSAGE_VERSION = 4 };
 
 // Control and bulk messages have separate channels, so that a large state never delays a heartbeat.
 enum message_channel { CHANNEL_CONTROL, CHANNEL_BULK, CHANNEL_COUNT };

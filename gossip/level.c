@@ -79,9 +79,10 @@ uint32_t level_with_line(uint32_t random, uint32_t class)
 static const struct release {
     uint32_t level;
     const char *version;
-} releases[] = {{0, "0.1"},         {LEVEL_0_2, "0.2"}, {LEVEL_0_3, "0.3"}, {LEVEL_1_0, "1.0"},     {LEVEL_1_1, "1.1"},
-                {LEVEL_1_2, "1.2"}, {LEVEL_1_3, "1.3"}, {LEVEL_1_4, "1.4"}, {LEVEL_1_5, "1.5"},     {LEVEL_1_6, "1.6"},
-                {LEVEL_1_7, "1.7"}, {LEVEL_1_8, "1.8"}, {LEVEL_2_0, "2.0"}, {LEVEL_NOW + 1, ">2.0"}};
+} releases[] = {{0, "0.1"},         {LEVEL_0_2, "0.2"}, {LEVEL_0_3, "0.3"},     {LEVEL_1_0, "1.0"},
+                {LEVEL_1_1, "1.1"}, {LEVEL_1_2, "1.2"}, {LEVEL_1_3, "1.3"},     {LEVEL_1_4, "1.4"},
+                {LEVEL_1_5, "1.5"}, {LEVEL_1_6, "1.6"}, {LEVEL_1_7, "1.7"},     {LEVEL_1_8, "1.8"},
+                {LEVEL_2_0, "2.0"}, {LEVEL_2_1, "2.1"}, {LEVEL_NOW + 1, ">2.1"}};
 
 enum { RELEASE_LAST = sizeof releases / sizeof releases[0] - 1 };
 

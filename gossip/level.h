@@ -26,7 +26,8 @@
 #include "core/sign.h"
 
 enum { LEVEL_0_2 = 5, LEVEL_0_3 = 19, LEVEL_1_0 = 24, LEVEL_1_1 = 25, LEVEL_1_2 = 26, LEVEL_1_3 = 27, LEVEL_1_4 = 28 };
-enum { LEVEL_1_5 = 29, LEVEL_1_6 = 30, LEVEL_1_7 = 31, LEVEL_1_8 = 32, LEVEL_2_0 = 33, LEVEL_NOW = LEVEL_2_0 };
+enum { LEVEL_1_5 = 29, LEVEL_1_6 = 30, LEVEL_1_7 = 31, LEVEL_1_8 = 32, LEVEL_2_0 = 33, LEVEL_2_1 = 34 };
+enum { LEVEL_NOW = LEVEL_2_1 };
 
 // Bits of a session's `random`.
 enum { LEVEL_BIT_HIDDEN = 1, LEVEL_BIT_HELPER = 2, LEVEL_BIT_STOPPED = 64, LEVEL_BIT_EPHEMERAL = 128 };
@@ -45,8 +46,8 @@ bool level_dormant(const struct core_id *id, uint64_t session);
 uint32_t level_line(const struct core_id *id, uint64_t session);
 // Returns `random` with that class in its bits.
 uint32_t level_with_line(uint32_t random, uint32_t class);
-// The release of this level, such as "1.0"; ">2.0" if it is newer than this program.
+// The release of this level, such as "1.0"; ">2.1" if it is newer than this program.
 const char *level_version(uint32_t level);
-#define LEVEL_BELOW_NOW "<2.0"  // stands for an unknown older release
+#define LEVEL_BELOW_NOW "<2.1"  // stands for an unknown older release
 
 #endif

@@ -47,12 +47,7 @@ PHRASES = {
     "%s%s[image omitted: this model reads text only]",
 }
 # Words of the list that the sources have lost on purpose. Empty this when you draw the list from the next release.
-RETIRED = {
-    "amp", "minus", "prime",  # entities of HTML, which a generated table has now
-    "continues", "has_waited", "job-waiter", "peak",  # the hand-over of a waiting job of 1.7
-    "--without-warm-workers", "jobs-older", "member-outdated",  # they concerned members of older releases
-    "/tmp/mycel-missed",  # a path inside of a job's sandbox, which is mounted over the whole of /tmp now
-}
+RETIRED: set[str] = set()
 
 
 def literals(text: str) -> set[str]:

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """The last release's own end-to-end cases and the examples of its manual, run against today's build.
 
-    tests/released_cases.py 1.8                             all but the long ones
-    tests/released_cases.py 1.8 --covering python hip       those of the files whose COVERS name something in
+    tests/released_cases.py 2.0                             all but the long ones
+    tests/released_cases.py 2.0 --covering python hip       those of the files whose COVERS name something in
                                                             these folders of today, or around them
-    tests/released_cases.py 1.8 NAME...                     a part of a name suffices
-    tests/released_cases.py 1.8 --differing                 those that differ from today's (case_comparison.py)
+    tests/released_cases.py 2.0 NAME...                     a part of a name suffices
+    tests/released_cases.py 2.0 --differing                 those that differ from today's (case_comparison.py)
 
 A change of behaviour also edits today's tests, so only the release's tests can see it. They run in a temporary clone that has
 the release's tests, benchmarks, manual and examples, and today's version of everything else.

@@ -5,7 +5,7 @@
 name: mycel
 
 x-peer: &peer
-  image: ${MYCEL_IMAGE:-localhost/mycel:2.0.0}
+  image: ${MYCEL_IMAGE:-localhost/mycel:2.1.0}
   init: true
   restart: unless-stopped
   stop_grace_period: 30s

@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 LINTERS = ROOT / ".cache/linters/bin"  # build/setup.sh
-FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "0df43163"  # tests/e2e/released.py
+FIRST_RELEASE, LAST_RELEASE = "7c1afd8", "b1882bbe"  # tests/e2e/released.py
 # What a move changes in C: includes, the guard, and comments that name files.
 BY_A_MOVE = re.compile(r"^#include .*|\b[A-Z0-9_]+_H\b|(?<!\S)//(?! NOLINT).*|\s", re.M)
 HUNK = re.compile(r"@@ \S+ \+(\d+)(?:,(\d+))? @@")

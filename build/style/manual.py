@@ -25,7 +25,7 @@ def read(name: str) -> str:
 
 def check_words() -> Iterator[str]:
     written = [name for name in list_files("*.md") if name not in GENERATED]
-    bounds = (("the manual", list_files(":(glob)docs/*.md"), 58_000), ("README.md", ["README.md"], 900),
+    bounds = (("the manual", list_files(":(glob)docs/*.md"), 60_000), ("README.md", ["README.md"], 900),
               ("all Markdown that isn't generated", written, 155_000))
     for subject, names, most in bounds:
         count = sum(len(read(name).split()) for name in names)

@@ -12,7 +12,7 @@ struct peer;
 
 // Does another member run an older release?
 bool checks_is_older(const struct gossip_member *m);
-// The release of another member, such as "1.8"; ">2.0" or "<2.0" if only its wire version tells.
+// The release of another member, such as "1.8"; ">2.1" or "<2.1" if only its wire version tells.
 const char *checks_release_of(const struct gossip_member *m);
 // A list of {id, name, version}.
 json_t *checks_releases_json(const struct peer *peer);

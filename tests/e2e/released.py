@@ -18,7 +18,7 @@ FOLDER = os.path.join(ROOT, ".cache", "released")
 # Version -> commit, the oldest first.
 RELEASES = {"0.1": "7c1afd8", "0.2": "115f6bd6", "0.3": "d9a4245d", "1.0": "638eb823", "1.1": "ff16be21", "1.2": "4df9e925",
             "1.3": "633d1c0f", "1.4": "24cee108", "1.5": "0135e8a2", "1.6": "73407377", "1.7": "6b49dd94",
-            "1.8": "0df43163"}
+            "1.8": "0df43163", "2.0": "b1882bbe"}
 FIRST, *_, LAST = RELEASES
 
 

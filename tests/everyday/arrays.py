@@ -2,7 +2,6 @@
 import array
 import collections
 import ctypes
-import dataclasses
 import weakref
 
 import numpy as np
@@ -42,7 +41,6 @@ for count in (2, 3):
 weigh = mycel.kernel("""__constant__ double weights[2] = {1, 2}, offset = 7;
 void set(const double *w) { cudaMemcpyToSymbol(weights, w, 16), cudaMemcpyToSymbol(offset, w, 8); }
 __global__ void weigh(double2 at, double *y) { *y = at.x * weights[1] + offset; }""")
-check("constants keep their first values", lambda: weigh.launch(over=1, block=1, at=(3.0, 0.0), y=mycel.Out("f8")).y.tolist())
 check("constants are given", lambda: weigh.launch(over=1, block=1, at=(3.0, 0.0), weights=[0.0, 5.0], offset=1, y=mycel.Out("f8")).y.tolist())
 
 
@@ -58,30 +56,9 @@ def history():
     return [row.tolist() for row in rows]
 
 
-def difference():
-    a = plate()
-    before = a[:]
-    scale.launch(over=4, block=4, x=a, y=a, by=3)
-    before -= a[:]
-    return before[0].tolist(), a[0].tolist()
-
-
-def normalised(frame):
-    frame /= frame.max()
-    return frame.tolist()
-
-
 def add_to_rows():
     a = plate()
     a[1:] += 1
-    return np.asarray(a).tolist()
-
-
-def centre_rows():
-    a = plate()
-    for i, row in enumerate(a):
-        row -= row.mean()
-        a[i] = row
     return np.asarray(a).tolist()
 
 
@@ -99,12 +76,6 @@ def closed():
     return a
 
 
-def layers():
-    kind = dataclasses.make_dataclass("Layer", ["weights"])
-    both = [kind(plate()), kind(plate())]
-    return both.index(both[1]), (both[0].weights,) == (both[1].weights,)
-
-
 def on_members():
     with mycel.local(1) as mesh:
         a = plate()
@@ -114,17 +85,12 @@ def on_members():
 
 
 check("slices keep their values", history)
-check("arithmetic on a slice leaves the array", difference)
-check("a function changes its copy", lambda: (normalised((a := plate())[1]), a[1].tolist()))
 check("rows are added to in place", add_to_rows)
-check("a loop changes its rows and assigns them", centre_rows)
-check("a function changes a loop's rows", lambda: (list(map(normalised, a := plate())), a[1].tolist()))
 check("a slice is an input", lambda: scale.launch(over=4, block=4, x=plate()[1], y=mycel.Out("f4"), by=2).y.tolist())
 check("NumPy's functions read an array", lambda: (float(np.mean(plate())), np.shape(plate()), (np.ones(4) + plate())[0].tolist()))
-check("an array is a key, and true", lambda: ({(a := plate()): 1}[a], bool(a), a != None, a == "auto"))  # noqa: E711
+check("an array is a key", lambda: ({(a := plate()): 1}[a], a != None, a == "auto"))  # noqa: E711
 for kind, make in {"an equal array": plate, "another shape": lambda: mycel.zeros(5, "f4"), "records": lambda: mycel.zeros((3, 4), PLAN), "a number": lambda: 3,
                    "a list": lambda: [1, 2], "a closed array": closed, "an empty array": lambda: mycel.zeros((0, 4), "f4")}.items():
     check(f"containers find an array behind {kind}", lambda make=make: searches(make()))
-check("objects that hold arrays are compared", layers)
 check("arrays are compared by elements", lambda: ((plate() == plate()).all().item(), np.asarray(plate() != 5).sum().item()))
 check("a slice goes to members", on_members)

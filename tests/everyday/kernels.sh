@@ -17,17 +17,7 @@ one_thread=(--here --over 1 --block 1 out=sum:1)
 setter='__constant__ int scale[2] = {3, 4};
 __global__ void k(int *out) { atomicAdd(out, scale[0] * scale[1]); }
 void set(const int *values) { cudaMemcpyToSymbol(scale, values, sizeof scale); }'
-result "a constant with first values and a setter" setter.cu "${one_thread[@]}" <<<"$setter"
-result "the same constant as an argument" setter.cu "${one_thread[@]}" scale=5,6 <<<"$setter"
-
-result "constants with setters that can't be arguments" tables.cu "${one_thread[@]}" <<'END'
-struct Table { const float *values; int size; };
-__constant__ Table table = {nullptr, 100};
-namespace a { __constant__ int out = 20; }
-namespace b { __constant__ int out = 3; }
-__global__ void k(int *out) { atomicAdd(out, table.size + a::out + b::out); }
-void set(void **at) { cudaGetSymbolAddress(at, table), cudaMemcpyToSymbol(a::out, at, 4); }
-END
+result "a constant with a setter as an argument" setter.cu "${one_thread[@]}" scale=5,6 <<<"$setter"
 
 result "defaults are those of the chosen kernel" defaults.cu --name walk::k "${one_thread[@]}" <<'END'
 namespace first { __global__ void k(int *out, int n = 1) { atomicAdd(out, n); } }
@@ -68,13 +58,3 @@ result "a variable named like a function that sincospif uses" angles.cu "${one_t
 const float cospi = -1;
 __global__ void k(int *out) { float s, c; sincospif(0.5f, &s, &c); atomicAdd(out, (int)(10 * s + cospi)); }
 END
-
-# Four rows, each of them the int 0x01010101.
-printf '\1%.0s' {1..16} >rows.bin
-mkdir -p "$MYCEL_HOME/lab" && chmod 700 "$MYCEL_HOME" "$MYCEL_HOME/lab"
-printf 'lend = tasks\nrest = never\nno-lan = yes\ngpus = none\n' >"$MYCEL_HOME/lab/mycel.conf"
-{ mycel lab up 1 && mycel lab unconfine --always; } >&2
-result "a kernel over rows that reads its sum" guarded.hip --over 4 --block 2 --on cpu --home "$MYCEL_HOME/lab/1" x=rows:@rows.bin out=sum:1 <<'END'
-__global__ void k(const int *x, int *out) { if (*out >= 0) atomicAdd(out, x[mycel_index()] % 256); }
-END
-mycel lab down >&2

@@ -294,7 +294,7 @@ bool remote_pause(const struct remote *r, uint64_t end_ms)
 // For a row of `peers`. A member that has been off since the upgrade has refused no link, so only its version tells.
 static bool has_other_release(const json_t *member)
 {
-    const char *version = field_text(member, "version", MYCEL_VERSION);  // as in "1.8.0" or ">2.0"
+    const char *version = field_text(member, "version", MYCEL_VERSION);  // as in "1.8.0" or ">2.1"
     const bool is_earlier = version[0] != '>' && strtol(version, NULL, 10) < strtol(MYCEL_VERSION, NULL, 10);
     return is_earlier || field_true(member, "other_release");
 }
