@@ -5,16 +5,20 @@ import pathlib
 import struct
 import subprocess
 
-from harness import GUARD, ROOT, Failed, Peer, Skipped, World, await_lending, case, equal, expect, free_port, until
+from harness import (GUARD, ROOT, Failed, Peer, Skipped, World, await_lending, case, equal, expect, free_port, hashes,
+                     until)
 from support import pytorch, stored_data
-from support.kept_homes import NAMES, expect_readable, journal_record, start
+from support.kept_homes import NAMES, expect_readable, expect_whole_journals, journal_record, start
+from support.reach_world import give
 from support.records import verify
 from support.releases import case_for, named
-from support.stored_data import KERNEL_THREADS, PARTS, SWEEP, SWEEP_FOLDER, TEXTS, TOGETHER_ROWS, VERSIONS, unpack
+from support.stored_data import (KERNEL_THREADS, PARTS, PUBLIC_ROUNDS, STEWARDS, SWEEP, SWEEP_FOLDER, TEXTS,
+                                 TOGETHER_ROWS, VERSIONS, unpack)
 from support.tasks import came
 
 COVERS = ("runs", "node", "mesh/identity", "mesh/store", "hip/user/formats", "hip/user/cpu", "tools",
-          "python/mycel/_scripts", "python/mycel/torch", "python/mycel/_ranks", "tests/fixtures/stored")
+          "python/mycel/_scripts", "python/mycel/torch", "python/mycel/_ranks", "llm/node/public",
+          "tests/fixtures/stored")
 MAIN_CASES = ()
 GATE_CASES = (*(name for kind, versions in VERSIONS.items() for name in named(f"stored_{kind}", versions)),
               "a_spoiled_journal_fails_these_cases")
@@ -23,6 +27,13 @@ GATE_CASES = (*(name for kind, versions in VERSIONS.items() for name in named(f"
 def start_without_lending(world: World) -> list[Peer]:
     """No part can run, so each result that the peers have is a stored one."""
     return start([world.peer(name) for name in NAMES], "--lend", "models")
+
+
+def start_alone(peer: Peer, *flags: str) -> Peer:
+    """It doesn't wait for the other members."""
+    expect_whole_journals(peer)
+    peer.up("--cpus", "1", *flags)
+    return peer
 
 
 def count_done(peer: Peer, task: str) -> int:
@@ -136,6 +147,56 @@ def stored_sweep(world: World, version: str) -> None:
         equal(peer.json("job", "wait", sweep)["sweep"]["done"], 4, "the jobs that are done")
         equal((SWEEP_FOLDER / "results").read_text().splitlines(), [f"{name} by the submitted code" for name in "abcd"],
               "the results")
+
+
+@case_for(VERSIONS["spool"])
+def stored_spool(world: World, version: str) -> None:
+    """Two ended jobs' results come home without a second run. A killed job restarts, and its successor runs."""
+    stored_data.move_to_spool_folder(world, ROOT)
+    ids = unpack(world, "spool", version)["ids"]
+    give(world.folder)
+    project = pathlib.Path(world.path("project"))
+    expect(not (project / "result").exists(), "the results were collected")
+    host = start_alone(world.peer("p2"), "--lend", "tasks", "--rest", "never", "--lend-share", "100")
+    starter = start_alone(world.peer("p1"))
+
+    for name, status in ("ends", 0), ("fails", 3), ("runs", 0), ("waits", 0):
+        starter.run("job", "wait", ids[name], status=status)
+    files = {"data": "spores\n", "result": "SPORES\n", "notes": "new\n", "half": "partial\n", "copy": "SPORES\n",
+             "summary": "SPORES\nnew\n", "began": "", "go": "", "again": "",
+             "starts": "ends\nfails\nruns\nruns\nwaits\n"}
+    equal({path.name: path.is_file() and path.read_text() for path in project.iterdir()}, files, "the project's files")
+    expect("wrote\n" in starter.run("job", "logs", ids["ends"]).out, "a job has lost its output")
+    expect_readable(starter, host)
+
+
+@case_for(VERSIONS["public_run"])
+def stored_public_run(world: World, version: str) -> None:
+    """The stewards keep their rounds and the guest's credit, and finish the run. One record has both releases' work."""
+    facts = unpack(world, "public_run", version)
+    run, stored_rounds = facts["run"], len(facts["params_hashes"])
+    *stewards, guest = peers = [world.peer(name) for name in (*STEWARDS, "guest")]
+    first = stewards[0]
+    start_alone(first)  # One steward closes no round.
+    equal(hashes(first, run, range(1, stored_rounds + 1)), facts["params_hashes"], "the stored rounds")
+    expect(first.round(run) < PUBLIC_ROUNDS, "the run was finished")
+
+    start_alone(guest, "--rest", "never")
+    for peer in stewards[1:]:
+        start_alone(peer)
+    for peer in stewards:
+        until(lambda p=peer: p.closed(run).get("state") == "done", lambda p=peer: p.run("runs", "show", run).out)
+    equal(len({tuple(hashes(peer, run, range(1, PUBLIC_ROUNDS + 1))) for peer in stewards}), 1, "the stewards' models")
+    row, = first.json("credits")["public_runs"][0]["guests"]
+    expect(row["name"] == "guest" and row["credit"] >= facts["credit"], f"the guest has lost credit: {row}")
+    until(lambda: guest.json("status")["public_links"]["stewards_linked"], "the guest links to a steward")
+
+    until(lambda: first.closed(run)["public"]["archived_round"] == PUBLIC_ROUNDS, "the record is whole")
+    first.run("record", "export", run, "-o", "record")
+    equal(verify(world, "record", "--json").good().json["round"], PUBLIC_ROUNDS, "the record's last round")
+    for number in stored_rounds, PUBLIC_ROUNDS:
+        expect(first.json("runs", "verify", run, "--round", str(number), "--unit", "0")["equal"], f"round {number}")
+    expect_readable(*peers)
 
 
 @case_for(VERSIONS["run_record"])
