@@ -10,34 +10,26 @@
 
 enum { AWAKE_MS = 30000 };  // longer than a pause between two rounds or answers, since each change is a broadcast
 
-struct position {
-    uint32_t index, peers;
-    bool is_dormant;  // the other peers use this part, too
-};
-
-static void count_peer(struct position *position, const struct gossip_member *m)
-{
-    if (m->self) position->index = position->peers;
-    position->peers++;
-}
-
-static struct position find_position(const struct work_parts *p)
+// Lists the host's live peers.
+static void list_peers(const struct work_parts *p, bool with_dormant, struct host_peers *out)
 {
     const struct gossip *g = peer_gossip(p->protocol->peer);
-    struct position among_all = {0}, among_awake = {0};
-    bool is_dormant = false;
+    out->index = out->count = 0;
     for (uint32_t i = 0; i < gossip_member_count(g); i++) {
         struct gossip_member m;
         gossip_member_at(g, i, &m);
         const bool is_live = m.self || m.state == GOSSIP_ALIVE || m.state == GOSSIP_SUSPECT;
-        if (!is_live || !hash_equal(&m.host, &p->self->host)) continue;
-        count_peer(&among_all, &m);
-        if (!m.dormant) count_peer(&among_awake, &m);
-        is_dormant |= m.self && m.dormant;
+        if (!is_live || !hash_equal(&m.host, &p->self->host) || (m.dormant && !with_dormant)) continue;
+        if (m.self) out->index = out->count;
+        if (out->count < HOST_PEERS_MAX) out->ids[out->count] = m.id;
+        out->count++;
     }
-    if (!among_awake.peers) return among_all;
-    among_all.is_dormant = is_dormant;
-    return is_dormant ? among_all : among_awake;
+}
+
+static bool is_announced_dormant(const struct work_parts *p)
+{
+    struct gossip_member self;
+    return gossip_member_find(peer_gossip(p->protocol->peer), &p->self->key.id, &self) && self.dormant;
 }
 
 static bool has_work_to_lose(const struct drivers *drivers)
@@ -50,14 +42,19 @@ static bool has_work_to_lose(const struct drivers *drivers)
 void host_share_review(struct host_share *share, const struct work_parts *p)
 {
     struct devices *devices = p->devices;
-    const struct position position = find_position(p);
-    const bool is_new = position.index != devices->index || position.peers != devices->peers;
-    share->is_outdated = is_new && position.peers > 1 && has_work_to_lose(p->drivers);
-    if (position.is_dormant != devices->is_dormant) {
-        devices->is_dormant = position.is_dormant;
+    struct host_peers peers;
+    list_peers(p, false, &peers);
+    // The others use a dormant peer's part, too, unless they are all dormant.
+    const bool is_dormant = is_announced_dormant(p);
+    const bool yields_part = is_dormant && peers.count > 0;
+    if (is_dormant) list_peers(p, true, &peers);
+
+    share->is_outdated = peers.count > 1 && host_peers_differ(devices, &peers) && has_work_to_lose(p->drivers);
+    if (yields_part != devices->is_dormant) {
+        devices->is_dormant = yields_part;
         devices_place(devices);
     }
-    if (position.peers && !share->is_outdated) (void)devices_share(devices, position.index, position.peers);
+    if (peers.count && !share->is_outdated) devices_share(devices, &peers);
 
     if (p->blobs->limit == devices->memory_bytes / 2) return;  // `lend` also changes the limit
     p->blobs->limit = devices->memory_bytes / 2;
@@ -85,5 +82,5 @@ void host_share_second(struct host_share *share, const struct work_parts *p)
     if (p->rt->state != NODE_UP || !gossip_member_find(peer_gossip(p->protocol->peer), &p->self->key.id, &self)) return;
     const bool is_news = self.dormant != is_dormant;
     if (is_news) peer_dormant_set(p->protocol->peer, is_dormant, now_ms, &p->protocol->out);
-    if (is_news || share->is_outdated) host_share_review(share, p);
+    if (is_news || share->is_outdated || host_demands_have_changed(p->devices)) host_share_review(share, p);
 }

@@ -1,4 +1,5 @@
-// This peer's share of its host. The live peers of a host divide it (sched/placement.h), with two exceptions:
+// This peer's share of its host. The live peers of a host divide it (sched/placement.h), and its GPUs go by
+// their demands (node/compute/host_peers.h). There are two exceptions:
 //
 //   1. A *dormant* peer lends nothing and computes nothing. It says so in its record, and the others then divide the
 //      host without it. It plans as if all peers had a share, so that its owner's work can begin at any time.

@@ -179,6 +179,7 @@ static enum core_err open_devices(struct node *n, struct node_failure *why)
 {
     n->devices.rt = &n->rt;
     n->devices.options = n->self.options;
+    n->devices.demands.self = n->self.key.id;
     enum core_err err = sched_topology_open(&n->devices.topology);
     if (err) return node_fail(why, err, "cannot read the machine's topology", "check hwloc with `lstopo`");
     if (n->self.settings.ephemeral) sched_allocation_read(&n->devices.allocation, &n->devices.topology->facts);

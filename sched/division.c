@@ -49,6 +49,103 @@ void division_gpus(const struct sched_request *r, struct division *out)
     }
 }
 
+// A pool is a set of GPUs that the same peers can use. Each of these peers sees all of it, so they divide it alike even
+// if they see different GPUs beside it.
+struct pool {
+    uint64_t gpus;
+    const struct sched_gpu_demand *demands;
+    uint32_t peers;
+    uint32_t users;        // peers that can use it
+    uint32_t served_most;  // The users that want at most so many get all that they want.
+    uint32_t spare_gpus;   // left by those
+    uint32_t unserved;     // the other users; each wants at least an equal part of the spare GPUs
+};
+
+static bool is_in_pool(const struct pool *pool, uint32_t peer)
+{
+    return pool->demands[peer].most > 0 && (pool->demands[peer].usable & pool->gpus) != 0;
+}
+
+// Max-min fairness: serves the smallest demands first, as long as they fit into an equal part of the rest.
+static void serve_small_demands(struct pool *pool)
+{
+    pool->spare_gpus = (uint32_t)__builtin_popcountll(pool->gpus);
+    for (uint32_t p = 0; p < pool->peers; p++) pool->users += is_in_pool(pool, p);
+    pool->unserved = pool->users;
+    while (pool->unserved && (pool->served_most + 1) * pool->unserved <= pool->spare_gpus) {
+        pool->served_most++;
+        for (uint32_t p = 0; p < pool->peers; p++) {
+            if (!is_in_pool(pool, p) || pool->demands[p].most != pool->served_most) continue;
+            pool->unserved--;
+            pool->spare_gpus -= pool->served_most;
+        }
+    }
+}
+
+// A peer's GPUs, as positions in the order of a set.
+struct span {
+    uint32_t first, count;
+};
+
+static struct span find_span(const struct pool *pool, uint32_t peer)
+{
+    // If all are served, all divide the spare GPUs. So each peer's first GPUs stay near its cores.
+    const uint32_t takers = pool->unserved ? pool->unserved : pool->users;
+    struct span span = {0};
+    uint32_t taker = 0;
+    for (uint32_t p = 0; p <= peer; p++) {
+        if (!is_in_pool(pool, p)) continue;
+        span.first += span.count;
+        const bool is_served = pool->demands[p].most <= pool->served_most;
+        span.count = is_served ? pool->demands[p].most : 0;
+        if (is_served && pool->unserved) continue;
+        span.count += division_gpus_from(pool->spare_gpus, taker + 1, takers) -
+                      division_gpus_from(pool->spare_gpus, taker, takers);
+        taker++;
+    }
+    return span;
+}
+
+static uint64_t take_span(uint64_t set, struct span span, const uint32_t *order, uint32_t gpus)
+{
+    uint64_t taken = 0;
+    uint32_t position = 0;
+    for (uint32_t i = 0; i < gpus; i++) {
+        if (!(set >> order[i] & 1)) continue;
+        if (position >= span.first && position < span.first + span.count) taken |= UINT64_C(1) << order[i];
+        position++;
+    }
+    return taken;
+}
+
+uint64_t division_gpus_of_peer(const struct sched_gpu_demand *demands, uint32_t peer, uint32_t peers,
+                               const uint32_t *order, uint32_t gpus)
+{
+    check(peer < peers && gpus <= SCHED_MAX_DEVICES);
+    uint64_t left = 0;
+    for (uint32_t i = 0; i < gpus; i++) left |= UINT64_C(1) << order[i];
+    if (!demands) {
+        const uint32_t first = division_gpus_from(gpus, peer, peers);
+        return take_span(left, (struct span){first, division_gpus_from(gpus, peer + 1, peers) - first}, order, gpus);
+    }
+
+    if (demands[peer].most == 0) return 0;
+    left &= demands[peer].usable;
+    for (uint32_t p = 0; p < peers; p++) left &= ~demands[p].named;
+    uint64_t part = 0;
+    while (left) {
+        // The next pool has the GPUs with the same users as the first one that is left.
+        const int gpu = __builtin_ctzll(left);
+        struct pool pool = {.gpus = left, .demands = demands, .peers = peers};
+        for (uint32_t p = 0; p < peers; p++)
+            pool.gpus &= demands[p].usable >> gpu & 1 ? demands[p].usable : ~demands[p].usable;
+        serve_small_demands(&pool);
+        part |= take_span(pool.gpus, find_span(&pool, peer), order, gpus);
+        left &= ~pool.gpus;
+    }
+    return part;
+}
+
 // ---- cores ----
 
 struct cores {

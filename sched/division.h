@@ -1,5 +1,5 @@
-// Division of a machine's GPUs and cores among its peers: all peers compute the same one. For placement.c only;
-// placement.h has the rules and the cost function.
+// Division of a machine's GPUs and cores among its peers: all peers compute the same one. placement.h has the rules
+// and the cost function.
 #ifndef SCHED_DIVISION_H
 #define SCHED_DIVISION_H
 
@@ -17,6 +17,10 @@ struct division {
 void division_make(const struct sched_request *r, struct division *out);
 // Only the GPUs: order and nodes.
 void division_gpus(const struct sched_request *r, struct division *out);
+// The set of GPUs that the division gives to `peer`, without those that it names. It may have more than the peer
+// wants, if nobody else wants them. `order` lists `gpus` device indices, and `demands` is as in struct sched_request.
+uint64_t division_gpus_of_peer(const struct sched_gpu_demand *demands, uint32_t peer, uint32_t peers,
+                               const uint32_t *order, uint32_t gpus);
 // Distance between a core of memory node `node` and the nearest of `nodes`; 0 if they aren't known.
 uint32_t division_distance(const struct sched_topology *t, uint32_t node, uint64_t nodes);
 

@@ -74,6 +74,17 @@ enum core_err sched_limits_gpus(const char *text, const struct sched_device *dev
     }
 }
 
+struct sched_gpu_demand sched_limits_demand(const struct sched_limits *limits, uint32_t gpus)
+{
+    struct sched_gpu_demand demand = {0};
+    if (!limits->gpus_named) demand.most = limits->gpus_limited ? limits->gpus : SCHED_MAX_DEVICES;
+    for (uint32_t i = 0; i < gpus; i++) {
+        if (demand.most) demand.usable |= UINT64_C(1) << i;
+        if (limits->gpus_named && limits->gpu_named[i]) demand.named |= UINT64_C(1) << i;
+    }
+    return demand;
+}
+
 enum core_err sched_limits_check(const struct sched_limits *limits, const struct sched_topology *t, char *why)
 {
     uint64_t memory = sched_topology_memory(t);

@@ -12,5 +12,7 @@ CORE_MUST_USE enum core_err sched_limits_gpus(const char *text, const struct sch
 // otherwise.
 CORE_MUST_USE enum core_err sched_limits_check(const struct sched_limits *limits, const struct sched_topology *t,
                                                char *why);
+// The demand of a peer that has these limits, and sees so many GPUs.
+struct sched_gpu_demand sched_limits_demand(const struct sched_limits *limits, uint32_t gpus);
 
 #endif

@@ -42,11 +42,10 @@ static bool taken(const struct part *p, uint16_t core)
 static void choose_gpus(const struct sched_request *r, const struct division *d, struct part *p)
 {
     const struct sched_limits *l = &r->limits;
-    uint32_t from = division_gpus_from(d->gpus, r->peer, r->peers);
-    uint32_t to = division_gpus_from(d->gpus, r->peer + 1, r->peers);
+    const uint64_t part = division_gpus_of_peer(r->demands, r->peer, r->peers, d->order, d->gpus);
     for (uint32_t i = 0; i < d->gpus; i++) {
         uint32_t device = d->order[i];
-        bool mine = l->gpus_limited && l->gpus_named ? l->gpu_named[device] : i >= from && i < to;
+        bool mine = l->gpus_limited && l->gpus_named ? l->gpu_named[device] : part >> device & 1;
         bool enough = l->gpus_limited && !l->gpus_named && p->gpus >= l->gpus;
         if (mine && !enough) p->gpu[p->gpus++] = device;
     }

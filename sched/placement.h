@@ -1,12 +1,14 @@
 // Placement of a peer on its machine: the devices, cpus and memory that it uses, and for which work. A pure function of
-// the machine, its devices, the owner's limits and the peer's number on the host: all peers compute the same division
-// and take their own part, so they needn't communicate.
+// the machine, its devices, the owner's limits, the peer's number on the host and all peers' demands for GPUs: all
+// peers compute the same division and take their own part.
 //
 // A lane is one device with the thread that drives it: each GPU of this peer, and the CPU (always the last lane).
 //
 // 1. Division among the host's peers.
 //      GPUs    They are ordered by memory node, then by PCI address. Of n GPUs, peer p of P gets those from n*p/P,
-//              rounded up, to before n*(p+1)/P.
+//              rounded up, to before n*(p+1)/P. That is its *nominal* part, by which the cores are divided. The GPUs
+//              themselves go by demand. A named GPU goes to the peers that name it. Each other GPU is divided by the
+//              same formula, but only among the peers that can use it, and a peer that wants fewer leaves the rest.
 //      Cores   Of c cores, peer p gets c*(p+1)/P - c*p/P, both rounded down: so the numbers differ by at most one. A
 //              core goes to one peer with all its threads. If a machine has several kinds of cores, each peer gets its
 //              part of every kind.
@@ -33,7 +35,7 @@
 //    near the network card first. Otherwise the services use all cpus of the part. If so many of their cpus are near
 //    the network card, their threads run only there.
 // 5. Memory: a GPU's thread uses the nodes nearest to the GPU, the CPU lane those of its cores.
-// 6. The owner's limits apply after step 1, because the other peers also compute step 1 and don't know them.
+// 6. The owner's limits on cores apply after step 1, because the other peers compute step 1 and don't know them.
 //    share_percent keeps that part of the cores, rounded up; cpus keeps that many cpus, one of each core first. Cores
 //    of GPUs' threads are kept first, cores that peers of other meshes have claimed (sched/claims.h) last. If it would
 //    keep one of these, the peer isn't bound.
@@ -75,10 +77,19 @@ struct sched_limits {
     uint64_t memory_bytes;              // of the host's memory, 0: see sched_placement.memory_bytes
     bool gpus_limited;                  // false: all of this peer's part
     uint32_t gpus;                      // if limited and not named: so many of its part
-    bool gpus_named;                    // exactly those of gpu_named, even if they belong to other peers' parts
+    bool gpus_named;                    // exactly those of gpu_named, even if another peer names them, too
     bool gpu_named[SCHED_MAX_DEVICES];  // indexed by device
     uint32_t share_percent;             // 1..100 of what the other limits leave, 0: 100
 };
+
+// A peer's demand for its host's GPUs. Sets are bitmaps of device indices.
+struct sched_gpu_demand {
+    uint64_t usable;  // It takes part in the division of these.
+    uint64_t named;   // It takes these in any case, so nobody gets them by division.
+    uint32_t most;    // of the usable ones; at most SCHED_MAX_DEVICES
+};
+
+#define SCHED_DEMAND_ALL ((struct sched_gpu_demand){.usable = UINT64_MAX, .most = SCHED_MAX_DEVICES})
 
 struct sched_request {
     const struct sched_topology *topology;
@@ -88,6 +99,8 @@ struct sched_request {
     uint32_t peer, peers;       // this peer's number among those of the host; peer < peers
     struct sched_cpus claimed;  // CPUs on which other peers compute
     double cpu_rate;            // measured, GFLOP/s of the whole CPU lane; 0: not yet
+    // of all `peers`, in their order; NULL: each gets its nominal part
+    const struct sched_gpu_demand *demands;
 };
 
 struct sched_lane {

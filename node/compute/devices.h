@@ -16,6 +16,7 @@
 #include "node/compute/device_kernels.h"
 #include "node/compute/gpu_bookings.h"
 #include "node/compute/gpu_health.h"
+#include "node/compute/host_peers.h"
 #include "node/compute/worker.h"
 #include "sched/allocation.h"
 #include "sched/claims.h"
@@ -134,6 +135,7 @@ struct devices {
     struct sched_claims claims;
     uint64_t claims_ms;  // time of the last placement
     struct gpu_bookings bookings;
+    struct host_demands demands;
     struct sched_lanes load;
     uint32_t peers, index;  // number of peers on this host, and this peer's index
     bool is_dormant;        // the host's other peers use its part, too (node/host_share.h), so it claims no cores
@@ -157,8 +159,8 @@ CORE_MUST_USE enum core_err devices_open(struct devices *all, char *why);
 void devices_stop(struct devices *all);
 void devices_close(struct devices *all);
 
-// Sets this peer's index among the host's `peers`. True: its part of the machine has changed.
-bool devices_share(struct devices *all, uint32_t index, uint32_t peers);
+// Divides the host among these peers, by their present demands for GPUs.
+void devices_share(struct devices *all, const struct host_peers *peers);
 // Changes the owner's limits. USAGE, with a sentence in `why` (SCHED_WHY_SIZE bytes): nothing changed.
 CORE_MUST_USE enum core_err devices_limit(struct devices *all, const struct node_options *o, char *why);
 // Do the owner's limits and the host's other peers leave this foreign card to this peer?

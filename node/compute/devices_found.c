@@ -122,13 +122,15 @@ void devices_place(struct devices *all)
     if (!fresh) return;
     *fresh = none;
     take_devices(all, devices);
+    host_demands_show(all);
     struct sched_request request = {.topology = all->topology,
                                     .devices = devices,
                                     .devices_count = all->count - 1,
                                     .limits = all->limits,
                                     .peer = all->index,
                                     .peers = all->peers,
-                                    .cpu_rate = all->device[DEVICE_CPU].rates.gflops};
+                                    .cpu_rate = all->device[DEVICE_CPU].rates.gflops,
+                                    .demands = host_demands_list(all)};
     sched_allocation_gpus(&all->allocation, request.devices_count, &request.limits);
     const struct sched_cpus services = all->placement.services;
     sched_claims_plan(&all->claims, all->is_dormant ? NULL : atomic_load(&all->throttles.root), &request, fresh);
@@ -159,15 +161,12 @@ void devices_place(struct devices *all)
     place_services(all, &services);
 }
 
-bool devices_share(struct devices *all, uint32_t index, uint32_t peers)
+void devices_share(struct devices *all, const struct host_peers *peers)
 {
-    check(index < peers);
-    if (all->allocation.tasks || (all->index == index && all->peers == peers)) return false;
-    all->index = index;
-    all->peers = peers;
+    if (all->allocation.tasks || !host_peers_differ(all, peers)) return;
+    host_demands_take(all, peers);
     devices_place(all);
     devices_measure_unknown(all);
-    return true;
 }
 
 bool devices_own_foreign(const struct devices *all, uint32_t device)
@@ -179,9 +178,14 @@ bool devices_own_foreign(const struct devices *all, uint32_t device)
     for (uint32_t i = 1; i < all->count && limits.gpus; i++) limits.gpus -= all->device[i].number != SCHED_NO_LANE;
     sched_allocation_gpus(&all->allocation, all->foreign_count, &limits);
     if (limits.gpus_named) return limits.gpu_named[index];
-    const uint32_t first = division_gpus_from(all->foreign_count, all->index, all->peers);
-    const uint32_t end = division_gpus_from(all->foreign_count, all->index + 1, all->peers);
-    return index >= first && index < end && (!limits.gpus_limited || index - first < limits.gpus);
+
+    uint32_t order[SCHED_MAX_DEVICES];
+    for (uint32_t i = 0; i < all->foreign_count; i++) order[i] = all->count - 1 + i;
+    const uint64_t card = UINT64_C(1) << (device - 1);
+    const uint64_t part =
+        division_gpus_of_peer(host_demands_list(all), all->index, all->peers, order, all->foreign_count);
+    const uint32_t earlier_cards = sched_gpus_count(part & (card - 1));
+    return (part & card) && (!limits.gpus_limited || earlier_cards < limits.gpus);
 }
 
 // ---- detection ----
@@ -248,6 +252,7 @@ static void take_new_gpus(struct devices *all)
     all->render_node_count = gpu_system_list_amd(addresses, HIP_MAX_DEVICES);
     all->health_changes++;
     gpu_health_tick(all);
+    host_demands_renew(all);
     if (all->count == 1) return;
     devices_place(all);
     devices_measure_unknown(all);
@@ -455,6 +460,7 @@ void devices_close(struct devices *all)
     compute_close(&all->lent.compute);
     sched_claims_release(&all->claims);
     sched_gpu_locks_close(&all->bookings.locks);
+    sched_demand_withdraw(&all->demands.locks);
     free(all->found);
     all->found = NULL;
     gpu_readings_close(all->readings);

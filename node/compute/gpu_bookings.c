@@ -45,10 +45,15 @@ enum sched_booking gpu_bookings_of_others(const struct device *d)
 }
 
 // A test's imitation of a machine has its own bookings.
-static const char *find_lock_folder(void)
+const char *gpu_bookings_folder(void)
 {
     const char *root = system_root();
     return root[0] ? root : SCHED_GPU_LOCKS_FOLDER;
+}
+
+const char *gpu_bookings_address(const struct device *d)
+{
+    return d->facts.pci[0] ? hip_facts_id(&d->facts) : d->name;
 }
 
 static void update_locks(struct devices *all)
@@ -56,8 +61,7 @@ static void update_locks(struct devices *all)
     struct sched_gpu_locks *locks = &all->bookings.locks;
     for (uint32_t i = 0; i < count_gpus(all); i++) {
         const struct device *d = &all->device[i + 1];
-        if (i == locks->count)
-            sched_gpu_locks_add(locks, find_lock_folder(), d->facts.pci[0] ? hip_facts_id(&d->facts) : d->name);
+        if (i == locks->count) sched_gpu_locks_add(locks, gpu_bookings_folder(), gpu_bookings_address(d));
         sched_gpu_locks_set(locks, i, gpu_bookings_holder(d).booking);
     }
 }

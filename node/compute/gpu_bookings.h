@@ -26,6 +26,10 @@ struct gpu_bookings {
     uint64_t settled_ms[SCHED_MAX_DEVICES];         // until then a reading may show the memory of an ended program
 };
 
+// The folder of the locks, and a GPU's name in them, which is the same for all peers of the host.
+const char *gpu_bookings_folder(void);
+const char *gpu_bookings_address(const struct device *d);
+
 // The work that holds a GPU in this peer, also a foreign one. Of several, it is the one that has booked it alone.
 struct gpu_holder gpu_bookings_holder(const struct device *d);
 // The strongest booking of the GPU by another peer of this host, at most a second ago.

@@ -15,7 +15,7 @@ from support.rank_jobs import Job
 from support.reach_world import USER, on_disk
 
 COVERS = ("sched", "node/compute", "node/task", "python/mycel/_ranks")
-GATE_CASES = ("ranks_take_free_gpus", "three_users_get_three_free_gpus")
+GATE_CASES = ("ranks_take_free_gpus", "three_users_get_three_free_gpus", "gpus_go_to_the_peers_that_use_them")
 
 MEMORY, FILL = 8 * GIB, 7 * GIB
 LENDS = ("--lend", "tasks", "--lend-gpu", "--lend-share", "100", "--rest", "never")
@@ -235,3 +235,49 @@ def a_sandbox_lacks_the_folder_of_bookings(world: World) -> None:
     until(has_lock, "the GPU is booked")
     anna.run("task", "cancel", task)
     until(lambda: not has_lock(), "the booking ends")
+
+
+def await_gpus_of(wanted: dict[Peer, tuple[int, ...]]) -> None:
+    """Waits until each peer has a lane on exactly these GPUs."""
+    def list_gpus() -> list[set[str]]:
+        return [{name for name, lane in lanes(peer).items() if name != "cpu" and lane["state"] != "elsewhere"}
+                for peer in wanted]
+
+    names = [{f"nvidia:{index}" for index in indices} for indices in wanted.values()]
+    until(lambda: list_gpus() == names, lambda: f"the peers have {names}, not {list_gpus()}")
+
+
+@case
+def gpus_go_to_the_peers_that_use_them(world: World) -> None:
+    """Beside a peer with no GPU, a named one or a number of them, whichever has the lower id or starts first."""
+    host = GpuHost(world, "left", "nvidia", count=4)
+    anna = world.founder("anna")
+    ben = world.member("ben", anna)
+
+    def restart(*starts: tuple[Peer, str]) -> None:
+        for peer, _ in starts:
+            peer.run("down")
+        for peer, gpus in starts:
+            peer.up(*LENDS, "--gpus", gpus, env=host.variables | MACHINE)
+        # Half of the cores show that a peer has divided the host. Before that, it has all GPUs anyway.
+        until(lambda: [lanes(peer)["cpu"]["threads"] <= 8 for peer in (anna, ben)] == [True] * 2, "they divide the host")
+
+    restart((anna, "none"), (ben, "all"))
+    await_gpus_of({anna: (), ben: (0, 1, 2, 3)})
+    source = world.file("count.hip", "__global__ void count(uint64_t *n) { atomicAdd(n, mycel_index() < mycel_over); }")
+    said = anna.run("kernel", "run", source, "--over", "300", "--on", "gpu", "n=sum:1").out
+    expect("n = 300\n" in said, said)
+    restart((anna, "all"), (ben, "none"))
+    await_gpus_of({anna: (0, 1, 2, 3), ben: ()})
+
+    restart((ben, "nvidia:1,nvidia:2"))
+    await_gpus_of({anna: (0, 3), ben: (1, 2)})
+    ben.run("lend", "--gpus", "nvidia:0")
+    await_gpus_of({anna: (1, 2, 3), ben: (0,)})
+    ben.run("lend", "--gpus", "1")
+    is_ben_first = ben.json("status")["id"] < anna.json("status")["id"]
+    await_gpus_of({anna: (1, 2, 3), ben: (0,)} if is_ben_first else {anna: (0, 1, 2), ben: (3,)})
+    ben.run("lend", "--gpus", "all")
+    await_gpus_of({anna: (2, 3), ben: (0, 1)} if is_ben_first else {anna: (0, 1), ben: (2, 3)})
+    ben.run("down")
+    await_gpus_of({anna: (0, 1, 2, 3)})

@@ -443,13 +443,13 @@ static void peers_divide_the_devices(void **state)
     open_node(&f, "2");
     assert_int_equal(devices_open(f.all, f.why), CORE_ERR_OK);
     pump_tries(&f);
-    devices_share(f.all, 1, 2);
+    devices_share(f.all, &(struct host_peers){.index = 1, .count = 2, .ids = {{{1}}}});
     assert_int_equal(device_state(f.all, &f.all->device[1]), DEVICE_ELSEWHERE);
     assert_int_equal(device_state(f.all, &f.all->device[2]), DEVICE_UP);
     f.all->load.lanes[f.all->device[2].number].rate = 1e9;
     struct work a = work_new(&finished, NULL);
     expect_made(&f, &a, "nvidia:1");
-    devices_share(f.all, 0, 1);
+    devices_share(f.all, &(struct host_peers){.count = 1});
     assert_int_equal(device_state(f.all, &f.all->device[1]), DEVICE_UP);
     close_node(&f);
 }
