@@ -84,6 +84,9 @@ def until(condition, what, guard=GUARD, every=0.05):
 
 def files_with(folder: str, text: bytes) -> list[str]:
     """The files below a folder that hold the text. A running peer may remove files and folders meanwhile, which makes Path.rglob fail."""
+    # Homes are full of random bytes, and of keys and hashes in hex. Four hex digits stand in one of some dozen homes.
+    shortest = 12 if set(text) <= set(b"0123456789abcdef.:") else 6
+    expect(len(text) >= shortest, f"{text!r} may stand in a file by chance: seek at least {shortest} bytes")
     found = []
     for path in (os.path.join(at, name) for at, _, names in os.walk(folder) for name in names):
         if os.path.isfile(path):

@@ -30,7 +30,7 @@ def real_rocr_starts_with_one_of_two_gpus(world: World) -> None:
 
     source = world.file("count.hip", KERNEL)
     said = anna.run("kernel", "run", source, "--over", "64", "--on", "gpu", "sum=sum:1").out
-    expect("64" in said, said)
+    expect("sum = 64\n" in said, said)
     logs = {path.read_text() for path in pathlib.Path(ben.home).glob("tasks/*/worker-*/err")}
     expect(logs - {""} == {"the real library shows 1 GPUs\n"}, f"the launchers' output: {logs}")
 

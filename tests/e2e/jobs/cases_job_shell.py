@@ -136,7 +136,8 @@ def only_tty_gives_a_command_a_terminal(world: World) -> None:
     terminal.shows(r"\(Pdb\) ")
     expect("after 42" in terminal.type("continue\r").ends(0), "the debugger reads lines without --tty")
     equal(desk.run(f"echo 'tty; exit 0' | mycel job shell {ON_BEN} 2>/dev/null"), "not a tty", "a new shell in a pipe")
-    expect("42" in desk.run("echo '6 * 7' | mycel job run --tty --host anna -- python3 -q"), "--tty behind a pipe")
+    said = desk.run("echo '6 * 7' | mycel job run --tty --host anna -- python3 -q")
+    expect(re.search(r"\b42\b", said), f"--tty behind a pipe: {said}")
     writer, reader = "head -c 500000 /dev/zero; touch ended", "until [ -e ended ]; do sleep 0.1; done; wc -c"
     equal(desk.run(f"mycel job shell {ON_BEN} -- sh -c '{writer}' | ({reader})"), "500000", "a late reader's bytes")
     expect("nothing: No such file" in desk.run(f"mycel job shell {ON_BEN} -- nothing", 127), "a missing program")

@@ -228,4 +228,5 @@ def frozen_jobs_refuse_what_they_cannot_run(world: World) -> None:
     largest = max(pathlib.Path(anna.home, "job-logs/copies").iterdir(), key=lambda path: path.stat().st_size)
     largest.write_text("x" * 900_000)
     shell(world, "touch go")
-    expect("xxx" not in job.ends(1, "the frozen copy of large.py is missing or damaged"), "the job has read the copy")
+    text = job.ends(1, "the frozen copy of large.py is missing or damaged")
+    expect("xxx" not in text.replace(world.folder, ""), "the job has read the copy")  # The folder's name is random.

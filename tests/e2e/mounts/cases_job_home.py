@@ -1,6 +1,7 @@
 """The paths outside of a job's mounts: those that it writes on a lender, and those that it misses there."""
 import os
 import pathlib
+import re
 
 from harness import World, case, equal, expect
 from support.home_jobs import Home
@@ -125,7 +126,8 @@ def files_outside_of_the_mounts_are_named_and_come_back(world: World) -> None:
     text = job.ends(1, "outside of the job's folders", "runs/latest won't come back", ".netrc won't come back")
     equal(home.read_kept(), {f"~/{name}": f"{name}\n" for name in kept}, "the kept files")
     expect(not any((home.path / name).exists() for name in kept), "a file has come into the home")
-    expect("pip" not in text and "triton" not in text and f"--mount {home.path}/.ssh" not in text, text)
+    named = re.sub(r"/tmp\.\w{10}\b", "", text.replace(world.folder, ""))  # without the random names
+    expect("pip" not in named and "triton" not in named and f"--mount {home.path}/.ssh" not in text, text)
 
     home.shell("mkdir ~/.tool; echo 1 >~/.tool/settings; echo 1 >/tmp/scratch", "--without", "/tmp/scratch").ends()
     home.shell("echo 1 >/task/result").ends(1, "has written /task/result")

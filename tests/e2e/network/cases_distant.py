@@ -1,4 +1,5 @@
 """Machines of one owner in different networks: routers and broken lines between them."""
+import re
 import signal
 import threading
 import time
@@ -47,7 +48,7 @@ def a_desktops_model_answers_behind_any_router(world: World) -> None:
             print(f"{kinds[home]}: after {time.monotonic() - began:.1f} s: exit {refused.status}, {refused.err.strip()}")
         until(lambda: all(not laptop.json("serve", "ls")["elsewhere"][0]["present"] for laptop in laptops.values()), "all miss the desktop")
         refused = laptops["b"].run(*asked, status=None)
-        expect(refused.status and "a1" in refused.err, f"who is missed: {refused.err}")
+        expect(refused.status and re.search(r"\ba1\b", refused.err), f"who is missed: {refused.err}")
         net.ip("ra", "link set p1 up")
         desktop.kill(signal.SIGCONT)
         for home, laptop in laptops.items():

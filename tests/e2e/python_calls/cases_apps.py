@@ -73,7 +73,8 @@ def a_garden_waters_itself(world: World) -> None:
     second.run("down")
     until(lambda: "Unreachable" in answer(world, first, "mesh.request('p2', 'water', {'litres': 1}, timeout=5)"), "the lost member")
     second.up()
-    until(lambda: "3" in answer(world, first, "print(mesh.request('p2', 'water', {'litres': 3}, timeout=5))"), "the pump's program goes on")
+    water = "print(mesh.request('p2', 'water', {'litres': 3}, timeout=5))"
+    until(lambda: "{'litres': 3}" in answer(world, first, water).splitlines(), "the pump's program goes on")
 
 
 SLOW_SUBSCRIBER = """

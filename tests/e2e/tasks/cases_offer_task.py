@@ -16,7 +16,8 @@ numbers = [float(line) for line in open(sys.argv[1])]
 print("a line before")
 print(json.dumps({"rows": len(numbers), "first": numbers[0], "large": 2**62}))
 """
-ROWS = {"ben": "1e16\n2\n", "cleo": "1\n", "dan": "-1e16\n3\n4\n"}
+LARGE_ROW = "1.000E+16"  # It is sought in homes, where a key or a hash may have "1e16".
+ROWS = {"ben": f"{LARGE_ROW}\n2\n", "cleo": "1\n", "dan": f"-{LARGE_ROW}\n3\n4\n"}
 
 
 def offering(world: World, paths: dict[str, str]) -> tuple[Peer, dict[str, Peer]]:
@@ -42,6 +43,10 @@ def runs(marker: str) -> bool:
     return bool(subprocess.run(["pgrep", "-fx", marker], capture_output=True, check=False).stdout)
 
 
+def find_traces(peer: Peer, texts: list[bytes]) -> list[str]:
+    return [path for text in texts for path in files_with(peer.home, text)]
+
+
 @case
 def programs_run_over_offers(world: World) -> None:
     """An exact total, or each holder's output and files. No task is made, no home keeps the output, and the owner's log has the code."""
@@ -60,9 +65,10 @@ def programs_run_over_offers(world: World) -> None:
     equal({str(path.relative_to(world.path("got"))): path.read_text() for path in pathlib.Path(world.path("got")).rglob("*") if path.is_file()},
           {f"{name}/sorted": "".join(sorted(text.splitlines(keepends=True))) for name, text in ROWS.items()}, "the files")
 
+    traces = [f"{name.upper()}.CSV".encode() for name in ROWS] + [LARGE_ROW.encode()]
     for peer in (anna, *holders.values()):
         expect(not peer.json("task", "ls")["tasks"], "it made a task")
-        until(lambda p=peer: not files_with(p.home, b".CSV") and not files_with(p.home, b"1e16"), "no home has output or rows")
+        until(lambda p=peer: not find_traces(p, traces), lambda p=peer: f"no output or rows in {find_traces(p, traces)}")
     entries = holders["cleo"].json("data", "log", "rows")["entries"]
     sources = [holders["cleo"].run("data", "log", "rows", "--source", entry["code"]).out for entry in entries]
     equal(sum(source.startswith("python3 count.py '{}'\n") and COUNT in source for source in sources), 1, f"count.py among {sources}")

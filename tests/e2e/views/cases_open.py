@@ -122,7 +122,7 @@ def two_users_have_a_page_each(world):
         """By the system's Python, which everybody may run."""
         return subprocess.run(["/usr/bin/python3", "-c", ask, f"http://127.0.0.1:{at}/key", json.dumps({"ticket": with_ticket})], user=nobody,
                               group=nobody, extra_groups=[], env=theirs, cwd=home, capture_output=True, text=True, timeout=60)
-    expect("403" in key(own_port, own_ticket).stderr, "another user takes the link")
+    expect("HTTP Error 403" in key(own_port, own_ticket).stderr, "another user takes the link")
     own, other = send(int(own_port), "/key", body={"ticket": own_ticket})[1]["key"], json.loads(key(port, ticket).stdout)["key"]
     talk = {"title": "Mine", "turns": []}
     equal(send(int(port), f"/talks/{'0' * 16}", "PUT", talk, X_Mycel_Key=other)[0], 200, "their talk")
