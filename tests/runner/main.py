@@ -48,6 +48,7 @@ class Run:
         self.shard, self.shard_count = map(int, shard.split("/"))
         self.schedule = Schedule(choose_steps(mode, only), len(os.sched_getaffinity(0)), self.is_chosen)
         self.began = time.monotonic()
+        self.preparations: list[Result] = []  # They have passed, and count only with their times.
         self.processes: list[Process] = []
         self.interrupt = 0
 
@@ -84,6 +85,8 @@ class Run:
                 self.journal.add(result)
         elif result.failed or result.notes:
             self.results.append(dataclasses.replace(result, passed=0))
+        else:
+            self.preparations.append(result)
         report.print_result(result)
         self.schedule.end(process.step, has_passed=not result.failed)
 
@@ -110,7 +113,8 @@ class Run:
         if self.journal and not left_out:
             self.journal.path.unlink()
         report.print_left_out(left_out)
-        return 0 if report.summarize(self.results, left_out, time.monotonic() - self.began) else 1
+        seconds = time.monotonic() - self.began
+        return 0 if report.summarize(self.results, self.preparations, left_out, seconds) else 1
 
 
 def main(mode: str, only: str = "", shard: str = "1/1") -> int:

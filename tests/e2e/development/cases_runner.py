@@ -2,6 +2,7 @@
 import os
 import pathlib
 import random
+import re
 import runpy
 import shutil
 import signal
@@ -15,7 +16,7 @@ COVERS = (".ci", "run-tests", "tests/runner", "build/cache", "build/jobs.zig", "
 MAIN_CASES = ("ci_runs_the_same_tests_every_time", "a_clone_never_depends_on_the_cache")
 GATE_CASES = ("the_schedule_keeps_its_invariants", "deep_tests_go_on_after_an_interrupt",
               "no_broken_step_counts_as_passed", "tests_of_sockets_keep_their_priority",
-              "shards_run_each_test_once", "a_case_gets_the_steps_it_needs")
+              "shards_run_each_test_once", "a_case_gets_the_steps_it_needs", "each_step_has_its_times")
 DEEP = (sys.executable, "tests/runner/main.py", "deep")
 HANGS = "sleep 1000 & echo $! >.cache/draft; mv .cache/draft .cache/child; wait"
 
@@ -102,6 +103,21 @@ def no_broken_step_counts_as_passed(world: World) -> None:
     said = clone.run("4 passed, 6 failed")
     for line in ("FAILED: hangs: it didn't end", "FAILED: skips: a skip", "FAILED: stale:", "LEFT OUT of unbuilt"):
         expect(line in said, f"no '{line}' in:\n{said}")
+
+
+@case
+def each_step_has_its_times(world: World) -> None:
+    """Also a preparation. A suite's row adds up its tests, with the processor time of their detached processes."""
+    world.file("compute.py", "import time\nwhile time.process_time() < 0.6: pass\n")
+    detached = f"(setsid {sys.executable} compute.py & echo $! >$0); while kill -0 $(cat $0); do sleep 0.05; done"
+    clone = Clone(world, "step('build', part='PREPARATION')",
+                  *(f"step('suite/{n}', 'sh -c \\'{detached}\\' .cache/pid', needs=('build',))" for n in range(2)))
+    said = clone.run("2 passed, 0 failed")
+    rows = {name: (int(processor), int(count))
+            for processor, count, name in re.findall(r"(?m)^ +\d+ s +(\d+) s +(\d+)  (\S+)$", said)}
+    equal({name: count for name, (_, count) in rows.items()}, {"build": 1, "suite": 2}, f"the table of:\n{said}")
+    lines = [float(time) for time in re.findall(r"OK +suite/\d \([\d.]+ s, processor ([\d.]+) s\)", said)]
+    expect(len(lines) == 2 and min(lines) >= 0.5 and rows["suite"][0] >= 1, f"the detached processes' time:\n{said}")
 
 
 @case
