@@ -1,5 +1,5 @@
 //! The GPUs' images: llm/hip/gpu/kernels/kernels.hip compiled by Zig's own clang for each target, and one object that holds them all
-//! with their table (hip/gpu/gpu_context.h: gpu_images). No SDK of AMD's or NVIDIA's takes part. `zig clang` cannot link AMD's in one
+//! with their table (hip/gpu/gpu_images.h: gpu_images). No SDK of AMD's or NVIDIA's takes part. `zig clang` cannot link AMD's in one
 //! step, so they are compiled to assembly, assembled and linked apart.
 const std = @import("std");
 const sources = @import("sources.zig");

@@ -11,6 +11,8 @@ pub const Module = struct {
     parts: []const []const u8 = &.{},
     /// Modules whose headers it may include (closed: name every one that is used).
     sees: []const []const u8 = &.{},
+    /// Headers that only the sources of their own folder may include, and unit tests.
+    private: []const []const u8 = &.{},
     /// Debian's libraries that it links.
     libs: []const []const u8 = &.{},
     /// Has threads, or calls what has: ThreadSanitizer looks at its tests.
@@ -47,7 +49,8 @@ pub const runtime = [_]Module{
     .{ .name = "client", .light = true, .threads = true, .sees = &.{ "core", "gossip/reduce" }, .libs = &.{"pthread"} }, // libmycel, and the command line's talk with its peer
     .{ .name = "node/job/mount", .parts = &.{ "client", "fuse", "server" }, .threads = true, .sees = &.{ "core", "client" }, .libs = &.{ "sodium", "jansson", "pthread", "z" } }, // it opens libfuse3 at run time
     .{ .name = "node/atlas", .sees = &.{"core"}, .libs = &.{ "m", "jansson" } },
-    .{ .name = "hip", .parts = &.{"gpu"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
+    // Only hip/gpu calls a GPU's driver. All others use its objects (hip/gpu/gpu_device.h).
+    .{ .name = "hip", .parts = &.{"gpu"}, .private = &.{"hip/gpu/driver.h"}, .light = true, .sees = &.{"core"}, .libs = &.{ "m", "pthread" }, .images = true },
     .{ .name = "runs", .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain" } },
     .{ .name = "runs/council", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" } },
     .{ .name = "runs/task", .light = true, .sees = &.{ "core", "gossip", "gossip/reduce", "runs/ledger", "runs/ledger/chain", "runs" } },

@@ -130,10 +130,29 @@ pub fn headersOf(b: *std.Build, module: layers.Module) std.Build.LazyPath {
         key.update(folder);
         key.update("\n");
     }
+    const is_test = std.mem.startsWith(u8, module.name, "tests/unit/");
+    var hidden = std.ArrayList([]const u8).empty;
+    for (layers.modules) |owner| for (owner.private) |header| {
+        const is_shown = is_test or std.mem.eql(u8, owner.name, module.name);
+        if (is_shown) key.update(header) else hidden.append(b.allocator, header) catch @panic("OOM");
+    };
     const place = b.cache_root.join(b.allocator, &.{ "headers", b.fmt("{x}", .{key.final()}) }) catch @panic("OOM");
     const made = linked.getOrPut(b.allocator, place) catch @panic("OOM");
-    if (!made.found_existing) for (folders) |folder| linkHeaders(b, place, folder);
+    if (!made.found_existing) {
+        for (module.private) |header| keepToFolder(b, module, header);
+        for (folders) |folder| linkHeaders(b, place, folder, hidden.items);
+    }
     return .{ .cwd_relative = place };
+}
+
+/// All of a module's folders share one include folder, so that one can't hide a private header from the others.
+fn keepToFolder(b: *std.Build, module: layers.Module, header: []const u8) void {
+    const include = b.fmt("#include \"{s}\"", .{header});
+    for (filesOf(b, module)) |file| {
+        if (std.mem.eql(u8, std.fs.path.dirname(file).?, std.fs.path.dirname(header).?)) continue;
+        if (std.mem.indexOf(u8, textOf(b, file), include) != null)
+            std.debug.panic("{s} includes {s}, which is private to its folder (build/layers.zig)", .{ file, header });
+    }
 }
 
 /// The folders whose headers the module may include.
@@ -151,7 +170,7 @@ pub fn seenBy(b: *std.Build, module: layers.Module) []const []const u8 {
 /// Folders of headers that this build has looked at.
 var linked: std.StringHashMapUnmanaged(void) = .empty;
 
-fn linkHeaders(b: *std.Build, place: []const u8, folder: []const u8) void {
+fn linkHeaders(b: *std.Build, place: []const u8, folder: []const u8, hidden: []const []const u8) void {
     const io = b.graph.io;
     var from = b.build_root.handle.openDir(io, folder, .{ .iterate = true }) catch return;
     defer from.close(io);
@@ -163,7 +182,12 @@ fn linkHeaders(b: *std.Build, place: []const u8, folder: []const u8) void {
         const header = std.mem.endsWith(u8, entry.name, ".h") or std.mem.endsWith(u8, entry.name, ".def") or
             std.mem.endsWith(u8, entry.name, ".inc");
         if (entry.kind != .file or !header) continue;
-        const target = b.pathFromRoot(b.pathJoin(&.{ folder, entry.name }));
+        const path = b.pathJoin(&.{ folder, entry.name });
+        if (contains(hidden, path)) {
+            to.deleteFile(io, entry.name) catch {}; // an earlier build may have linked it
+            continue;
+        }
+        const target = b.pathFromRoot(path);
         var buffer: [std.fs.max_path_bytes]u8 = undefined;
         if (to.readLink(io, entry.name, &buffer)) |size| {
             if (std.mem.eql(u8, buffer[0..size], target)) continue;

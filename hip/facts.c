@@ -6,7 +6,7 @@
 
 #include "core/check.h"
 #include "core/cpu.h"
-#include "hip/gpu/gpu_context.h"
+#include "hip/gpu/gpu_images.h"
 
 // ---- the CPU ----
 
@@ -93,26 +93,29 @@ bool hip_gpu_name_parse(const char *name, bool *amd, uint32_t *index)
 
 void hip_device_find(bool amd, uint32_t index, struct hip_found *f)
 {
-    struct gpu_context gpu;
+    struct gpu_device device = {0};
+    struct gpu_module module = {0};
+    const struct gpu_request request = {.amd = amd, .index = index};
     *f = (struct hip_found){0};
     snprintf(f->name, sizeof f->name, "%s:%u", vendors[amd].name, index);
-    f->usable = !gpu_context_open(&gpu, amd, index, NULL, f->why, sizeof f->why);
-    f->facts = gpu.facts;
-    if (f->usable) gpu_context_close(&gpu);
+    f->usable = !gpu_images_open(&device, &module, request, NULL, f->why, sizeof f->why);
+    f->facts = device.facts;
+    gpu_module_close(&module);
+    gpu_device_close(&device);
 }
 
 uint32_t hip_vendor_find(bool amd, struct hip_found *found, uint32_t capacity)
 {
-    char why[HIP_WHY_SIZE] = "";
-    uint32_t devices, count = 0;
-    const enum core_err err = gpu_context_count(amd, &devices, why, sizeof why);
-    if (!devices && *why && capacity) {  // reports a driver that doesn't work
+    struct gpu_listing listing;
+    uint32_t count = 0;
+    const enum core_err err = gpu_device_list(amd, &listing);
+    if (err && listing.why[0] && capacity) {  // reports a driver that doesn't work
         struct hip_found *f = found + count++;
         *f = (struct hip_found){.forbidden = err == CORE_ERR_REFUSED};
         strncpy(f->name, vendors[amd].name, sizeof f->name - 1);
-        memcpy(f->why, why, sizeof f->why);
+        memcpy(f->why, listing.why, sizeof f->why);
     }
-    for (uint32_t i = 0; i < devices && count < capacity; i++) hip_device_find(amd, i, found + count++);
+    for (uint32_t i = 0; i < listing.count && count < capacity; i++) hip_device_find(amd, i, found + count++);
     return count;
 }
 

@@ -1,6 +1,7 @@
-// GPU driver API, inside hip/: NVIDIA's and AMD's drivers, opened at run time. Both have the same functions with the
-// same arguments under different names, so one table serves both. They return 0 for success, or an error number of
-// their own.
+// Table of a GPU driver's calls. NVIDIA's and AMD's drivers have the same functions with the same arguments under
+// different names, so one table serves both. They return 0 for success, or an error number of their own.
+//
+// This header is private (build/layers.zig). All code outside this folder uses the objects of gpu_device.h.
 #ifndef HIP_GPU_DRIVER_H
 #define HIP_GPU_DRIVER_H
 
@@ -8,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/error.h"
-#include "hip/facts.h"
+#include "core/check.h"
 #include "hip/gpu/driver_lifetime.h"
+#include "hip/gpu/gpu_device.h"
 
 // X(field, NVIDIA's symbol, AMD's symbol, arguments)
 #define DRIVER_CALLS(X)                                                                                               \
@@ -86,13 +87,11 @@
       (void *address, size_t size, const struct driver_access *accesses, size_t count))
 
 enum {
-    DRIVER_PINNED = 1,         // CU_MEM_ALLOCATION_TYPE_PINNED, hipMemAllocationTypePinned
-    DRIVER_ON_DEVICE = 1,      // CU_MEM_LOCATION_TYPE_DEVICE, hipMemLocationTypeDevice
-    DRIVER_READ_WRITE = 3,     // CU_MEM_ACCESS_FLAGS_PROT_READWRITE, hipMemAccessFlagsProtReadWrite
-    DRIVER_RECOMMENDED = 1,    // CU_MEM_ALLOC_GRANULARITY_RECOMMENDED, hipMemAllocationGranularityRecommended
-    DRIVER_SHARED_BYTES = 1,   // CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, HIP_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES
-    DRIVER_UNITS_NVIDIA = 16,  // CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT
-    DRIVER_UNITS_AMD = 63,     // hipDeviceAttributeMultiprocessorCount
+    DRIVER_PINNED = 1,        // CU_MEM_ALLOCATION_TYPE_PINNED, hipMemAllocationTypePinned
+    DRIVER_ON_DEVICE = 1,     // CU_MEM_LOCATION_TYPE_DEVICE, hipMemLocationTypeDevice
+    DRIVER_READ_WRITE = 3,    // CU_MEM_ACCESS_FLAGS_PROT_READWRITE, hipMemAccessFlagsProtReadWrite
+    DRIVER_RECOMMENDED = 1,   // CU_MEM_ALLOC_GRANULARITY_RECOMMENDED, hipMemAllocationGranularityRecommended
+    DRIVER_SHARED_BYTES = 1,  // CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, HIP_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES
 };
 
 // CUmemAllocationProp and hipMemAllocationProp.
@@ -109,9 +108,10 @@ struct driver_access {
 
 _Static_assert(sizeof(struct driver_memory_kind) == 32 && sizeof(struct driver_access) == 12, "as the vendors' are");
 
-struct driver {
+struct gpu_driver {
     bool amd;
     bool has_graphs, has_mapping;
+    uint32_t device_count;
     int init_error;  // also after driver_open has failed
     void *library;
 #define DRIVER_FIELD(field, nvidia, amd, arguments) int(*field) arguments;
@@ -125,33 +125,34 @@ struct driver {
 #undef DRIVER_FIELD
     const char *(*error_name)(int error);       // AMD's; NULL if it has none
     int (*uuid)(uint8_t uuid[16], int device);  // NVIDIA's since CUDA 11.4; else NULL
+    int (*properties)(void *out, int device);   // AMD's; NULL if it has none
 };
+
+// Calls a function of the table, unless the driver has shut down at exit (driver_lifetime.h). Its value is the error.
+#define DRIVER_CALL(driver, function, ...) \
+    driver_call_end(driver_call_begin() ? (driver)->function(__VA_ARGS__) : GPU_ERROR_ENDED)
+// The same for a device, by its policy for errors (gpu_device.h). Its value is the device's error.
+#define DEVICE_CALL(d, function, ...) \
+    ((d)->error = (d)->error ? (d)->error : DRIVER_CALL(driver_of_device(d), function, __VA_ARGS__))
+
+static inline const struct gpu_driver *driver_of_device(const struct gpu_device *d)
+{
+    check(d->driver);
+    return d->driver;
+}
 
 // Opens and initialises the vendor's driver. CORE_ERR_NOT_FOUND: it isn't installed, or shows no device (`why` stays
 // empty); UNSUPPORTED: a call is missing, so it is too old; REFUSED: this user may not use its cards, or this process
 // its driver (driver_lifetime.h); IO: it fails. Any thread.
-CORE_MUST_USE enum core_err driver_open(bool amd, struct driver *d, char *why, size_t why_size);
-void driver_close(struct driver *d);
-bool driver_is_out_of_reach(bool amd);  // it has GPUs, but this process is a fork of its user, or it has ended
+CORE_MUST_USE enum core_err driver_open(bool amd, struct gpu_driver *d, char *why, size_t why_size);
+void driver_close(struct gpu_driver *d);
 // After driver_open has failed: the library and the kernel module have different versions, as after an upgrade.
-bool driver_has_mismatch(const struct driver *d);
-bool driver_has_shown_devices(bool amd);     // to this process. Any thread, as the next two
-const char *driver_named_library(bool amd);  // by MYCEL_CUDA_LIBRARY or MYCEL_HIP_LIBRARY; NULL: none is
-// A number that changes when the loaded library's file is replaced or deleted; 0: none is loaded.
-uint64_t driver_file_stamp(bool amd);
-// The library that this process has loaded as the vendor's driver, as a handle of dlopen; NULL: none yet. Any thread.
-void *driver_loaded(bool amd);
-// Patterns of the libraries that the driver opens by name when it needs them, such as its compiler; each comes after
-// those that it needs. Ends with NULL.
-const char *const *driver_companions(bool amd);
-enum { ROCM_PATH_SIZE = 512 };
-// Path of a ROCm library: in ROCM_PATH, or else in /opt/rocm; each also with its folders core-VERSION.
-void driver_rocm_library(const char *name, char out[ROCM_PATH_SIZE]);
+bool driver_has_mismatch(const struct gpu_driver *d);
 // The id of a device that is an instance of MIG, as CUDA_VISIBLE_DEVICES takes it. False, and "": it is none.
-bool driver_find_instance(const struct driver *d, int device, char id[HIP_ID_SIZE]);
+bool driver_find_instance(const struct gpu_driver *d, int device, char id[HIP_ID_SIZE]);
 // The device's id, as hip_facts_id has it except for capitals. Returns the driver's error.
-int driver_find_id(const struct driver *d, int device, char id[HIP_ID_SIZE]);
+int driver_find_id(const struct gpu_driver *d, int device, char id[HIP_ID_SIZE]);
 // The driver's own name of an error, or its number in `text`.
-const char *driver_error(const struct driver *d, int error, char text[32]);
+const char *driver_error(const struct gpu_driver *d, int error, char text[GPU_ERROR_NAME_SIZE]);
 
 #endif

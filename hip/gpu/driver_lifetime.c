@@ -9,6 +9,7 @@ enum { CALL_PATIENCE_MS = 1000, REFUSAL_DELAY_MS = 3000 };
 
 static _Atomic pid_t owners[2];  // of NVIDIA's driver and of AMD's; 0: it isn't initialised
 static _Atomic unsigned calls;   // that are under way
+static _Atomic bool has_shown_devices[2];
 static _Atomic bool has_ended;
 static _Thread_local bool is_refused_at_once;
 
@@ -41,10 +42,16 @@ static void end_calls(void)
     for (int waited_ms = 0; calls && waited_ms < CALL_PATIENCE_MS; waited_ms++) (void)poll(NULL, 0, 1);
 }
 
-void driver_lifetime_begin(bool amd)
+void driver_lifetime_begin(bool amd, bool shows_devices)
 {
     pid_t none = 0;
+    if (shows_devices) has_shown_devices[amd] = true;
     if (atomic_compare_exchange_strong(&owners[amd], &none, getpid())) (void)atexit(end_calls);
+}
+
+bool driver_has_shown_devices(bool amd)
+{
+    return has_shown_devices[amd];
 }
 
 bool driver_is_inherited(bool amd)
@@ -56,4 +63,9 @@ bool driver_is_inherited(bool amd)
 bool driver_has_ended(void)
 {
     return has_ended;
+}
+
+bool driver_is_out_of_reach(bool amd)
+{
+    return has_shown_devices[amd] && (driver_is_inherited(amd) || has_ended);
 }

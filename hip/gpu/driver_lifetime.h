@@ -3,8 +3,8 @@
 // a child even if it has found no card. Any thread.
 //
 // Exit handlers run in this order:
-//   1. those that were registered after driver_open, which may use the drivers
-//   2. ours, which refuses further calls of DRIVER_CALL, and waits up to a second for those that are under way
+//   1. those that were registered after the first listing or opening of a device, which may use the drivers
+//   2. ours, which refuses further calls, and waits up to a second for those that are under way
 //   3. the drivers' own
 //   4. older handlers, and destructors of older globals
 #ifndef HIP_GPU_DRIVER_LIFETIME_H
@@ -12,15 +12,14 @@
 
 #include <stdbool.h>
 
-enum { DRIVER_ENDED = 4 };  // CUDA_ERROR_DEINITIALIZED, hipErrorDeinitialized
-
-// Calls a function of a struct driver, on a thread that may still run while another one exits.
-#define DRIVER_CALL(d, function, ...) driver_call_end(driver_call_begin() ? (d)->function(__VA_ARGS__) : DRIVER_ENDED)
+// ---- for driver.h: around each call, and after the initialisation, also one that has failed ----
 bool driver_call_begin(void);
 int driver_call_end(int error);
+void driver_lifetime_begin(bool amd, bool shows_devices);
 
-void driver_lifetime_begin(bool amd);  // after its initialisation, also one that has failed
-bool driver_is_inherited(bool amd);    // this process is a fork of the one that has initialised it
+bool driver_has_shown_devices(bool amd);  // to this process
+bool driver_is_inherited(bool amd);       // this process is a fork of the one that has initialised it
 bool driver_has_ended(void);
+bool driver_is_out_of_reach(bool amd);  // it has shown devices, but it is inherited or has ended
 
 #endif

@@ -8,20 +8,16 @@
 
 #include "core/file.h"
 #include "hip/foreign_cards.h"
-#include "hip/gpu/driver.h"
+#include "hip/gpu/driver_library.h"
+#include "hip/gpu/gpu_memory.h"
 #include "hip/gpu/gpu_system.h"
-
-enum {
-    OUT_OF_MEMORY = 2,  // CUDA_ERROR_OUT_OF_MEMORY, hipErrorOutOfMemory
-    UNAVAILABLE = 46,   // CUDA_ERROR_DEVICE_UNAVAILABLE: another process has it in exclusive mode
-};
 
 // The GPUs that the driver must show. Partitions of one card may have the same address.
 struct wanted_gpus {
     uint32_t count;
     char id[HIP_MAX_DEVICES][HIP_ID_SIZE];
     bool is_found[HIP_MAX_DEVICES];
-    int number[HIP_MAX_DEVICES];  // the driver's
+    uint32_t index[HIP_MAX_DEVICES];  // the driver's
 };
 
 static void read_wanted(const char *list, struct wanted_gpus *w)
@@ -33,12 +29,12 @@ static void read_wanted(const char *list, struct wanted_gpus *w)
 }
 
 // False: that GPU isn't wanted.
-static bool mark_found(struct wanted_gpus *w, const char *id, int number)
+static bool mark_found(struct wanted_gpus *w, const char *id, uint32_t index)
 {
     for (uint32_t i = 0; i < w->count; i++) {
         if (w->is_found[i] || strcasecmp(w->id[i], id) != 0) continue;
         w->is_found[i] = true;
-        w->number[i] = number;
+        w->index[i] = index;
         return true;
     }
     return false;
@@ -54,79 +50,76 @@ static const char *find_absent(const struct wanted_gpus *w)
 
 // ---- with a vendor's library ----
 
-static bool start_driver(bool amd, struct driver *d, struct gpu_verdict *v)
+static bool list_gpus(bool amd, struct gpu_listing *listing, struct gpu_verdict *v)
 {
-    if (!driver_open(amd, d, v->why, sizeof v->why)) return true;
-    v->fault = driver_has_mismatch(d) ? GPU_FAULT_MISMATCH : GPU_FAULT_DRIVER;
+    if (!gpu_device_list(amd, listing)) return true;
+    v->fault = listing->has_mismatch ? GPU_FAULT_MISMATCH : GPU_FAULT_DRIVER;
+    snprintf(v->why, sizeof v->why, "%s", listing->why);
     if (!v->why[0]) snprintf(v->why, sizeof v->why, "%s's driver is missing, or shows no GPU", amd ? "AMD" : "NVIDIA");
     return false;
 }
 
-static void compare_gpus(const struct driver *d, struct wanted_gpus *w, struct gpu_verdict *v)
+static void compare_gpus(bool amd, const struct gpu_listing *listing, struct wanted_gpus *w, struct gpu_verdict *v)
 {
-    char text[32], surplus[HIP_ID_SIZE] = "";
-    int count = 0, last_error = d->count(&count);
-    for (int index = 0; index < count; index++) {
-        char id[HIP_ID_SIZE] = "";
-        size_t memory_bytes;
-        int number = 0, error = d->get(&number, index);
-        if (!error) error = driver_find_id(d, number, id);
-        if (!error) error = d->memory(&memory_bytes, number);
-        if (error)
-            last_error = error;
-        else if (!mark_found(w, id, number))
-            memcpy(surplus, id, sizeof surplus);
+    const char *last_error = NULL, *surplus = NULL;
+    for (uint32_t index = 0; index < listing->count; index++) {
+        const struct gpu_listed *gpu = &listing->of[index];
+        if (gpu->error[0])
+            last_error = gpu->error;
+        else if (!mark_found(w, gpu->id, index))
+            surplus = gpu->id;
     }
 
     // A job doesn't load a library that only mycel's variable names, so further GPUs there aren't the job's.
     const char *absent = find_absent(w);
     if (absent && last_error) {
         v->fault = GPU_FAULT_LOST;
-        snprintf(v->why, sizeof v->why, "its driver answers with %s", driver_error(d, last_error, text));
+        snprintf(v->why, sizeof v->why, "its driver answers with %s", last_error);
     } else if (absent) {
         v->fault = GPU_FAULT_DRIVER;
         snprintf(v->why, sizeof v->why, "its driver doesn't show the GPU at %s", absent);
-    } else if (surplus[0] && !driver_named_library(d->amd)) {
+    } else if (surplus && !driver_named_library(amd)) {
         v->fault = GPU_FAULT_DRIVER;
         snprintf(v->why, sizeof v->why, "its driver also shows the GPU at %s, which should be hidden", surplus);
     }
 }
 
 struct context_trial {
-    const struct driver *driver;
-    int number, error;
+    struct gpu_request request;
+    struct gpu_refusal refusal;  // without `error`: none
     pthread_t thread;
     bool has_thread;
 };
 
-// NVIDIA's context is released at once, since in exclusive mode it would lock out the work that follows.
+// The device is closed at once, since in exclusive mode it would lock out the work that follows.
 static void *try_context(void *argument)
 {
     struct context_trial *t = argument;
-    const struct driver *d = t->driver;
-    size_t left, total;
-    void *context;
-    t->error = d->amd ? d->device_set(t->number) : d->context_hold(&context, t->number);
-    if (!t->error && d->amd) t->error = d->memory_left(&left, &total);
-    if (!t->error && !d->amd) (void)d->context_release(t->number);
+    struct gpu_device d = {0};
+    char text[GPU_ERROR_NAME_SIZE];
+    if (gpu_device_open(&d, t->request, &t->refusal)) return NULL;
+    if (d.amd) (void)gpu_memory_left(&d);  // AMD's driver makes its context at the first use
+    t->refusal.error = d.error;
+    if (d.error) snprintf(t->refusal.text, sizeof t->refusal.text, "%s", gpu_error_name(&d, d.error, text));
+    gpu_device_close(&d);
     return NULL;
 }
 
 // A context takes tenths of a second, so all are made at once. A GPU that other programs fill or hold has no fault.
-static void open_contexts(const struct driver *d, const struct wanted_gpus *w, struct gpu_verdict *v)
+static void open_contexts(bool amd, const struct wanted_gpus *w, struct gpu_verdict *v)
 {
     struct context_trial trials[HIP_MAX_DEVICES];
-    char text[32];
     for (uint32_t i = 0; i < w->count; i++) {
-        trials[i] = (struct context_trial){.driver = d, .number = w->number[i]};
+        trials[i] = (struct context_trial){.request = {.amd = amd, .index = w->index[i]}};
         trials[i].has_thread = i + 1 < w->count && !pthread_create(&trials[i].thread, NULL, try_context, &trials[i]);
         if (!trials[i].has_thread) (void)try_context(&trials[i]);
     }
     for (const struct context_trial *t = trials; t < trials + w->count; t++) {
         if (t->has_thread) pthread_join(t->thread, NULL);
-        if (!t->error || t->error == OUT_OF_MEMORY || t->error == UNAVAILABLE) continue;
+        const int error = t->refusal.error;
+        if (!error || error == GPU_ERROR_NO_MEMORY || error == GPU_ERROR_UNAVAILABLE) continue;
         v->fault = GPU_FAULT_UNOPENED;
-        snprintf(v->why, sizeof v->why, "its driver refuses a context with %s", driver_error(d, t->error, text));
+        snprintf(v->why, sizeof v->why, "its driver refuses a context with %s", t->refusal.text);
     }
 }
 
@@ -136,7 +129,7 @@ static void check_kfd(struct wanted_gpus *w, struct gpu_verdict *v)
 {
     char listed[HIP_MAX_DEVICES][16];
     const uint32_t count = gpu_system_list_amd(listed, HIP_MAX_DEVICES);
-    for (uint32_t i = 0; i < count; i++) (void)mark_found(w, listed[i], (int)i);
+    for (uint32_t i = 0; i < count; i++) (void)mark_found(w, listed[i], i);
     if (gpu_system_opens_amd(v->why, sizeof v->why) && find_absent(w))
         snprintf(v->why, sizeof v->why, "AMD's kernel module doesn't list the GPU at %s", find_absent(w));
     if (v->why[0]) v->fault = GPU_FAULT_DRIVER;
@@ -147,13 +140,14 @@ static void check_kfd(struct wanted_gpus *w, struct gpu_verdict *v)
 static void check_gpus(const char *vendor, const char *list, bool opens, struct gpu_verdict *v)
 {
     struct wanted_gpus wanted = {0};
-    struct driver d;
+    struct gpu_listing listing;
+    const bool amd = strcmp(vendor, "amd") == 0;
     read_wanted(list, &wanted);
     if (strcmp(vendor, "kfd") == 0) {
         check_kfd(&wanted, v);
-    } else if (start_driver(strcmp(vendor, "amd") == 0, &d, v)) {
-        compare_gpus(&d, &wanted, v);
-        if (opens && !v->fault) open_contexts(&d, &wanted, v);
+    } else if (list_gpus(amd, &listing, v)) {
+        compare_gpus(amd, &listing, &wanted, v);
+        if (opens && !v->fault) open_contexts(amd, &wanted, v);
     }
 }
 

@@ -21,7 +21,7 @@ struct launcher_memory {
     uint8_t *on_gpu;
     // ---- of a bundle ----
     struct kernel_cpu cpu;  // without `memory`: not loaded
-    struct gpu_module gpu;
+    struct launcher_image gpu;
     uint32_t probes;  // shards that a GPU's launcher has tried on the CPU
 };
 

@@ -131,7 +131,7 @@ static void fill_tables(struct launcher *l)
         if (!engine.totals.begins[i]) continue;
         for (uint32_t slot = 0; slot < engine.totals.count; slot++)
             table[slot] = call_of(l, 0, slot, addresses).values[i];
-        gpu_session_upload(&l->gpu, table_of(i, 0), table, 8 * (uint64_t)engine.totals.count);
+        gpu_stream_upload(l->gpu.streams, table_of(i, 0), table, 8 * (uint64_t)engine.totals.count);
     }
 }
 
@@ -165,13 +165,13 @@ static bool open_call(struct launcher *l)
     engine.tables = engine.work->block.at + GPU_ARRAY_MARKS;
     for (uint32_t i = 0; i < launch->count; i++) {
         if (!is_in_work(l, i)) continue;
-        gpu_session_upload(&l->gpu, engine.inputs[i] = engine.tables, l->buffers[i], launch->arguments[i].value);
+        gpu_stream_upload(l->gpu.streams, engine.inputs[i] = engine.tables, l->buffers[i], launch->arguments[i].value);
         engine.tables += aligned(launch->arguments[i].value + 8);
     }
     engine.totals.at = engine.tables + tables;
     engine.arrays.at = engine.totals.at + slots;
     fill_tables(l);
-    return !l->gpu.error;
+    return !l->gpu.device.error;
 }
 
 static void reset_totals(struct launcher *l, uint32_t slots)
@@ -181,7 +181,7 @@ static void reset_totals(struct launcher *l, uint32_t slots)
     for (uint32_t i = 0; i < l->step.launch.count; i++)
         if (r->begins[i]) kernel_buffer_reset(&l->step.launch, i, 0, engine.copy + r->begins[i]);
     for (uint32_t slot = 1; slot < slots; slot++) memcpy(engine.copy + slot * r->size, engine.copy, r->size);
-    gpu_session_upload(&l->gpu, r->at, engine.copy, slots * r->size);
+    gpu_stream_upload(l->gpu.streams, r->at, engine.copy, slots * r->size);
 }
 
 static struct gpu_array array_of(uint32_t stream, uint32_t argument)
@@ -194,8 +194,7 @@ static struct gpu_array array_of(uint32_t stream, uint32_t argument)
 static void reset_arrays(struct launcher *l)
 {
     const uint32_t stream = engine.arrays_reset++;
-    GPU_CALL(&l->gpu, set, engine.arrays.at + stream * engine.arrays.size, PATTERN, engine.arrays.size,
-             l->gpu.streams[0]);
+    gpu_stream_fill(l->gpu.streams, engine.arrays.at + stream * engine.arrays.size, PATTERN, engine.arrays.size);
     for (uint32_t i = 0; i < l->step.launch.count; i++) {
         const struct gpu_array a = array_of(stream, i);
         if (engine.arrays.begins[i])
@@ -300,7 +299,7 @@ static bool open_group(struct launcher *l, uint32_t stream)
         const uint64_t size = kernel_buffer_size(&s->launch, i, blocks_of(l, g));
         if (!(g->outs[i] = gpu_slab_open(l, size + 2 * (uint64_t)GAP))) return false;
         for (uint64_t at = 0; at <= GAP + size; at += GAP + size)
-            GPU_CALL(&l->gpu, set, g->outs[i]->block.at + at, PATTERN, GAP, l->gpu.streams[0]);
+            gpu_stream_fill(l->gpu.streams, g->outs[i]->block.at + at, PATTERN, GAP);
         addresses[i] = (uintptr_t)g->outs[i]->block.at + GAP;
     }
     struct kernel_call *call = &engine.calls[stream];
@@ -322,7 +321,7 @@ static void close_groups(struct launcher *l)
 // Returns the round's parts; fewer while the GPU has no room for their `out`. 0: not even for one.
 static uint32_t open_round(struct launcher *l)
 {
-    for (uint32_t most = engine.round_most; most && !l->gpu.error; most /= 2) {
+    for (uint32_t most = engine.round_most; most && !l->gpu.device.error; most /= 2) {
         uint32_t opened = 0, parts = 0;
         gpu_copies_begin_round();
         (void)use_wholes(l);
@@ -339,7 +338,7 @@ static uint32_t open_round(struct launcher *l)
 static enum launcher_end refuse(struct launcher *l)
 {
     const char *what =
-        l->gpu.error ? "can't take the kernel's inputs" : "has too little memory for the kernel's buffers";
+        l->gpu.device.error ? "can't take the kernel's inputs" : "has too little memory for the kernel's buffers";
     (void)gpu_session_fail(&l->gpu, what, l->why);
     return LAUNCHER_REFUSED;
 }
@@ -375,8 +374,8 @@ static bool check_slot(struct launcher *l, uint32_t slot, void **buffers)
 static bool fetch(struct launcher *l, void *to, const void *from, uint64_t size)
 {
     if (!size) return true;
-    GPU_CALL(&l->gpu, download, to, from, size, l->gpu.streams[0]);
-    return gpu_session_wait(&l->gpu) || !fault(l);
+    gpu_stream_download(l->gpu.streams, to, from, size);
+    return gpu_stream_wait(l->gpu.streams) || !fault(l);
 }
 
 // Fetches the group's `out`, to which `outs` then point, and checks the gaps around these and its arrays.
@@ -408,7 +407,7 @@ static void keep_out(struct launcher *l, const struct group *g, uint32_t index, 
 {
     struct launcher_memory *m = l->parts[index].memories[argument];
     uint8_t *at = g->outs[argument]->block.at + GAP + offset;
-    if (index + 1 == g->first + g->count) GPU_CALL(&l->gpu, set, at + m->size, 0, GPU_SLACK, l->gpu.streams[0]);
+    if (index + 1 == g->first + g->count) gpu_stream_fill(l->gpu.streams, at + m->size, 0, GPU_SLACK);
     if (!kernel_nans_make_canonical(l->step.launch.arguments[argument].type, elements, m->size))
         gpu_copy_adopt(l, m, g->outs[argument], at);
 }
@@ -434,7 +433,7 @@ static enum launcher_end deliver_group(struct launcher *l, uint32_t stream, uint
             if (outs[i]) buffers[i] = outs[i] + offset;
             if (outs[i] && part->memories[i]) keep_out(l, g, index, i, buffers[i], offset);
         }
-        if (l->gpu.error) return fault(l);
+        if (l->gpu.device.error) return fault(l);
         if (!l->deliver(l, part, took_us, buffers)) return LAUNCHER_REFUSED;
     }
     return LAUNCHER_RAN;
@@ -444,26 +443,26 @@ static enum launcher_end run_round(struct launcher *l)
 {
     const uint32_t first = l->ran, parts = open_round(l);
     if (parts && (l->parts_have_totals || !first)) reset_totals(l, l->parts_have_totals ? parts : 1);
-    if (parts && !first) gpu_module_fill(&l->gpu, &l->code->gpu, &l->bundle.signature, engine.calls[0]);
-    if (!parts || !gpu_session_wait(&l->gpu)) return refuse(l);
+    if (parts && !first) launcher_image_fill(&l->gpu, &l->code->gpu, &l->bundle.signature, engine.calls[0]);
+    if (!parts || !gpu_stream_wait(l->gpu.streams)) return refuse(l);
     if (!first) launcher_answer_alive(l);
     for (uint32_t k = 0; l->step.split && k < parts && l->code->probes < PROBES; k++, l->code->probes++) {
         launcher_cpu_probe(l, &l->parts[first + k]);
         launcher_answer_alive(l);
     }
     const uint64_t began_us = launcher_now_us();
-    while (gpu_module_run_slice(&l->gpu, &l->code->gpu, engine.calls, engine.ends, engine.group_count))
+    while (launcher_image_run_slice(&l->gpu, &l->code->gpu, engine.calls, engine.ends, engine.group_count))
         launcher_answer_alive(l);
     const uint64_t took_us = launcher_now_us() - began_us;
     l->took_us += took_us;
-    if (l->gpu.error) return fault(l);
+    if (l->gpu.device.error) return fault(l);
     if (l->parts_have_totals && !fetch(l, engine.copy, engine.totals.at, parts * engine.totals.size))
         return LAUNCHER_FAULTED;
     enum launcher_end end = LAUNCHER_RAN;
     bool is_shared = false;  // the fault lies somewhere in a group of several parts
     for (uint32_t stream = 0; stream < engine.group_count && !end; stream++) {
         end = deliver_group(l, stream, first, took_us / parts);
-        is_shared = end == LAUNCHER_FAULTED && !l->gpu.error && engine.groups[stream].count > 1;
+        is_shared = end == LAUNCHER_FAULTED && !l->gpu.device.error && engine.groups[stream].count > 1;
     }
     close_groups(l);
     if (!is_shared || !l->parts_have_totals) return end;
@@ -475,9 +474,11 @@ static enum launcher_end run_round(struct launcher *l)
 enum launcher_end launcher_gpu_run(struct launcher *l)
 {
     void *totals[KERNEL_PARAMETERS_MAX] = {0};
-    if (!l->gpu.vendor && !gpu_session_open(&l->gpu, l->device, l->pci, l->why)) return LAUNCHER_REFUSED;
-    if (!l->code->gpu.function && !gpu_module_open(&l->gpu, &l->code->gpu, &l->bundle, l->why)) return LAUNCHER_REFUSED;
-    if (!open_call(l) || (!l->count && !gpu_session_wait(&l->gpu))) return refuse(l);
+    if (!gpu_device_is_open(&l->gpu.device) && !gpu_session_open(&l->gpu, l->device, l->pci, l->why))
+        return LAUNCHER_REFUSED;
+    if (!l->code->gpu.function && !launcher_image_open(&l->gpu, &l->code->gpu, &l->bundle, l->why))
+        return LAUNCHER_REFUSED;
+    if (!open_call(l) || (!l->count && !gpu_stream_wait(l->gpu.streams))) return refuse(l);
     const uint64_t due_us = launcher_now_us() + l->limit_us;
     while (l->ran < l->count && (!l->ran || launcher_now_us() < due_us)) {
         const enum launcher_end end = run_round(l);

@@ -22,9 +22,9 @@ struct kernel_range gpu_array_reach(const struct launcher *l, uint32_t argument,
 void gpu_array_restore(struct launcher *l, const struct gpu_array *a, struct kernel_range r)
 {
     if (a->given)
-        GPU_CALL(&l->gpu, copy, a->at + r.begin, a->given + r.begin, r.end - r.begin, l->gpu.streams[0]);
+        gpu_stream_copy(l->gpu.streams, a->at + r.begin, a->given + r.begin, r.end - r.begin);
     else
-        GPU_CALL(&l->gpu, set, a->at + r.begin, 0, r.end - r.begin, l->gpu.streams[0]);
+        gpu_stream_fill(l->gpu.streams, a->at + r.begin, 0, r.end - r.begin);
 }
 
 // The last word may reach beyond the array, which at worst marks its chunk.
@@ -38,10 +38,10 @@ static void mark_chunks(struct launcher *l, const struct gpu_array *a, struct ke
                                      .values = {(uintptr_t)a->at + r.begin,
                                                 a->given ? (uintptr_t)a->given + r.begin : 0, words,
                                                 (uint64_t)__builtin_ctzll(chunk / 8), (uintptr_t)a->marks}};
-    GPU_CALL(g, set, a->marks, 0, GPU_ARRAY_MARKS, g->streams[0]);
-    gpu_module_launch(g, &l->code->gpu, 0, scan, scan.first_block);
-    GPU_CALL(g, download, marks, a->marks, GPU_ARRAY_MARKS, g->streams[0]);
-    (void)gpu_session_wait(g);
+    gpu_stream_fill(g->streams, a->marks, 0, GPU_ARRAY_MARKS);
+    launcher_image_launch(g, &l->code->gpu, 0, scan, scan.first_block);
+    gpu_stream_download(g->streams, marks, a->marks, GPU_ARRAY_MARKS);
+    (void)gpu_stream_wait(g->streams);
 }
 
 void gpu_array_take_changes(struct launcher *l, const struct gpu_array *a, struct kernel_range r, uint8_t *copy)
@@ -59,9 +59,9 @@ void gpu_array_take_changes(struct launcher *l, const struct gpu_array *a, struc
         if (!marks[k]) continue;
         while (base + k * chunk < r.end && marks[k]) k++;
         const uint64_t end = base + k * chunk < r.end ? base + k * chunk : r.end;
-        GPU_CALL(&l->gpu, download, copy + begin, a->at + begin, end - begin, l->gpu.streams[0]);
+        gpu_stream_download(l->gpu.streams, copy + begin, a->at + begin, end - begin);
         gpu_array_restore(l, a, (struct kernel_range){begin, end});
-        if (!gpu_session_wait(&l->gpu)) return;
+        if (!gpu_stream_wait(l->gpu.streams)) return;
         kernel_changes_find(&l->changes, launch, &l->bundle.signature, a->argument, copy,
                             a->given ? l->buffers[a->argument] : NULL, begin, end);
     }

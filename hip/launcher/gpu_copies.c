@@ -21,18 +21,18 @@ static bool is_evictable(const struct launcher_memory *m)
 // The last copies go first, since steps go through their shards in the same order again and again.
 static struct gpu_slab *open_slab(struct launcher *l, uint64_t size, bool evicts)
 {
-    struct gpu_block block = gpu_session_allocate(&l->gpu, size);
+    struct gpu_block block = gpu_pool_allocate(&l->gpu.pool, size);
     for (struct launcher_memory *m;
-         !block.at && evicts && !l->gpu.error && (m = launcher_step_memory_find(is_evictable));) {
+         !block.at && evicts && !l->gpu.device.error && (m = launcher_step_memory_find(is_evictable));) {
         const bool frees = m->slab->users == 1;
         gpu_copy_drop(l, m);
-        if (frees) block = gpu_session_allocate(&l->gpu, size);
+        if (frees) block = gpu_pool_allocate(&l->gpu.pool, size);
     }
     struct gpu_slab *slab = block.at ? malloc(sizeof *slab) : NULL;
     if (slab)
         *slab = (struct gpu_slab){block, this_round, 1};
     else
-        gpu_session_free(&l->gpu, block);
+        gpu_pool_free(&l->gpu.pool, block);
     return slab;
 }
 
@@ -45,7 +45,7 @@ void gpu_slab_release(struct launcher *l, struct gpu_slab *slab)
 {
     check(!slab || slab->users);
     if (!slab || --slab->users) return;
-    gpu_session_free(&l->gpu, slab->block);
+    gpu_pool_free(&l->gpu.pool, slab->block);
     free(slab);
 }
 
@@ -68,9 +68,9 @@ void gpu_copy_adopt(struct launcher *l, struct launcher_memory *m, struct gpu_sl
 static void move_to(struct launcher *l, struct launcher_memory *m, struct gpu_slab *slab, uint8_t *at)
 {
     if (m->on_gpu) {
-        GPU_CALL(&l->gpu, copy, at, m->on_gpu, m->size, l->gpu.streams[0]);
+        gpu_stream_copy(l->gpu.streams, at, m->on_gpu, m->size);
     } else {
-        gpu_session_upload(&l->gpu, at, m->data, m->size);
+        gpu_stream_upload(l->gpu.streams, at, m->data, m->size);
         l->uploaded += m->size;
     }
     gpu_copy_adopt(l, m, slab, at);

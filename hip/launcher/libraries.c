@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/gpu/driver.h"
+#include "hip/gpu/driver_library.h"
 
 static const char *base_name(const char *path)
 {

@@ -93,7 +93,7 @@ static void forget(struct launcher *c, uint64_t serial)
     struct launcher_memory *m = kept.of[at];
     memmove(kept.of + at, kept.of + at + 1, (--kept.count - at) * sizeof(struct launcher_memory *));
     gpu_copy_drop(c, m);
-    gpu_module_close(&c->gpu, &m->gpu);
+    launcher_image_close(&m->gpu);
     if (m->cpu.memory) kernel_cpu_close(&m->cpu);
     munmap(m->room, m->room_size);
     free(m);

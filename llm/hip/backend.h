@@ -46,6 +46,6 @@ enum core_err cpu_device_open(const struct hip_options *options, struct hip_devi
 // Device number `index` of the vendor's driver. CORE_ERR_NOT_FOUND: no driver or no such device; UNSUPPORTED: no
 // support for this driver or device; REFUSED: this user has no access; IO: it failed. `why` (may be NULL) gets an
 // explanation.
-enum core_err gpu_device_open(bool amd, uint32_t index, struct hip_device **out, char *why, size_t why_size);
+enum core_err gpu_backend_open(bool amd, uint32_t index, struct hip_device **out, char *why, size_t why_size);
 
 #endif

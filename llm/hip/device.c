@@ -22,7 +22,7 @@ enum core_err hip_device_open_told(const char *name, const struct hip_options *o
     check(options->threads <= HIP_MAX_THREADS);
     if (!strcmp(name, "cpu")) return cpu_device_open(options, out);
     if (!hip_gpu_name_parse(name, &amd, &index)) return CORE_ERR_NOT_FOUND;
-    return gpu_device_open(amd, index, out, why, why_size);
+    return gpu_backend_open(amd, index, out, why, why_size);
 }
 
 enum core_err hip_device_open(const char *name, const struct hip_options *options, struct hip_device **out)

@@ -5,7 +5,7 @@
 
 #include "client/refusal.h"
 #include "core/check.h"
-#include "hip/gpu/driver.h"
+#include "hip/gpu/driver_library.h"
 #include "node/compute/devices.h"
 #include "node/compute/gpu_readings.h"
 #include "node/compute/gpu_sampler.h"

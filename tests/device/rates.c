@@ -95,7 +95,7 @@ static bool cublas_open(struct place *p, struct cublas *b)
     memcpy(&b->create, found, sizeof(void *)), memcpy(&b->stream_set, found + 1, sizeof(void *));
     memcpy(&b->mode_set, found + 2, sizeof(void *)), memcpy(&b->sgemm, found + 3, sizeof(void *));
     const int fp32 = 0;  // CUBLAS_DEFAULT_MATH: no TF32
-    return !b->create(&b->handle) && !b->stream_set(b->handle, ((struct gpu_stream *)p->stream)->handle) &&
+    return !b->create(&b->handle) && !b->stream_set(b->handle, ((struct llm_stream *)p->stream)->queue.handle) &&
            !b->mode_set(b->handle, fp32);
 }
 

@@ -1,4 +1,4 @@
-// cuBLASLt and hipBLASLt as llm/hip/gpu/blas.c calls them: bfloat16 operands, sums in fp32, nothing else. What it is
+// cuBLASLt and hipBLASLt as hip/gpu/gpu_blas.c calls them: bfloat16 operands, sums in fp32, nothing else. What it is
 // not asked for it refuses, so that a wrong constant shows.
 #include <stdint.h>
 #include <stdlib.h>

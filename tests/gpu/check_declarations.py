@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks what hip/gpu declares of the vendors' libraries against their headers: tests/gpu/check_declarations.py FOLDER
 
-FOLDER has the headers as build/setup.sh unpacks them. Functions are the rows X(...) of hip/gpu/driver.h and blas.c. Constants are the lines
+FOLDER has the headers as build/setup.sh unpacks them. Functions are the rows X(...) of hip/gpu/driver.h and gpu_blas.c. Constants are the lines
 `NAME = NUMBER, // ...` whose comment has a vendor's name for them. A difference is an error of the compiler. Exit status 1 if there is one.
 """
 import pathlib
@@ -24,7 +24,7 @@ def listed(file: str, name: str) -> list[str]:
 def functions() -> dict[str, str]:
     """Each symbol's arguments."""
     rows = r"X\(\w+,([\w\s,]+),\s*(\([^()]*\))\)"
-    driver, blas = (re.findall(rows, GPU[file].read_text().replace("\\\n", "")) for file in ("driver.h", "blas.c"))
+    driver, blas = (re.findall(rows, GPU[file].read_text().replace("\\\n", "")) for file in ("driver.h", "gpu_blas.c"))
     return {name: arguments for names, arguments in driver for name in re.findall(r"\w+", names)} | {"cublasLt" + n.strip(): a for n, a in blas}
 
 
@@ -32,7 +32,7 @@ def constants() -> dict[str, str]:
     text = "".join(path.read_text() for path in GPU.values())
     named = {word: number for number, comment in re.findall(r"\b[A-Z_0-9]+ = (\d+)\b[^/\n]*//(.*)", text) for word in re.findall(r"\w+", comment)}
     blas = ("CUBLAS_COMPUTE_32F", "CUBLASLT_MATMUL_DESC_TRANSA", "CUBLASLT_MATMUL_DESC_TRANSB", "CUBLAS_OP_N", "CUBLAS_OP_T")
-    return named | dict(zip(blas, listed("blas.c", "numbers"), strict=True))
+    return named | dict(zip(blas, listed("gpu_blas.c", "numbers"), strict=True))
 
 
 def assertions(header: str) -> list[str]:
@@ -46,7 +46,7 @@ def assertions(header: str) -> list[str]:
         lines += [f"sizeof({kind}) == 32", f"offsetof({kind}, type) == 0", f"offsetof({kind}, location.type) == 8", f"offsetof({kind}, location.id) == 12",
                   f"sizeof({access}) == 12", f"offsetof({access}, location.id) == 4", f"offsetof({access}, flags) == 8"]
     if header == "cublasLt":
-        size = re.findall(r"RESULT_SIZE = (\d+)", GPU["blas.c"].read_text())[0]
+        size = re.findall(r"RESULT_SIZE = (\d+)", GPU["gpu_blas.c"].read_text())[0]
         lines += [f"sizeof(cublasLtMatmulHeuristicResult_t) == {size}", "offsetof(cublasLtMatmulHeuristicResult_t, algo) == 0",
                   "CUBLASLT_MATMUL_PREF_MIN_ALIGNMENT_D_BYTES == CUBLASLT_MATMUL_PREF_MIN_ALIGNMENT_A_BYTES + 3"]
     return lines

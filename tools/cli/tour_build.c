@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hip/gpu/gpu_context.h"
+#include "hip/gpu/gpu_images.h"
 
 static const char in_clone[] = "/zig-out/bin/mycel";
 // Set for the program that this one becomes, so that a build which changed nothing isn't repeated for ever.

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "hip/arrays/gpus/devices.h"
+#include "hip/gpu/driver_lifetime.h"
 #include "hip/launcher/gpu_list.h"
 
 // ---- reading it ----

@@ -108,8 +108,8 @@ static void close_modules(struct array_devices *d, struct array_modules **at)
     struct array_modules *m = *at;
     *at = m->next;
     for (uint32_t gpu = 0; gpu < d->places.count; gpu++) {
-        if (m->of[gpu].image.image.data) (void)array_places_select(&d->places, gpu);
-        gpu_module_close(&d->places.gpus[gpu].session, &m->of[gpu].image);
+        if (gpu_module_is_open(&m->of[gpu].image.module)) (void)array_places_select(&d->places, gpu);
+        launcher_image_close(&m->of[gpu].image);
     }
     m->code->modules = NULL;
     array_code_release(m->code);
@@ -371,11 +371,11 @@ static bool transfer_on_gpu(struct array_devices *d, const struct array_operatio
     if (op->kind == ARRAY_COPY && array_places_bring(p, gpu, o[1].array, range_of(op, 1, part))) return false;
     uint8_t *at = o->array->record->copies[gpu].bytes + o->number + part.begin;
     if (op->kind == ARRAY_FILL)
-        GPU_CALL(session, set, at, op->byte, part.end - part.begin, session->streams[0]);
+        gpu_stream_fill(session->streams, at, op->byte, part.end - part.begin);
     else
-        GPU_CALL(session, copy, at, o[1].array->record->copies[gpu].bytes + o[1].number + part.begin,
-                 part.end - part.begin, session->streams[0]);
-    return !session->error;
+        gpu_stream_copy(session->streams, at, o[1].array->record->copies[gpu].bytes + o[1].number + part.begin,
+                        part.end - part.begin);
+    return !session->device.error;
 }
 
 static bool changes_nothing(const struct array_operation *op)
@@ -503,6 +503,7 @@ void array_devices_settle(struct array_devices *d, struct array_gpu_failure *fai
     struct array_gpu *g = d->busy;
     d->busy = NULL;
     if (g) array_gpu_settle(g, failure);
-    if (g && g->session.error && !array_places_select(&d->places, (uint32_t)(g - d->places.gpus))) devices_replan(d);
+    if (g && g->session.device.error && !array_places_select(&d->places, (uint32_t)(g - d->places.gpus)))
+        devices_replan(d);
     pthread_mutex_unlock(&d->lock);
 }

@@ -120,7 +120,7 @@ static enum preparation check_share(struct array_devices *d, struct array_gpu_sh
     if (!(s->module = module_of(d, s->op->code, gpu))) return GPU_FULL;
     if (!s->module->image.function && !load_module(d, s, why)) {
         snprintf(d->places.why, sizeof d->places.why, "%s %s", s->gpu->name, why);
-        s->gpu->session.error = 0;  // it keeps what it has
+        (void)gpu_device_take_error(&s->gpu->session.device);  // it keeps what it has
         return GPU_UNUSABLE;
     }
     array_gpu_measure(s);
@@ -308,7 +308,7 @@ static void run_gpus_locked(void *devices)
     const int err = note_writes(d, false);
     for (struct array_gpu_share *s = d->shares; s < d->shares + d->share_count; s++) {
         if (s->gpu && err && !s->failure.err) s->failure = (struct array_gpu_failure){.err = err};
-        if (s->gpu && s->gpu->session.error && !array_places_select(&d->places, devices_place_of(d, s)))
+        if (s->gpu && s->gpu->session.device.error && !array_places_select(&d->places, devices_place_of(d, s)))
             devices_replan(d);
     }
     pthread_mutex_unlock(&d->lock);
@@ -454,7 +454,7 @@ bool devices_queue_launch(struct array_devices *d, const struct array_operation 
     if (check_share(d, s) != PREPARED || allocate_share(d, s) != PREPARED || !array_gpu_can_queue(s)) return false;
     if (bring_accesses(d, UINT32_MAX) || note_writes(d, false)) return false;
     warn_of_order(d, op);
-    (void)gpu_session_select(&s->gpu->session);  // bytes may have come from another GPU
+    (void)gpu_device_select(&s->gpu->session.device);  // bytes may have come from another GPU
     array_gpu_queue(s);
     d->launches++;
     review_plan(d, s->took_ns);

@@ -11,24 +11,23 @@ bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE])
         snprintf(why, LAUNCHER_WHY_SIZE, "can't be opened: out of memory");
         return false;
     }
-    if (!g->session.vendor) {
+    if (!gpu_device_is_open(&g->session.device)) {
         snprintf(device, sizeof device, "%s%s", g->name, g->is_lent ? "" : LAUNCHER_SHORT);
         if (!gpu_session_open(&g->session, device, g->pci, why)) return false;
-        gpu_session_find_granule(&g->session);
-        g->session.stage.least = ARRAY_GPU_STAGED;
-        g->memory = gpu_session_memory_left(&g->session);
+        gpu_pool_find_granule(&g->session.pool);
+        g->session.streams->stage.least = ARRAY_GPU_STAGED;
+        g->memory = gpu_pool_memory_left(&g->session.pool);
     }
-    return gpu_session_select(&g->session) || gpu_session_fail(&g->session, "has failed", why);
+    return gpu_device_select(&g->session.device) || gpu_session_fail(&g->session, "has failed", why);
 }
 
 void array_gpu_close(struct array_gpu *g)
 {
-    if (g->session.vendor && gpu_session_select(&g->session)) {
-        gpu_session_free(&g->session, g->scratch);
+    if (gpu_device_is_open(&g->session.device) && gpu_device_select(&g->session.device)) {
+        gpu_pool_free(&g->session.pool, g->scratch);
         array_gpu_free_sums(g);
-        if (g->read_stage) GPU_CALL(&g->session, host_free, g->read_stage);
-        for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++)
-            if (g->events[k]) GPU_CALL(&g->session, event_close, g->events[k]);
+        gpu_pinned_free(&g->session.device, g->read_stage);
+        for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++) gpu_event_close(&g->session.device, g->events[k]);
     }
     gpu_session_close(&g->session);
     free(g->staged);
@@ -55,8 +54,7 @@ uint8_t *array_gpu_gap(const struct array_gpu_copy *copy, bool is_behind)
 void array_gpu_fill_gaps(struct array_gpu *g, const struct array_gpu_copy *copy)
 {
     for (int side = 0; side < 2; side++)
-        GPU_CALL(&g->session, set, array_gpu_gap(copy, side), copy->pattern, array_gpu_gap_size(copy->array),
-                 g->session.streams[0]);
+        gpu_stream_fill(g->session.streams, array_gpu_gap(copy, side), copy->pattern, array_gpu_gap_size(copy->array));
 }
 
 // The copy is aligned as the array is.
@@ -72,7 +70,7 @@ uint64_t array_gpu_whole_size(const struct mycel_array *a)
 
 struct kernel_range array_gpu_granules(const struct array_gpu *g, const struct mycel_array *a, struct kernel_range r)
 {
-    const uint64_t offset = offset_of_bytes(a), granule = g->session.granule;
+    const uint64_t offset = offset_of_bytes(a), granule = g->session.pool.granule;
     return (struct kernel_range){(offset + r.begin) / granule, (offset + r.end + granule - 1) / granule};
 }
 
@@ -89,7 +87,7 @@ struct kernel_range array_gpu_rear_granules(const struct array_gpu *g, const str
 struct kernel_range array_gpu_bytes(const struct array_gpu *g, const struct mycel_array *a,
                                     struct kernel_range granules)
 {
-    const uint64_t offset = offset_of_bytes(a), granule = g->session.granule;
+    const uint64_t offset = offset_of_bytes(a), granule = g->session.pool.granule;
     return (struct kernel_range){MIN(MAX(granules.begin * granule, offset) - offset, a->memory.size),
                                  MIN(MAX(granules.end * granule, offset) - offset, a->memory.size)};
 }
@@ -118,9 +116,10 @@ bool array_gpu_map(struct array_gpu *g, struct array_gpu_copy *copy, struct kern
 {
     for (uint64_t k = granules.begin; k < granules.end; k++) {
         if (copy->turns[k]) continue;
-        if (!g->session.can_map || !gpu_session_map(&g->session, copy->block.at + k * g->session.granule)) return false;
+        if (!g->session.pool.can_map || !gpu_pool_map(&g->session.pool, copy->block.at + k * g->session.pool.granule))
+            return false;
         copy->turns[k] = g->turn;
-        g->held += g->session.granule;
+        g->held += g->session.pool.granule;
     }
     return true;
 }
@@ -129,19 +128,19 @@ void array_gpu_unmap(struct array_gpu *g, struct array_gpu_copy *copy, struct ke
 {
     for (uint64_t k = granules.begin; k < granules.end; k++) {
         if (!copy->turns[k]) continue;
-        gpu_session_unmap(&g->session, copy->block.at + k * g->session.granule);
+        gpu_pool_unmap(&g->session.pool, copy->block.at + k * g->session.pool.granule);
         copy->turns[k] = 0;
-        g->held -= g->session.granule;
+        g->held -= g->session.pool.granule;
     }
 }
 
 void array_gpu_free(struct array_gpu *g, struct array_gpu_copy *copy)
 {
     if (copy->block.at && copy->turns) {
-        array_gpu_unmap(g, copy, (struct kernel_range){0, copy->block.size / g->session.granule});
-        gpu_session_unreserve(&g->session, copy->block);
+        array_gpu_unmap(g, copy, (struct kernel_range){0, copy->block.size / g->session.pool.granule});
+        gpu_pool_unreserve(&g->session.pool, copy->block);
     } else if (copy->block.at) {
-        gpu_session_free(&g->session, copy->block);
+        gpu_pool_free(&g->session.pool, copy->block);
         g->held -= copy->block.size;
     }
     free(copy->turns);
@@ -151,13 +150,14 @@ void array_gpu_free(struct array_gpu *g, struct array_gpu_copy *copy)
 static bool allocate_sparse(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)
 {
     const struct kernel_range rear = array_gpu_rear_granules(g, a);
-    if ((copy->turns = calloc(rear.end, sizeof *copy->turns))) copy->block = gpu_session_reserve(&g->session, rear.end);
+    if ((copy->turns = calloc(rear.end, sizeof *copy->turns)))
+        copy->block = gpu_pool_reserve(&g->session.pool, rear.end);
     return copy->block.at && array_gpu_map(g, copy, array_gpu_front_granules(g, a)) && array_gpu_map(g, copy, rear);
 }
 
 static bool allocate_whole(struct array_gpu *g, const struct mycel_array *a, struct array_gpu_copy *copy)
 {
-    copy->block = gpu_session_allocate(&g->session, array_gpu_whole_size(a));
+    copy->block = gpu_pool_allocate(&g->session.pool, array_gpu_whole_size(a));
     if (copy->block.at) g->held += copy->block.size;
     return copy->block.at;
 }
@@ -185,19 +185,19 @@ bool array_gpu_has_room(const struct array_gpu *g, struct array_gpu_room room)
 
 void array_gpu_free_sums(struct array_gpu *g)
 {
-    gpu_session_free(&g->session, g->sums);
+    gpu_pool_free(&g->session.pool, g->sums);
     g->held -= g->sums.size;
     g->sums = (struct gpu_block){0};
 }
 
 static bool reserve_scratch(struct array_gpu *g, uint64_t size)
 {
-    gpu_session_free(&g->session, g->scratch);
+    gpu_pool_free(&g->session.pool, g->scratch);
     free(g->staged);
     g->staged = malloc(2 * size);
     g->uploaded = g->staged ? g->staged + size : NULL;
     g->uploaded_size = 0;
-    g->scratch = g->staged ? gpu_session_allocate(&g->session, size) : (struct gpu_block){0};
+    g->scratch = g->staged ? gpu_pool_allocate(&g->session.pool, size) : (struct gpu_block){0};
     if (!g->scratch.at) g->scratch.size = 0;
     return g->scratch.at;
 }
@@ -207,7 +207,7 @@ bool array_gpu_reserve(struct array_gpu *g, struct array_gpu_room room)
     if (room.scratch > g->scratch.size && !reserve_scratch(g, room.scratch)) return false;
     if (room.sums <= g->sums.size) return true;
     array_gpu_free_sums(g);
-    const struct gpu_block sums = gpu_session_allocate(&g->session, room.sums);
+    const struct gpu_block sums = gpu_pool_allocate(&g->session.pool, room.sums);
     if (sums.at) {
         g->sums = sums;
         g->held += sums.size;

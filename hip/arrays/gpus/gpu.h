@@ -74,7 +74,7 @@ struct array_gpu {
     struct array_gpu_note notes[ARRAY_GPU_NOTES];
     struct array_gpu_read reads[ARRAY_GPU_READS];
     void *read_stage;
-    void *events[1 + ARRAY_GPU_NOTES];
+    struct gpu_event *events[1 + ARRAY_GPU_NOTES];
     double clock_ms, measured_ms;  // the time of the first event; that of all timed launches
 };
 

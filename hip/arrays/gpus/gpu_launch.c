@@ -36,15 +36,15 @@ void array_gpu_note_operation(struct array_gpu *g, const struct array_operation 
 
 static void record_event(struct array_gpu *g, uint32_t number)
 {
-    if (!g->events[number]) GPU_CALL(&g->session, event_open, &g->events[number], 0);
-    GPU_CALL(&g->session, event_record, g->events[number], g->session.streams[0]);
+    if (!g->events[number]) g->events[number] = gpu_event_open(&g->session.device, GPU_EVENT_TIMED);
+    gpu_event_record(g->session.streams, g->events[number]);
 }
 
 static void add_note(struct array_gpu *g, struct array_gpu_note note)
 {
     if (!g->events[0]) {
         record_event(g, 0);
-        (void)gpu_session_wait(&g->session);
+        (void)gpu_stream_wait(g->session.streams);
         g->clock_ms = 1e-6 * (double)array_clock_ns();
     }
     check(g->flight.note_count < ARRAY_GPU_NOTES);
@@ -64,9 +64,7 @@ static void read_notes(struct array_gpu *g)
     const uint32_t count = g->flight.note_count;
     for (uint32_t k = 0; k < count; k++) {
         const struct array_gpu_note *n = &g->notes[k];
-        float ms = 0;
-        GPU_CALL(&g->session, event_ms, &ms, g->events[k], g->events[k + 1]);
-        ms = MAX(ms, 0);  // ROCm's events may be out of order
+        const float ms = gpu_event_elapsed_ms(&g->session.device, g->events[k], g->events[k + 1]);
         g->clock_ms += ms;
         if (n->ms) *n->ms = g->clock_ms;
         if (!n->module) continue;
@@ -75,7 +73,7 @@ static void read_notes(struct array_gpu *g)
         n->module->is_timed = false;
         g->measured_ms += ms;
     }
-    void *last = g->events[count];
+    struct gpu_event *last = g->events[count];
     g->events[count] = g->events[0];
     g->events[0] = last;
     g->flight.note_count = 0;
@@ -87,12 +85,10 @@ bool array_gpu_queue_read(struct array_gpu *g, const struct array_operation *op,
 {
     struct array_gpu_flight *f = &g->flight;
     if (f->read_count == ARRAY_GPU_READS || op->size > ARRAY_GPU_STAGED - f->read_bytes) return false;
-    if (!g->read_stage && DRIVER_CALL(&g->session.driver, host_alloc, &g->read_stage, ARRAY_GPU_STAGED, 0)) {
-        g->read_stage = NULL;
-        return false;
-    }
-    GPU_CALL(&g->session, download, (uint8_t *)g->read_stage + f->read_bytes, copy->bytes + op->operands->number,
-             op->size, g->session.streams[0]);
+    if (!g->read_stage) g->read_stage = gpu_pinned_allocate(&g->session.device, ARRAY_GPU_STAGED);
+    if (!g->read_stage) return false;
+    gpu_stream_download(g->session.streams, (uint8_t *)g->read_stage + f->read_bytes,
+                        copy->bytes + op->operands->number, op->size);
     g->reads[f->read_count++] = (struct array_gpu_read){op, f->read_bytes};
     f->read_bytes += op->size;
     array_gpu_note_operation(g, op);
@@ -153,9 +149,9 @@ static void check_suspects(struct array_gpu *g, struct array_gpu_failure *failur
     for (; g->flight.suspects && count < ARRAY_GPU_CHECKED; g->flight.suspects = g->flight.suspects->next_suspect)
         copies[count++] = g->flight.suspects;
     for (uint32_t k = 0; k < 2 * count; k++)
-        GPU_CALL(&g->session, download, g->gaps + (size_t)k * ARRAY_FORGIVEN, array_gpu_gap(copies[k / 2], k % 2),
-                 array_gpu_gap_size(copies[k / 2]->array), g->session.streams[0]);
-    if (!gpu_session_wait(&g->session)) return;
+        gpu_stream_download(g->session.streams, g->gaps + (size_t)k * ARRAY_FORGIVEN,
+                            array_gpu_gap(copies[k / 2], k % 2), array_gpu_gap_size(copies[k / 2]->array));
+    if (!gpu_stream_wait(g->session.streams)) return;
     for (uint32_t k = 0; k < 2 * count; k++) {
         const struct array_gpu_copy *copy = copies[k / 2];
         if (is_intact(g->gaps + (size_t)k * ARRAY_FORGIVEN, array_gpu_gap_size(copy->array), copy->pattern)) continue;
@@ -168,8 +164,8 @@ static void check_suspects(struct array_gpu *g, struct array_gpu_failure *failur
 static void fail_by_driver(struct array_gpu *g, struct array_gpu_failure *failure)
 {
     const struct array_gpu_flight *f = &g->flight;
-    char text[32], cause[KERNEL_WHY_SIZE];
-    const char *error = driver_error(&g->session.driver, g->session.error, text);
+    char text[GPU_ERROR_NAME_SIZE], cause[KERNEL_WHY_SIZE];
+    const char *error = gpu_error_name(&g->session.device, g->session.device.error, text);
     snprintf(cause, sizeof cause, f->null_name ? "%s, perhaps through the null pointer '%s'" : "%s", error,
              f->null_name);
     failure->err = MYCEL_OK;
@@ -185,18 +181,18 @@ void array_gpu_settle(struct array_gpu *g, struct array_gpu_failure *failure)
     failure->err = MYCEL_OK;
     if (!array_gpu_has_flight(g)) return;
     // A GPU that has failed may have no copies any more.
-    if (gpu_session_select(session) && g->flight.asserting.count)
-        GPU_CALL(session, download, &assertion, g->scratch.at, sizeof assertion, session->streams[0]);
-    for (bool is_due = true; is_due && !session->error; is_due = g->flight.suspects) check_suspects(g, failure);
+    if (gpu_device_select(&session->device) && g->flight.asserting.count)
+        gpu_stream_download(session->streams, &assertion, g->scratch.at, sizeof assertion);
+    for (bool is_due = true; is_due && !session->device.error; is_due = g->flight.suspects) check_suspects(g, failure);
     read_notes(g);
     if (assertion) {
         snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", assertion);
         const bool is_alone = !failure->err;
         fail(failure, g, g->flight.asserting, cause);
         failure->is_assertion = is_alone;
-        GPU_CALL(session, set, g->scratch.at, 0, sizeof assertion, session->streams[0]);
+        gpu_stream_fill(session->streams, g->scratch.at, 0, sizeof assertion);
     }
-    if (session->error) fail_by_driver(g, failure);
+    if (session->device.error) fail_by_driver(g, failure);
     deliver_reads(g, failure);
     g->flight = (struct array_gpu_flight){0};
 }
@@ -244,7 +240,7 @@ static struct kernel_call begin_launch(const struct array_gpu_share *s)
     for (uint32_t i = 0; i < s->op->count; i++)
         if (s->nulls >> i & 1 && !s->op->operands[i].array) f->null_name = signature->parameters[i].name;
     const struct kernel_call call = array_gpu_upload_operands(s);
-    gpu_module_fill(&g->session, &s->module->image, signature, call);
+    launcher_image_fill(&g->session, &s->module->image, signature, call);
     return call;
 }
 
@@ -255,7 +251,7 @@ static void queue_slice(const struct array_gpu_share *s, struct kernel_call *cal
     const bool times = !s->module->is_timed;
     s->module->is_timed = true;
     if (times) add_note(s->gpu, (struct array_gpu_note){0});
-    gpu_module_launch(&s->gpu->session, &s->module->image, 0, *call, blocks);
+    launcher_image_launch(&s->gpu->session, &s->module->image, 0, *call, blocks);
     if (times) add_note(s->gpu, (struct array_gpu_note){.module = s->module, .blocks = blocks});
     call->first_block += blocks;
 }
@@ -288,16 +284,16 @@ void array_gpu_run(struct array_gpu_share *s)
     const uint32_t end = s->first + s->count;
     const double measured_ms = g->measured_ms;
     check(!array_gpu_has_flight(g));
-    (void)gpu_session_select(session);
+    (void)gpu_device_select(&session->device);
     struct kernel_call call = begin_launch(s);
-    while (call.first_block < end && !session->error && !array_cores_are_interrupted(s->cores)) {
+    while (call.first_block < end && !session->device.error && !array_cores_are_interrupted(s->cores)) {
         if (g->is_lent) alarm(LENT_LAUNCH_S);
         const uint32_t first = call.first_block;
         queue_slice(s, &call);
-        if (call.first_block < end && gpu_session_wait(session)) read_notes(g);
+        if (call.first_block < end && gpu_stream_wait(session->streams)) read_notes(g);
         array_cores_count_gpu_blocks(s->cores, call.first_block - first);
     }
-    if (s->op->has_totals) GPU_CALL(session, download, g->staged, g->scratch.at, s->room.scratch, session->streams[0]);
+    if (s->op->has_totals) gpu_stream_download(session->streams, g->staged, g->scratch.at, s->room.scratch);
     array_gpu_settle(g, &s->failure);
     if (g->is_lent) alarm(0);
     s->took_ns = (uint64_t)(1e6 * (g->measured_ms - measured_ms));

@@ -15,7 +15,7 @@
 
 // A kernel on the GPU. Starts zeroed.
 struct array_gpu_module {
-    struct gpu_module image;
+    struct launcher_image image;
     uint32_t shared_bytes;
     double block_us;  // as last measured
     bool is_timed;    // a launch in flight is

@@ -21,15 +21,16 @@ enum {
 bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, const struct mycel_code *code,
                            char why[LAUNCHER_WHY_SIZE])
 {
-    int bytes = 0;
-    if (!gpu_module_open(&g->session, &m->image, &code->bundle, why)) return false;
-    if (!g->is_lent) gpu_module_step_by_waves(&g->session, &m->image);
-    if (code->traits & KERNEL_TRAIT_SUMS_SHARED &&
-        GPU_CALL(&g->session, function_attribute, &bytes, DRIVER_SHARED_BYTES, m->image.function)) {
+    uint32_t bytes = 0;
+    if (!launcher_image_open(&g->session, &m->image, &code->bundle, why)) return false;
+    if (!g->is_lent) launcher_image_step_by_waves(&g->session, &m->image);
+    if (code->traits & KERNEL_TRAIT_SUMS_SHARED)
+        bytes = gpu_function_shared_bytes(&g->session.device, m->image.function);
+    if (g->session.device.error) {
         m->image.function = NULL;
         return gpu_session_fail(&g->session, "can't describe the kernel", why);
     }
-    m->shared_bytes = roundup((uint32_t)bytes, ELEMENT_MOST);
+    m->shared_bytes = roundup(bytes, ELEMENT_MOST);
     return true;
 }
 
@@ -183,7 +184,7 @@ struct kernel_call array_gpu_upload_operands(const struct array_gpu_share *s)
             kernel_buffer_reset(s->launch, i, 0, g->staged + s->begins[i]);
     }
     if (size > kept && (size > g->uploaded_size || memcmp(g->staged + kept, g->uploaded + kept, size - kept) != 0)) {
-        gpu_session_upload(&g->session, g->scratch.at + kept, g->staged + kept, size - kept);
+        gpu_stream_upload(g->session.streams, g->scratch.at + kept, g->staged + kept, size - kept);
         memcpy(g->uploaded, g->staged, g->uploaded_size = s->op->has_totals ? 0 : size);
     }
     struct kernel_call call = array_launch_call(s->op, s->launch, s->first, addresses, g->scratch.at);

@@ -37,11 +37,12 @@ static const struct sum_entry *find_entry(struct entry_window *w, uint64_t offse
     if (offset < w->sums.bytes.begin || offset + size > w->sums.bytes.end) return NULL;
     if (offset < w->bytes.begin || offset + size > w->bytes.end) {
         w->bytes = (struct kernel_range){offset, MIN(offset + WINDOW_ELEMENT_BYTES, w->sums.bytes.end)};
-        GPU_CALL(session, download, w->entries, w->sums.entries + (offset - w->sums.bytes.begin) * w->sums.scale,
-                 (w->bytes.end - offset) * w->sums.scale, session->streams[0]);
-        (void)gpu_session_wait(session);
+        gpu_stream_download(session->streams, w->entries,
+                            w->sums.entries + (offset - w->sums.bytes.begin) * w->sums.scale,
+                            (w->bytes.end - offset) * w->sums.scale);
+        (void)gpu_stream_wait(session->streams);
     }
-    return session->error ? NULL : (const void *)(w->entries + (offset - w->bytes.begin) * w->sums.scale);
+    return session->device.error ? NULL : (const void *)(w->entries + (offset - w->bytes.begin) * w->sums.scale);
 }
 
 static uint32_t find_terms(void *window, const uint8_t *element, uint32_t size, double terms[TALLY_TERMS_MAX])

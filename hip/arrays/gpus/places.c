@@ -5,6 +5,7 @@
 
 #include "client/profiler.h"
 #include "core/check.h"
+#include "hip/gpu/driver_lifetime.h"
 
 static struct kernel_range whole(const struct mycel_array *a)
 {
@@ -94,10 +95,10 @@ static bool move(struct array_places *p, uint32_t gpu, bool to_gpu, const struct
     p->moved += r.end - r.begin;
     mycel_profiler_add_traffic(PROFILER_BUS, r.end - r.begin, 0);
     if (to_gpu)
-        gpu_session_upload(session, copy, home, r.end - r.begin);
+        gpu_stream_upload(session->streams, copy, home, r.end - r.begin);
     else
-        GPU_CALL(session, download, home, copy, r.end - r.begin, session->streams[0]);
-    return (to_gpu ? !session->error : gpu_session_wait(session)) || array_places_select(p, gpu);
+        gpu_stream_download(session->streams, home, copy, r.end - r.begin);
+    return (to_gpu ? !session->device.error : gpu_stream_wait(session->streams)) || array_places_select(p, gpu);
 }
 
 int array_places_bring(struct array_places *p, uint32_t place, struct mycel_array *a, struct kernel_range r)
@@ -169,7 +170,7 @@ void array_places_leave_gpus(struct array_places *p, uint64_t budget)
         if (!array_places_bring(p, PLACE_HOME, r->array, all)) budget -= all.end;
     }
     for (uint32_t gpu = 0; gpu < p->count; gpu++) {
-        p->gpus[gpu].session.error = DRIVER_ENDED;  // its memory goes with the process
+        gpu_device_fail(&p->gpus[gpu].session.device, GPU_ERROR_ENDED);  // its memory goes with the process
         lose_gpu(p, gpu);
     }
 }

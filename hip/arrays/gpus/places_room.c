@@ -31,7 +31,7 @@ uint64_t array_places_load(const struct array_places *p, const struct array_oper
 // The bytes of the smallest copy that has the demand's ranges of the array.
 static uint64_t least_size(const struct array_gpu *g, const struct array_demand *d, const struct mycel_array *a)
 {
-    if (!g->session.can_map) return array_gpu_whole_size(a);
+    if (!g->session.pool.can_map) return array_gpu_whole_size(a);
     const struct kernel_range rear = array_gpu_rear_granules(g, a);
     uint64_t granules = array_gpu_front_granules(g, a).end;
     for (uint64_t at = granules; at < rear.end;) {
@@ -44,7 +44,7 @@ static uint64_t least_size(const struct array_gpu *g, const struct array_demand 
         granules += next.end - MAX(next.begin, at);
         at = next.end;
     }
-    return MIN(granules * g->session.granule, array_gpu_whole_size(a));
+    return MIN(granules * g->session.pool.granule, array_gpu_whole_size(a));
 }
 
 static bool is_sparse_smaller(const struct array_gpu *g, const struct array_demand *d, const struct mycel_array *a)
@@ -70,7 +70,7 @@ static bool begin_turn(struct array_gpu *g, const struct array_demand *d)
 // Other programs may take and free memory at any time.
 static uint64_t capacity_of(struct array_gpu *g)
 {
-    return g->held + gpu_session_memory_left(&g->session);
+    return g->held + gpu_pool_memory_left(&g->session.pool);
 }
 
 bool array_places_fit(struct array_places *p, const struct array_demand *d)
@@ -95,7 +95,7 @@ static bool drop_granules(struct array_places *p, uint32_t gpu, struct array_rec
 {
     struct array_gpu *g = &p->gpus[gpu];
     struct array_gpu_copy *copy = &r->copies[gpu];
-    const uint64_t count = copy->block.size / g->session.granule;
+    const uint64_t count = copy->block.size / g->session.pool.granule;
     for (struct kernel_range run = {0}; run.begin < count; run.begin = ++run.end) {
         while (run.end < count && copy->turns[run.end] == turn) run.end++;
         if (run.begin == run.end) continue;
@@ -112,7 +112,7 @@ static bool drop_oldest(struct array_places *p, uint32_t gpu)
     uint64_t turn = g->turn;
     for (struct array_record *r = p->records; r; r = r->next) {
         const struct array_gpu_copy *copy = &r->copies[gpu];
-        const uint64_t count = copy->turns ? copy->block.size / g->session.granule : 0;
+        const uint64_t count = copy->turns ? copy->block.size / g->session.pool.granule : 0;
         if (copy->bytes && copy->turn < turn) {
             oldest = r;
             turn = copy->turn;
@@ -131,7 +131,7 @@ static bool drop_oldest(struct array_places *p, uint32_t gpu)
 static bool has_wrong_kind(const struct array_gpu *g, const struct array_demand *d, const struct array_record *r)
 {
     const struct array_gpu_copy *copy = &r->copies[d->gpu];
-    return copy->turns ? !g->session.can_map : copy->bytes && is_sparse_smaller(g, d, r->array);
+    return copy->turns ? !g->session.pool.can_map : copy->bytes && is_sparse_smaller(g, d, r->array);
 }
 
 static bool drop_some(struct array_places *p, const struct array_demand *d)
@@ -177,12 +177,13 @@ bool array_places_make_room(struct array_places *p, const struct array_demand *d
     const uint64_t capacity = capacity_of(g);
     bool is_crowded = p->wanted > capacity;
     if (array_gpu_has_flight(g)) return !is_crowded && array_gpu_has_room(g, d->room) && take_missing(g, d, false);
-    for (bool could_map = g->session.can_map; !take_missing(g, d, is_crowded); could_map = g->session.can_map) {
-        const bool has_other_way = !is_crowded || could_map != g->session.can_map;
-        if (g->session.error || !(has_other_way || drop_some(p, d))) return false;
+    for (bool could_map = g->session.pool.can_map; !take_missing(g, d, is_crowded);
+         could_map = g->session.pool.can_map) {
+        const bool has_other_way = !is_crowded || could_map != g->session.pool.can_map;
+        if (g->session.device.error || !(has_other_way || drop_some(p, d))) return false;
         is_crowded = true;
     }
-    for (bool goes_on = is_crowded; goes_on && !g->session.error;)
-        goes_on = gpu_session_memory_left(&g->session) < capacity / DRIVER_PART && drop_oldest(p, d->gpu);
-    return !g->session.error;
+    for (bool goes_on = is_crowded; goes_on && !g->session.device.error;)
+        goes_on = gpu_pool_memory_left(&g->session.pool) < capacity / DRIVER_PART && drop_oldest(p, d->gpu);
+    return !g->session.device.error;
 }

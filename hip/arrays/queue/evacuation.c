@@ -6,6 +6,7 @@
 
 #include "hip/arrays/gpus/devices.h"
 #include "hip/arrays/queue/queue.h"
+#include "hip/gpu/driver_lifetime.h"
 
 enum { PATIENCE_MS = 3000 };
 

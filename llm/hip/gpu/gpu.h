@@ -1,24 +1,25 @@
-// GPU device, inside hip/: its streams, and the launches that make up a kernel of llm/hip/kernels.h.
+// GPU backend, inside llm/hip: a device of hip/gpu with our kernels, its streams, and the launches that make up a
+// kernel of llm/hip/kernels.h.
 #ifndef LLM_HIP_GPU_GPU_H
 #define LLM_HIP_GPU_GPU_H
 
 #include "core/check.h"
+#include "hip/gpu/gpu_blas.h"
+#include "hip/gpu/gpu_module.h"
 #include "llm/hip/backend.h"
-#include "llm/hip/gpu/blas.h"
 #include "llm/hip/gpu/gpu_args.h"
-#include "hip/gpu/gpu_context.h"
-#include "hip/gpu/gpu_upload.h"
 
 enum gpu_verdict { GPU_UNKNOWN, GPU_ALLOWED, GPU_REFUSED };
 
-struct gpu_device {
+struct llm_gpu {
     struct hip_device device;
-    struct gpu_context gpu;
-    void *functions[GPU_KERNEL_COUNT];                  // tiles_matrix is NULL without matrix units
+    struct gpu_device gpu;  // it has no error between two calls of the backend: `why` and the streams take them
+    struct gpu_module module;
+    struct gpu_function *functions[GPU_KERNEL_COUNT];   // tiles_matrix is NULL without matrix units
     enum gpu_verdict matrix_units[GPU_TRANSPOSED + 1];  // for each type of matrix
     enum gpu_verdict few_rows[HIP_WEIGHT_TYPES];
     uint32_t units;
-    struct blas *blas;  // for fast-bf16, opened on first use; NULL: not available
+    struct gpu_blas *blas;  // for fast-bf16, opened on first use; NULL: not available
     bool blas_sought;
     char why[HIP_WHY_SIZE];  // the last error
 };
@@ -32,13 +33,12 @@ struct gpu_rounded {
     uint64_t written;  // the stream's `written` when they were quantised
 };
 
-struct gpu_stream {
+struct llm_stream {
     struct hip_stream stream;
-    void *handle;
+    struct gpu_stream queue;
     enum core_err err;  // first error since the last wait
     void *scratch;      // grows; consecutive launches can reuse it
     size_t scratch_size;
-    struct gpu_stage stage;
     uint64_t written;  // number of queued operations that write to device memory
     struct gpu_rounded rounded;
     enum gpu_verdict tested;    // whether it may train with matrix units
@@ -56,50 +56,50 @@ static inline uint32_t gpu_blocks(size_t count, size_t each)
 }
 
 // Launches one of our kernels; an error is stored in the stream. An empty grid does nothing.
-void gpu_run(struct gpu_stream *s, enum gpu_kernel kernel, uint32_t gx, uint32_t gy, uint32_t gz, void *args);
-// The driver's launch: its error, and the kernel's name in `what`. The device must be current.
-int gpu_launch_now(struct gpu_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], void *args, const char **what);
+void gpu_run(struct llm_stream *s, enum gpu_kernel kernel, uint32_t gx, uint32_t gy, uint32_t gz, void *args);
+// A launch that is never held back, on a selected device, which keeps its error. Returns the kernel's name.
+const char *gpu_launch_now(struct llm_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], void *args);
 // hip_stream_record (gpu_graph.c). While the stream is recording, gpu_record_launch adds to its list; false: no memory.
-// gpu_record_end launches the list, and returns as gpu_launch_now.
+// gpu_record_end launches the list, and returns the name of its last launch. The device keeps an error.
 void gpu_record_begin(struct hip_stream *stream);
-bool gpu_record_launch(struct gpu_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args);
-int gpu_record_end(struct gpu_stream *s, const char **what);
-void gpu_graphs_close(struct gpu_stream *s);
+bool gpu_record_launch(struct llm_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args);
+const char *gpu_record_end(struct llm_stream *s);
+void gpu_graphs_close(struct llm_stream *s);
 // At least `size` bytes of scratch memory for the following launches, valid until the next call; NULL after an error,
 // which is stored in the stream.
-void *gpu_scratch(struct gpu_stream *s, size_t size);
+void *gpu_scratch(struct llm_stream *s, size_t size);
 // The launches of kernel `k` (gpu_plan.c).
-void gpu_plan(struct gpu_stream *s, enum hip_kernel k, const void *args);
+void gpu_plan(struct llm_stream *s, enum hip_kernel k, const void *args);
 // The same for profile fast-bf16 (gpu_fast.c); false if it has no faster version, and then it did nothing.
-bool gpu_plan_fast(struct gpu_stream *s, enum hip_kernel k, const void *args);
+bool gpu_plan_fast(struct llm_stream *s, enum hip_kernel k, const void *args);
 // The same for profiles answer-q8 and lesson-q8 (gpu_answer.c).
-bool gpu_plan_answer(struct gpu_stream *s, enum hip_kernel k, const void *args);
+bool gpu_plan_answer(struct llm_stream *s, enum hip_kernel k, const void *args);
 // Its parts: the largest integer of an activation, 0 in other profiles; quantising; and the product for few rows.
-int32_t gpu_answer_most(const struct gpu_stream *s);
-void gpu_answer_round(struct gpu_stream *s, struct gpu_answer_quantise *a);
-void gpu_answer_few(struct gpu_stream *s, struct gpu_answer *a);
+int32_t gpu_answer_most(const struct llm_stream *s);
+void gpu_answer_round(struct llm_stream *s, struct gpu_answer_quantise *a);
+void gpu_answer_few(struct llm_stream *s, struct gpu_answer *a);
 // Attention with a KV cache (gpu_attend.c), and hip_experts (gpu_experts.c).
-void gpu_plan_attend(struct gpu_stream *s, const struct hip_attend *a, enum hip_kept type);
+void gpu_plan_attend(struct llm_stream *s, const struct hip_attend *a, enum hip_kept type);
 bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a);
 // Tiled integer products (gpu_tiles.c): forward with the quantised rows `x`, backward, and one launch of a given
 // kernel.
-void gpu_tiles_forward(struct gpu_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x);
-void gpu_tiles_backward(struct gpu_stream *s, const struct hip_frozen *f);
-void gpu_tiles_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t);
+void gpu_tiles_forward(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x);
+void gpu_tiles_backward(struct llm_stream *s, const struct hip_frozen *f);
+void gpu_tiles_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t);
 // Whether the stream may use tiles_matrix for this type or GPU_TRANSPOSED (gpu_first_use.c). The first call for a
 // type runs a check and waits for the stream; scratch memory stays as it is.
-bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type);
+bool gpu_matrix_units_usable(struct llm_stream *s, enum hip_weight_type type);
 // The same for gpu_answer_few.
-bool gpu_few_rows_usable(struct gpu_stream *s, enum hip_weight_type type);
+bool gpu_few_rows_usable(struct llm_stream *s, enum hip_weight_type type);
 // A product with a frozen matrix, which is unpacked into scratch memory some rows at a time. `product` computes each
 // part, with scratch memory of its own: the size that `room` returns for the largest part.
 struct gpu_frozen_by {
     size_t (*room)(const struct hip_gemm *g);  // bytes
-    void (*product)(struct gpu_stream *s, const struct hip_gemm *g, void *scratch);
+    void (*product)(struct llm_stream *s, const struct hip_gemm *g, void *scratch);
 };
-void gpu_frozen(struct gpu_stream *s, const struct hip_frozen *f, const struct gpu_frozen_by *by);
+void gpu_frozen(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_frozen_by *by);
 extern const struct gpu_frozen_by gpu_frozen_exact;  // for repro-fp32
 // The vendor's BLAS for this stream's device, or NULL.
-struct blas *gpu_blas(struct gpu_stream *s);
+struct gpu_blas *gpu_open_blas(struct llm_stream *s);
 
 #endif

@@ -5,19 +5,19 @@
 
 _Static_assert((int)GPU_ANSWER_BLOCK == (int)ANSWER_BLOCK, "one rule");
 
-int32_t gpu_answer_most(const struct gpu_stream *s)
+int32_t gpu_answer_most(const struct llm_stream *s)
 {
     if (s->stream.profile == HIP_PROFILE_LESSON_Q8) return LESSON_MOST;
     return s->stream.profile == HIP_PROFILE_ANSWER_Q8 ? ANSWER_MOST : 0;
 }
 
-void gpu_answer_round(struct gpu_stream *s, struct gpu_answer_quantise *a)
+void gpu_answer_round(struct llm_stream *s, struct gpu_answer_quantise *a)
 {
     gpu_run(s, GPU_answer_quantise, gpu_blocks((size_t)a->rows * gpu_blocks(a->columns, GPU_ANSWER_BLOCK), GPU_BLOCK),
             1, 1, a);
 }
 
-void gpu_answer_few(struct gpu_stream *s, struct gpu_answer *a)
+void gpu_answer_few(struct llm_stream *s, struct gpu_answer *a)
 {
     static const enum gpu_kernel kernels[2][2] = {{GPU_answer_rows, GPU_answer_row},
                                                   {GPU_answer_pairs_rows, GPU_answer_pairs_row}};
@@ -30,7 +30,7 @@ void gpu_answer_few(struct gpu_stream *s, struct gpu_answer *a)
 }
 
 // In an answer, what a norm gives goes into a product: it is quantised on the way.
-static bool norm_and_round(struct gpu_stream *s, const struct hip_norm *n)
+static bool norm_and_round(struct llm_stream *s, const struct hip_norm *n)
 {
     const bool aligned = ((uintptr_t)n->x | (uintptr_t)n->y | (uintptr_t)n->weight) % 16 == 0;
     if (s->stream.profile != HIP_PROFILE_ANSWER_Q8 || n->width % GPU_ANSWER_BLOCK || !aligned) return false;
@@ -42,14 +42,14 @@ static bool norm_and_round(struct gpu_stream *s, const struct hip_norm *n)
 }
 
 // Whether scratch memory still has these rows quantised: only products with them were queued since.
-static bool is_rounded(const struct gpu_stream *s, const struct hip_frozen *f, int32_t most)
+static bool is_rounded(const struct llm_stream *s, const struct hip_frozen *f, int32_t most)
 {
     const struct gpu_rounded *r = &s->rounded;
     return r->written + 1 == s->written && r->x == f->x && r->ldx == f->ldx && r->rows == f->rows &&
            r->columns == f->weight.columns && r->most == most;
 }
 
-static struct gpu_answer_block *round_rows(struct gpu_stream *s, const struct hip_frozen *f)
+static struct gpu_answer_block *round_rows(struct llm_stream *s, const struct hip_frozen *f)
 {
     const size_t count = (size_t)f->rows * (f->weight.columns / GPU_ANSWER_BLOCK);
     const int32_t most = gpu_answer_most(s);
@@ -63,7 +63,7 @@ static struct gpu_answer_block *round_rows(struct gpu_stream *s, const struct hi
     return x;
 }
 
-bool gpu_plan_answer(struct gpu_stream *s, enum hip_kernel k, const void *args)
+bool gpu_plan_answer(struct llm_stream *s, enum hip_kernel k, const void *args)
 {
     const struct hip_frozen *f = args;
     if (k == HIP_KERNEL_NORM) return norm_and_round(s, args);

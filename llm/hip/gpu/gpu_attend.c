@@ -2,7 +2,7 @@
 #include "core/check.h"
 #include "llm/hip/gpu/gpu.h"
 
-void gpu_plan_attend(struct gpu_stream *s, const struct hip_attend *a, enum hip_kept type)
+void gpu_plan_attend(struct llm_stream *s, const struct hip_attend *a, enum hip_kept type)
 {
     check(a->rows && a->head_dim <= HIP_MAX_HEAD_DIM && a->kv_heads && a->heads % a->kv_heads == 0);
     // With `places`, grids and arguments stay the same until the longest text needs another chunk.

@@ -19,19 +19,19 @@ struct room {
 };
 
 struct work {
-    struct gpu_stream *s;
+    struct llm_stream *s;
     const struct hip_experts *a;
     struct room room;
     uint32_t pairs;
     const float *rounded;  // the rows that room.rounded has
 };
 
-static bool by_integers(const struct gpu_stream *s, const struct hip_weight *w)
+static bool by_integers(const struct llm_stream *s, const struct hip_weight *w)
 {
     return gpu_answer_most(s) && answer_takes(w->type);
 }
 
-static bool unpacks(const struct gpu_stream *s, const struct hip_experts *a)
+static bool unpacks(const struct llm_stream *s, const struct hip_experts *a)
 {
     return !by_integers(s, &a->gate) || !by_integers(s, &a->down) || (a->up.data && !by_integers(s, &a->up));
 }
@@ -111,7 +111,7 @@ static void add_biases(const struct work *w, const float *biases, float *x, size
     if (biases) gpu_run(w->s, GPU_experts_bias, gpu_blocks(width, GPU_BLOCK), w->pairs, 1, &b);
 }
 
-static bool pays(const struct gpu_stream *s, const struct hip_experts *a)
+static bool pays(const struct llm_stream *s, const struct hip_experts *a)
 {
     const uint32_t experts = a->routing.experts;
     if (a->rows > ROWS_MAX || experts > GPU_EXPERTS_MAX || a->rows * a->routing.used > GRID_MAX) return false;
@@ -121,14 +121,14 @@ static bool pays(const struct gpu_stream *s, const struct hip_experts *a)
 }
 
 // Integer products of experts exist only in the kernels for few rows. Without them the host chooses the experts.
-static bool has_kernels(struct gpu_stream *s, const struct hip_weight *w)
+static bool has_kernels(struct llm_stream *s, const struct hip_weight *w)
 {
     return !w->data || !by_integers(s, w) || gpu_few_rows_usable(s, w->type);
 }
 
 bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a)
 {
-    struct gpu_stream *s = (struct gpu_stream *)stream;
+    struct llm_stream *s = (struct llm_stream *)stream;
     const uint32_t used = a->routing.used, width = a->gate.columns, inner = a->down.columns;
     check(used && used <= a->routing.experts && a->gate.rows == (a->up.data ? 1 : 2) * inner * a->routing.experts);
     if (!pays(s, a) || !has_kernels(s, &a->gate) || !has_kernels(s, &a->up) || !has_kernels(s, &a->down)) return false;

@@ -22,7 +22,7 @@ static bool by_fours(const void *p, uint32_t columns, size_t ld)
     return (uintptr_t)p % (FOURS * sizeof(float)) == 0 && columns % FOURS == 0 && ld % FOURS == 0;
 }
 
-static void to_bf16(struct gpu_stream *s, const float *x, size_t rows, uint32_t columns, size_t ld, void *y)
+static void to_bf16(struct llm_stream *s, const float *x, size_t rows, uint32_t columns, size_t ld, void *y)
 {
     struct gpu_to_bf16 a = {.x = x, .y = y, .rows = rows, .ld = ld, .columns = columns};
     gpu_run(s, GPU_to_bf16, blocks(rows * columns, FOURS * GPU_BLOCK), 1, 1, &a);
@@ -46,7 +46,7 @@ static bool library_fits(const struct hip_gemm *g)
 }
 
 // False if the library doesn't support the shape; C is unchanged then.
-static bool library_product(struct gpu_stream *s, struct blas *blas, const struct hip_gemm *g, char *scratch)
+static bool library_product(struct llm_stream *s, struct gpu_blas *blas, const struct hip_gemm *g, char *scratch)
 {
     const uint32_t a_rows = g->transpose_a ? g->k : g->m, a_columns = g->transpose_a ? g->m : g->k;
     const uint32_t b_rows = g->transpose_b ? g->n : g->k, b_columns = g->transpose_b ? g->k : g->n;
@@ -54,44 +54,44 @@ static bool library_product(struct gpu_stream *s, struct blas *blas, const struc
     to_bf16(s, g->a, a_rows, a_columns, g->lda, scratch);
     to_bf16(s, g->b, b_rows, b_columns, g->ldb, scratch + size.a);
     if (s->err) return true;
-    const struct blas_product p = {.m = g->m,
-                                   .n = g->n,
-                                   .k = g->k,
-                                   .transpose_a = g->transpose_a,
-                                   .transpose_b = g->transpose_b,
-                                   .a = (const uint16_t *)(const void *)scratch,
-                                   .b = (const uint16_t *)(const void *)(scratch + size.a),
-                                   .add = g->add,
-                                   .c = g->c,
-                                   .lda = a_columns,
-                                   .ldb = b_columns,
-                                   .ldc = g->ldc};
-    return blas_run(blas, &p, scratch + size.a + size.b, s->handle);
+    const struct gpu_blas_product p = {.m = g->m,
+                                       .n = g->n,
+                                       .k = g->k,
+                                       .transpose_a = g->transpose_a,
+                                       .transpose_b = g->transpose_b,
+                                       .a = (const uint16_t *)(const void *)scratch,
+                                       .b = (const uint16_t *)(const void *)(scratch + size.a),
+                                       .add = g->add,
+                                       .c = g->c,
+                                       .lda = a_columns,
+                                       .ldb = b_columns,
+                                       .ldc = g->ldc};
+    return gpu_blas_run(blas, &p, scratch + size.a + size.b, &s->queue);
 }
 
 static size_t library_room(const struct hip_gemm *g)
 {
     const struct turned size = turned_size(g);
-    return size.a + size.b + BLAS_WORKSPACE;
+    return size.a + size.b + GPU_BLAS_WORKSPACE;
 }
 
-static bool fast_gemm(struct gpu_stream *s, const struct hip_gemm *g)
+static bool fast_gemm(struct llm_stream *s, const struct hip_gemm *g)
 {
-    struct blas *blas = library_fits(g) ? gpu_blas(s) : NULL;
+    struct gpu_blas *blas = library_fits(g) ? gpu_open_blas(s) : NULL;
     if (!blas) return false;
     char *scratch = gpu_scratch(s, library_room(g));
     return !scratch || library_product(s, blas, g, scratch);  // out of memory: the stream has the error
 }
 
-static void frozen_product(struct gpu_stream *s, const struct hip_gemm *g, void *scratch)
+static void frozen_product(struct llm_stream *s, const struct hip_gemm *g, void *scratch)
 {
-    if (!library_fits(g) || !library_product(s, gpu_blas(s), g, scratch)) gpu_frozen_exact.product(s, g, scratch);
+    if (!library_fits(g) || !library_product(s, gpu_open_blas(s), g, scratch)) gpu_frozen_exact.product(s, g, scratch);
 }
 
-static bool fast_frozen(struct gpu_stream *s, const struct hip_frozen *f)
+static bool fast_frozen(struct llm_stream *s, const struct hip_frozen *f)
 {
     static const struct gpu_frozen_by by = {library_room, frozen_product};
-    if (!gpu_blas(s)) return false;
+    if (!gpu_open_blas(s)) return false;
     gpu_frozen(s, f, &by);
     return true;
 }
@@ -114,7 +114,7 @@ static bool is_special(const float *sinks, uint32_t window, uint32_t context)
     return sinks || (window && window < context);
 }
 
-static bool fast_attention(struct gpu_stream *s, const struct hip_attention *a)
+static bool fast_attention(struct llm_stream *s, const struct hip_attention *a)
 {
     if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
         !room_for_rows(a->context))
@@ -130,7 +130,7 @@ static bool fast_attention(struct gpu_stream *s, const struct hip_attention *a)
     return true;
 }
 
-static bool fast_attention_grad(struct gpu_stream *s, const struct hip_attention_grad *a)
+static bool fast_attention_grad(struct llm_stream *s, const struct hip_attention_grad *a)
 {
     if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
         !room_for_rows(a->context))
@@ -154,7 +154,7 @@ static bool fast_attention_grad(struct gpu_stream *s, const struct hip_attention
     return true;
 }
 
-bool gpu_plan_fast(struct gpu_stream *s, enum hip_kernel k, const void *args)
+bool gpu_plan_fast(struct llm_stream *s, enum hip_kernel k, const void *args)
 {
     if (k == HIP_KERNEL_GEMM) return fast_gemm(s, args);
     if (k == HIP_KERNEL_FROZEN) return fast_frozen(s, args);

@@ -70,7 +70,7 @@ static struct gpu_tiles trial_fill(struct trial *host, const struct trial *devic
 }
 
 // Runs a kernel into `y` and downloads that. An error stays in the stream, as that of the product which asked.
-static bool trial_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tiles t, void *y, uint32_t *out)
+static bool trial_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles t, void *y, uint32_t *out)
 {
     t.y = y;
     gpu_tiles_run(s, kernel, &t);
@@ -89,17 +89,17 @@ static bool has_crashed(const struct hip_facts *facts)
     return false;
 }
 
-static enum gpu_verdict conclude(const struct gpu_stream *s, struct hip_check *c, bool same)
+static enum gpu_verdict conclude(const struct llm_stream *s, struct hip_check *c, bool same)
 {
     const bool no_memory = s->err == CORE_ERR_NO_MEMORY;
     hip_check_end(c, !same && !no_memory);
     return same ? GPU_ALLOWED : no_memory ? GPU_UNKNOWN : GPU_REFUSED;
 }
 
-static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+static enum gpu_verdict compare_matrix_units(struct llm_stream *s, enum hip_weight_type type, struct trial *host,
                                              struct trial *device)
 {
-    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
+    const struct hip_facts *facts = &((const struct llm_gpu *)s->stream.device)->gpu.facts;
     const struct gpu_tiles t = trial_fill(host, device, type);
     const char *name = type == GPU_TRANSPOSED ? "gradients" : hip_weight_name(type);
     struct hip_check c;
@@ -115,10 +115,10 @@ static enum gpu_verdict compare_matrix_units(struct gpu_stream *s, enum hip_weig
 // ---- few rows ----
 
 // All types share one line of the check log, since they share the kernels. A failure of the device isn't noted there.
-static enum gpu_verdict compare_few_rows(struct gpu_stream *s, enum hip_weight_type type, struct trial *host,
+static enum gpu_verdict compare_few_rows(struct llm_stream *s, enum hip_weight_type type, struct trial *host,
                                          struct trial *device)
 {
-    const struct hip_facts *facts = &((const struct gpu_device *)s->stream.device)->gpu.facts;
+    const struct hip_facts *facts = &((const struct llm_gpu *)s->stream.device)->gpu.facts;
     const struct hip_weight weight = {device->weights, type, FEW_OUTS, FEW_BLOCKS * GPU_ANSWER_BLOCK, 0};
     const size_t row_size = hip_weight_row_size(type, weight.columns);
     struct rng r = rng_from(type, 0);
@@ -149,8 +149,8 @@ static enum gpu_verdict compare_few_rows(struct gpu_stream *s, enum hip_weight_t
 
 // ---- both ----
 
-static enum gpu_verdict check_type(struct gpu_stream *s, enum hip_weight_type type,
-                                   enum gpu_verdict (*compare)(struct gpu_stream *, enum hip_weight_type,
+static enum gpu_verdict check_type(struct llm_stream *s, enum hip_weight_type type,
+                                   enum gpu_verdict (*compare)(struct llm_stream *, enum hip_weight_type,
                                                                struct trial *, struct trial *))
 {
     struct trial *host = calloc(1, sizeof *host);
@@ -163,9 +163,9 @@ static enum gpu_verdict check_type(struct gpu_stream *s, enum hip_weight_type ty
     return verdict;
 }
 
-bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type)
+bool gpu_matrix_units_usable(struct llm_stream *s, enum hip_weight_type type)
 {
-    struct gpu_device *d = (struct gpu_device *)s->stream.device;
+    struct llm_gpu *d = (struct llm_gpu *)s->stream.device;
     if (!d->functions[GPU_tiles_matrix] || s->err) return false;
     if (hip_profile_trains(s->stream.profile)) {
         if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->gpu.facts) ? GPU_ALLOWED : GPU_REFUSED;
@@ -175,9 +175,9 @@ bool gpu_matrix_units_usable(struct gpu_stream *s, enum hip_weight_type type)
     return d->matrix_units[type] == GPU_ALLOWED;
 }
 
-bool gpu_few_rows_usable(struct gpu_stream *s, enum hip_weight_type type)
+bool gpu_few_rows_usable(struct llm_stream *s, enum hip_weight_type type)
 {
-    struct gpu_device *d = (struct gpu_device *)s->stream.device;
+    struct llm_gpu *d = (struct llm_gpu *)s->stream.device;
     if (d->few_rows[type] == GPU_UNKNOWN && !s->err) d->few_rows[type] = check_type(s, type, compare_few_rows);
     return d->few_rows[type] == GPU_ALLOWED;
 }

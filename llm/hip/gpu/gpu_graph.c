@@ -18,7 +18,6 @@
 enum {
     KEPT = 16,          // lists of a stream; the one that was used longest ago goes
     LIST_LEAST = 4096,  // bytes
-    THIS_THREAD = 1,    // CU_STREAM_CAPTURE_MODE_THREAD_LOCAL, hipStreamCaptureModeThreadLocal: others may allocate
 };
 
 // A launch in a list. Its arguments follow it, filled up to a multiple of its size.
@@ -34,8 +33,8 @@ struct list {
 struct pass {
     struct list list;
     uint64_t used;
-    bool tried;           // to make its graph
-    void *graph, *ready;  // the driver's description, and what it launches; or NULL
+    bool tried;  // to make its graph
+    struct gpu_graph graph;
 };
 
 struct gpu_graphs {
@@ -53,21 +52,16 @@ static size_t step_size(uint32_t kernel)
     return (1 + gpu_blocks(args_sizes[kernel], sizeof(struct step))) * sizeof(struct step);
 }
 
-static const struct driver *driver_of(const struct gpu_stream *s)
-{
-    return &((const struct gpu_device *)s->stream.device)->gpu.driver;
-}
-
 void gpu_record_begin(struct hip_stream *stream)
 {
-    struct gpu_stream *s = (struct gpu_stream *)stream;
+    struct llm_stream *s = (struct llm_stream *)stream;
     // One list between two waits: so no graph is dropped while it runs.
-    if (!driver_of(s)->has_graphs || s->recorded) return;
+    if (!s->queue.device->has_graphs || s->recorded) return;
     if (!s->graphs) s->graphs = calloc(1, sizeof *s->graphs);
     s->recording = s->recorded = s->graphs != NULL;
 }
 
-bool gpu_record_launch(struct gpu_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args)
+bool gpu_record_launch(struct llm_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], const void *args)
 {
     struct gpu_graphs *g = s->graphs;
     const size_t size = step_size(kernel);
@@ -85,39 +79,35 @@ bool gpu_record_launch(struct gpu_stream *s, enum gpu_kernel kernel, const uint3
     return true;
 }
 
-// Returns the driver's first error, and in `what` the kernel that had it.
-static int launch_each(struct gpu_stream *s, const struct list *list, const char **what)
+// Returns the name of the last kernel, which is the one that has failed if the device has an error.
+static const char *launch_each(struct llm_stream *s, const struct list *list)
 {
-    int error = 0;
-    for (size_t at = 0; at < list->size && !error;) {
+    const char *name = "";
+    for (size_t at = 0; at < list->size && !s->queue.device->error;) {
         struct step *step = (struct step *)(void *)(list->bytes + at);
-        error = gpu_launch_now(s, step->kernel, step->grid, step + 1, what);
+        name = gpu_launch_now(s, step->kernel, step->grid, step + 1);
         at += step_size(step->kernel);
     }
-    return error;
+    return name;
 }
 
-static void make_graph(struct gpu_stream *s, struct pass *p)
+static void make_graph(struct llm_stream *s, struct pass *p)
 {
-    const struct driver *d = driver_of(s);
-    const char *what;
     p->tried = true;
-    if (d->capture_begin(s->handle, THIS_THREAD)) return;
-    const int error = launch_each(s, &p->list, &what);
-    if (d->capture_end(s->handle, &p->graph)) p->graph = NULL;
-    if (error || !p->graph || d->graph_ready(&p->ready, p->graph, 0)) p->ready = NULL;
+    if (!gpu_stream_begin_capture(&s->queue)) return;
+    (void)launch_each(s, &p->list);
+    gpu_stream_end_capture(&s->queue, &p->graph);
 }
 
-static void drop(const struct gpu_stream *s, struct pass *p)
+static void drop(const struct llm_stream *s, struct pass *p)
 {
-    if (p->ready) (void)driver_of(s)->graph_ready_close(p->ready);
-    if (p->graph) (void)driver_of(s)->graph_close(p->graph);
+    gpu_graph_close(s->queue.device, &p->graph);
     free(p->list.bytes);
     *p = (struct pass){0};
 }
 
 // The earlier pass with the list that has just ended; or NULL, and the list is kept.
-static struct pass *find_or_keep(const struct gpu_stream *s)
+static struct pass *find_or_keep(const struct llm_stream *s)
 {
     struct gpu_graphs *g = s->graphs;
     struct pass *oldest = g->kept;
@@ -135,21 +125,24 @@ static struct pass *find_or_keep(const struct gpu_stream *s)
     return NULL;
 }
 
-int gpu_record_end(struct gpu_stream *s, const char **what)
+const char *gpu_record_end(struct llm_stream *s)
 {
+    const char *name = "launch of a graph";
     struct gpu_graphs *g = s->graphs;
     s->recording = false;
     if (s->err) g->now.size = 0;
-    if (!g->now.size) return 0;
+    if (!g->now.size) return name;
     struct pass *p = find_or_keep(s);
     if (p && !p->tried) make_graph(s, p);
-    *what = "launch of a graph";
-    const int error = p && p->ready ? driver_of(s)->graph_launch(p->ready, s->handle) : launch_each(s, &g->now, what);
+    if (p && p->graph.executable)
+        gpu_graph_launch(&s->queue, &p->graph);
+    else
+        name = launch_each(s, &g->now);
     g->now.size = 0;
-    return error;
+    return name;
 }
 
-void gpu_graphs_close(struct gpu_stream *s)
+void gpu_graphs_close(struct llm_stream *s)
 {
     if (!s->graphs) return;
     for (uint32_t i = 0; i < KEPT; i++) drop(s, s->graphs->kept + i);

@@ -33,7 +33,7 @@ static bool strides_by_fours(const struct gpu_product *p)
 }
 
 // Chooses the kernel: large tiles if they fill the device, else small ones; a slower one for unaligned operands.
-static enum gpu_kernel product_kernel(const struct gpu_device *d, const struct gpu_product *p, uint32_t layers)
+static enum gpu_kernel product_kernel(const struct llm_gpu *d, const struct gpu_product *p, uint32_t layers)
 {
     const bool fours = by_fours(p->a, p->a_row, p->a_k, p->m, p->k) && by_fours(p->b, p->b_column, p->b_k, p->n, p->k);
     if (!fours || !strides_by_fours(p) || p->n % 4 || p->ldc % 4 || ((uintptr_t)p->c | (uintptr_t)p->add) % 16)
@@ -43,10 +43,10 @@ static enum gpu_kernel product_kernel(const struct gpu_device *d, const struct g
     return limited || large < 2 * (uint64_t)d->units ? GPU_product_small : GPU_product_large;
 }
 
-static void run_product(struct gpu_stream *s, struct gpu_product *p, uint32_t layers)
+static void run_product(struct llm_stream *s, struct gpu_product *p, uint32_t layers)
 {
     if (!p->m || !p->n) return;
-    const enum gpu_kernel kernel = product_kernel((const struct gpu_device *)s->stream.device, p, layers);
+    const enum gpu_kernel kernel = product_kernel((const struct llm_gpu *)s->stream.device, p, layers);
     const uint32_t tile = kernel == GPU_product_large ? 128 : 64;
     for (uint32_t first = 0; first < layers; first += GRID_MAX) {
         const uint32_t now = layers - first < GRID_MAX ? layers - first : GRID_MAX;
@@ -56,7 +56,7 @@ static void run_product(struct gpu_stream *s, struct gpu_product *p, uint32_t la
 }
 
 // Sums the chunks in `partial`: c = add + partial[0] + partial[1] ...
-static void add_chunks(struct gpu_stream *s, const float *partial, uint32_t k, struct gpu_chunks c)
+static void add_chunks(struct llm_stream *s, const float *partial, uint32_t k, struct gpu_chunks c)
 {
     c.partial = partial;
     c.chunks = blocks(k, HIP_CHUNK);
@@ -80,7 +80,7 @@ static struct gpu_product product_of(const struct hip_gemm *g)
     return p;
 }
 
-static void product_whole(struct gpu_stream *s, const struct hip_gemm *g)
+static void product_whole(struct llm_stream *s, const struct hip_gemm *g)
 {
     struct gpu_product p = product_of(g);
     run_product(s, &p, g->batch ? g->batch : 1);
@@ -88,13 +88,13 @@ static void product_whole(struct gpu_stream *s, const struct hip_gemm *g)
 
 // Split-K: computes the chunks of k in parallel. For few outputs with a long k, such as the gradients of an adapter's
 // factors, which would leave most of the device idle.
-static bool is_long(const struct gpu_stream *s, const struct hip_gemm *g)
+static bool is_long(const struct llm_stream *s, const struct hip_gemm *g)
 {
     const uint64_t tiles = (uint64_t)blocks(g->m, 64) * blocks(g->n, 64);
-    return g->batch <= 1 && tiles && g->k > HIP_CHUNK && tiles < ((const struct gpu_device *)s->stream.device)->units;
+    return g->batch <= 1 && tiles && g->k > HIP_CHUNK && tiles < ((const struct llm_gpu *)s->stream.device)->units;
 }
 
-static void plan_gemm(struct gpu_stream *s, const struct hip_gemm *g)
+static void plan_gemm(struct llm_stream *s, const struct hip_gemm *g)
 {
     const size_t each = (size_t)g->m * g->n;
     float *partial = is_long(s, g) ? gpu_scratch(s, blocks(g->k, HIP_CHUNK) * each * sizeof(float)) : NULL;
@@ -123,7 +123,7 @@ static void plan_gemm(struct gpu_stream *s, const struct hip_gemm *g)
 // ---- frozen matrices: dequantised to scratch memory, some rows at a time, for the product above ----
 
 // Dequantises rows from `first` on, or the rows `tokens`.
-static void unpack(struct gpu_stream *s, const struct hip_weight *w, const int32_t *tokens, uint32_t first,
+static void unpack(struct llm_stream *s, const struct hip_weight *w, const int32_t *tokens, uint32_t first,
                    uint32_t rows, float *y)
 {
     struct gpu_unpack u = {.weight = *w, .row_size = hip_weight_row_size(w->type, w->columns)};
@@ -153,7 +153,7 @@ static struct hip_gemm frozen_part(const struct hip_frozen *f, uint32_t first, u
     return g;
 }
 
-void gpu_frozen(struct gpu_stream *s, const struct hip_frozen *f, const struct gpu_frozen_by *by)
+void gpu_frozen(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_frozen_by *by)
 {
     const struct hip_weight *w = &f->weight;
     const uint32_t most = w->rows < UNPACKED_ROWS ? w->rows : UNPACKED_ROWS;
@@ -176,7 +176,7 @@ static size_t exact_room(const struct hip_gemm *g)
     return 0;
 }
 
-static void exact_product(struct gpu_stream *s, const struct hip_gemm *g, void *scratch)
+static void exact_product(struct llm_stream *s, const struct hip_gemm *g, void *scratch)
 {
     (void)scratch;
     product_whole(s, g);
@@ -221,7 +221,7 @@ static struct places places_of(const struct hip_attention *a, size_t h, float *s
 // Product for each layer: c = a b, a b^T (scores and their gradient), or a^T b.
 enum attention_product { A_B, A_BT, AT_B };
 
-static void attention_product(struct gpu_stream *s, const struct places *w, enum attention_product form, struct place a,
+static void attention_product(struct llm_stream *s, const struct places *w, enum attention_product form, struct place a,
                               struct place b, struct place c, float *out, const float *add)
 {
     struct gpu_product p = {.a = a.p, .b = b.p, .c = out, .add = add, .m = w->context, .inner = w->kv_heads};
@@ -245,7 +245,7 @@ static void check_attention(uint32_t context, uint32_t head_dim, uint32_t heads,
 }
 
 // `sinks`: from the first group's head on, or NULL.
-static void attention_probabilities(struct gpu_stream *s, const struct places *w, float scale, const float *sinks,
+static void attention_probabilities(struct llm_stream *s, const struct places *w, float scale, const float *sinks,
                                     uint32_t window)
 {
     attention_product(s, w, A_BT, w->q, w->k, w->probs, w->scores, NULL);
@@ -267,7 +267,7 @@ static uint32_t attention_fits(uint32_t context, uint32_t kv_heads, uint32_t cop
     return *each * copies >= SCORES_MAX ? 1 : (uint32_t)(SCORES_MAX / (*each * copies));
 }
 
-static void attention_part(struct gpu_stream *s, const struct hip_attention *a, float *scratch)
+static void attention_part(struct llm_stream *s, const struct hip_attention *a, float *scratch)
 {
     for (size_t h = 0; h < a->heads / a->kv_heads; h++) {
         const struct places w = places_of(a, h, scratch);
@@ -276,7 +276,7 @@ static void attention_part(struct gpu_stream *s, const struct hip_attention *a, 
     }
 }
 
-static void plan_attention(struct gpu_stream *s, const struct hip_attention *a)
+static void plan_attention(struct llm_stream *s, const struct hip_attention *a)
 {
     check_attention(a->context, a->head_dim, a->heads, a->kv_heads);
     size_t each;
@@ -302,7 +302,7 @@ static void plan_attention(struct gpu_stream *s, const struct hip_attention *a)
 
 // Gradient for the sequences of `a`. Their score gradients `g` fit scratch memory, and so do their probabilities
 // `again`, which are recomputed if they weren't stored.
-static void attention_grad_part(struct gpu_stream *s, const struct hip_attention_grad *a, float *g, float *again)
+static void attention_grad_part(struct llm_stream *s, const struct hip_attention_grad *a, float *g, float *again)
 {
     const struct hip_attention forward = {.q = a->q,
                                           .k = a->k,
@@ -335,7 +335,7 @@ static void attention_grad_part(struct gpu_stream *s, const struct hip_attention
     }
 }
 
-static void plan_attention_grad(struct gpu_stream *s, const struct hip_attention_grad *a)
+static void plan_attention_grad(struct llm_stream *s, const struct hip_attention_grad *a)
 {
     check_attention(a->context, a->head_dim, a->heads, a->kv_heads);
     const size_t square = (size_t)a->context * a->context;
@@ -363,7 +363,7 @@ static void plan_attention_grad(struct gpu_stream *s, const struct hip_attention
 
 // ---- rows and whole tensors ----
 
-static void plan_norm(struct gpu_stream *s, const struct hip_norm *a)
+static void plan_norm(struct llm_stream *s, const struct hip_norm *a)
 {
     struct gpu_norm n = {.x = a->x, .weight = a->weight, .y = a->y, .rstd = a->rstd, .ld = a->width, .rows = a->rows};
     n.heads = 1;
@@ -378,7 +378,7 @@ static size_t norm_partials(const struct gpu_norm_weight *w)
 }
 
 // `partial` has room for norm_partials(w).
-static void norm_weight(struct gpu_stream *s, struct gpu_norm_weight w, float *partial, float *dweight, bool accumulate)
+static void norm_weight(struct llm_stream *s, struct gpu_norm_weight w, float *partial, float *dweight, bool accumulate)
 {
     const uint32_t chunks = blocks(w.rows, HIP_CHUNK);
     check(chunks <= GRID_MAX);
@@ -391,7 +391,7 @@ static void norm_weight(struct gpu_stream *s, struct gpu_norm_weight w, float *p
         hip_zero(&s->stream, dweight, w.width * sizeof *dweight);
 }
 
-static void plan_norm_grad(struct gpu_stream *s, const struct hip_norm_grad *a)
+static void plan_norm_grad(struct llm_stream *s, const struct hip_norm_grad *a)
 {
     struct gpu_norm_weight w = {.dy = a->dy, .x = a->x, .rstd = a->rstd, .ld = a->width};
     w.rows = a->rows;
@@ -416,7 +416,7 @@ static struct gpu_norm norm_of_heads(const float *x, size_t ld, const float *wei
         .x = x, .weight = weight, .ld = ld, .rows = rows * heads, .heads = heads, .width = head_dim, .eps = eps};
 }
 
-static void plan_head_norm(struct gpu_stream *s, const struct hip_head_norm *a)
+static void plan_head_norm(struct llm_stream *s, const struct hip_head_norm *a)
 {
     struct gpu_norm n = norm_of_heads(a->x, a->ld, a->weight, a->rows, a->heads, a->head_dim, a->eps);
     n.y = a->x;
@@ -424,7 +424,7 @@ static void plan_head_norm(struct gpu_stream *s, const struct hip_head_norm *a)
 }
 
 // Recomputes the heads' rstd first, since they aren't stored.
-static void plan_head_norm_grad(struct gpu_stream *s, const struct hip_head_norm_grad *a)
+static void plan_head_norm_grad(struct llm_stream *s, const struct hip_head_norm_grad *a)
 {
     struct gpu_norm n = norm_of_heads(a->x, a->ld, a->weight, a->rows, a->heads, a->head_dim, a->eps);
     struct gpu_norm_weight w = {.dy = a->dy, .x = a->x, .ld = a->ld, .rows = a->rows};
@@ -445,7 +445,7 @@ static void plan_head_norm_grad(struct gpu_stream *s, const struct hip_head_norm
     gpu_run(s, GPU_norm_grad, blocks(n.rows, ROWS_A_BLOCK), 1, 1, &g);
 }
 
-static void plan_reduce(struct gpu_stream *s, const float *x, float *out, size_t count, bool squares)
+static void plan_reduce(struct llm_stream *s, const float *x, float *out, size_t count, bool squares)
 {
     size_t rows = blocks(count, HIP_TENSOR_ROW);
     // Ping-pong between two halves of scratch memory; the last pass writes the result.
@@ -466,7 +466,7 @@ static void plan_reduce(struct gpu_stream *s, const float *x, float *out, size_t
     }
 }
 
-static void plan_max_abs(struct gpu_stream *s, const struct hip_max_abs *a)
+static void plan_max_abs(struct llm_stream *s, const struct hip_max_abs *a)
 {
     size_t rows = blocks(a->count, LARGEST_SPAN);
     float *sides[2] = {gpu_scratch(s, (rows + rows) * sizeof(float) + sizeof(float)), NULL};
@@ -486,7 +486,7 @@ static void plan_max_abs(struct gpu_stream *s, const struct hip_max_abs *a)
     }
 }
 
-static void plan_count_nonfinite(struct gpu_stream *s, const struct hip_count_nonfinite *a)
+static void plan_count_nonfinite(struct llm_stream *s, const struct hip_count_nonfinite *a)
 {
     const uint32_t rows = blocks(a->count, LARGEST_SPAN);
     struct gpu_nonfinite n = {.x = a->x, .out = a->out, .count = a->count};
@@ -508,7 +508,7 @@ static void plan_count_nonfinite(struct gpu_stream *s, const struct hip_count_no
 #define ELEMENTS(NAME, name) PLAIN(NAME, name, name, blocks(a.count, GPU_BLOCK), 1)
 #define FOURS(NAME, name)    PLAIN(NAME, name, name, blocks(a.count, 4 * GPU_BLOCK), 1)
 
-void gpu_plan(struct gpu_stream *s, enum hip_kernel k, const void *args)
+void gpu_plan(struct llm_stream *s, enum hip_kernel k, const void *args)
 {
     switch (k) {
     case HIP_KERNEL_GEMM: plan_gemm(s, args); return;

@@ -9,7 +9,7 @@ enum {
 };
 
 // Neighbouring thread blocks have the same outputs, so the matrix is read from memory once, and then from the cache.
-void gpu_tiles_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t)
+void gpu_tiles_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t)
 {
     const bool small = kernel == GPU_tiles_small;
     gpu_run(s, kernel, gpu_blocks(t->rows, small ? GPU_TILE_SMALL : GPU_TILE_ROWS),
@@ -17,9 +17,9 @@ void gpu_tiles_run(struct gpu_stream *s, enum gpu_kernel kernel, struct gpu_tile
 }
 
 // Small tiles if one holds all rows, or if a single row of large ones would leave most of the device idle.
-static void product(struct gpu_stream *s, struct gpu_tiles *t)
+static void product(struct llm_stream *s, struct gpu_tiles *t)
 {
-    const uint32_t units = ((const struct gpu_device *)s->stream.device)->units;
+    const uint32_t units = ((const struct llm_gpu *)s->stream.device)->units;
     const bool idle = t->rows <= GPU_TILE_ROWS && 2 * gpu_blocks(t->weight.rows, GPU_TILE_OUTS) < units;
     if (t->rows <= GPU_TILE_SMALL || idle)
         gpu_tiles_run(s, GPU_tiles_small, t);
@@ -27,14 +27,14 @@ static void product(struct gpu_stream *s, struct gpu_tiles *t)
         gpu_tiles_run(s, gpu_matrix_units_usable(s, t->weight.type) ? GPU_tiles_matrix : GPU_tiles_large, t);
 }
 
-void gpu_tiles_forward(struct gpu_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x)
+void gpu_tiles_forward(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x)
 {
     struct gpu_tiles t = {.weight = f->weight, .x = x, .add = f->add, .y = f->y, .ldy = f->ldy, .rows = f->rows};
     t.row_size = hip_weight_row_size(f->weight.type, f->weight.columns);
     product(s, &t);
 }
 
-void gpu_tiles_backward(struct gpu_stream *s, const struct hip_frozen *f)
+void gpu_tiles_backward(struct llm_stream *s, const struct hip_frozen *f)
 {
     const struct hip_weight *w = &f->weight;
     const size_t most = gpu_blocks(w->rows < TRANSPOSED_ROWS ? w->rows : TRANSPOSED_ROWS, GPU_ANSWER_BLOCK);

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "hip/gpu/driver.h"
+#include "hip/gpu/driver_library.h"
 #include "hip/gpu/gpu_visible.h"
 #include "node/task/gpus/own_view.h"
 #include "node/task/gpus/probe_claims.h"

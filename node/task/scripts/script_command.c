@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "hip/facts.h"
-#include "hip/gpu/driver.h"
+#include "hip/gpu/driver_lifetime.h"
 #include "hip/gpu/gpu_system.h"
 #include "hip/gpu/gpu_visible.h"
 #include "node/folder_glob.h"

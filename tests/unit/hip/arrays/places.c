@@ -65,10 +65,11 @@ static void use_gpu(struct world *w, uint32_t gpu, uint64_t part)
     assert_int_equal(array_places_bring(p, gpu, accesses[0].array, read), MYCEL_OK);
     assert_true(array_places_select(p, gpu));
     for (uint32_t i = 0; i < 2; i++) copies[i] = accesses[i].array->record->copies[gpu].bytes + accesses[i].range.begin;
-    GPU_CALL(session, download, seen, copies[0], read.end - read.begin, session->streams[0]);
-    assert_true(gpu_session_wait(session));
+    gpu_stream_download(session->streams, seen, copies[0], read.end - read.begin);
+    assert_true(gpu_stream_wait(session->streams));
     assert_memory_equal(seen, twins[0], read.end - read.begin);
-    assert_int_equal(GPU_CALL(session, set, copies[1], byte, written.end - written.begin, session->streams[0]), 0);
+    gpu_stream_fill(session->streams, copies[1], byte, written.end - written.begin);
+    assert_int_equal(session->device.error, 0);
     assert_int_equal(array_places_note_write(p, gpu, accesses[1].array, written), MYCEL_OK);
     memset(twins[1], byte, written.end - written.begin);
 }
@@ -100,12 +101,12 @@ static void a_lent_gpu_offers_its_free_memory_less_a_margin(void **state)
     struct array_devices *d;
     char why[ARRAY_WHY_SIZE];
     assert_true(gpu_session_open(&other, "amd:1", "0000:0b:00.0", why));
-    const struct gpu_block taken = gpu_session_allocate(&other, CARD / 4);
+    const struct gpu_block taken = gpu_pool_allocate(&other.pool, CARD / 4);
     assert_int_equal(
         array_devices_open((struct array_devices_order){.device = "amd:1", .pci = "0000:0b:00.0"}, &d, why), MYCEL_OK);
     assert_int_equal(array_devices_memory(d), CARD / 4 * 3 / 16 * 15);
     array_devices_close(d);
-    gpu_session_free(&other, taken);
+    gpu_pool_free(&other.pool, taken);
     gpu_session_close(&other);
 }
 

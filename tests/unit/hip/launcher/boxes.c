@@ -1,5 +1,7 @@
 // A range of blocks as launches of the driver, which are read as hip/user/formats/buffers.h defines them.
 #include "hip/launcher/gpu_session.h"
+
+#include "hip/gpu/driver.h"
 #include "unit_test.h"
 
 enum { PARTS = 7, REST = 5 };
@@ -32,14 +34,15 @@ static int note_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
 
 static uint32_t launches_of(const uint32_t grid[3], bool takes_boxes, uint32_t first, uint32_t count)
 {
-    struct gpu_session g = {.driver.launch = note_launch, .streams = {&seen}};
+    struct gpu_driver driver = {.launch = note_launch};
+    struct gpu_session g = {.device.driver = &driver, .streams = {{.device = &g.device, .handle = &seen}}};
     const struct kernel_call call = {.first_block = first,
                                      .blocks = grid[0] * grid[1] * grid[2],
                                      .values[KERNEL_VALUE_PARTS] = PARTS | (uint64_t)REST << 32,
                                      .grid = {grid[0], grid[1], grid[2]}};
     seen.first = seen.next = first;
     seen.launches = 0;
-    gpu_module_launch(&g, &(struct gpu_module){.takes_boxes = takes_boxes, .tabled = 1}, 0, call, count);
+    launcher_image_launch(&g, &(struct launcher_image){.takes_boxes = takes_boxes, .tabled = 1}, 0, call, count);
     assert_int_equal(seen.next, first + count);
     return seen.launches;
 }

@@ -3,6 +3,8 @@
 #include "naive.h"
 
 #include "hip/gpu/driver.h"
+#include "hip/gpu/driver_library.h"
+#include "hip/gpu/gpu_images.h"
 #include "llm/hip/gpu/gpu.h"
 
 #include <sys/mman.h>
@@ -103,7 +105,7 @@ static void amds_library_is_found_in_its_folder(void **state)
     assert_string_equal(out, "/opt/rocm/lib/libx.so");
     setenv("ROCM_PATH", folder, 1);
     unsetenv("MYCEL_HIP_LIBRARY");
-    struct driver d;
+    struct gpu_driver d;
     char why[HIP_WHY_SIZE];
     assert_int_equal(driver_open(true, &d, why, sizeof why), CORE_ERR_OK);
     driver_close(&d);
@@ -115,7 +117,7 @@ static void amds_library_is_found_in_its_folder(void **state)
 static void newer_names_of_calls_come_first(void **state)
 {
     if (!control) skip();
-    struct driver d;
+    struct gpu_driver d;
     char why[HIP_WHY_SIZE];
     assert_int_equal(driver_open(false, &d, why, sizeof why), CORE_ERR_OK);
     assert_ptr_equal(d.event_ms, dlsym(d.library, "cuEventElapsedTime_v2"));

@@ -117,7 +117,7 @@ static void a_graph_that_fails_is_the_streams_error(void **state)
 static void the_fake_refuses_to_wait_during_a_capture(void **state)
 {
     struct counter c = counter_open("amd", fresh.version);
-    struct driver d;
+    struct gpu_driver d;
     void *stream, *graph, *memory;
     assert_int_equal(driver_open(true, &d, NULL, 0), CORE_ERR_OK);
     assert_int_equal(d.stream_open(&stream, 1), 0);

@@ -1,10 +1,11 @@
-#include "llm/hip/gpu/blas.h"
+#include "hip/gpu/gpu_blas.h"
 
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "hip/gpu/driver.h"
+#include "core/check.h"
+#include "hip/gpu/driver_library.h"
 
 // X(field, name after cublasLt or hipblasLt, arguments)
 #define BLAS_CALLS(X)                                                                                             \
@@ -43,14 +44,14 @@ static const struct numbers {
 
 // The library's plan for one shape. Of the key's addresses, only the presence of `add` matters.
 struct plan {
-    struct blas_product key;
+    struct gpu_blas_product key;
     uint32_t alignment[4];  // bytes, as the library sees them: b, a, add, c
     void *desc, *a, *b, *c;
     _Alignas(16) unsigned char result[RESULT_SIZE];
     bool usable;
 };
 
-struct blas {
+struct gpu_blas {
     const struct numbers *numbers;
     void *library, *handle, *wish;
 #define BLAS_FIELD(field, name, arguments) int(*field) arguments;
@@ -76,9 +77,9 @@ static void *library_open(bool amd)
     return NULL;
 }
 
-static bool calls_find(struct blas *b, bool amd)
+static bool calls_find(struct gpu_blas *b, bool amd)
 {
-#define BLAS_SYMBOL(field, name, arguments) {{"cublasLt" #name, "hipblasLt" #name}, offsetof(struct blas, field)},
+#define BLAS_SYMBOL(field, name, arguments) {{"cublasLt" #name, "hipblasLt" #name}, offsetof(struct gpu_blas, field)},
     static const struct {
         const char *names[2];
         size_t offset;
@@ -91,10 +92,12 @@ static bool calls_find(struct blas *b, bool amd)
     return true;
 }
 
-enum core_err blas_open(bool amd, struct blas **out)
+enum core_err gpu_blas_open(const struct gpu_device *d, struct gpu_blas **out)
 {
-    struct blas *b = calloc(1, sizeof *b);
-    const size_t workspace = BLAS_WORKSPACE;
+    check(gpu_device_is_open(d));
+    const bool amd = d->amd;
+    struct gpu_blas *b = calloc(1, sizeof *b);
+    const size_t workspace = GPU_BLAS_WORKSPACE;
     *out = NULL;
     if (!b) return CORE_ERR_NO_MEMORY;
     b->numbers = numbers + amd;
@@ -105,14 +108,14 @@ enum core_err blas_open(bool amd, struct blas **out)
                  b->wish_set(b->wish, WISH_WORKSPACE, &workspace, sizeof workspace)))
         err = CORE_ERR_UNSUPPORTED;
     if (err) {
-        blas_close(b);
+        gpu_blas_close(b);
         return err;
     }
     *out = b;
     return CORE_ERR_OK;
 }
 
-static void plan_drop(struct blas *b, struct plan *p)
+static void plan_drop(struct gpu_blas *b, struct plan *p)
 {
     if (p->desc) (void)b->desc_destroy(p->desc);
     if (p->a) (void)b->layout_destroy(p->a);
@@ -121,7 +124,7 @@ static void plan_drop(struct blas *b, struct plan *p)
     *p = (struct plan){.usable = false};
 }
 
-void blas_close(struct blas *b)
+void gpu_blas_close(struct gpu_blas *b)
 {
     if (!b) return;
     for (uint32_t i = 0; i < b->count; i++) plan_drop(b, b->plans + i);
@@ -132,7 +135,7 @@ void blas_close(struct blas *b)
 }
 
 // Tensors are aligned to 64 bytes, but operands may be parts of a tensor.
-static void alignment_read(const struct blas_product *p, uint32_t out[4])
+static void alignment_read(const struct gpu_blas_product *p, uint32_t out[4])
 {
     const void *const addresses[] = {p->b, p->a, p->add ? p->add : p->c, p->c};
     for (int i = 0; i < 4; i++) {
@@ -141,21 +144,21 @@ static void alignment_read(const struct blas_product *p, uint32_t out[4])
     }
 }
 
-static bool alignment_tell(struct blas *b, const uint32_t alignment[4])
+static bool alignment_tell(struct gpu_blas *b, const uint32_t alignment[4])
 {
     for (int i = 0; i < 4 && b->numbers == numbers; i++)
         if (b->wish_set(b->wish, WISH_ALIGNMENT + i, &alignment[i], sizeof alignment[i])) return false;
     return true;
 }
 
-static bool same_shape(const struct blas_product *x, const struct blas_product *y)
+static bool same_shape(const struct gpu_blas_product *x, const struct gpu_blas_product *y)
 {
     return x->m == y->m && x->n == y->n && x->k == y->k && x->transpose_a == y->transpose_a &&
            x->transpose_b == y->transpose_b && x->lda == y->lda && x->ldb == y->ldb && x->ldc == y->ldc;
 }
 
 // The libraries are column-major and read a row-major matrix as its transpose, so the request is C^T = op(B)^T op(A)^T.
-static bool plan_make(struct blas *b, const struct blas_product *p, struct plan *plan)
+static bool plan_make(struct gpu_blas *b, const struct gpu_blas_product *p, struct plan *plan)
 {
     const int32_t first = p->transpose_b ? b->numbers->op_transposed : b->numbers->op_plain;
     const int32_t second = p->transpose_a ? b->numbers->op_transposed : b->numbers->op_plain;
@@ -176,7 +179,7 @@ static bool plan_make(struct blas *b, const struct blas_product *p, struct plan 
            found == 1;
 }
 
-static struct plan *plan_for(struct blas *b, const struct blas_product *p)
+static struct plan *plan_for(struct gpu_blas *b, const struct gpu_blas_product *p)
 {
     uint32_t alignment[4];
     alignment_read(p, alignment);
@@ -195,13 +198,15 @@ static struct plan *plan_for(struct blas *b, const struct blas_product *p)
     return plan;
 }
 
-bool blas_run(struct blas *b, const struct blas_product *p, void *workspace, void *stream)
+bool gpu_blas_run(struct gpu_blas *b, const struct gpu_blas_product *p, void *workspace, struct gpu_stream *s)
 {
     static const float one = 1, zero = 0;
+    check(!s->is_capturing);
+    if (s->device->error) return false;
     struct plan *plan = plan_for(b, p);
     if (!plan->usable) return false;
-    plan->usable =
-        !b->matmul(b->handle, plan->desc, &one, p->b, plan->b, p->a, plan->a, p->add ? &one : &zero,
-                   p->add ? p->add : p->c, plan->c, p->c, plan->c, plan->result, workspace, BLAS_WORKSPACE, stream);
+    plan->usable = !b->matmul(b->handle, plan->desc, &one, p->b, plan->b, p->a, plan->a, p->add ? &one : &zero,
+                              p->add ? p->add : p->c, plan->c, p->c, plan->c, plan->result, workspace,
+                              GPU_BLAS_WORKSPACE, s->handle);
     return plan->usable;
 }

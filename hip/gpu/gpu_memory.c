@@ -1,0 +1,178 @@
+#include "hip/gpu/gpu_memory.h"
+
+#include <string.h>
+
+#include "hip/gpu/driver.h"
+
+enum {
+    SPARE_MOST = 64 << 20,  // bytes
+    GRANULE_LEAST = 4096,
+    GRANULES_MOST = 8192,  // of a GPU; each costs four calls of the driver
+};
+
+// ---- plain and pinned ----
+
+void *gpu_memory_allocate(struct gpu_device *d, uint64_t size)
+{
+    void *at = NULL;
+    if (d->error) return NULL;
+    if (!DEVICE_CALL(d, alloc, &at, size)) return at;
+    if (d->error == GPU_ERROR_NO_MEMORY) (void)gpu_device_take_error(d);
+    return NULL;
+}
+
+void gpu_memory_free(struct gpu_device *d, void *at)
+{
+    if (at) DEVICE_CALL(d, free, at);
+}
+
+uint64_t gpu_memory_left(struct gpu_device *d)
+{
+    size_t left = 0, total = 0;
+    if (DEVICE_CALL(d, memory_left, &left, &total)) return 0;
+    return left;
+}
+
+void *gpu_pinned_allocate(struct gpu_device *d, size_t size)
+{
+    void *at = NULL;
+    if (d->error || DRIVER_CALL(d->driver, host_alloc, &at, size, 0)) return NULL;
+    return at;
+}
+
+void gpu_pinned_free(struct gpu_device *d, void *at)
+{
+    if (at) DEVICE_CALL(d, host_free, at);
+}
+
+// ---- pooled ----
+
+static struct gpu_device *device_of(const struct gpu_pool *p)
+{
+    check(p->stream && p->stream->device);
+    return p->stream->device;
+}
+
+static void free_spare(struct gpu_pool *p, struct gpu_block *spare)
+{
+    gpu_memory_free(device_of(p), spare->at);
+    *spare = (struct gpu_block){0};
+}
+
+void gpu_pool_free_spares(struct gpu_pool *p)
+{
+    for (uint32_t k = 0; k < GPU_SPARES; k++) free_spare(p, &p->spares[k]);
+}
+
+static uint8_t *take_spare(struct gpu_pool *p, uint64_t size)
+{
+    for (struct gpu_block *spare = p->spares; spare < p->spares + GPU_SPARES; spare++) {
+        uint8_t *at = spare->at;
+        if (!at || spare->size != size) continue;
+        *spare = (struct gpu_block){0};
+        return at;
+    }
+    return NULL;
+}
+
+struct gpu_block gpu_pool_allocate(struct gpu_pool *p, uint64_t size)
+{
+    struct gpu_device *d = device_of(p);
+    uint8_t *at = take_spare(p, size);
+    if (!at) at = gpu_memory_allocate(d, size);
+    if (!at) {
+        gpu_pool_free_spares(p);
+        at = gpu_memory_allocate(d, size);
+    }
+    if (at) gpu_stream_fill(p->stream, at, 0, size);
+    return (struct gpu_block){d->error ? NULL : at, size};
+}
+
+void gpu_pool_free(struct gpu_pool *p, struct gpu_block block)
+{
+    if (!block.at) return;
+    if (block.size > SPARE_MOST) {
+        gpu_memory_free(device_of(p), block.at);
+        return;
+    }
+    // The spares move back to the first empty place. Without one, the oldest spare goes.
+    uint32_t place = 0;
+    while (place + 1 < GPU_SPARES && p->spares[place].at) place++;
+    free_spare(p, &p->spares[place]);
+    memmove(p->spares + 1, p->spares, place * sizeof *p->spares);
+    p->spares[0] = block;
+}
+
+uint64_t gpu_pool_memory_left(struct gpu_pool *p)
+{
+    uint64_t left = gpu_memory_left(device_of(p));
+    for (uint32_t k = 0; k < GPU_SPARES; k++) left += p->spares[k].size;
+    return left;
+}
+
+// ---- mapped ----
+
+static struct driver_memory_kind memory_kind(const struct gpu_device *d)
+{
+    return (struct driver_memory_kind){.type = DRIVER_PINNED, .location = DRIVER_ON_DEVICE, .device = d->number};
+}
+
+void gpu_pool_find_granule(struct gpu_pool *p)
+{
+    const struct gpu_device *d = device_of(p);
+    const struct driver_memory_kind kind = memory_kind(d);
+    size_t size = 0;
+    p->can_map = false;
+    if (d->error || !d->driver->has_mapping || !d->facts.memory_bytes) return;
+    if (DRIVER_CALL(d->driver, granularity, &size, &kind, DRIVER_RECOMMENDED) || !size) return;
+    while (size < GRANULE_LEAST || size < d->facts.memory_bytes / GRANULES_MOST) size *= 2;
+    p->granule = size;
+    p->can_map = true;
+}
+
+static bool has_worked(struct gpu_pool *p, int error)
+{
+    if (error && error != GPU_ERROR_NO_MEMORY) p->can_map = false;
+    return !error;
+}
+
+struct gpu_block gpu_pool_reserve(struct gpu_pool *p, uint64_t granules)
+{
+    const struct gpu_device *d = device_of(p);
+    const uint64_t size = granules * p->granule;
+    void *at = NULL;
+    check(size);
+    if (d->error || !has_worked(p, DRIVER_CALL(d->driver, reserve, &at, size, 0, NULL, 0))) at = NULL;
+    return (struct gpu_block){at, size};
+}
+
+void gpu_pool_unreserve(struct gpu_pool *p, struct gpu_block block)
+{
+    struct gpu_device *d = device_of(p);
+    DEVICE_CALL(d, unreserve, block.at, block.size);
+}
+
+// All mappings have one size, and each is unmapped alone, because ROCm fails otherwise
+// (github.com/ROCm/rocm-systems/issues/2516, github.com/ROCm/ROCR-Runtime/issues/285).
+bool gpu_pool_map(struct gpu_pool *p, uint8_t *granule)
+{
+    struct gpu_device *d = device_of(p);
+    const struct driver_memory_kind kind = memory_kind(d);
+    const struct driver_access access = {DRIVER_ON_DEVICE, d->number, DRIVER_READ_WRITE};
+    void *handle = NULL;
+    check(p->granule);
+    gpu_pool_free_spares(p);
+    if (d->error || !has_worked(p, DRIVER_CALL(d->driver, create, &handle, p->granule, &kind, 0))) return false;
+    const bool is_mapped = has_worked(p, DRIVER_CALL(d->driver, map, granule, p->granule, 0, handle, 0));
+    const bool is_usable = is_mapped && has_worked(p, DRIVER_CALL(d->driver, permit, granule, p->granule, &access, 1));
+    DEVICE_CALL(d, release, handle);  // a mapping keeps its memory
+    if (is_mapped && !is_usable) DEVICE_CALL(d, unmap, granule, p->granule);
+    if (is_usable) gpu_stream_fill(p->stream, granule, 0, p->granule);
+    return is_usable && !d->error;
+}
+
+void gpu_pool_unmap(struct gpu_pool *p, uint8_t *granule)
+{
+    struct gpu_device *d = device_of(p);
+    if (gpu_stream_wait(p->stream)) DEVICE_CALL(d, unmap, granule, p->granule);
+}
