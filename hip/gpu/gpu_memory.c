@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "hip/gpu/driver.h"
+#include "hip/gpu/gpu_system.h"
 
 enum {
     SPARE_MOST = 64 << 20,  // bytes
@@ -117,13 +118,25 @@ static struct driver_memory_kind memory_kind(const struct gpu_device *d)
     return (struct driver_memory_kind){.type = DRIVER_PINNED, .location = DRIVER_ON_DEVICE, .device = d->number};
 }
 
+// On gfx12, kernels read zeros and lose their stores for about 2 ms after a mapping, without an error
+// (github.com/ROCm/rocm-systems/issues/11693). HSA_OVERRIDE_GFX_VERSION hides the processor from the driver, and WSL2
+// hides it from Linux, so both are asked.
+static bool loses_stores_after_mapping(const struct gpu_device *d)
+{
+    static const char family[] = "gfx12";
+    char by_linux[GPU_PROCESSOR_SIZE];
+    if (!d->amd) return false;
+    if (strncmp(d->processor.name, family, strlen(family)) == 0) return true;
+    return gpu_system_processor(d->facts.pci, by_linux) && strncmp(by_linux, family, strlen(family)) == 0;
+}
+
 void gpu_pool_find_granule(struct gpu_pool *p)
 {
     const struct gpu_device *d = device_of(p);
     const struct driver_memory_kind kind = memory_kind(d);
     size_t size = 0;
     p->can_map = false;
-    if (d->error || !d->driver->has_mapping || !d->facts.memory_bytes) return;
+    if (d->error || !d->driver->has_mapping || !d->facts.memory_bytes || loses_stores_after_mapping(d)) return;
     if (DRIVER_CALL(d->driver, granularity, &size, &kind, DRIVER_RECOMMENDED) || !size) return;
     while (size < GRANULE_LEAST || size < d->facts.memory_bytes / GRANULES_MOST) size *= 2;
     p->granule = size;

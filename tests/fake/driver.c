@@ -362,6 +362,7 @@ static int fake_stream_wait(void *stream)
     wait_for_card();
     if (getenv("MYCEL_FAKE_LATE")) system_trace(current.device, "wait", 0);
     jobs_run();
+    mapping_settle(current.device, current.amd && !strncmp(system_amd_processor(), "gfx12", strlen("gfx12")));
     return take_fault();
 }
 

@@ -11,7 +11,8 @@
 //   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB)
 //   MYCEL_FAKE_VERSION=NUMBER    the driver's (12040)
 //   MYCEL_FAKE_CAPABILITY=70     NVIDIA's card takes PTX up to this number (120)
-//   MYCEL_FAKE_PROCESSOR=gfx906  AMD's card names this processor (that of its only image, else gfx1201)
+//   MYCEL_FAKE_PROCESSOR=gfx906  AMD's card names this processor (that of its only image, else gfx1201). mycel maps
+//                                no memory on gfx12 (mapping.h), so a test of sparse copies names another
 //   MYCEL_FAKE_UNUSABLE=N        device N takes no image, as a processor's built-in graphics
 //   MYCEL_FAKE_NEEDS=LIBRARY     loading an image opens this library, as a driver does its compiler
 //   MYCEL_FAKE_HOST_MEMORY=BYTES .. and takes so much of the host's memory

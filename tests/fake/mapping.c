@@ -19,6 +19,7 @@ struct memory {
 struct granule {
     struct memory *memory;
     bool is_usable;
+    bool is_fresh;  // nobody has waited since it became usable
 };
 
 static struct reservation {
@@ -62,6 +63,18 @@ int mapping_device_at(uint64_t address)
     const struct reservation *r = reservation_at((const char *)(uintptr_t)address);
     const struct granule *g = r ? &r->granules[(address - (uintptr_t)r->at) / GRANULE] : NULL;
     return g && g->is_usable ? g->memory->device : -1;
+}
+
+void mapping_settle(int device, bool loses_stores)
+{
+    for (struct reservation *r = reservations; r; r = r->next) {
+        for (size_t k = 0; k < r->size / GRANULE; k++) {
+            struct granule *g = &r->granules[k];
+            if (!g->is_fresh || g->memory->device != device) continue;
+            if (loses_stores) memset(r->at + k * GRANULE, 0, GRANULE);
+            g->is_fresh = false;
+        }
+    }
 }
 
 static bool is_valid(const struct driver_memory_kind *kind)
@@ -171,7 +184,7 @@ static int fake_permit(void *address, size_t size, const struct driver_access *a
     if (mprotect(address, size, PROT_READ | PROT_WRITE)) abort();
     for (size_t k = 0; k < size / GRANULE; k++) {
         if (!g[k].is_usable) memset((char *)address + k * GRANULE, 0xa5, GRANULE);  // nobody may count on zeros
-        g[k].is_usable = true;
+        g[k].is_usable = g[k].is_fresh = true;
     }
     return 0;
 }

@@ -1,6 +1,7 @@
 // Virtual memory of the fake driver (DRIVER_CALLS_MAPPING of hip/gpu/driver.h), in granules of 16 KiB. A reserved
 // granule is usable once it is mapped and permitted: before that, a kernel's access faults, and a copy is refused. As
-// with ROCm, a call unmaps exactly one mapping.
+// with ROCm, a call unmaps exactly one mapping. As on gfx12, an AMD card of that family loses the stores to a granule
+// between its mapping and the next wait.
 #ifndef TESTS_FAKE_MAPPING_H
 #define TESTS_FAKE_MAPPING_H
 
@@ -11,6 +12,8 @@
 // False: some of these bytes are reserved, but not usable. With the lock.
 bool mapping_allows(const void *address, size_t size);
 int mapping_device_at(uint64_t address);  // -1: it isn't usable
+// At the end of a wait, with the lock. `loses_stores`: the granules that were mapped since the last one become zeros.
+void mapping_settle(int device, bool loses_stores);
 
 // Of driver.c: its lock, which DRIVER_LOCK holds until the end of a block.
 int driver_enter(void);

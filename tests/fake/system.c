@@ -233,15 +233,21 @@ bool system_attribute(int attribute, int *value)
     }
 }
 
+const char *system_amd_processor(void)
+{
+    const char *named = getenv("MYCEL_FAKE_PROCESSOR");
+    if (named) return named;
+    if (gfx942_is_used()) return "gfx942";
+    return fake_control.target ? fake_control.target : "gfx1201";
+}
+
 // Only gcnArchName is filled in, at its place in ROCm 6.
 int hipGetDevicePropertiesR0600(void *properties, int device);
 int hipGetDevicePropertiesR0600(void *properties, int device)
 {
     enum { PROCESSOR_AT = 1160, PROCESSOR_SIZE = 256 };
-    const char *named = getenv("MYCEL_FAKE_PROCESSOR"), *usual = fake_control.target ? fake_control.target : "gfx1201";
     (void)device;
-    if (gfx942_is_used()) usual = "gfx942";
-    snprintf((char *)properties + PROCESSOR_AT, PROCESSOR_SIZE, "%s:xnack-", named ? named : usual);
+    snprintf((char *)properties + PROCESSOR_AT, PROCESSOR_SIZE, "%s:xnack-", system_amd_processor());
     return 0;
 }
 

@@ -4,7 +4,7 @@ from harness import World, case, expect
 from support.interpreter import PYTHON
 from support.kernels.array_scripts import COMMON
 from support.kernels.arrays import run, traced
-from support.kernels.fake_gpus import emulated
+from support.kernels.fake_gpus import MAPPING_CARD, emulated
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
@@ -259,13 +259,14 @@ def arrays_stay_on_gpus_without_a_peer(world: World) -> None:
 @case
 def gpus_pool_their_memory(world: World) -> None:
     """Stencils over three times a GPU's memory take four GPUs. A warm step is one launch on each, and only borders move. All equal NumPy."""
-    env = traced(world) | {"MYCEL_ON": "gpu", "MYCEL_FAKE_MEMORY": str(CARD)}
+    env = traced(world) | MAPPING_CARD | {"MYCEL_ON": "gpu", "MYCEL_FAKE_MEMORY": str(CARD)}
     world.file("pool.hip", POOL_KERNELS)
     run(world, env | emulated(4, "HIP"), PYTHON, world.file("pool.py", POOL))
     run(world, env | emulated(4, "CUDA"), PYTHON, world.file("growth.py", GROWTH))
     run(world, env | emulated(2, "HIP") | {"MYCEL_FAKE_MEMORY": str(CARD // 8)}, PYTHON, world.file("tight.py", TIGHT))
     for call in ("granularity:0", "permit:300"):
         run(world, env | emulated(4, "HIP") | {"MYCEL_FAKE_FAIL": call}, PYTHON, world.file("refused.py", REFUSED))
+    run(world, env | emulated(4, "HIP") | {"MYCEL_FAKE_PROCESSOR": "gfx1201"}, PYTHON, world.path("refused.py"))
 
 
 @case
@@ -273,6 +274,6 @@ def lent_gpus_pool_their_memory(world: World) -> None:
     """A periodic stencil over three times a GPU's memory runs on the GPUs of four members, and equals NumPy."""
     first, _ = lenders(world, 1)
     for number in range(4):
-        gpu_lender(world, first, f"card{number}", "HIP", "--lend-gpu", MYCEL_FAKE_MEMORY=str(CARD))
+        gpu_lender(world, first, f"card{number}", "HIP", "--lend-gpu", MYCEL_FAKE_MEMORY=str(CARD), **MAPPING_CARD)
     world.file("pool.hip", POOL_KERNELS)
     run(world, traced(world) | {"MYCEL_HOME": first.home, "MYCEL_ON": "gpu", "MYCEL_SPREAD": "4"}, PYTHON, world.file("lent.py", LENT), str(CARD))

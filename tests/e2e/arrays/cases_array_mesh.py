@@ -8,7 +8,7 @@ from harness import GUARD, Skipped, World, case, equal, expect, until
 from support.interpreter import PYTHON
 from support.kernels.arrays import CACHE, build_plate, places_in, prepare, run
 from support.kernels.checkpoints import folders
-from support.kernels.fake_gpus import FAKE, fake
+from support.kernels.fake_gpus import MAPPING_CARD, FAKE, fake
 from support.kernels.launches import gpu_lender
 from support.tasks import lenders
 
@@ -160,7 +160,7 @@ def a_member_contributes_all_its_gpus(world: World) -> None:
 def arrays_are_larger_than_any_members_gpu(world: World) -> None:
     """The CUDA program runs on four GPUs, none of which could hold it, through a kill."""
     first, _ = lenders(world, 1)
-    card = {"MYCEL_FAKE_MEMORY": str(24 << 20)}
+    card = MAPPING_CARD | {"MYCEL_FAKE_MEMORY": str(24 << 20)}
     cards = [gpu_lender(world, first, f"card{number}", "HIP", "--lend-gpu", **card) for number in range(4)]
     env = world.env | CACHE | {"MYCEL_PROGRAM": world.binary}
     wanted = build_plate(world, env, 2048, 21)

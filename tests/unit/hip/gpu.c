@@ -169,6 +169,36 @@ static void an_id_finds_a_gpu_at_any_index(void **state)
     assert_false(gpu_device_is_open(&d));
 }
 
+// As arrays do, it maps memory where the pool can, and allocates it otherwise.
+static void stores_to_new_memory_stay_on_every_amd_card(void **state)
+{
+    static const struct {
+        const char *processor;
+        bool can_map;
+    } cards[] = {{"gfx1100", true}, {"gfx942", true}, {"gfx1200", false}, {"gfx1201", false}};
+    reset_driver();
+    for (size_t i = 0; i < sizeof cards / sizeof *cards; i++) {
+        struct rig r;
+        setenv("MYCEL_FAKE_PROCESSOR", cards[i].processor, 1);
+        rig_open(&r, true);
+        gpu_pool_find_granule(&r.pool);
+        const struct gpu_block block = r.pool.can_map ? gpu_pool_reserve(&r.pool, 1) : gpu_pool_allocate(&r.pool, SIZE);
+        if (r.pool.can_map) assert_true(gpu_pool_map(&r.pool, block.at));
+        gpu_stream_fill(&r.stream, block.at, 7, SIZE);
+        assert_true(gpu_stream_wait(&r.stream));
+        check_bytes(&r, block.at, 7);
+        assert_int_equal(r.pool.can_map, cards[i].can_map);
+        if (r.pool.can_map) {
+            gpu_pool_unmap(&r.pool, block.at);
+            gpu_pool_unreserve(&r.pool, block);
+        } else {
+            gpu_pool_free(&r.pool, block);
+        }
+        rig_close(&r);
+    }
+    unsetenv("MYCEL_FAKE_PROCESSOR");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +207,7 @@ int main(void)
         cmocka_unit_test(a_full_gpu_is_no_error_and_spares_make_room),
         cmocka_unit_test(only_work_waits_for_an_exclusive_gpu),
         cmocka_unit_test(an_id_finds_a_gpu_at_any_index),
+        cmocka_unit_test(stores_to_new_memory_stay_on_every_amd_card),
     };
     control = fake_use();
     if (control) fresh = *control;

@@ -46,6 +46,10 @@ def two_peers(world, env, lost=None):
     return first, second
 
 
+# AMD's emulated card is a gfx1201, on which arrays have no sparse copies.
+MAPPING_CARD = {"MYCEL_FAKE_PROCESSOR": "gfx1100"}
+
+
 def emulated(devices: int, *vendors: str) -> dict[str, str]:
     fake()
     return {"MYCEL_FAKE_DEVICES": str(devices), **{f"MYCEL_{vendor}_LIBRARY": FAKE for vendor in vendors}}
