@@ -1,6 +1,7 @@
 #include "hip/gpu/gpu_memory.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "hip/gpu/driver.h"
 #include "hip/gpu/gpu_system.h"
@@ -31,6 +32,10 @@ uint64_t gpu_memory_left(struct gpu_device *d)
 {
     size_t left = 0, total = 0;
     if (DEVICE_CALL(d, memory_left, &left, &total)) return 0;
+    // On an integrated GPU, such as DGX Spark's, NVIDIA's driver counts the page cache as used, though Linux gives that
+    // up for an allocation. AMD's integrated GPUs have limits that only their driver knows.
+    uint64_t available;
+    if (!d->amd && d->facts.shares_memory && gpu_system_available_memory(&available)) return MIN(available, total);
     return left;
 }
 

@@ -76,6 +76,19 @@ bool gpu_system_memory(const char *pci, uint64_t *out)
     return bytes != GPU_UNKNOWN;
 }
 
+bool gpu_system_available_memory(uint64_t *out)
+{
+    static const char key[] = "MemAvailable:";
+    char path[PATH_SIZE], line[TEXT_SIZE];
+    bool is_found = false;
+    snprintf(path, sizeof path, "%s/proc/meminfo", system_root());
+    FILE *f = fopen(path, "re");
+    while (f && !is_found && fgets(line, sizeof line, f)) is_found = strncmp(line, key, strlen(key)) == 0;
+    if (f) fclose(f);
+    *out = is_found ? strtoull(line + strlen(key), NULL, 10) << 10 : 0;  // it counts KiB
+    return is_found;
+}
+
 // A node of the kernel's topology.
 struct node {
     uint32_t number;

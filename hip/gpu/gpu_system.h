@@ -17,6 +17,8 @@ bool gpu_system_forbids(char *why, size_t why_size);
 // Size of the card's own memory in bytes; false if the kernel doesn't report it. For an integrated GPU, the driver's
 // total also includes system memory.
 bool gpu_system_memory(const char *pci, uint64_t *out);
+// The bytes of the machine's memory that Linux could give out without swapping (MemAvailable); false if it doesn't say.
+bool gpu_system_available_memory(uint64_t *out);
 // The processor's name for compilers ("gfx1032"); returns its version from the kernel (100302), or 0 if unknown.
 uint32_t gpu_system_processor(const char *pci, char name[16]);
 // Lists the PCI addresses of AMD's cards that this user can open, in ROCm's order. Returns their number.

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "hip/user/formats/buffers.h"
@@ -242,6 +243,7 @@ static int fake_memory_left(size_t *left, size_t *total)
 {
     CALL_ON("memory_left", current.device);
     *left = arena_memory_left(current.device);
+    *left -= MIN(*left, fake_control.page_cache);
     *total = fake_control.memory;
     return 0;
 }

@@ -82,6 +82,7 @@ struct fake_control {
     bool reaches_host;         // kernels may use any memory of the process, unlike a card's (reach.h)
     bool watch;                // uploads out of mapped files are counted
     bool shares;               // its memory is the host's
+    size_t page_cache;         // bytes that it reports as used, though they can be allocated
     size_t lockable;           // bytes of the host that it locks at once; 0: any number
     const char *flip, *crash;  // as MYCEL_FAKE_FLIP and MYCEL_FAKE_CRASH
     const char *target;        // of the only image that it takes ("gfx942"); NULL: any, so mycel takes its newest

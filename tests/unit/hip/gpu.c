@@ -4,11 +4,13 @@
 #include <sched.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "fake/fake.h"
 #include "hip/gpu/gpu_memory.h"
 #include "hip/gpu/gpu_module.h"
+#include "test_folder.h"
 #include "unit_test.h"
 
 enum { CARD = 1 << 20, SIZE = 4096 };
@@ -199,6 +201,40 @@ static void stores_to_new_memory_stay_on_every_amd_card(void **state)
     unsetenv("MYCEL_FAKE_PROCESSOR");
 }
 
+static uint64_t memory_left_beside(const char *root, const char *meminfo, bool is_integrated)
+{
+    struct rig r;
+    char path[256];
+    snprintf(path, sizeof path, "%s/proc", root);
+    (void)mkdir(path, 0700);
+    snprintf(path, sizeof path, "%s/proc/meminfo", root);
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    fputs(meminfo, file);
+    fclose(file);
+    control->shares = is_integrated;
+    rig_open(&r, false);
+    const uint64_t left = gpu_memory_left(&r.device);
+    rig_close(&r);
+    return left;
+}
+
+static void an_integrated_gpu_has_the_memory_that_linux_has_available(void **state)
+{
+    static const char cached[] = "MemTotal: 1024 kB\nMemFree: 64 kB\nMemAvailable:     900 kB\n";
+    char root[] = "/tmp/mycel-system-XXXXXX";
+    reset_driver();
+    assert_non_null(mkdtemp(root));
+    setenv("MYCEL_SYSTEM", root, 1);
+    control->page_cache = CARD - (64 << 10);
+    assert_int_equal(memory_left_beside(root, cached, true), 900 << 10);
+    assert_int_equal(memory_left_beside(root, cached, false), 64 << 10);
+    assert_int_equal(memory_left_beside(root, "MemAvailable: 5000 kB\n", true), CARD);
+    assert_int_equal(memory_left_beside(root, "MemTotal: 1024 kB\n", true), 64 << 10);
+    unsetenv("MYCEL_SYSTEM");
+    assert_int_equal(test_folder_remove(root), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +244,7 @@ int main(void)
         cmocka_unit_test(only_work_waits_for_an_exclusive_gpu),
         cmocka_unit_test(an_id_finds_a_gpu_at_any_index),
         cmocka_unit_test(stores_to_new_memory_stay_on_every_amd_card),
+        cmocka_unit_test(an_integrated_gpu_has_the_memory_that_linux_has_available),
     };
     control = fake_use();
     if (control) fresh = *control;
