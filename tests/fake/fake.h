@@ -80,6 +80,7 @@ struct fake_control {
     bool late;                 // what is queued is done only when somebody waits
     bool guard;                // device memory can't be touched but by kernels and copies
     bool reaches_host;         // kernels may use any memory of the process, unlike a card's (reach.h)
+    bool stale_graphs;         // a graph's launch does nothing, so its results are those of the last pass
     bool watch;                // uploads out of mapped files are counted
     bool shares;               // its memory is the host's
     size_t page_cache;         // bytes that it reports as used, though they can be allocated

@@ -121,6 +121,7 @@ static int fake_graph_launch(void *ready, void *stream)
     if (error || !g || !g->ready) return error ? error : INVALID;
     __atomic_fetch_add(&fake_control.graphs, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&fake_control.graph_launches, g->count, __ATOMIC_RELAXED);
+    if (fake_control.stale_graphs) return 0;
     for (struct node *n = g->nodes; n < g->nodes + g->count && !error; n++)
         error = cuLaunchKernel(n->kernel, n->grid[0], n->grid[1], n->grid[2], GPU_BLOCK, 1, 1, 0, stream,
                                (void *[]){n->args}, NULL);

@@ -41,7 +41,7 @@ struct llm_stream {
     size_t scratch_size;
     uint64_t written;  // number of queued operations that write to device memory
     struct gpu_rounded rounded;
-    enum gpu_verdict tested;    // whether it may train with matrix units
+    enum gpu_verdict tested;    // by gpu_has_passed_test
     struct gpu_graphs *graphs;  // gpu_graph.c; NULL until it records
     bool recording;             // launches go to a list
     bool recorded;              // .. or did so since the last wait
@@ -86,6 +86,8 @@ bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a);
 void gpu_tiles_forward(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x);
 void gpu_tiles_backward(struct llm_stream *s, const struct hip_frozen *f);
 void gpu_tiles_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t);
+// True if `mycel hw --test` had passed on the stream's GPU when the stream first asked (gpu_first_use.c).
+bool gpu_has_passed_test(struct llm_stream *s);
 // Whether the stream may use tiles_matrix for this type or GPU_TRANSPOSED (gpu_first_use.c). The first call for a
 // type runs a check and waits for the stream; scratch memory stays as it is.
 bool gpu_matrix_units_usable(struct llm_stream *s, enum hip_weight_type type);

@@ -163,14 +163,17 @@ static enum gpu_verdict check_type(struct llm_stream *s, enum hip_weight_type ty
     return verdict;
 }
 
+bool gpu_has_passed_test(struct llm_stream *s)
+{
+    if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&s->queue.device->facts) ? GPU_ALLOWED : GPU_REFUSED;
+    return s->tested == GPU_ALLOWED;
+}
+
 bool gpu_matrix_units_usable(struct llm_stream *s, enum hip_weight_type type)
 {
     struct llm_gpu *d = (struct llm_gpu *)s->stream.device;
     if (!d->functions[GPU_tiles_matrix] || s->err) return false;
-    if (hip_profile_trains(s->stream.profile)) {
-        if (s->tested == GPU_UNKNOWN) s->tested = hip_checks_tested(&d->gpu.facts) ? GPU_ALLOWED : GPU_REFUSED;
-        if (s->tested == GPU_REFUSED) return false;
-    }
+    if (hip_profile_trains(s->stream.profile) && !gpu_has_passed_test(s)) return false;
     if (d->matrix_units[type] == GPU_UNKNOWN) d->matrix_units[type] = check_type(s, type, compare_matrix_units);
     return d->matrix_units[type] == GPU_ALLOWED;
 }

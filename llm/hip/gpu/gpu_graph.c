@@ -52,11 +52,19 @@ static size_t step_size(uint32_t kernel)
     return (1 + gpu_blocks(args_sizes[kernel], sizeof(struct step))) * sizeof(struct step);
 }
 
+// AMD's graphs have replayed stale data on MI355X and gfx1201 (github.com/ROCm/hip/issues/3902, 3887). So such a card
+// gets them only after `mycel hw --test`, which compares tokens that graphs have written with the processor's.
+static bool may_use_graphs(struct llm_stream *s)
+{
+    const struct gpu_device *gpu = s->queue.device;
+    return gpu->has_graphs && (!gpu->amd || gpu_has_passed_test(s));
+}
+
 void gpu_record_begin(struct hip_stream *stream)
 {
     struct llm_stream *s = (struct llm_stream *)stream;
     // One list between two waits: so no graph is dropped while it runs.
-    if (!s->queue.device->has_graphs || s->recorded) return;
+    if (s->recorded || !may_use_graphs(s)) return;
     if (!s->graphs) s->graphs = calloc(1, sizeof *s->graphs);
     s->recording = s->recorded = s->graphs != NULL;
 }

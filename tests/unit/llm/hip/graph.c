@@ -1,4 +1,5 @@
 // Passes as graphs, with the fake driver: their results are those of plain launches, whatever the driver can't do.
+#include "hip/check_log.h"
 #include "hip/gpu/driver.h"
 #include "unit/llm/hip/naive.h"
 
@@ -21,6 +22,7 @@ static struct counter counter_open(const char *name, int version)
     *control = fresh;
     control->late = control->guard = true;
     control->version = version;
+    hip_checks_assume_tested(true);
     assert_int_equal(hip_device_open(name, NULL, &c.device), CORE_ERR_OK);
     assert_int_equal(hip_stream_open(c.device, &c.stream), CORE_ERR_OK);
     assert_int_equal(hip_alloc(c.device, 3 * COUNT * sizeof *c.x, &x), CORE_ERR_OK);
@@ -113,6 +115,18 @@ static void a_graph_that_fails_is_the_streams_error(void **state)
     counter_close(&c);
 }
 
+static void an_untested_amd_card_gets_no_graphs(void **state)
+{
+    for (int amd = 0; amd < 2; amd++) {
+        struct counter c = counter_open(amd ? "amd" : "nvidia", fresh.version);
+        hip_checks_assume_tested(false);
+        control->stale_graphs = amd;
+        passes(&c, 2, false);
+        assert_int_equal(control->graphs, amd ? 0 : PASSES - 1);
+        counter_close(&c);
+    }
+}
+
 // Else the tests above would pass with code that a real driver refuses.
 static void the_fake_refuses_to_wait_during_a_capture(void **state)
 {
@@ -142,6 +156,7 @@ int main(void)
         cmocka_unit_test(old_graphs_make_room),
         cmocka_unit_test(without_graphs_kernels_are_launched_one_by_one),
         cmocka_unit_test(a_graph_that_fails_is_the_streams_error),
+        cmocka_unit_test(an_untested_amd_card_gets_no_graphs),
         cmocka_unit_test(the_fake_refuses_to_wait_during_a_capture),
     };
     control = fake_use();
