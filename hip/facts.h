@@ -19,7 +19,7 @@ enum hip_isa {
 };
 
 #define HIP_MAX_THREADS 256
-#define HIP_MAX_DEVICES 64   // of one vendor
+#define HIP_MAX_DEVICES 64   // of one vendor: eight MI300X in CPX mode
 #define HIP_WHY_SIZE    256  // bytes of a sentence that says what is wrong
 #define HIP_ID_SIZE     41   // bytes of a GPU's id: a PCI address, or "MIG-" and a UUID
 // Path of Windows' NVIDIA driver in WSL2, which may be outside the loader's search path.

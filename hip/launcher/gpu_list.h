@@ -3,9 +3,10 @@
 #ifndef HIP_LAUNCHER_GPU_LIST_H
 #define HIP_LAUNCHER_GPU_LIST_H
 
+#include "hip/facts.h"
 #include "hip/launcher/launcher.h"
 
-enum { GPU_LIST_MAX = 16 };
+enum { GPU_LIST_MAX = HIP_MAX_DEVICES };
 
 struct gpu_list {
     uint32_t count;

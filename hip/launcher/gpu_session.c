@@ -1,6 +1,7 @@
 #include "hip/launcher/gpu_session.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
@@ -42,7 +43,11 @@ static bool explain_refusal(const struct gpu_refusal *refusal, char why[LAUNCHER
 
 bool gpu_session_open(struct gpu_session *g, const char *device, const char *pci, char why[LAUNCHER_WHY_SIZE])
 {
-    const struct gpu_request request = {.amd = strncmp(device, "amd", strlen("amd")) == 0, .id = pci, .waits = true};
+    const char *colon = strchr(device, ':');
+    const struct gpu_request request = {.amd = strncmp(device, "amd", strlen("amd")) == 0,
+                                        .index = colon ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0,
+                                        .id = pci,
+                                        .waits = true};
     struct gpu_refusal refusal;
     why[0] = 0;
     if (gpu_device_open(&g->device, request, &refusal)) return explain_refusal(&refusal, why);

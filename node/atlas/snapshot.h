@@ -11,7 +11,8 @@
 #include "core/error.h"
 #include "core/sign.h"
 
-enum { ATLAS_NAME_MAX = 63, ATLAS_SITE_MAX = 31, ATLAS_DEVICES_MAX = 16, ATLAS_LABEL_MAX = 20 };
+enum { ATLAS_NAME_MAX = 63, ATLAS_SITE_MAX = 31, ATLAS_LABEL_MAX = 20 };
+enum { ATLAS_DEVICES_MAX = 72 };  // of a peer: its processors, 64 GPUs, and the other things that it lends
 
 struct json_t;
 

@@ -23,7 +23,8 @@
 #include "node/runtime.h"
 
 enum { MAP_ANSWER_MS = 1000, MAP_MS = 6000, TARGETS_KEPT_MS = 333, RATE_LEAST_MS = 1000 };
-enum { LINKS_SIZE = MAP_LINKS_MAX * MAP_LINK_SIZE, DEVICES_SIZE = 1024 + MAP_EXCHANGES_SIZE };
+enum { LINKS_SIZE = MAP_LINKS_MAX * MAP_LINK_SIZE };
+enum { DEVICES_SIZE = ATLAS_DEVICES_MAX * sizeof(struct atlas_device) + MAP_EXCHANGES_SIZE };
 
 struct map_state {
     struct map_state *next;  // next running map

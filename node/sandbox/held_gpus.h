@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <sys/types.h>
 
-enum { HELD_GPUS_SIZE = 256 };
+enum { HELD_GPUS_SIZE = 1024 };  // for 64 addresses
 
 struct held_gpus {
     pthread_mutex_t mutex;

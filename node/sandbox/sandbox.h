@@ -24,7 +24,7 @@ enum {
     SANDBOX_CPUS = 1024,
     SANDBOX_PCI_SIZE = 16,
     SANDBOX_INSTANCE_SIZE = 41,
-    SANDBOX_GPUS_MAX = 16,
+    SANDBOX_GPUS_MAX = 64,  // all of a machine: ROCm needs the files of each
     SANDBOX_HOST_NAME_SIZE = 64,
 };
 

@@ -338,6 +338,8 @@ static void list_gpus(const struct devices *devices, uint64_t gpus, char *list, 
 static void note_held_gpus(struct tasks *all)
 {
     char list[HELD_GPUS_SIZE];
+    _Static_assert(SCHED_MAX_DEVICES <= SANDBOX_GPUS_MAX && sizeof list >= SANDBOX_GPUS_MAX * SANDBOX_PCI_SIZE,
+                   "a sandbox's lists have room for all GPUs");
     uint64_t held = all->claimed_gpus;
     for (const struct task *t = all->first; t; t = t->next)
         for (const struct task_part *p = t->parts; p; p = p->next)

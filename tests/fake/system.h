@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { DEVICES_MAX = 16 };
+enum { DEVICES_MAX = 64 };
 
 // Everything that loading an image needs: a thread, a compiler, memory, a card that is new enough.
 int system_load_image(const void *image, bool amd, int device);

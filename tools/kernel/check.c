@@ -12,7 +12,6 @@
 
 enum {
     CHECKED_BLOCKS = DEFAULT_KERNEL_CHECK_BLOCKS,
-    CHECKED_GPUS = 16,
     TRACED_MS = 2000,
     CHECK_TIMEOUT_S = 60 * DEFAULT_KERNEL_CHECK_MINUTES
 };
@@ -56,9 +55,9 @@ static int check_on_cpu(struct checking *c, const struct kernel_image *image, bo
 
 static int check_on_gpus(struct checking *c)
 {
-    struct launcher_gpu gpus[CHECKED_GPUS];
+    struct launcher_gpu gpus[HIP_MAX_DEVICES];
     const uint64_t timeout_s = args_seconds(&c->call->args, "timeout", CHECK_TIMEOUT_S);
-    const uint32_t count = launcher_gpus_find(gpus, CHECKED_GPUS);
+    const uint32_t count = launcher_gpus_find(gpus, HIP_MAX_DEVICES);
     int status = 0;
     if (count && c->run.undivided[0] && c->run.blocks < kernel_launch_blocks(&c->run.launch)) {
         output_note(&c->call->out, "No GPU is compared: it would have to run the whole grid. Give a smaller --over.");

@@ -400,7 +400,7 @@ static int run_transfer(struct array_devices *d, const struct array_operation *o
     while (left.begin < left.end && !err) {
         const struct mirror_segment s = array_places_first(op->operands[leading].array, range_of(op, leading, left));
         const struct kernel_range part = {left.begin, s.end - op->operands[leading].number};
-        const uint32_t gpu = s.places ? (uint32_t)__builtin_ctz(s.places) : PLACE_HOME;
+        const uint32_t gpu = s.places ? place_first(s.places) : PLACE_HOME;
         if (gpu == PLACE_HOME || !transfer_on_gpu(d, op, part, gpu))
             err = transfer_at_home(d, op, part, out);
         else if (!(err = array_places_note_write(&d->places, gpu, to, range_of(op, 0, part))))

@@ -15,7 +15,7 @@
 #include "hip/user/formats/reach.h"
 
 enum {
-    ARRAY_GPUS_MAX = 16,
+    ARRAY_GPUS_MAX = HIP_MAX_DEVICES,
     ARRAY_GPU_GAP = 1024,
     ARRAY_GPU_PATTERN = 0x5a,
     ARRAY_GPU_ALIGNMENT = 256,

@@ -7,7 +7,15 @@
 
 enum { ROOM_LEAST = 16 };
 
-bool mirror_open(struct mirror *m, uint64_t size, uint32_t places)
+uint32_t place_first(place_set places)
+{
+    enum { HALF = 64 };  // bits
+    check(places);
+    if ((uint64_t)places) return (uint32_t)__builtin_ctzll((uint64_t)places);
+    return HALF + (uint32_t)__builtin_ctzll((uint64_t)(places >> HALF));
+}
+
+bool mirror_open(struct mirror *m, uint64_t size, place_set places)
 {
     *m = (struct mirror){malloc(ROOM_LEAST * sizeof *m->of), 1, ROOM_LEAST};
     if (m->of) *m->of = (struct mirror_segment){size, places};
@@ -50,7 +58,7 @@ static uint32_t cut_at(struct mirror *m, uint64_t offset)
     return k;
 }
 
-bool mirror_change(struct mirror *m, struct kernel_range range, uint32_t kept, uint32_t added)
+bool mirror_change(struct mirror *m, struct kernel_range range, place_set kept, place_set added)
 {
     if (range.begin == range.end) return true;
     const uint32_t cuts = (range.begin > 0) + (range.end < m->of[m->count - 1].end);

@@ -12,7 +12,7 @@ static struct kernel_range whole(const struct mycel_array *a)
     return (struct kernel_range){0, a->memory.size};
 }
 
-static int change(struct array_places *p, struct mycel_array *a, struct kernel_range r, uint32_t kept, uint32_t added)
+static int change(struct array_places *p, struct mycel_array *a, struct kernel_range r, place_set kept, place_set added)
 {
     pthread_mutex_lock(&p->mirrors);
     const bool has_changed = !a->record || mirror_change(&a->record->mirror, r, kept, added);
@@ -23,9 +23,9 @@ static int change(struct array_places *p, struct mycel_array *a, struct kernel_r
 
 static void lose_gpu(struct array_places *p, uint32_t gpu)
 {
-    p->lost |= 1u << gpu;
+    p->lost |= place_bit(gpu);
     for (struct array_record *r = p->records; r; r = r->next) {
-        const int err = change(p, r->array, whole(r->array), ~(1u << gpu), 0);
+        const int err = change(p, r->array, whole(r->array), ~place_bit(gpu), 0);
         check(!err);
         array_gpu_free(&p->gpus[gpu], &r->copies[gpu]);
     }
@@ -51,8 +51,8 @@ static void set_record(struct array_places *p, struct mycel_array *a, struct arr
 bool array_places_record(struct array_places *p, struct mycel_array *a, bool is_blank)
 {
     if (a->record) return true;
-    struct array_record *r = calloc(1, sizeof *r);
-    if (!r || !mirror_open(&r->mirror, a->memory.size, 1u << PLACE_HOME | (uint32_t)is_blank << PLACE_BLANK)) {
+    struct array_record *r = calloc(1, sizeof *r + p->count * sizeof *r->copies);
+    if (!r || !mirror_open(&r->mirror, a->memory.size, place_bit(PLACE_HOME) | (place_set)is_blank << PLACE_BLANK)) {
         free(r);
         return false;
     }
@@ -65,16 +65,16 @@ bool array_places_record(struct array_places *p, struct mycel_array *a, bool is_
 
 struct mirror_segment array_places_first(const struct mycel_array *a, struct kernel_range r)
 {
-    return a->record ? mirror_first(&a->record->mirror, r) : (struct mirror_segment){r.end, 1u << PLACE_HOME};
+    return a->record ? mirror_first(&a->record->mirror, r) : (struct mirror_segment){r.end, place_bit(PLACE_HOME)};
 }
 
 bool array_places_are_home(struct array_places *p, const struct mycel_array *a, struct kernel_range r, bool alone)
 {
-    const uint32_t asked = alone ? UINT32_MAX : 1u << PLACE_HOME;
+    const place_set asked = alone ? PLACES_ALL : place_bit(PLACE_HOME);
     pthread_mutex_lock(&p->mirrors);
     while (r.begin < r.end) {
         const struct mirror_segment s = array_places_first(a, r);
-        if ((s.places & asked) != 1u << PLACE_HOME) break;
+        if ((s.places & asked) != place_bit(PLACE_HOME)) break;
         r.begin = s.end;
     }
     pthread_mutex_unlock(&p->mirrors);
@@ -83,7 +83,7 @@ bool array_places_are_home(struct array_places *p, const struct mycel_array *a, 
 
 int array_places_note_write(struct array_places *p, uint32_t place, struct mycel_array *a, struct kernel_range r)
 {
-    return change(p, a, r, 0, 1u << place);
+    return change(p, a, r, 0, place_bit(place));
 }
 
 // Between the home and a GPU. False: that has failed.
@@ -111,16 +111,16 @@ int array_places_bring(struct array_places *p, uint32_t place, struct mycel_arra
             r.begin = s.end;
         } else if (s.places >> PLACE_HOME & 1) {
             const bool has_arrived = s.places >> PLACE_BLANK & 1 || move(p, place, true, a, piece);
-            err = has_arrived ? change(p, a, piece, UINT32_MAX, 1u << place) : MYCEL_FAULT;
+            err = has_arrived ? change(p, a, piece, PLACES_ALL, place_bit(place)) : MYCEL_FAULT;
         } else if (s.places) {
-            if (move(p, (uint32_t)__builtin_ctz(s.places), false, a, piece))
-                err = change(p, a, piece, UINT32_MAX, 1u << PLACE_HOME);
+            if (move(p, place_first(s.places), false, a, piece))
+                err = change(p, a, piece, PLACES_ALL, place_bit(PLACE_HOME));
         } else if (driver_has_ended()) {
             snprintf(p->why, sizeof p->why, "an array's bytes were lost when the GPU's driver shut down at exit");
             err = MYCEL_FAULT;
         } else {
             snprintf(p->why, sizeof p->why, "an array's bytes were lost when %s failed; write them again",
-                     p->gpus[__builtin_ctz(p->lost)].name);
+                     p->gpus[place_first(p->lost)].name);
             err = MYCEL_FAULT;
         }
     }
@@ -132,10 +132,11 @@ int array_places_withdraw(struct array_places *p, uint32_t gpu, struct mycel_arr
     int err = MYCEL_OK;
     for (struct kernel_range left = r; left.begin < left.end && !err;) {
         const struct mirror_segment s = array_places_first(a, left);
-        if (s.places == 1u << gpu) err = array_places_bring(p, PLACE_HOME, a, (struct kernel_range){left.begin, s.end});
+        if (s.places == place_bit(gpu))
+            err = array_places_bring(p, PLACE_HOME, a, (struct kernel_range){left.begin, s.end});
         left.begin = s.end;
     }
-    return err ? err : change(p, a, r, ~(1u << gpu), 0);
+    return err ? err : change(p, a, r, ~place_bit(gpu), 0);
 }
 
 uint64_t array_places_bytes(const struct array_places *p, uint32_t place)

@@ -18,13 +18,14 @@
 
 // The other places are GPUs. The last is none: it marks bytes that nobody has written, and that so needn't move.
 enum { PLACE_HOME = ARRAY_GPUS_MAX, PLACE_BLANK };
+_Static_assert(PLACE_BLANK < 8 * sizeof(place_set), "each place has a bit");
 
 struct array_record {
     struct array_record *next, *previous;
     struct mycel_array *array;
     struct mirror mirror;
-    bool is_wanted;  // by a GPU, now or earlier
-    struct array_gpu_copy copies[ARRAY_GPUS_MAX];
+    bool is_wanted;                  // by a GPU, now or earlier
+    struct array_gpu_copy copies[];  // one for each GPU
 };
 
 // Bytes that an operation may read or write at a place.
@@ -49,7 +50,7 @@ struct array_demand {
 struct array_places {
     struct array_gpu gpus[ARRAY_GPUS_MAX];
     uint32_t count;
-    uint32_t lost;  // mask of GPUs
+    place_set lost;  // GPUs
     struct array_record *records;
     pthread_mutex_t mirrors;   // is held to change a mirror or an array's `record`, and never while a GPU is awaited
     uint64_t wanted;           // bytes of whole copies of all arrays that are

@@ -12,7 +12,7 @@
 #include "node/runtime.h"
 #include "node/task/kernel/kernel_command.h"
 
-enum { GPUS_MAX = 32 };
+enum { GPUS_MAX = HIP_MAX_DEVICES };
 _Static_assert(TASK_DEVICE_NVIDIA + HIP_MAX_DEVICES <= TASK_DEVICE_AMD, "the vendors' numbers don't overlap");
 
 // ---- devices ----

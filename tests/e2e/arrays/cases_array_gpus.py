@@ -36,6 +36,17 @@ random_program(mycel, 1, 40, n=20011)
 check_totals(mycel)
 """
 
+PARTITIONS = COMMON + """
+plate = np.random.default_rng(1).random((2080, 64), "f4")
+a, b = heat_steps(mycel.array(plate), mycel.array(plate), 3)
+assert a.hash() == hashlib.blake2b(heated(plate, 3).tobytes(), digest_size=32).hexdigest()
+devices = [holder["device"] for holder in a.places()["holders"]]
+assert devices == [f"amd:{number}" for number in range(64)] + ["cpu"], devices
+with open(os.environ["MYCEL_FAKE_TRACE"]) as trace:
+    used = {int(line.split()[0]) for line in trace if " launch " in line}
+assert used == set(range(64)), used
+"""
+
 # The GPU has 3 MiB.
 GPU_FAULTS = COMMON + """
 u = mycel.zeros(1000, "u4")
@@ -254,6 +265,14 @@ def arrays_stay_on_gpus_without_a_peer(world: World) -> None:
     run(world, env | emulated(1, "CUDA", "HIP") | {"MYCEL_ON": "all", "MYCEL_SPREAD": "3"}, PYTHON, script, "nvidia:0", "amd:0", "cpu")
     run(world, env | emulated(1, "HIP") | {"MYCEL_ON": "gpu", "MYCEL_FAKE_MEMORY": str(3 << 20)}, PYTHON, world.file("faults.py", GPU_FAULTS))
     expect("no usable one" in (said := run(world, env | {"MYCEL_ON": "gpu"}, world.path("main"), status=1)), said)
+
+
+@case
+def arrays_take_64_partitions(world: World) -> None:
+    """Eight MI300X in CPX mode are 64 GPUs. The eight of a card may have one address, and each must get work."""
+    buses = ",".join(f"{0x10 + number // 8:02x}" for number in range(64))
+    env = traced(world) | emulated(64, "HIP") | {"MYCEL_FAKE_PROCESSOR": "gfx942", "MYCEL_FAKE_BUSES": buses}
+    run(world, env | {"MYCEL_ON": "all", "MYCEL_SPREAD": "65"}, PYTHON, world.file("partitions.py", PARTITIONS))
 
 
 @case

@@ -130,7 +130,7 @@ static void another_thread_may_ask_for_the_home(void **state)
         assert_true(array_places_are_home(&w.places, w.arrays[1], (struct kernel_range){0, 100}, round % 2));
     pthread_join(thread, NULL);
     assert_false(array_places_are_home(&w.places, w.arrays[1], (struct kernel_range){0, 101}, false));
-    assert_true(mirror_change(&w.arrays[1]->record->mirror, (struct kernel_range){100, 101}, 1, 1u << PLACE_HOME));
+    assert_true(mirror_change(&w.arrays[1]->record->mirror, (struct kernel_range){100, 101}, 1, place_bit(PLACE_HOME)));
     assert_true(array_places_are_home(&w.places, w.arrays[1], (struct kernel_range){0, 102}, false));
     assert_false(array_places_are_home(&w.places, w.arrays[1], (struct kernel_range){0, 102}, true));
     world_close(&w);
