@@ -152,7 +152,7 @@ def main() -> int:
     if typed:
         jobs.append([f"{tools}/mypy", "--no-error-summary", *typed])
     if shell:
-        jobs.append([f"{LINTERS}/shellcheck", *shell])
+        jobs.append([f"{LINTERS}/shellcheck", "--external-sources", *shell])
     if scripts:
         jobs.append([f"{ROOT}/.cache/biome/bin/biome", "lint", "--error-on-warnings", "--colors=off", *scripts])
     started = time.monotonic()

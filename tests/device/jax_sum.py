@@ -1,4 +1,4 @@
-"""A job's program for JAX: prints the kind of device that it has found, and a product's sum, which is exact in floats."""
+"""A job's program for JAX: prints the kind of its device, and a product's sum that is exact in floats."""
 import jax
 import jax.numpy as jnp
 

@@ -18,8 +18,10 @@ table() {
 
 # Of a path, only the last name is left. Control characters go, since the text may reach a terminal.
 anonymise() {
-    local name script=(-e "s#(^|[ '\"\`(=:,[])(file://)?(/[^ '\"\`/]+)*/([^ /])#\\1\\4#g"
-        -e 's/\b[0-9]{1,3}(\.[0-9]{1,3}){3}\b/ADDRESS/g' -e 's/\b(GPU|MIG)-[0-9a-f-]{36}/\1-ID/g')
+    local name script=(-e "s#(^|[ '\"\`(=:,[]|-[IL])(/[^ '\"\`/]*)*/([^ '\"\`/])#\\1\\3#g"
+        -e 's/\b[0-9]{1,3}(\.[0-9]{1,3}){3}\b/ADDRESS/g'
+        -e 's/\b[0-9a-f]{4}(:[0-9a-f]{1,4})*::[0-9a-f:]*|\b[0-9a-f]{4}(:[0-9a-f]{1,4}){7}\b/ADDRESS/g'
+        -e 's/\b(GPU|MIG)-[0-9a-f-]{36}/\1-ID/g')
     local host=${HOSTNAME:-}
     for name in "$FOLDER" "$WORK" "${HOME:-}"; do
         [ ${#name} -le 1 ] || script=(-e "s/$(quote_for_sed "$name")\\b/\\/FOLDER/g" "${script[@]}")
@@ -51,7 +53,7 @@ left_out() {
 }
 
 count_failures() {
-    cat "$WORK/failures" 2>/dev/null | wc -l
+    if [ -e "$WORK/failures" ]; then wc -l <"$WORK/failures"; else echo 0; fi
 }
 
 # Quotes a command's output as it is laid out.
