@@ -18,6 +18,11 @@ CHECK = f"{ROOT}/zig-out/device/check"
 # Each command runs in a mount namespace. Without udev, the machine's /dev/fuse is root's alone.
 OPEN_FUSE = "mount -t tmpfs none /mnt && mknod -m 666 /mnt/fuse c 10 229 && mount --bind /mnt/fuse /dev/fuse"
 HIDE_COMPILERS = "for folder in /usr/include /usr/lib/gcc; do mount -t tmpfs none $folder; done"
+# A job sees the system's folders, but not those that the toolkit's nvcc needs.
+PLACE_NVCC = "mount -t tmpfs none /usr/local && install -D nvcc /usr/local/bin/nvcc"
+NVCC = """#!/bin/bash
+[ "$1" = --version ] || { test -s kernels.cu && test -s kernels.cuh && install /bin/echo "${@: -1}"; }
+"""
 NOT_INSTALLED = ("CuPy", "JAX")
 
 
@@ -102,7 +107,9 @@ def device_folder_provokes_faults(world: World) -> None:
 @case
 def device_folder_runs_jobs(world: World) -> None:
     """At home and in the sandbox, and collectives beside Gloo."""
-    pass_part(world, "jobs", passed=10, figures=10)
+    world.file("nvcc", NVCC)
+    pass_part(world, "jobs", passed=10, figures=10, mounts=f"{OPEN_FUSE}; {PLACE_NVCC}",
+              PATH=f"{TORCH}/bin:/usr/local/bin:/usr/bin:/bin")
 
 
 @case
