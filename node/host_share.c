@@ -49,7 +49,8 @@ void host_share_review(struct host_share *share, const struct work_parts *p)
     const bool yields_part = is_dormant && peers.count > 0;
     if (is_dormant) list_peers(p, true, &peers);
 
-    share->is_outdated = peers.count > 1 && host_peers_differ(devices, &peers) && has_work_to_lose(p->drivers);
+    share->is_outdated =
+        peers.count > 1 && host_peers_differ(&devices->demands, &peers) && has_work_to_lose(p->drivers);
     if (yields_part != devices->is_dormant) {
         devices->is_dormant = yields_part;
         devices_place(devices);
@@ -82,5 +83,5 @@ void host_share_second(struct host_share *share, const struct work_parts *p)
     if (p->rt->state != NODE_UP || !gossip_member_find(peer_gossip(p->protocol->peer), &p->self->key.id, &self)) return;
     const bool is_news = self.dormant != is_dormant;
     if (is_news) peer_dormant_set(p->protocol->peer, is_dormant, now_ms, &p->protocol->out);
-    if (is_news || share->is_outdated || host_demands_have_changed(p->devices)) host_share_review(share, p);
+    if (is_news || share->is_outdated || host_demands_have_changed(&p->devices->demands)) host_share_review(share, p);
 }

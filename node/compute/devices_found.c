@@ -114,6 +114,14 @@ static void place_services(struct devices *all, const struct sched_cpus *before)
         if (threads[i] && sched_services_bind(all->topology, &all->placement, threads[i])) return;
 }
 
+static void show_demand(struct devices *all)
+{
+    const uint32_t gpus = all->count - 1 + all->foreign_count;
+    const char *addresses[SCHED_MAX_DEVICES];
+    for (uint32_t i = 0; i < gpus; i++) addresses[i] = gpu_bookings_address(&all->device[i + 1]);
+    host_demands_show(&all->demands, gpu_bookings_folder(), addresses, gpus, sched_limits_demand(&all->limits, gpus));
+}
+
 void devices_place(struct devices *all)
 {
     struct sched_device devices[SCHED_MAX_DEVICES];
@@ -122,7 +130,7 @@ void devices_place(struct devices *all)
     if (!fresh) return;
     *fresh = none;
     take_devices(all, devices);
-    host_demands_show(all);
+    show_demand(all);
     struct sched_request request = {.topology = all->topology,
                                     .devices = devices,
                                     .devices_count = all->count - 1,
@@ -130,7 +138,7 @@ void devices_place(struct devices *all)
                                     .peer = all->index,
                                     .peers = all->peers,
                                     .cpu_rate = all->device[DEVICE_CPU].rates.gflops,
-                                    .demands = host_demands_list(all)};
+                                    .demands = host_demands_list(&all->demands)};
     sched_allocation_gpus(&all->allocation, request.devices_count, &request.limits);
     const struct sched_cpus services = all->placement.services;
     sched_claims_plan(&all->claims, all->is_dormant ? NULL : atomic_load(&all->throttles.root), &request, fresh);
@@ -163,8 +171,10 @@ void devices_place(struct devices *all)
 
 void devices_share(struct devices *all, const struct host_peers *peers)
 {
-    if (all->allocation.tasks || !host_peers_differ(all, peers)) return;
-    host_demands_take(all, peers);
+    if (all->allocation.tasks || !host_peers_differ(&all->demands, peers)) return;
+    host_demands_take(&all->demands, peers);
+    all->index = peers->index;
+    all->peers = peers->count;
     devices_place(all);
     devices_measure_unknown(all);
 }
@@ -183,7 +193,7 @@ bool devices_own_foreign(const struct devices *all, uint32_t device)
     for (uint32_t i = 0; i < all->foreign_count; i++) order[i] = all->count - 1 + i;
     const uint64_t card = UINT64_C(1) << (device - 1);
     const uint64_t part =
-        division_gpus_of_peer(host_demands_list(all), all->index, all->peers, order, all->foreign_count);
+        division_gpus_of_peer(host_demands_list(&all->demands), all->index, all->peers, order, all->foreign_count);
     const uint32_t earlier_cards = sched_gpus_count(part & (card - 1));
     return (part & card) && (!limits.gpus_limited || earlier_cards < limits.gpus);
 }
@@ -252,7 +262,8 @@ static void take_new_gpus(struct devices *all)
     all->render_node_count = gpu_system_list_amd(addresses, HIP_MAX_DEVICES);
     all->health_changes++;
     gpu_health_tick(all);
-    host_demands_renew(all);
+    show_demand(all);
+    host_demands_renew(&all->demands);
     if (all->count == 1) return;
     devices_place(all);
     devices_measure_unknown(all);
@@ -438,7 +449,7 @@ enum core_err devices_open(struct devices *all, char *why)
     device_open(all, &all->device[DEVICE_CPU], "cpu", "cpu", &nowhere);
     device_open(all, &all->aside, "aside", "cpu", &nowhere);
     device_open(all, &all->lent, "lent", "cpu", &nowhere);
-    all->count = all->peers = 1;
+    all->count = all->peers = all->demands.peers.count = 1;
     devices_look_at_memory(all);
     struct hip_facts *cpu = &all->device[DEVICE_CPU].facts;
     devices_place(all);

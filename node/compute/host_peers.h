@@ -8,8 +8,6 @@
 
 #include "sched/gpu_demands.h"
 
-struct devices;
-
 enum { HOST_PEERS_MAX = 256 };  // Among more peers, all count as wanting every GPU.
 
 struct host_peers {
@@ -17,25 +15,26 @@ struct host_peers {
     struct core_id ids[HOST_PEERS_MAX];  // in the same order on all of them
 };
 
-// It starts zeroed, but for `self`.
+// It starts zeroed, but for `self` and a count of 1 peer.
 struct host_demands {
     struct core_id self;
     struct sched_demand_locks locks;
-    struct core_id ids[HOST_PEERS_MAX];
-    struct sched_gpu_demand of_peer[HOST_PEERS_MAX];  // as of the last division, in the order of `ids`
+    struct host_peers peers;                          // of the last division
+    struct sched_gpu_demand of_peer[HOST_PEERS_MAX];  // likewise, in their order
 };
 
-// Shows this peer's demand, by its present limits and GPUs.
-void host_demands_show(struct devices *all);
+// Shows this peer's demand, as sched_demand_show does. Call it before each division.
+void host_demands_show(struct host_demands *h, const char *folder, const char *const *addresses, uint32_t gpus,
+                       struct sched_gpu_demand own);
 // Takes these peers and their present demands for the next division.
-void host_demands_take(struct devices *all, const struct host_peers *peers);
-// Reads the demands of the same peers again, after this peer has found new GPUs.
-void host_demands_renew(struct devices *all);
+void host_demands_take(struct host_demands *h, const struct host_peers *peers);
+// Reads the demands of the same peers again, after this peer has shown new GPUs.
+void host_demands_renew(struct host_demands *h);
 // Does another peer show a demand other than the one that was taken?
-bool host_demands_have_changed(const struct devices *all);
+bool host_demands_have_changed(const struct host_demands *h);
 // Would host_demands_take change anything?
-bool host_peers_differ(const struct devices *all, const struct host_peers *peers);
+bool host_peers_differ(const struct host_demands *h, const struct host_peers *peers);
 // The demands for struct sched_request.
-const struct sched_gpu_demand *host_demands_list(const struct devices *all);
+const struct sched_gpu_demand *host_demands_list(const struct host_demands *h);
 
 #endif

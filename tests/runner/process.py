@@ -45,7 +45,7 @@ def log_of(name: str) -> pathlib.Path:
 
 
 def become_leader() -> None:
-    """Gives a new process its own group, and makes it the parent of its orphaned descendants, such as detached peers."""
+    """Gives a new process its own group, and lets it adopt its orphaned descendants, such as detached peers."""
     os.setpgrp()
     LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 

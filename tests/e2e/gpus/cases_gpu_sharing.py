@@ -260,7 +260,7 @@ def gpus_go_to_the_peers_that_use_them(world: World) -> None:
         for peer, gpus in starts:
             peer.up(*LENDS, "--gpus", gpus, env=host.variables | MACHINE)
         # Half of the cores show that a peer has divided the host. Before that, it has all GPUs anyway.
-        until(lambda: [lanes(peer)["cpu"]["threads"] <= 8 for peer in (anna, ben)] == [True] * 2, "they divide the host")
+        until(lambda: all(lanes(peer)["cpu"]["threads"] <= 8 for peer in (anna, ben)), "they divide the host")
 
     restart((anna, "none"), (ben, "all"))
     await_gpus_of({anna: (), ben: (0, 1, 2, 3)})

@@ -85,7 +85,8 @@ def ollama_is_asked_by_its_own_api(world: World) -> None:
                             (lambda b: b.get("think") and '"echo:latest" does not support thinking', None)):
         server.refuses = refuses
         status, text, _ = ask(url, "/v1/chat/completions", {**question, "reasoning_effort": "xhigh", "stream": True})
-        equal((status, bool(re.search(r"\b4711\b", text)), server.asked[-1].get("think")), (200, True, wanted), "an answer with an effort")
+        is_echoed = bool(re.search(r"\b4711\b", text))
+        equal((status, is_echoed, server.asked[-1].get("think")), (200, True, wanted), "an answer with an effort")
     proxied = ModelServer("proxied", models=("own:latest", "big:cloud"))
     told = peer.json("serve", "--from", proxied.url)
     equal(([m["name"] for m in told["models"]], told["cloud_models"]), (["own"], ["big:cloud"]), "models behind a proxy")

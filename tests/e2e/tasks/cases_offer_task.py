@@ -68,7 +68,7 @@ def programs_run_over_offers(world: World) -> None:
     traces = [f"{name.upper()}.CSV".encode() for name in ROWS] + [LARGE_ROW.encode()]
     for peer in (anna, *holders.values()):
         expect(not peer.json("task", "ls")["tasks"], "it made a task")
-        until(lambda p=peer: not find_traces(p, traces), lambda p=peer: f"no output or rows in {find_traces(p, traces)}")
+        until(lambda p=peer: not find_traces(p, traces), lambda p=peer: f"the removal of {find_traces(p, traces)}")
     entries = holders["cleo"].json("data", "log", "rows")["entries"]
     sources = [holders["cleo"].run("data", "log", "rows", "--source", entry["code"]).out for entry in entries]
     equal(sum(source.startswith("python3 count.py '{}'\n") and COUNT in source for source in sources), 1, f"count.py among {sources}")
