@@ -140,7 +140,8 @@ def a_rank_reaches_only_its_job(world: World) -> None:
         signal.pause()""")
     answers = "heard = mesh.subscribe('*', requests=True); print(flush=True); [one.reply(1) for one in heard]"
     next_line(start(world, ben, "-c", answers).stdout)
-    job = Job(world, anna, python, "--trust", "ben", "--send", "rows.txt", "--output", "out", name,
+    # Otherwise anna's home gets copies of the files whenever the job has to wait, as on a busy machine.
+    job = Job(world, anna, python, "--trust", "ben", "--no-freeze", "--send", "rows.txt", "--output", "out", name,
               cleo.json("peers")["peers"][0]["id"]).says("opens")
     group = re.findall(r"group (\S+)", job.text)[0]
     until(lambda: cleo.json("status", status=None)["groups"], "cleo has heard of the group")
