@@ -53,7 +53,7 @@ ZOD_VERSION=4.6.7
 RUN_PACKAGES="python3 python3-venv ca-certificates pkg-config libzmq3-dev libsodium-dev libmsgpack-dev libhwloc-dev libjansson-dev libncurses-dev libssl-dev zlib1g-dev libpng-dev libzstd-dev libzip-dev libexpat1-dev libstemmer-dev libminiupnpc-dev libmicrohttpd-dev libcurl4-openssl-dev libfuse3-dev libseccomp2 bubblewrap"
 TEST_PACKAGES="libcmocka-dev clang lld cmake g++ libthrust-dev libopenblas0-pthread iproute2 make netbase nftables qemu-user poppler-utils procps slirp4netns tzdata xz-utils"
 OPTIONAL_PACKAGES="libipsec-mb1" # for mesh/bulk/seal_wide.h, on amd64 alone
-# Not for a plain ./run-tests: it needs the newest libc6, and after an upgrade of libc's headers everything is compiled again. Ubuntu
+# Not for ./run-tests and its gate: it needs the newest libc6, and after an upgrade of libc's headers everything is compiled again. Ubuntu
 # 22.04 has the sanitizers in clang itself.
 SANITIZER_PACKAGES="libclang-rt-dev"
 SOURCE_PACKAGES="dpkg-dev make cmake perl autoconf automake libtool gperf pkgconf ncurses-bin xz-utils"  # build/package/libraries.sh

@@ -3,7 +3,7 @@
 const std = @import("std");
 const sources = @import("sources.zig");
 
-/// ./run-tests runs `main`, and its --deep the programs that tests/unit/long.txt lists for the others.
+/// ./run-tests runs `main`, and its --gate and --deep the programs that tests/unit/long.txt lists for them.
 pub const Tier = enum { main, gate, deep };
 pub const all_tiers = std.enums.values(Tier);
 

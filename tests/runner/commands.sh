@@ -77,14 +77,14 @@ no_arm64() {
     return 77
 }
 
-# fuzz NAME [OPTION...]: the seed is fixed, except with --full, where 0 lets the fuzzer draw one.
+# fuzz NAME: the seed is fixed, except with --full, where 0 lets the fuzzer draw one.
 fuzz() {
     local name=$1 budget=(-seed=1 -max_total_time=2) corpora=(".cache/fuzz/$1")
     [ -z "$full" ] || budget=(-seed=0 -max_total_time=300)
     [ ! -d "tests/fuzz/corpus/$name" ] || corpora+=("tests/fuzz/corpus/$name")
     mkdir -p ".cache/fuzz/$name"
     "zig-out/fuzz/$name" "${budget[@]}" -rss_limit_mb=2048 -print_final_stats=1 -artifact_prefix=".cache/fuzz/$name-" \
-        "${@:2}" "${corpora[@]}"
+        "${corpora[@]}"
 }
 
 # Others' tests of executors, over two peers of this machine.

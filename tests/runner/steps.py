@@ -52,9 +52,9 @@ def python_units(name: str, part: Part) -> Step:
     return Step(name, part, PEERS, 30 if IS_FULL else 10, command, MAIN_CASES, counts=name)
 
 
-def sanitized_peers(sanitizer: str, work: str, part: Part) -> Step:
+def sanitized_peers(sanitizer: str, work: str) -> Step:
     name = f"{sanitizer}-peers/{work}"
-    return Step(name, part, ALONE, 20, f"python3 tests/sanitized_peers.py {sanitizer} {work}",
+    return Step(name, DEEP, ALONE, 20, f"python3 tests/sanitized_peers.py {sanitizer} {work}",
                 (*GATE_CASES, f"build-{sanitizer}-peer"), counts=f"{name}/e2e")
 
 
@@ -72,10 +72,9 @@ STEPS = [
     Step("fetch-long", PREPARATION, FETCH, 120, f"{CALL} fetch_for_long_cases", ("fetch-deep",)),
     Step("build", PREPARATION, ALONE, 60, "./zig.sh build install fake hostile"),
     Step("build-unit", PREPARATION, CORE, 60, f"MYCEL_JOBS=1 {CALL} build_programs unit test -Dtier=main", BUILT),
-    Step("build-unit-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs unit-deep test -Dtier=gate -Dtier=deep",
-         BUILT),
-    Step("build-asan", PREPARATION, ALONE, 40, f"{CALL} build_programs asan asan -Dtier=main -Dtier=gate"),
-    Step("build-asan-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs asan-deep asan -Dtier=deep"),
+    Step("build-unit-gate", PREPARATION, ALONE, 20, f"{CALL} build_programs unit-gate test -Dtier=gate", BUILT),
+    Step("build-unit-deep", PREPARATION, ALONE, 20, f"{CALL} build_programs unit-deep test -Dtier=deep", BUILT),
+    Step("build-asan", PREPARATION, ALONE, 60, f"{CALL} build_programs asan asan"),
     Step("build-asan-peer", PREPARATION, ALONE, 20, "./zig.sh build asan-program"),
     Step("build-fuzz", PREPARATION, ALONE, 40, "./zig.sh build fuzz"),
     Step("build-tsan", PREPARATION, ALONE, 20, f"{CALL} build_programs tsan tsan"),
@@ -94,9 +93,7 @@ STEPS = [
 
     Step("tidy-format", GATE, ALONE, 15, "python3 build/style/tidy.py --format", LINTERS),
     Step("tidy-linters", GATE, ALONE, 30, f"python3 build/style/lint.py {size('', '--all')}", LINTERS),
-    sanitized_peers("asan", "jobs", GATE),
-    Step("asan", GATE, CORE, 20, needs=("build-asan",), expand=suites.programs),
-    Step("fuzz-corpus", GATE, CORE, 10, needs=("build-fuzz",), expand=suites.corpora),
+    Step("unit-gate", GATE, CORE, 20, needs=("build-unit-gate",), expand=suites.programs),
     *style("tidy", GATE),
     Step("tidy-imports", GATE, CORE, 10, "cd python && ../.venv/bin/lint-imports --no-cache --no-logo", LINTERS),
     Step("tidy-workflow", GATE, CORE, 10, f"{CALL} lint_workflow", LINTERS),
@@ -106,15 +103,16 @@ STEPS = [
     Step("site", GATE, CORE, 10, f"{CALL} build_site", ("fetch-site",)),
     Step("e2e-gate", GATE, PEERS, 15, expand=suites.cases),
 
-    sanitized_peers("asan", "tasks", DEEP),
-    sanitized_peers("tsan", "tasks", DEEP),
-    sanitized_peers("tsan", "jobs", DEEP),
+    sanitized_peers("asan", "tasks"),
+    sanitized_peers("asan", "jobs"),
+    sanitized_peers("tsan", "tasks"),
+    sanitized_peers("tsan", "jobs"),
     Step("e2e-conda", DEEP, ALONE, 20, "tests/conda-python", DEEP_CASES, counts="conda-python/e2e"),
     Step("e2e-suites", DEEP, ALONE, 20, f"{CALL} foreign_suites", DEEP_CASES),
     Step("e2e-runtime", DEEP, ALONE, 15, f"{CALL} runtime_alone", MAIN_CASES),
     Step("sim-fidelity", DEEP, ALONE, 15, "python3 tests/sim/fidelity.py", BUILT),
     Step("unit-deep", DEEP, CORE, 20, needs=("build-unit-deep",), expand=suites.programs),
-    Step("asan-deep", DEEP, CORE, 20, needs=("build-asan-deep",), expand=suites.programs),
+    Step("asan", DEEP, CORE, 20, needs=("build-asan",), expand=suites.programs),
     Step("tsan", DEEP, CORE, 20, needs=("build-tsan",), expand=suites.programs),
     Step("aarch64", DEEP, CORE, 20, needs=("build-aarch64",), expand=suites.aarch64_programs),
     Step("fuzz", DEEP, CORE, 10, needs=("build-fuzz",), expand=suites.fuzzers),

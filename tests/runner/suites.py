@@ -106,13 +106,7 @@ def aarch64_programs(row: Step) -> Iterator[Step]:
 
 
 def fuzzers(row: Step) -> Iterator[Step]:
-    """Each fuzzer, for a fixed time."""
+    """Each fuzzer, on its corpus and then for a fixed time."""
     for file in sorted(glob.glob("*.c", root_dir="tests/fuzz")):
         name = file.removesuffix(".c")
         yield replace(row, name=f"{row.name}/{name}", command=f"{CALL} fuzz {name}")
-
-
-def corpora(row: Step) -> Iterator[Step]:
-    """Each fuzzer that has a corpus, on those inputs alone."""
-    for name in sorted(os.listdir("tests/fuzz/corpus")):
-        yield replace(row, name=f"{row.name}/{name}", command=f"{CALL} fuzz {name} -runs=0")

@@ -14,7 +14,6 @@ from support.tasks import lenders
 
 COVERS = ("hip/arrays", "sched/spread.c", "node/task/workers", "examples/kernels/large_plate.cu")
 MAIN_CASES = ("members_pool_their_memory",)
-GATE_CASES = ("arrays_are_larger_than_any_member",)
 LONG_CASES = ("the_search_for_races_fits_a_full_holder",)
 HERE = os.path.dirname(os.path.abspath(__file__))
 SMALL = ("--memory", "96MiB", "--lend-share", "100")

@@ -17,7 +17,7 @@ COVERS = ("hip/toolkit/host_held.c", "client/compile_note.c", "hip/user/ir/dynam
           "hip/user/formats/dependencies.c", "hip/arrays/queue/bundles.c", "hip/user/cpu/interim.c",
           "hip/user/compiler/background.c", "hip/user/analysis/budget.c")
 MAIN_CASES = ()
-GATE_CASES = ("kernels_are_compiled_side_by_side", "large_kernels_begin_with_interim_code")
+GATE_CASES = ("kernels_are_compiled_side_by_side",)
 
 # It logs each step. While the file "closed" exists, a kernel's first step waits, and its two images wait for each other.
 # While "held" exists, vector code waits, and with "deadly" its compiler is killed.

@@ -10,7 +10,6 @@ from support.tasks import lenders
 
 COVERS = ("hip/user/analysis/hit_analysis.c", "hip/user/compiler/hit_recorder.c", "hip/user/passes/hit_sites.c", "hip/toolkit/host_lists.c",
           "hip/toolkit/hit_replay.c", "hip/toolkit/hit_pace.c", "hip/toolkit/block_proof.c", "examples/kernels/search.cu")
-GATE_CASES = ("members_share_a_launch_with_a_list",)
 
 FORMS = ("plain", "sized", "structs", "several", "within", "stateful", "flags", "polled", "brief", "strided", "best",
          "dense", "rows", "summed", "phases")

@@ -18,7 +18,7 @@ COVERS = ("hip/arrays/leader/ranges.c", "hip/arrays/leader/tallies.c", "hip/arra
           "hip/arrays/holder/holding_tallies.c", "hip/arrays/queue/progress.c", "hip/user/analysis/bins.c", "sched/spread_ranges.c",
           "hip/toolkit/host_exposure.c", "hip/arrays/queue/staying.c")
 MAIN_CASES = ()
-GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member", "tallies_have_one_result_everywhere")
+GATE_CASES = ("a_long_launch_spreads_and_outlives_a_member",)
 TALLIES = ("counts", "floats", "doubles", "totals", "cells", "beside")
 BINS = "20000"
 

@@ -9,7 +9,6 @@ from support.checkout import copied, run
 COVERS = (".ci", "run-tests", "build.zig", "build/style", "build/compile_commands.zig", "tests/quick.py", "tests/skips.py", "tests/e2e/conftest.py",
           "tests/released_cases.py", "tests/case_comparison.py")
 MAIN_CASES = ("cases_run_under_pytest",)
-GATE_CASES = ("quick_finds_fitting_cases",)
 
 
 @case

@@ -14,7 +14,7 @@ from support.wheel import TOOLS, install, run
 
 COVERS = ("build/package", "hip/user/compiler/toolchain.c", "python/mycel/_base/_advice.py", "tests/installed-examples", "tools/cluster/program_archive.c")
 MAIN_CASES = ()
-GATE_CASES = ("an_installation_is_complete_and_can_be_removed", "examples_after_installing")
+GATE_CASES = ("an_installation_is_complete_and_can_be_removed",)
 LONG_CASES = ("examples_from_a_wheel",)
 KERNEL = ("kernel", "run", "examples/kernels/primes.hip", "--over", "1000", "count=sum:1")
 

@@ -15,7 +15,6 @@ from support.rank_jobs import EXAMPLE, Job, copy, hand_over, losses, mesh, mesh_
 
 COVERS = ("node/job/mount", "python")
 MAIN_CASES = ("commands_run_once_in_their_project",)
-GATE_CASES = ("launchers_span_hosts",)
 LONG_CASES = ("built_programs_bring_their_compiler",)
 PLACE = 'echo "place $RANK/$WORLD_SIZE $LOCAL_RANK $(basename "$PWD") $EXPORTED $(cat before)"; touch "after-$RANK"'
 

@@ -10,7 +10,6 @@ from support.releases import as_released
 
 COVERS = ("tools/job", "node/job", "python/mycel/_ranks")
 MAIN_CASES = ()
-GATE_CASES = ("a_sweep_of_1_8_waits_through_an_upgrade",)
 RELEASES_NEEDED = {"a_sweep_of_1_8_waits_through_an_upgrade": "1.8"}
 PROGRAM, LIBRARY, PACKAGE = "bin/mycel", "lib/libmycel.so.1", "lib/mycel/python"
 WORK = "while [ -e hold-$0 ]; do echo holds; sleep 0.2; done; echo $0 >> results"

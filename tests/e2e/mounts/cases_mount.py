@@ -10,8 +10,7 @@ from support.rank_jobs import Job, command_of, copy, hand_over, mesh, mesh_on_ho
 
 COVERS = ("node/job/mount", "python")
 MAIN_CASES = ("mounted_projects_are_read_and_written",)
-GATE_CASES = ("mounted_operations_equal_one_disk", "mounted_saves_never_tear",
-              "mounted_libraries_leave_torchruns_files", "mounted_appends_and_locks_span_hosts")
+GATE_CASES = ("mounted_operations_equal_one_disk", "mounted_saves_never_tear", "mounted_appends_and_locks_span_hosts")
 HERE = pathlib.Path(__file__).parent
 
 

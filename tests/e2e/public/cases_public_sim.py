@@ -10,7 +10,7 @@ from harness import World, case, equal, expect
 
 COVERS = ("runs/train/public", "bench/sim/peers")
 MAIN_CASES = ()
-GATE_CASES = ("a_simulated_attack_gets_no_refuted_unit_in", "simulated_public_runs_survive_their_rare_events")
+GATE_CASES = ("simulated_public_runs_survive_their_rare_events",)
 SCRIPTED = ("motions", "proof", "away", "faulty", "restart", "rest", "empty")
 
 

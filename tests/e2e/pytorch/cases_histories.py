@@ -21,7 +21,6 @@ from support.script_runs import LENDS
 
 COVERS = ("python/mycel/torch", "python/mycel/_scripts", "llm/node/train/program", "llm/node/train/launch")
 MAIN_CASES = ()
-GATE_CASES = ("a_few_histories_end_rightly",)
 LONG_CASES = ("forty_histories_end_rightly",)
 SCRIPT = pathlib.Path(__file__).with_name("history_script.py")
 EPOCHS, STEPS = 6, 240  # as in that script
