@@ -81,6 +81,7 @@ STEPS = [
     Step("build-tsan-peer", PREPARATION, ALONE, 20, "./zig.sh build tsan-program"),
     Step("build-aarch64", PREPARATION, ALONE, 20, f"{CALL} build_aarch64", ("fetch-aarch64",)),
     Step("build-portable", PREPARATION, ALONE, 60, "./zig.sh build portable:$(uname -m)"),
+    Step("build-device", PREPARATION, ALONE, 60, "./zig.sh build device", ("build-portable",)),
     *(Step(f"build-release-{version}", PREPARATION, ALONE, 20, f"python3 tests/e2e/released.py {version}")
       for version in released.RELEASES),
     Step("list-released", PREPARATION, PEERS, 10,
