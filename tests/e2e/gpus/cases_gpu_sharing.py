@@ -18,6 +18,7 @@ COVERS = ("sched", "node/compute", "node/task", "python/mycel/_ranks")
 GATE_CASES = ("ranks_take_free_gpus", "three_users_get_three_free_gpus", "gpus_go_to_the_peers_that_use_them")
 
 MEMORY, FILL = 8 * GIB, 7 * GIB
+FIRST_DEMAND = 3 << 61  # Locks from this offset on are no bookings (sched/gpu_demands.c).
 LENDS = ("--lend", "tasks", "--lend-gpu", "--lend-share", "100", "--rest", "never")
 # Each peer gets a slot for each GPU, however small this machine is.
 MACHINE = {"HWLOC_SYNTHETIC": "package:1 [numa(memory=16GB)] core:16 pu:1"}
@@ -227,8 +228,9 @@ def a_sandbox_lacks_the_folder_of_bookings(world: World) -> None:
 
     def has_lock() -> bool:
         with contextlib.suppress(FileNotFoundError):
-            return any("OFDLCK" in pathlib.Path(f"/proc/{ben.pid()}/fdinfo", file.name).read_text()
-                       for file in pathlib.Path(f"/proc/{ben.pid()}/fd").iterdir() if os.readlink(file) == "/dev")
+            locks = "".join(pathlib.Path(f"/proc/{ben.pid()}/fdinfo", file.name).read_text()
+                            for file in pathlib.Path(f"/proc/{ben.pid()}/fd").iterdir() if os.readlink(file) == "/dev")
+            return any(int(offset) < FIRST_DEMAND for offset in re.findall(r"(?m)OFDLCK.* (\d+) \d+$", locks))
         return has_lock()  # The peer has closed a file meanwhile.
 
     task = submit(anna, "--gpu")
