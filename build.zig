@@ -13,6 +13,7 @@
 //!   zig build tsan-program         the same under TSan, zig-out/tests/mycel-tsan
 //!   zig build coverage             unit tests, and zig-out/tests/mycel-coverage, counting lines (tests/coverage.py)
 //!   zig build fuzz                 libFuzzer targets into zig-out/fuzz (clang), tests/fuzz/*.c
+//!   zig build corpus               those with a corpus as plain programs that replay it, zig-out/corpus
 //!   zig build hostile              the attacker of the end-to-end tests, zig-out/tests/hostile
 //!   zig build test:device          what needs a GPU: tests/device (skipped aloud where there is none)
 //!   zig build test-device          only builds that program, zig-out/tests/test-device
@@ -309,6 +310,8 @@ pub fn build(b: *std.Build) void {
     if (only == null) clang.wholeProgram(b, coverage, .coverage, mainOf(&c), held);
     clang.fuzzers(b, b.step("fuzz", "Build the fuzzers into zig-out/fuzz"), only, held);
 
+    corpusPrograms(&c, b.step("corpus", "Build the programs that replay the fuzzers' corpora into zig-out/corpus"));
+
     compile_commands.step(b);
     sources.listUnits(b, b.step("units", "Print the paths of the product's units of compilation (tests/other-headers)"));
 
@@ -401,6 +404,27 @@ fn gpuCounts(c: *Context) void {
     run.addArgs(b.args orelse &.{});
     run.has_side_effects = true;
     b.step("gpu-counts", "Instructions and loads of the GPU kernels (bench/counts/gpu.sh)").dependOn(&run.step);
+}
+
+/// Each fuzzer that has a corpus, with tests/corpus_main.c and the libraries of the usual build.
+fn corpusPrograms(c: *Context, step: *std.Build.Step) void {
+    const b = c.b;
+    const flags = &(layers.flags ++ .{ "-g0", "-O0", "-Wno-missing-prototypes" });
+    for (sources.cFiles(b, "tests/fuzz")) |file| {
+        const name = std.fs.path.stem(file);
+        if (!sources.exists(b, b.fmt("tests/fuzz/corpus/{s}", .{name}))) continue;
+        const module = clang.fuzzed(b, file).?;
+        const sees = std.mem.concat(b.allocator, []const u8, &.{ &.{module.name}, module.sees }) catch @panic("OOM");
+        const root = c.moduleOf(.{ .name = "tests/fuzz", .sees = sees });
+        root.addIncludePath(b.path("tests"));
+        for ([_]std.Build.LazyPath{ b.path(b.fmt("tests/fuzz/{s}", .{file})), b.path("tests/corpus_main.c"), sources.stampOfTests(b) }) |source|
+            root.addCSourceFile(.{ .file = source, .flags = flags });
+        for (layers.programs) |program| {
+            for (sees) |seen| if (std.mem.eql(u8, seen, program.name)) c.linkProgram(root, program);
+        }
+        c.linkWith(root, sees);
+        step.dependOn(&b.addInstallArtifact(c.executable(name, root), .{ .dest_dir = .{ .override = .{ .custom = "corpus" } } }).step);
+    }
 }
 
 /// tests/hostile: a peer that means harm, over the modules but not over the product's own links.

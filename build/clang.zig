@@ -148,7 +148,7 @@ pub fn wholeProgram(b: *std.Build, step: *std.Build.Step, flavour: Flavour, main
 }
 
 /// tests/fuzz/MODULE_*.c says by its name which module (and what it sees) is linked: node_task_x.c node/task.
-fn fuzzed(b: *std.Build, file: []const u8) ?layers.Module {
+pub fn fuzzed(b: *std.Build, file: []const u8) ?layers.Module {
     var found: ?layers.Module = null;
     var longest: usize = 0;
     for (layers.modules ++ layers.programs) |m| {

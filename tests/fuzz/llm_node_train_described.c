@@ -45,8 +45,8 @@ static void end(void)
 
 static void add_base(struct rig *r, uint32_t which)
 {
-    static const enum model_family families[BASES] = {FAMILY_LLAMA, FAMILY_QWEN2, FAMILY_QWEN3};
-    r->configs[which] = tiny_config(families[which]);
+    static const enum model_family base_families[BASES] = {FAMILY_LLAMA, FAMILY_QWEN2, FAMILY_QWEN3};
+    r->configs[which] = tiny_config(base_families[which]);
     const struct slice file = tiny_model(&r->configs[which], HIP_WEIGHT_Q8_0, 1);
     const int fd = memfd_create("model", 0);
     check(fd >= 0 && write(fd, file.data, file.size) == (ssize_t)file.size);

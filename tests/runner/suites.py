@@ -110,3 +110,9 @@ def fuzzers(row: Step) -> Iterator[Step]:
     for file in sorted(glob.glob("*.c", root_dir="tests/fuzz")):
         name = file.removesuffix(".c")
         yield replace(row, name=f"{row.name}/{name}", command=f"{CALL} fuzz {name}")
+
+
+def corpora(row: Step) -> Iterator[Step]:
+    """Each fuzzer that has a corpus, on those inputs alone and without sanitizers."""
+    for name in sorted(os.listdir("tests/fuzz/corpus")):
+        yield replace(row, name=f"{row.name}/{name}", command=f"zig-out/corpus/{name} tests/fuzz/corpus/{name}/*")
