@@ -384,7 +384,7 @@ static int catch_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-// Sets the faults requested by MYCEL_FAULT (tests/README.md).
+// Sets the faults requested by MYCEL_FAULT (node/home/self.h).
 static void set_faults(struct self *self)
 {
     const char *fault = getenv("MYCEL_FAULT");

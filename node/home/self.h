@@ -1,5 +1,27 @@
 // Identity of this peer: its key and certificate, its mesh, its owner's options, and its addresses. Read from the home
 // at the start. Loop's thread.
+//
+// Faults for tests. MYCEL_FAULT names one when the peer starts:
+//
+//   update    A wrong trainer: its updates are wrong by one in one element, and `mycel runs verify` names the tensor.
+//   cheat     A guest that passes its trial, and then makes up its results. Give it to `mycel join`.
+//   sum       False sums in a mesh of `init --fault-model byzantine`: they are wrong by one, and so are this peer's
+//             parameters until it fetches the others'. The others' don't change. In a group its checked sums are
+//             false, and all add up alone.
+//   parts     A wrong worker: one bit of each kernel's part is flipped, and each program's part has a further line of
+//             error output.
+//   slow      A peer that is too late for a round of `train --deadline 1s`: its steps take 3 s longer.
+//   residual  A trainer of sparse updates that changes its residuals; with `withhold` it doesn't send them to
+//             auditors.
+//   step=100  Stand-ins for faster machines: they wait 100 ms in place of a step, and make up their updates. Set it
+//             on all peers.
+//   curve     A peer without the fast channels for bulk: all its messages go through ZeroMQ.
+//   begun     A peer that dies, as by `kill -9`, when all members of a group have begun a sum.
+//   drowsy    A peer whose store never looks at the list of members again: it must hear of each change at once.
+//   brief     Certificates that expire: those that it issues are valid for 5 s, and `mycel doctor` names them.
+//   hasty     Heirs that take over: a day lasts a second. Stop the founder, and watch `mycel council heirs`. Results
+//             go into custody and absent members' objects become orphans as fast, and ephemeral members are forgotten
+//             after a second. Set it on all peers.
 #ifndef NODE_HOME_SELF_H
 #define NODE_HOME_SELF_H
 
@@ -33,7 +55,7 @@ struct self {
     uint64_t incarnation, saved_incarnation;
     uint64_t started_ms, started_s;
     bool helper;  // `--lend none`: it relays messages for others, and does nothing else
-    // Faults for tests, requested by MYCEL_FAULT (CONTRIBUTING.md).
+    // Faults for tests, requested by MYCEL_FAULT (see above).
     bool fault_update;           // its training results are wrong
     bool fault_cheat;            // as a guest, it makes up its results once it has passed its trial
     bool fault_sum;              // its sums are wrong

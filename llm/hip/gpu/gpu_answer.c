@@ -1,4 +1,25 @@
 // The launches of products with frozen integer matrices, in profiles answer-q8 and lesson-q8.
+//
+// Weights, keys and values stay on the GPU; keys and values have the type of `serve --cache`. A pass copies tokens
+// and their positions to the GPU, and logits back. Its bits are the processor's. This is how a token is written:
+//   - Products read a matrix 16 bytes at a time, as it lies in the file: Q4_K and Q5_K directly, other types through
+//     shared memory, which AMD's code reads at unaligned addresses; Linux's driver allows that. Adjacent matrices
+//     that read the same rows are one product. Rows are quantised to 8 bits once for all matrices that read them;
+//     behind an RMSNorm, by the norm's kernel.
+//   - Attention takes four kernels for each layer, five above 512 tokens. Each is one launch for all texts of the
+//     pass.
+//   - Experts are chosen on the GPU, and up to four rows share one reading of an expert. In a pass of more than 64
+//     rows the host sorts the rows by expert instead, and waits for the GPU in each layer.
+//   - A pass is one graph: one call launches all its kernels, and the host waits once. Kernels read positions and the
+//     addresses of caches from the GPU's memory, so a graph serves for 512 tokens, and for any texts of the same
+//     number. A pass becomes a graph when it comes for the second time; the latest 16 kinds of passes are kept. If
+//     the driver has no graphs (NVIDIA's before CUDA 11.4) or can't make one, the same kernels are launched one by
+//     one. So they are on AMD's cards until `hw --test` has passed, since their graphs have replayed stale data. Of a
+//     spread model, each peer's layers are a graph, and the cache is `f32`.
+//
+// Known to cost speed: matrices that `answer-q8` doesn't cover (docs/specs/numerics.md) are unpacked for each pass,
+// and for such experts the host chooses once the rows take more experts than there are. Adapters and recurrent layers
+// have launches for each text. Tokens are drawn on the host.
 #include "core/check.h"
 #include "llm/hip/cpu/answer.h"
 #include "llm/hip/gpu/gpu.h"

@@ -1,5 +1,9 @@
 // Launches of the tiled integer products (kernels/tiles.h): many rows of profiles answer-q8 and lesson-q8, and the
 // backward pass of lesson-q8.
+//
+// A large tile has 128 rows of activations and 64 outputs. Up to 32 rows take tiles of 32 x 32, and so do up to 128
+// rows if large tiles would leave most of the GPU idle. The backward pass first transposes 4,096 rows of the matrix at
+// a time.
 #include "core/check.h"
 #include "llm/hip/cpu/answer.h"
 #include "llm/hip/gpu/gpu.h"
