@@ -57,8 +57,9 @@ static int by_size(const void *a, const void *b)
 static void line(const char *what, double rate, const char *unit, double *ratios, const char *beside)
 {
     qsort(ratios, ROUNDS, sizeof *ratios, by_size);
-    printf("%-38s %10.1f %-7s %6.3f of %s (%.3f to %.3f)\n", what, rate, unit, ratios[ROUNDS / 2], beside, ratios[0],
-           ratios[ROUNDS - 1]);
+    printf("%-38s %10.1f %-7s", what, rate, unit);
+    if (beside) printf(" %6.3f of %s (%.3f to %.3f)", ratios[ROUNDS / 2], beside, ratios[0], ratios[ROUNDS - 1]);
+    putchar('\n');
 }
 
 static void *take(struct place *p, size_t size)
@@ -153,7 +154,7 @@ static void products(struct place *p)
         char what[64];
         snprintf(what, sizeof what, "product %u x %u x %u %c%c", x.g.m, x.g.n, x.g.k, x.g.transpose_a ? 't' : 'n',
                  x.g.transpose_b ? 't' : 'n');
-        line(what, 2.0 * x.g.m * x.g.n * x.g.k / best * 1e-9, "GFLOP/s", ratios, "cuBLAS fp32");
+        line(what, 2.0 * x.g.m * x.g.n * x.g.k / best * 1e-9, "GFLOP/s", ratios, beside ? "cuBLAS fp32" : NULL);
     }
     hip_free(p->device, a), hip_free(p->device, b), hip_free(p->device, c);
 }

@@ -30,10 +30,14 @@ check_kernel() {
     compare_steps "$name-cpu" "$name-gpu"
 }
 
+build_program() {
+    [ -x "$1" ] || step "$1" 600 mycel cc -O2 "$EXAMPLES/$1.cu" -o "$1"
+}
+
 check_program() {
     local name=$1
     shift
-    step "$name" 600 mycel cc -O2 "$EXAMPLES/$name.cu" -o "$name" || { step_failed "$name"; return; }
+    build_program "$name" || { step_failed "$name"; return; }
     compare_on_both "$name" "./$name" "$@"
 }
 
@@ -134,6 +138,8 @@ check_built_in_kernels() {
     fi
 }
 
+# Without g++, the first build compiles Zig's C++ library, which takes longer than `hw --test` waits.
+build_program plate
 if step hw-test 400 "${WITH_PACKAGE[@]}" mycel hw --test -q; then verdict=passed; else verdict=$(failed "see above"); fi
 [ -s hw-test.out ] || verdict+=": $(excerpt hw-test.err)"
 say "\`mycel hw --test\` says:"

@@ -36,7 +36,7 @@ expect_error() {
     case $? in
         0) failed "it ended with status 0" ;;
         124 | 137) step_failed "$name" ;;
-        *) echo "passed: $(excerpt "$name.err")" ;;
+        *) echo "passed, with the error: $(excerpt "$name.err")" ;;
     esac
 }
 
@@ -59,7 +59,7 @@ check_full_memory() {
     elif ! grep -q '^full' fill.out; then
         left_out "$(<fill.out)"
     elif ! TINY="" count_primes full 15; then
-        echo "passed: $(excerpt full.err)"
+        echo "passed, with the error: $(excerpt full.err)"
     elif has_right_count full; then
         echo "passed: the kernel found room"
     else

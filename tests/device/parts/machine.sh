@@ -19,4 +19,5 @@ grep -oE '\{"name":"[a-z]+(:[0-9]+)?","usable":[^}]*' hw.out | grep -v '^{"name"
         row "$name" "not usable: $(field why <<<"$device" | anonymise)" "" "" ""
     fi
 done
+[ ! -s "$WORK/gpu" ] || say "" "The parts use $(<"$WORK/gpu")."
 [ -z "$TINY" ] || say "" "The sizes are tiny, so no figure below is a speed."

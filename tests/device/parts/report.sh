@@ -4,7 +4,9 @@
 
 say() {
     printf '%s\n' "$@"
-    printf '%s\n' "$@" 2>/dev/null >>"$REPORT" || touch "$WORK/unwritten"
+    printf '%s\n' "$@" 2>/dev/null >>"$REPORT" && return
+    echo "check: can't write the report: is its disk full?" >&2
+    exit 2
 }
 
 row() {
@@ -42,18 +44,17 @@ excerpt() {
         cut -c 1-240
 }
 
-# Verdicts are texts for a cell. They are made in subshells, so a file counts the failures.
+# Verdicts are texts for a cell. The report itself counts them, so none can get lost on a full disk.
 failed() {
-    echo >>"$WORK/failures"
-    echo "**FAILED**: $1"
+    echo "**FAILED**: ${1:-it gave no reason}"
 }
 
 left_out() {
     echo "left out: $1"
 }
 
-count_failures() {
-    if [ -e "$WORK/failures" ]; then wc -l <"$WORK/failures"; else echo 0; fi
+count_in_report() {
+    grep -aoF "$1" "$REPORT" | wc -l
 }
 
 # Quotes a command's output as it is laid out.

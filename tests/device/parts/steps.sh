@@ -29,6 +29,7 @@ step() {
     local name=$1 limit_s status
     limit_s=$(size $(($2 * TINY_PATIENCE)) "$2")
     shift 2
+    echo "$name" >"$WORK/step"
     timeout -s INT -k 3 "$limit_s" "$@" >"$name.out" 2>"$name.err"
     status=$?
     [ $status != 124 ] && [ $status != 137 ] || echo "no end within $limit_s s" >>"$name.err"

@@ -11,10 +11,12 @@ from harness import GUARD, ROOT, Skipped, World, case, equal, expect, system_has
 from support.fresh_system import need_sandbox
 from support.kernels.fake_gpus import emulated
 from support.pytorch import FOLDER as TORCH
+from support.reach_world import on_disk
 
 COVERS = ("tests/device", "bench/figures/gpu", "build/device.zig", "build/package/device.sh")
 MAIN_CASES = ()
-CHECK = f"{ROOT}/zig-out/device/check"
+FOLDER = f"{ROOT}/zig-out/device"
+CHECK = f"{FOLDER}/check"
 # Each command runs in a mount namespace. Without udev, the machine's /dev/fuse is root's alone.
 OPEN_FUSE = "mount -t tmpfs none /mnt && mknod -m 666 /mnt/fuse c 10 229 && mount --bind /mnt/fuse /dev/fuse"
 HIDE_COMPILERS = "for folder in /usr/include /usr/lib/gcc; do mount -t tmpfs none $folder; done"
@@ -32,11 +34,13 @@ def start(world: World, *words: str, vendor: str = "CUDA", mounts: str = OPEN_FU
     if os.geteuid() or not system_has("fuse"):
         raise Skipped("NO FUSE HERE, or NOT ROOT: the folder for GPUs is not tried")
     expect(os.path.exists(CHECK), "./run-tests --only e2e-deep prepares this case")
-    os.chmod(world.folder, 0o755)
-    os.makedirs(world.path("tmp"), exist_ok=True)
+    if not world.processes:
+        on_disk(world, as_user=False)  # A job can't mount a project in /dev/shm.
+        os.mkdir(world.path("tmp"))
+        world.file("nvcc", NVCC)
     driver = emulated(1, vendor)
     driver[f"MYCEL_{vendor}_LIBRARY"] = shutil.copy(driver[f"MYCEL_{vendor}_LIBRARY"], world.folder)  # for the lender
-    toolkit = world.run("cc", "--toolkit").good().out.strip()
+    toolkit = subprocess.check_output([f"{FOLDER}/bin/mycel", "cc", "--toolkit"], env=world.env, text=True).strip()
     env = world.env | driver | {"TMPDIR": world.path("tmp"), "VIRTUAL_ENV": TORCH,
                                 "PATH": f"{TORCH}/bin:{toolkit}/bin:/usr/bin:/bin:/usr/sbin"} | variables
     command = ["unshare", "--mount", "sh", "-ec", f'{mounts}; exec "$@"', "sh", CHECK, "--tiny", *words]
@@ -67,7 +71,7 @@ def pass_part(world: World, part: str, passed: int, figures: int = 0, **how: str
     """At least so many rows say "passed", and so many have a figure in their second column."""
     report = finish(world, start(world, part, **how), 0)
     lines = report.partition(f"## {part}\n")[2].splitlines()
-    missing = [line for line in lines if "left out" in line and not any(name in line for name in NOT_INSTALLED)]
+    missing = [line for line in lines if "left out:" in line and not any(name in line for name in NOT_INSTALLED)]
     expect(not missing and "FAILED" not in report and "time was over" not in report, report)
     rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if line.startswith("| ")]
     expect(sum(any(cell.startswith(("passed", "right")) for cell in row) for row in rows) >= passed, report)
@@ -107,7 +111,6 @@ def device_folder_provokes_faults(world: World) -> None:
 @case
 def device_folder_runs_jobs(world: World) -> None:
     """At home and in the sandbox, and collectives beside Gloo."""
-    world.file("nvcc", NVCC)
     pass_part(world, "jobs", passed=10, figures=10, mounts=f"{OPEN_FUSE}; {PLACE_NVCC}",
               PATH=f"{TORCH}/bin:/usr/local/bin:/usr/bin:/bin")
 
@@ -131,8 +134,8 @@ def device_folder_keeps_to_its_time(world: World) -> None:
     process = start(world, "--for", "30s", "faults", "bits", MYCEL_FAKE_HANG=world.path("hang"))
     until(lambda: "## faults" in read_report(world), "the first part begins")
     world.file("hang", "")
-    report = finish(world, process, 0)
-    expect("Stopped here: the time was over." in report and "## bits\n\nNot run" in report, report)
+    report = finish(world, process, 3)
+    expect("Stopped in the step" in report and "## bits\n\nNot run" in report, report)
 
 
 @case
@@ -142,6 +145,25 @@ def device_folder_cleans_up_after_a_signal(world: World) -> None:
     until(lambda: "| fault |" in read_report(world), "the peers run")
     process.send_signal(signal.SIGTERM)
     expect(finish(world, process, 130).endswith("Interrupted.\n"), read_report(world))
+
+
+@case
+def device_folder_cleans_up_after_a_kill(world: World) -> None:
+    """No peer goes on lending the GPU."""
+    process = start(world, "faults")
+    until(lambda: "| fault |" in read_report(world), "the peers run")
+    process.kill()
+    finish(world, process, -signal.SIGKILL)
+
+
+@case
+def device_folder_refuses_full_disks(world: World) -> None:
+    """That of the temporary folder, and that of the report."""
+    small = "mount -t tmpfs -o size=4k none"
+    process = start(world, mounts=f"{small} tmp")
+    expect("less than 1 GB free" in process.communicate(timeout=GUARD)[0] and process.returncode == 2, "no refusal")
+    process = start(world, "--report", "/mnt/report", mounts=f"{small} /mnt; head -c 4096 /dev/zero >/mnt/filler")
+    expect("is its disk full?" in process.communicate(timeout=GUARD)[0] and process.returncode == 2, "no refusal")
 
 
 STEPS_NEEDED = {name: ("build-device",) for name in list(globals()) if name.startswith("device_folder_")}
