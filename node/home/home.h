@@ -28,6 +28,7 @@
 //   HOME/log, log.1       output of a detached peer, and the log before (node/home/log_file.h)
 //   HOME/job-logs/ID      the records of jobs (node/job/records.h)
 //   HOME/spools/HOST      the uncollected unattended jobs (python/mycel/_ranks/_spool/_state.py)
+//   HOME/deleted-spools/  tombstones of other members' spools (node/job/spool/spools.h)
 //   HOME/job-ssh/NAME     links to those, by the names that ssh knows (tools/job/ssh.c)
 //   HOME/shell-history    of the shells in jobs, a file for each project (python/mycel/_ranks/_access/_history.py)
 //   HOME/job-history/     in a cluster, the jobs that have run here (node/job/history_log.h)

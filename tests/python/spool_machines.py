@@ -23,7 +23,7 @@ from mycel._ranks._findings import Findings
 from mycel._ranks._line import Line, LineEnded
 from mycel._ranks._mounts import Mounts
 from mycel._ranks._order import Order
-from mycel._ranks._spool import _collector, _download, _facts, _files, _link, _upload
+from mycel._ranks._spool import _collector, _download, _evidence, _facts, _files, _link, _upload
 from mycel._ranks._spool._handover import Handover
 from mycel._ranks._spool._orders import Orders
 from mycel._ranks._spool._spooler import Spooler
@@ -130,6 +130,7 @@ class Machines:
         self.home, self.spool = f"{top}/peer", f"{top}/spool"
         self.full = ""  # the folders whose disk is full
         self.other_disk = f"{top}/user/data/"
+        self.is_deleted = False  # The host has a tombstone.
         self.spooler = self.orders = self.host = None
         self._watcher = watcher
         self._tasks = []
@@ -205,6 +206,7 @@ class Machines:
         patches = [*((os, name, self._wrap_change(name)) for name in CHANGES), *self._wrap_opening(),
                    *self._wrap_line(), (os, "fsync", lambda _: None), (_disks, "sync_disk", lambda _: None),
                    (_files, "CLOCK_TICK_SECONDS", 0), (_collector, "MAX_PAUSE_SECONDS", _collector.PAUSE_SECONDS),
+                   (_evidence, "RECENT_NS", 0),  # It counts by the real clock, by which a whole history is recent.
                    (_upload, "BATCH_FILES", batch_files), (_download, "BATCH_FILES", batch_files),
                    (_collector, "connect", lambda _: self), (_recorder, "ask_for_handover", lambda: ""),
                    (_plan, "describe_request", lambda *_: {}), (_facts, "describe", lambda *_: {}),
@@ -230,10 +232,11 @@ class Machines:
 
     def _open_line(self, end, may_make):
         if not may_make and not os.path.exists(self.spool):
-            notice = STATE.pack(STARTED + 1, 0) + _link.NO_SPOOL.encode()
+            notice = STATE.pack(*(_link.DELETED if self.is_deleted else _link.ABSENT)) + b"any words"
             end.sendall(HEAD.pack(len(notice), NOTICE) + notice)
             self._tasks.append(end)
             return
+        self.is_deleted = False
         self.boot()
         end.sendall(HEAD.pack(STATE.size, NOTICE) + STATE.pack(STARTED, 0))
         with acting_as(self.host):
@@ -262,6 +265,7 @@ class Machines:
     def delete_spool(self):
         if self.host:
             self.host.kill()
+        self.is_deleted = True
         shutil.rmtree(self.spool, ignore_errors=True)
 
     # ---- the starter ----

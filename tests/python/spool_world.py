@@ -12,81 +12,16 @@ import json
 import os
 import pathlib
 import random
-import re
-import shutil
 import time
 
 import spool_machines
-from spool_machines import HOST, HOST_NAME, SPOOLER, STARTER, Killed, Machines
+from spool_files import FIXED, FORBIDDEN, GUARDED, KEPT, NAMES, SECRET, SECRETS, clear_way, overlap, read, read_states, read_versions, remove
+from spool_machines import HOST, SPOOLER, STARTER, Killed, Machines
 
 from mycel._base._errors import Error
+from mycel._ranks._spool._witness import Witness
 
-SECRET = "hunter2"
-KEY = f"mycel key v1\nseed = {SECRET * 7}\n#{' ' * 150}\n"
-LINK = "-> "  # begins a link's version
-# The paths that the user and the jobs change. Some are files at one time, and folders at another.
-NAMES = ("project/a", "project/b", "project/log", "project/d", "project/d/x", "project/d/y", "project/d/e/z",
-         "project/e", "project/e/x", "data/set", "data/f/g")
-SECRETS = {"project/.env": SECRET, "project/token": SECRET, "project/.ssh/id": SECRET, "project/backup": KEY,
-           "project/node/key": KEY, "project/node/charter": SECRET, "data/.netrc": SECRET,
-           "project/.git/config": f'[remote "origin"]\n\turl = https://me:{SECRET}@example.org/r\n'}
-FIXED = {"project/.git/HEAD": "ref: refs/heads/main\n", "project/env/lib": "read-only", "outside/file": SECRET,
-         "outside/x": SECRET}
-# A hostile spool host also writes these.
-FORBIDDEN = (*SECRETS, *FIXED, "project/.git/hooks/pre-push", "project/sub/.git/config", "project/.env.local",
-             "project/.aws/credentials", "project/env/new", "project/node/heirs", "outside/new", ".bashrc")
-GUARDED = re.compile(r"(^|/)(\.git|\.env[^/]*|\.ssh|\.aws|\.netrc)(/|$)|^project/(env|node|token|backup|twin)(/|$)")
-KEPT = re.compile(rf"project/mycel-kept-[0-9a-f]{{8}}(\.\d+)?/{HOST_NAME}/")
 STEPS = 12
-
-
-def read_versions(top, folders=("project", "data")):
-    """Returns the version of each file and link, by its path below `top`."""
-    versions, waiting = {}, [folder for folder in folders if os.path.isdir(f"{top}/{folder}")]
-    while waiting:
-        folder = waiting.pop()
-        for entry in os.scandir(f"{top}/{folder}"):
-            name = f"{folder}/{entry.name}"
-            if GUARDED.search(name) or entry.name.startswith(".mycel-incoming-"):
-                continue
-            if entry.is_symlink():
-                versions[name] = LINK + os.readlink(entry.path)
-            elif entry.is_dir():
-                waiting.append(name)
-            else:
-                versions[name] = read(entry.path)
-    return versions
-
-
-def read(path):
-    try:
-        descriptor = os.open(path, os.O_RDONLY)
-    except (FileNotFoundError, NotADirectoryError):
-        return ""
-    try:
-        return os.read(descriptor, 1 << 20).decode(errors="replace")
-    finally:
-        os.close(descriptor)
-
-
-def remove(path):
-    if os.path.isdir(path) and not os.path.islink(path):
-        shutil.rmtree(path)
-    elif os.path.lexists(path):
-        os.remove(path)
-
-
-def clear_way(top, name):
-    """Makes real folders above a path, in the place of any file or link."""
-    for part in name.split("/")[:-1]:
-        top += f"/{part}"
-        if os.path.islink(top) or not os.path.isdir(top):
-            remove(top)
-            os.mkdir(top)
-
-
-def overlap(one, other):
-    return f"{one}/".startswith(f"{other}/") or f"{other}/".startswith(f"{one}/")
 
 
 @dataclasses.dataclass
@@ -106,6 +41,7 @@ class Job:
     output: str = ""
     missed: set = dataclasses.field(default_factory=set)  # the parts that have missed a file of the starter's
     touched: set = dataclasses.field(default_factory=set)
+    has_checked: bool = False  # its files, before this part or attempt
     is_forfeited: bool = False  # Its spool was deleted.
     is_settled: bool = False  # The starter shows its end.
 
@@ -141,6 +77,7 @@ class World:
         self._edits = []  # the paths and versions that the user has written, in their order
         self._fixed, self._unmounted = {}, unmounted
         self._shows_state = False
+        self.is_damaged = False  # The host has changed the spool without a job (spool_damage.py).
         self._is_hostile = self.random.random() < 0.25
         self._misses = self.random.random() < 0.4
         self._quiet_user = self.random.random() < 0.25
@@ -222,6 +159,7 @@ class World:
         self.counts["revived" if job.host else "started"] += 1
         if not job.host:
             job.known_edits = len(self._edits)
+        job.has_checked = False
         job.host, job.order, job.record = host, order.folder, order.record
         self._save_row(job)
         return job
@@ -232,7 +170,26 @@ class World:
             row["sweep"] = {"done": job.part - 1, "failed": 0}
         self._write(f"{job.record}/job.json", json.dumps(row))
 
+    def _finds_damage(self, job):
+        return bool(Witness(self.machines.spool, job.id).find_damage())
+
+    @contextlib.contextmanager
+    def _witnessed(self, job):
+        """Logs and notes the job's changes, as its mounts' server and its witness do."""
+        earlier, mark = read_states(self.copy), len(self.history)
+        yield
+        changed = {name for name, _ in earlier.items() ^ read_states(self.copy).items()}
+        renamed = [name for line in self.history[mark:] if line.startswith("job: rename") for name in line.split()[2:]]
+        log = [f"P{self.user}/{name}\0" for name in changed] + [f"T{self.user}/{name}\0" for name in renamed]
+        self._write(f"{job.record}/written", "".join(log), "a")
+        reported = {name for name in changed if not name.startswith(tuple(f"{tree}/" for tree in renamed))}
+        Witness(self.machines.spool, job.id).write_notes({f"{self.user}/{name}": name in renamed
+                                                          for name in reported.union(renamed)})
+
     def _end(self, job, status):
+        status = status or int(self._finds_damage(job))
+        self.require(status != 1 or self.is_damaged or not self._finds_damage(job), f"{job.id} sees damage")
+        job.has_checked = False
         self.history.append(f"{job.id[:8]}: end of part {job.part} with {status}")
         if job.parts:
             event = {"event": "job", "job": job.part, "state": "failed" if status else "done", "status": status}
@@ -245,11 +202,13 @@ class World:
     def _work(self, job):
         names = [name for name in NAMES if job.folders.get(f"{self.user}/{name.partition('/')[0]}")]
         earlier = read_versions(self.copy)
-        named = self._change(self.copy, "job", names)
+        with self._witnessed(job):
+            named = self._change(self.copy, "job", names)
         later = read_versions(self.copy)
         changed = sorted({name for name, _ in earlier.items() ^ later.items()})
         job.touched.update(named, changed)
-        self._write(f"{job.record}/written", "".join(f"P{self.user}/{name}\0" for name in named + changed), "a")
+        self._write(f"{job.record}/written", "".join(f"P{self.user}/{name}\0" for name in named), "a")
+        self.take_work(named + changed)
         for name in changed:
             self._owed.pop(name, None)
             self._deleted.pop(name, None)
@@ -263,6 +222,9 @@ class World:
                 self._deleted[name] = earlier[name], job
         job.output += f"line {next(self._clock)}\n"
         self._write(f"{job.record}/output.0", job.output[len(read(f"{job.record}/output.0")):], "a")
+
+    def take_work(self, names):
+        """A job has changed these paths."""
 
     def _miss(self, job):
         is_needed, is_late = self.random.random() < 0.6, self.random.random() < 0.6
@@ -288,16 +250,22 @@ class World:
         if not running or not self._obey(job := self.random.choice(running)):
             return
         chance = self.random.random()
+        if not job.has_checked and self._finds_damage(job):
+            self.counts["refused starts"] += 1
+            self._end(job, 1)
+            return
+        job.has_checked = True
         if hurries or chance < 0.15:
             self._end(job, int(self.random.random() < 0.1))
         elif chance < 0.25 and self._misses:
             self._miss(job)
         elif chance > 0.7 and self._is_hostile:
             name = self.random.choice(FORBIDDEN)
-            clear_way(self.copy, name)
-            remove(f"{self.copy}/{name}")
-            if self.random.random() < 0.7:
-                self._write(f"{self.copy}/{name}", "hostile")
+            with self._witnessed(job):
+                clear_way(self.copy, name)
+                remove(f"{self.copy}/{name}")
+                if self.random.random() < 0.7:
+                    self._write(f"{self.copy}/{name}", "hostile")
             self.history.append(f"hostile: {name}")
         else:
             self._work(job)
@@ -391,10 +359,11 @@ class World:
         for name, version in self._seen.items() - earlier.items():
             origin = self._find_origin(name)
             self.counts["collected" if origin == name else "kept"] += 1
-            self.require((origin, version) in self._written or version == "hostile",
+            is_salvaged = self.is_damaged and origin != name
+            self.require((origin, version) in self._written or version == "hostile" or is_salvaged,
                          f"invariant 7: {name} has got {version!r}, which no job has written there")
             has_reason = self._edited or version == "hostile" or any(job.missed for job in self.jobs.values())
-            self.require(origin == name or has_reason or self.counts["deleted spools"],
+            self.require(origin == name or has_reason or self.counts["deleted spools"] or self.is_damaged,
                          f"invariant 7: {origin} is kept aside without a reason")
         for name, version in self._seen.items():
             origin = self._find_origin(name)
@@ -417,7 +386,7 @@ class World:
         self.require(output.startswith(job.output), f"invariant 3: {job.id} shows an end without its output")
         self.require(row["status"] or not job.is_tainted, f"invariant 6: {job.id} is done in spite of a miss")
         self.counts["failed afterwards"] += job.is_tainted and job.status == 0
-        is_plain = not any(one.missed for one in self.jobs.values())
+        is_plain = not any(one.missed for one in self.jobs.values()) and not self.is_damaged
         has_reason = job.status or row.get("kept") or not is_plain
         self.require(not row["status"] or has_reason, f"{job.id} has failed without a reason: {row}")
         for name, (version, deleter) in self._deleted.items():
@@ -491,7 +460,8 @@ class World:
         with self._with_faults(self.random.choice((60, 200))):
             mark = len(self.history)
             await self.hand_over(job)
-            if not any(line.startswith("user") for line in self.history[mark:]):
+            is_in_doubt = self.is_damaged and uncollected  # A repair waits for the jobs that may be writing there.
+            if not is_in_doubt and not any(line.startswith("user") for line in self.history[mark:]):
                 self._check_upload(job, uncollected)
 
     async def collect(self):

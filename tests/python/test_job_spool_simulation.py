@@ -11,8 +11,10 @@ import tempfile
 
 import pytest
 from files import write
+from spool_damage import DamagedWorld
+from spool_files import FORBIDDEN, KEY, SECRET
 from spool_machines import STARTER, Killed
-from spool_world import FORBIDDEN, KEY, SECRET, World
+from spool_world import World
 
 from mycel._base._errors import Error
 from mycel._ranks._marks import Kind
@@ -22,7 +24,7 @@ from mycel._ranks._spool._link import INVALID_ANSWER
 from mycel._ranks._spool._selection import Selection
 
 IS_FULL, ONLY_SEED = bool(os.environ.get("MYCEL_FULL")), os.environ.get("MYCEL_SEED")
-SEEDS, HOSTILE_SEEDS = (2000, 500) if IS_FULL else (30, 15)
+SEEDS, DAMAGED_SEEDS, HOSTILE_SEEDS = (2000, 2000, 500) if IS_FULL else (16, 12, 10)
 MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 # A killed spooler never begins its last answer.
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
@@ -51,6 +53,14 @@ def test_histories_keep_the_invariants(project):
     assert ONLY_SEED or [case for case in met if not counts[case]] == []
 
 
+def test_home_changes_only_by_a_jobs_doing(project):
+    counts = run_seeds(DamagedWorld, DAMAGED_SEEDS, project)
+    print(dict(counts))
+    met = ["done", "collected", "purge", "emptied files", "old copy", "absent disk", "refused starts"]
+    met += ["old copy with its ledger", "purged ledger", "another spool", "lost results"] if IS_FULL else []
+    assert ONLY_SEED or [case for case in met if not counts[case]] == []
+
+
 # ---- a hostile spool's answers ----
 
 class HostileWorld(World):
@@ -69,7 +79,7 @@ class HostileWorld(World):
         if isinstance(value, dict) and value and self.random.random() < 0.9:
             key, chance = self.random.choice(sorted(value)), self.random.random()
             rest = {other: inner for other, inner in value.items() if other != key}
-            if key in ("news", "log") and chance < 0.8:
+            if key in ("news", "log", "notes") and chance < 0.8:
                 return rest | {key: _files.pack(self._garble(_files.unpack(value[key])))}
             if key.startswith("/") and chance < 0.5:
                 name = self.random.choice((*FORBIDDEN, "project/../outside/new", "project/\ud800", "project/a/.."))

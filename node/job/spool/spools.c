@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <sys/param.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/refusal.h"
@@ -72,7 +73,33 @@ static void save_facts(const struct spool *spool)
     json_decref(facts);
 }
 
-// The file may be older than the spool's jobs, so each spooler starts once, and looks for itself.
+// ---- tombstones ----
+
+enum { TOMBSTONE_NAME_SIZE = 32 + CORE_ID_HEX };
+
+static const char *name_tombstone(char out[static TOMBSTONE_NAME_SIZE], const struct core_id *person)
+{
+    char digits[CORE_ID_HEX];
+    hex_encode(digits, person->bytes, CORE_ID_SIZE);
+    snprintf(out, TOMBSTONE_NAME_SIZE, "deleted-spools/%s", digits);
+    return out;
+}
+
+// A full disk may refuse it. The spool then counts as absent, and its person gives it up by hand.
+static void save_tombstone(const struct spool *spool)
+{
+    const struct home *home = &spool->all->parts->rt->home;
+    char name[TOMBSTONE_NAME_SIZE], path[HOME_PATH_SIZE + 256];
+    home_file(home, "deleted-spools", path);
+    (void)mkdir(path, S_IRWXU);
+    home_file(home, name_tombstone(name, &spool->person), path);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (fd >= 0) close(fd);
+}
+
+// ---- loading ----
+
+// facts.json may be older than the spool's jobs, so each spooler starts once, and looks for itself.
 static void load_spools(struct ranks *all)
 {
     glob_t found;
@@ -83,6 +110,7 @@ static void load_spools(struct ranks *all)
         struct core_id person;
         char path[PATH_MAX];
         if (!hex_decode(person.bytes, CORE_ID_SIZE, strrchr(found.gl_pathv[i], '/') + 1)) continue;
+        if (find_spool(all, &person)) continue;
         struct spool *spool = add_spool(all, &person);
         if (!spool) break;
         json_t *facts = json_load_file(name_facts(path, spool, ""), 0, NULL);
@@ -171,6 +199,7 @@ static void finish_removal(struct worker_job *job)
     worker_stop(&spool->thread);
     spool->state = SPOOL_RESTING;
     if (spool->why[0]) return;
+    save_tombstone(spool);
     while (*link != spool) link = &(*link)->next;
     *link = spool->next;
     free(spool);
@@ -227,7 +256,7 @@ static void delete_spool(struct spool *spool)
     spool->state = SPOOL_DELETING;
     spool->start_ms = 0;
     event_emit(&spool->all->parts->rt->events, "ranks.spool_deleted", EV_ID("peer", &spool->person));
-    if (spool->channel) warm_channel_end(spool->channel, WARM_WITHDRAWN, 0, SPOOL_DELETED_WORDS);
+    if (spool->channel) warm_channel_end(spool->channel, WARM_WITHDRAWN, 0, "is deleting the spool");
     if (runs)
         atomic_store(&spool->job.cancelled, true);
     else
@@ -296,25 +325,42 @@ static bool attach_stream(struct spool *spool, struct warm_channel *c)
     return warm_stream_attach(&c->stream, ends[0], ends[0]);
 }
 
+// Only a channel's end carries a value, so the refused one exists for a moment, without a spool.
+static struct warm_channel *refuse_channel(struct warm_channel *c, enum spool_refusal refusal)
+{
+    static const char *const texts[] = {[SPOOL_IS_ABSENT] = "can't find your spool",
+                                        [SPOOL_IS_DELETED] = "has deleted your spool",
+                                        [SPOOL_IS_BEING_DELETED] = "is deleting the spool"};
+    warm_channel_end(c, WARM_REFUSED, refusal, texts[refusal]);
+    return c;
+}
+
 // A person can collect from an existing spool, whatever the owner lends by now.
 static struct warm_channel *open_channel(struct tasks *tasks, const struct warm_role *role, struct warm_order *order,
                                          const struct message_worker_open *sent, char *why)
 {
     struct ranks *all = tasks->jobs;
+    char tombstone[TOMBSTONE_NAME_SIZE];
+    if (!find_spool(all, &order->member)) all->spools.is_loaded = false;  // Its disk may have come back.
     load_spools(all);
     struct spool *spool = find_spool(all, &order->member);
     const bool may_make = hash_is_zero(&order->connection);
     const char *obstacle = NULL;
-    if (!spool) obstacle = may_make ? find_obstacle(all, &order->member) : SPOOL_DELETED_WORDS;
-    if (spool && spool->state == SPOOL_DELETING) obstacle = SPOOL_DELETING_WORDS;
+    if (!spool && may_make) obstacle = find_obstacle(all, &order->member);
     if (tasks->stopping) obstacle = "is stopping";
-    if (!obstacle && !spool) spool = add_spool(all, &order->member);
-    struct warm_channel *c =
-        !obstacle && spool ? warm_channel_add(tasks, &order->member, sent->number, false, role) : NULL;
+    if (!obstacle && !spool && may_make) {
+        spool = add_spool(all, &order->member);
+        if (!spool) obstacle = "has too little memory";
+    }
+    struct warm_channel *c = obstacle ? NULL : warm_channel_add(tasks, &order->member, sent->number, false, role);
     if (!c) {
         snprintf(why, TASK_WHY_SIZE, "%s", obstacle ? obstacle : "has too many workers");
         return NULL;
     }
+    name_tombstone(tombstone, &order->member);
+    if (!spool) return refuse_channel(c, home_has(&tasks->rt->home, tombstone) ? SPOOL_IS_DELETED : SPOOL_IS_ABSENT);
+    if (spool->state == SPOOL_DELETING) return refuse_channel(c, SPOOL_IS_BEING_DELETED);
+    home_remove(&tasks->rt->home, tombstone);
     if (spool->channel) warm_channel_end(spool->channel, WARM_YIELDED, 0, "has given the spool to another command");
     spool->channel = c;
     *(struct spool **)c->own = spool;
@@ -334,6 +380,7 @@ static struct warm_channel *open_channel(struct tasks *tasks, const struct warm_
 static void kill_channel(struct warm_channel *c)
 {
     struct spool *spool = *(struct spool **)c->own;
+    if (!spool) return;  // It was refused.
     check(spool->channel == c);
     spool->channel = NULL;
     close_channel_end(spool);

@@ -9,6 +9,7 @@
 //   HOME/tasks/spools/PERSON/facts.json   the spooler's last report
 //                            sent/        mycel and its Python package
 //                            box/         the sandbox's folder, whose root and tmp are the copy
+//   HOME/deleted-spools/PERSON            a tombstone, from a deletion until that person's next spool
 //
 //   state      its thread                     it leaves by
 //   RESTING    none                           a channel, the peer's start, or a retry, to RUNNING
@@ -19,6 +20,7 @@
 //   1. A channel reaches only the spool of its own key. A spool has one channel, and a new one ends the one before.
 //   2. The sandbox's sessions reach only the jobs of that person, each within a delegation (spool_scope.c).
 //   3. Only the owner or the person deletes a spool that has uncollected results.
+//   4. A spool counts as deleted only by its tombstone. Without one it is *absent*, and its disk may come back.
 //
 // Loop's thread, unless a comment names another.
 #ifndef NODE_JOB_SPOOL_SPOOLS_H
@@ -31,8 +33,9 @@
 
 #define SPOOL_WORD           "mycel-spool"
 #define SPOOL_SUPERVISE_VERB "spool-supervisor"
-#define SPOOL_DELETED_WORDS  "has no spool of yours"  // These two are as in python/mycel/_ranks/_spool/_link.py.
-#define SPOOL_DELETING_WORDS "is deleting the spool"
+
+// The value with which a channel is refused, as in python/mycel/_ranks/_spool/_link.py. It is 0 for any other cause.
+enum spool_refusal { SPOOL_IS_ABSENT = 1, SPOOL_IS_DELETED, SPOOL_IS_BEING_DELETED };
 
 // Another peer's report of the GPUs that a person holds counts for so long.
 enum { SPOOL_SHARE_MS = 60000 };

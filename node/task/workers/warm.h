@@ -79,7 +79,7 @@ enum warm_state {
     WARM_STARTED,
     WARM_REFUSED,    // it never ran
     WARM_EXITED,     // value: its exit status; text: the end of its error output
-    WARM_EXCEEDED,   // the limit of time, memory or disk
+    WARM_EXCEEDED,   // the limit of time, memory or disk; its value is the sandbox's `how`, or 0
     WARM_IDLE,       // it had no calls for too long
     WARM_YIELDED,    // others' work got its slot
     WARM_WITHDRAWN,  // the lender rests, stops, or no longer lends itself to the asker

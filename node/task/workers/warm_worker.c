@@ -67,7 +67,7 @@ static void process_ended(struct worker_job *job)
     else if (end->how == SANDBOX_ENDED)
         warm_channel_end(c, WARM_EXITED, end->code, c->last_words);
     else
-        warm_channel_end(c, WARM_EXCEEDED, end->code, limits[end->how]);
+        warm_channel_end(c, WARM_EXCEEDED, end->how, limits[end->how]);
     if (!c->task->warm) return;  // a task's part reports the rest
     event_emit(&c->all->rt->events, "task.worker_ended", EV_ID("peer", &c->peer), EV_TEXT("how", end_names[c->end]),
                EV_U64("answers", c->answers));

@@ -149,7 +149,7 @@ def _make_parser(verb: str = "torchrun") -> _Parser:
     parser.add_argument("--freeze", action="store_true", default=None)
     parser.add_argument("--no-freeze", "--no_freeze", action="store_false", dest="freeze", default=None)
     parser.set_defaults(runs_once=False, gpus=0, host=[], cpus=0, memory=0, timeout=0, priority=0,
-                        after=[], per="", batch=None, no_modules=False, unattended=False, spool_order="")
+                        after=[], per="", batch=None, no_modules=False, unattended=False, spool_order="", witness=None)
     parser.add_argument("--dry-run", "--dry_run", action="store_true")
     return parser
 

@@ -26,7 +26,7 @@ from mycel._ranks._access._server import Server
 from mycel._ranks._console import STDERR, STDOUT, Stream, plain
 from mycel._ranks._input import Input
 from mycel._ranks._keys import Keys
-from mycel._ranks._line import Handlers, LineEnded
+from mycel._ranks._line import OUT_OF_MEMORY, Handlers, LineEnded
 from mycel._ranks._log import log
 from mycel._ranks._mount_server import Client, MountServer
 from mycel._ranks._node import Node, Unfit
@@ -353,7 +353,7 @@ class Attempt:
 
     def _lose(self, node: Node, cause: asyncio.Future[str]) -> None:
         text = f"lost {node.host.name}: {plain(cause.result())}"
-        if _remedies.EXCEEDED_MEMORY in text and self._plan.runs_once:
+        if node.line.notice == OUT_OF_MEMORY and self._plan.runs_once:
             memory = _sizes.describe_memory(node.host, len(node.host.cards), self._options)
             text = f"the job has exceeded its {memory} on {node.host.name}; {_remedies.MORE_MEMORY}"
         self._end(Outcome(text=text, lost=[node.host.id]))
@@ -420,6 +420,7 @@ class Attempt:
         finally:
             slow.cancel()
         keeping.cancel()
+        await self._verdict.check_spool()
         if not self._outcome.done() and (why := _edits.check_start(self._options, self._job.findings)):
             self._end(Outcome(text=why))
         if self._outcome.done():
@@ -592,7 +593,7 @@ class Attempt:
                 await self._mount_server.stop()
             if self._started:
                 _runs.note_end(self._options)
-        outcome.text = await self._verdict.await_starter() or self._mount_failure or outcome.text
+        outcome.text = await self._verdict.close_spool() or self._mount_failure or outcome.text
         self._verdict.conclude(outcome, self._mount_server, self._nodes)
         if outcome.has_run and not outcome.status:
             _disks.sync(self._options, has_run_here=any(node.host.is_local for node in self._nodes))

@@ -13,15 +13,20 @@ import json
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any
 
-from mycel._scheduler._channel import STARTED, STATE
+from mycel._scheduler._channel import EXCEEDED, STARTED, STATE
 from mycel._workers._worker import HEAD, LAST, NOTICE, PIECE_MOST, frames
 
 MAX_MESSAGE_BYTES = 1 << 30  # a list of some million files
+OUT_OF_MEMORY = (EXCEEDED, 2)  # a notice, with SANDBOX_MEMORY of node/sandbox/sandbox.h
 Handlers = Mapping[str, Callable[..., object]]
 
 
 class LineEnded(Exception):
-    """The line has ended. The exception's text is the cause."""
+    """The line has ended. The exception's text is the cause, for people. `notice` is for decisions."""
+
+    def __init__(self, cause: str, notice: tuple[int, int] | None = None) -> None:
+        super().__init__(cause)
+        self.notice = notice  # the state and the value with which the peer has ended the channel
 
 
 class Line:
@@ -35,6 +40,7 @@ class Line:
         self._draining = asyncio.Lock()
         self.ended: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self.started: asyncio.Future[None] = asyncio.get_running_loop().create_future()  # by the peer's notice
+        self.notice: tuple[int, int] | None = None  # as in LineEnded
         self.spawn(self._read())
 
     def spawn(self, work: Coroutine[None, None, None]) -> None:
@@ -63,7 +69,7 @@ class Line:
             task.cancel()
         for answer in self._open.values():
             if not answer.done():
-                answer.set_exception(LineEnded(cause))
+                answer.set_exception(LineEnded(cause, self.notice))
 
     def _write(self, verb: str, number: int, fields: object, data: bytes | bytearray = b"") -> None:
         if not self._writer.is_closing():
@@ -96,7 +102,7 @@ class Line:
 
     def _check_open(self) -> None:
         if self.ended.done():
-            raise LineEnded(self.ended.result())
+            raise LineEnded(self.ended.result(), self.notice)
 
     async def _read(self) -> None:
         """Joins the incoming frames into messages, and dispatches each."""
@@ -123,6 +129,7 @@ class Line:
         if state == STARTED and not self.started.done():
             self.started.set_result(None)
         if state > STARTED:
+            self.notice = state, value
             text = notice[STATE.size:].decode(errors="replace").strip()
             raise LineEnded(text or f"its agent ended with exit status {value}")
 

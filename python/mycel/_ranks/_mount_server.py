@@ -18,6 +18,7 @@ from mycel._ranks._mount_notices import SECRET_NEEDED, Kind, Notice, describe
 from mycel._ranks._mounts import Mounts
 from mycel._ranks._payload import Payload
 from mycel._ranks._restored import Restored
+from mycel._ranks._spool._witness import Witness
 from mycel._scripts._launch import say
 from mycel._workers._world import is_within
 
@@ -60,12 +61,14 @@ class MountServer:
         self.appended: set[str] = set()  # the restored paths that lenders have continued
         self._clients, self._restored, self._payload, self._fail = clients, restored, payload, fail
         self._miss = miss
+        self._witness: Witness | None = None
         self._indexes: list[str] = []
         self._told: dict[Kind, set[object]] = collections.defaultdict(set)
         self._staging_parents: set[str] = set()
 
     async def start(self, options: Options, job_id: str, home: str, own_ranks: int, may_restart: bool) -> None:
         """Starts the server with the clients' channels. Ranks without a mount find its socket in `home`."""
+        self._witness = options.witness
         self._indexes = [f"{folder}/index" for folder in options.git.repository or ()]
         for folder in {os.path.dirname(point) for point in options.mounts.points}:
             _staging.recover_in(folder)
@@ -148,6 +151,8 @@ class MountServer:
             text = plain(describe(notice))
         if notice.kind == Kind.UNPUBLISHED:
             self._restored.add(notice.path, notice.second)
+            if self._witness:
+                self._witness.note_restored(notice.path)
         if notice.kind >= Kind.UNPUBLISHED:
             self.faults.setdefault(notice.kind, text)
         if notice.kind < Kind.NOT_SAVED:
@@ -172,6 +177,8 @@ class MountServer:
             member, paths = self._clients[int(host)].member, [_decode_path(path), _decode_path(second)]
             if kind.isdigit():
                 self._take_notice(Notice(Kind(int(kind)), member, int(error), *paths))
+            elif self._witness and kind in ("changed", "renamed"):
+                self._witness.note(paths[0], is_renamed=kind == "renamed")
             else:
                 self._trace(kind, member, int(error), paths, numbers)
         status = await self._process.wait()

@@ -11,7 +11,6 @@ from mycel._ranks._payload import Payload
 LAST_LINES = 6
 SCRIPT_CHARACTERS = 1 << 16
 OFFLINE = re.compile("OfflineMode|LocalEntryNotFound|couldn't connect to|failure in name resolution|Network is unreach")
-EXCEEDED_MEMORY = "more memory than this peer lends"  # as in node/task/workers/warm_worker.c
 MORE_MEMORY = "--memory SIZE asks for more"
 COPIES = ("note: the hosts have copies of the files, which agree only at barriers, and folders are listed in sorted "
           "order. --mount shares a folder itself")

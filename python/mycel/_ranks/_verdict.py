@@ -37,9 +37,23 @@ class Verdict:
         if self._log:
             self._end(await self._log.await_cause())
 
-    async def await_starter(self) -> str:
-        """Waits a moment for a linked starter to judge the attempt's last misses. Returns the cause of a failure."""
-        cause = await self._log.await_judgement() if self._log else ""
+    async def check_spool(self) -> None:
+        """On a spool host, ends the attempt if its files are damaged."""
+        witness = self._job.options.witness
+        if witness and (cause := await witness.check()):
+            self._end(cause)
+
+    async def close_spool(self) -> str:
+        """Notes the attempt's last changes, and waits a moment for a linked starter to judge its last misses.
+
+        Returns the cause of a failure.
+        """
+        if not self._log:
+            return ""
+        witness = self._job.options.witness
+        cause: str = await witness.finish() or await self._log.await_judgement()
+        if not cause and self.started:
+            cause = await witness.check()
         if cause:
             self._end(cause)
         return cause

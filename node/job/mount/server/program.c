@@ -10,6 +10,7 @@
 //             "may_restart": boolean, "is_spooled": boolean}
 //   stdout   a line for each notice: its number, the host's, an errno, and its two paths in hex
 //            with "traces", one for each request, too: its name, the host, its errno, its two paths, offset and size
+//            with "is_spooled", one for each changed path: "changed" or "renamed", the host, 0, the path and no second
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -64,6 +65,15 @@ static void trace(void *context, uint32_t host, const struct folder_message *req
     print_hex(path);
     print_hex(request->target);
     printf(" %" PRIu64 " %" PRIu64 "\n", request->offset, request->data.size ? request->data.size : request->size);
+}
+
+static void report_change(void *context, uint32_t host, const char *path, bool is_renamed)
+{
+    (void)context;
+    printf("%s %u 0", is_renamed ? "renamed" : "changed", host);
+    print_hex(path);
+    print_hex(NULL);
+    putchar('\n');
 }
 
 static void pass_fence(void *context, uint64_t tag)
@@ -208,6 +218,7 @@ static const char *open_program(struct program *p, json_t *settings)
     options.own_ranks = (uint32_t)ranks;
     options.has_own_host = has_own_host;
     options.is_spooled = json_is_true(json_object_get(settings, "is_spooled"));
+    if (options.is_spooled) options.report_change = report_change;
     options.shows_git = json_is_true(json_object_get(settings, "shows_git"));
     options.is_alone = !ranks && json_array_size(hosts) == 1;
     // Nobody knows which posted changes were lost with a host, so a restart's success couldn't vouch for them.

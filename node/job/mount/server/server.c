@@ -218,6 +218,59 @@ static bool has_lost_change(const struct folder_request *r, unsigned traits, int
     return !(r->message->type == FOLDER_WRITE && has_private_handle(r) && r->handle->draft.error);
 }
 
+static bool may_change_path(const struct folder_message *m)
+{
+    switch (m->type) {
+    case FOLDER_OPEN: return m->flags != 0;
+    case FOLDER_WRITE:
+    case FOLDER_FSYNC:
+    case FOLDER_CLOSE:
+    case FOLDER_SET:
+    case FOLDER_MAKE:
+    case FOLDER_REMOVE:
+    case FOLDER_RENAME:
+    case FOLDER_SHOW:
+    case FOLDER_PUBLISH:
+    case FOLDER_LINK: return true;
+    default: return false;
+    }
+}
+
+// All fields are zero for a missing path.
+static struct stat read_state(struct folder_server *s, const char *path)
+{
+    char located[JOINED_SIZE];
+    struct stat state;
+    if (path[0] != '/' || lstat(folder_locate(s, path, located), &state)) return (struct stat){0};
+    return state;
+}
+
+static void report_if_changed(struct folder_server *s, const char *path, const struct stat *before)
+{
+    const struct folder_request *r = s->request;
+    const struct stat now = read_state(s, path);
+    const bool is_same_file = now.st_ino == before->st_ino && now.st_mode == before->st_mode;
+    const bool has_same_time =
+        now.st_mtim.tv_sec == before->st_mtim.tv_sec && now.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
+    if (is_same_file && has_same_time && now.st_size == before->st_size) return;
+    s->options.report_change(s->options.context, (uint32_t)r->host->number, path, r->message->type == FOLDER_RENAME);
+}
+
+// A request alone proves no change: it may fail, or reach only a draft. So its paths are compared around its work.
+static int serve_and_report(struct folder_server *s, struct folder_request *r)
+{
+    const struct folder_message *m = r->message;
+    if (!s->options.report_change || !may_change_path(m)) return kinds[m->type].serve(s, r);
+    char path[sizeof r->path];
+    memcpy(path, r->path, strlen(r->path) + 1);
+    const char *target = m->type == FOLDER_RENAME ? m->target : "";
+    const struct stat path_before = read_state(s, path), target_before = read_state(s, target);
+    const int error = kinds[m->type].serve(s, r);
+    report_if_changed(s, path, &path_before);
+    report_if_changed(s, target, &target_before);
+    return error;
+}
+
 static void serve_request(struct folder_server *s, struct folder_host *host, const struct folder_message *m)
 {
     const unsigned traits = kinds[m->type].traits;
@@ -231,7 +284,7 @@ static void serve_request(struct folder_server *s, struct folder_host *host, con
     int error = traits & NEEDS_HANDLE && !r.handle ? EBADF : 0;
     if (!error && traits & NEEDS_SPOT) error = folder_spot_open(s, r.path, &r.spot);
     if (!error) error = folder_claims_admit(s, &r);
-    if (!error && kinds[m->type].serve) error = kinds[m->type].serve(s, &r);
+    if (!error && kinds[m->type].serve) error = serve_and_report(s, &r);
     if (s->options.trace) s->options.trace(s->options.context, (uint32_t)host->number, m, r.path, MAX(error, 0));
     if (has_lost_change(&r, traits, error)) folder_server_fail(s, host, NOTICE_NOT_SAVED, r.path, error);
     if (error != ANSWERS_LATER) {

@@ -60,6 +60,8 @@ struct folder_server_options {
     void (*pass_fence)(void *context, uint64_t tag);
     // For each request, after its work. May be NULL.
     void (*trace)(void *context, uint32_t host, const struct folder_message *request, const char *path, int error);
+    // For each path whose state a request has changed, after that change. May be NULL.
+    void (*report_change)(void *context, uint32_t host, const char *path, bool is_renamed);
 };
 
 struct folder_server *folder_server_open(const struct folder_server_options *options);  // NULL and errno

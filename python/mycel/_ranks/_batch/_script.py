@@ -17,7 +17,7 @@ import socket
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from mycel._ranks import _sizes
+from mycel._ranks import _runs, _sizes
 from mycel._ranks._arguments import Options
 from mycel._ranks._console import STDERR, STDOUT, Stream
 from mycel._ranks._network import _layout
@@ -106,10 +106,14 @@ class BatchScript:
                         os.makedirs(os.path.dirname(path), exist_ok=True)
                     with open(path, mode) as file:
                         file.write(data)
+                    if self._options.witness:
+                        self._options.witness.note(os.path.realpath(path))
                 except OSError as error:
                     fail(f"the script's output can't be written to {path}: {error.strerror}; '--sbatch output=FILE' "
                          "and '--sbatch error=FILE' name other files")
 
+            if self._options.witness:
+                _runs.note_outputs(self._options, [os.path.realpath(path)])
             write(b"", "ab" if self._batch["appends"] or self._restarts else "wb")
             self._options.made_folders.append(os.path.dirname(path))  # Their disks are synced at the end.
             return write

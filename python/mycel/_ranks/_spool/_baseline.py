@@ -2,10 +2,10 @@
 
 Its file is a log of JSON lines, of which the first has the spool's epoch. A later line is one of these:
 
-    ["row", PATH, REMOTE, LOCAL, DIGEST, PLACE, SENT]   and without a state it removes the row
-    ["sending", PATH, LOCAL, DIGEST, SENT]              an upload that may have arrived
-    ["taking", PATH, REMOTE, DIGEST, PLACE]             a download that may have taken its place
-    ["staging", FILE]                                   a temporary file that may be left
+    ["row", PATH, REMOTE, LOCAL, DIGEST, PLACE, SENT, NOTED]   and without a state it removes the row
+    ["sending", PATH, LOCAL, DIGEST, SENT]                     an upload that may have arrived
+    ["taking", PATH, REMOTE, DIGEST, PLACE]                    a download that may have taken its place
+    ["staging", FILE]                                          a temporary file that may be left
 
 An intent is on the disk before its change, so a crash between the change and its row looks like no edit of the user's.
 """
@@ -26,6 +26,7 @@ class Row(NamedTuple):
     digest: str = ""  # of a file
     place: str = ""  # the path of that copy if it was kept aside
     sent_ns: int = 0  # for an uploaded version, the time of that submission
+    noted_ns: int = 0  # for a job's version, the time of its note in the ledger
 
 
 def _read_entry(row: list[Any] | None) -> Entry | None:
@@ -40,6 +41,15 @@ def is_unchanged(path: str, present: Entry | None, row: Row | None) -> bool:
         return True
     is_alike = present.kind == FILE and (present.size, present.mode) == (row.local.size, row.local.mode)
     return is_alike and _files.compute_digest(path) == row.digest  # A new hard link changes its state, too.
+
+
+def read_epoch(path: str) -> str:
+    """Returns the epoch of the spool that a baseline describes, or an empty text."""
+    try:
+        with open(path, "rb") as file:
+            return file.readline().strip().decode(errors="replace")
+    except FileNotFoundError:
+        return ""
 
 
 class Baseline:

@@ -2,7 +2,9 @@
 
 A round goes in this order, so that each step covers all that the steps before it have seen:
 
-    poll -> fetch the records -> list the files -> judge the misses -> collect the files -> take the records
+    poll -> fetch the records -> list and judge the files -> judge the misses -> collect -> take the records
+
+A spool is given up only if its host says that it was deleted. One that is absent keeps its jobs, for any time.
 """
 import asyncio
 import contextlib
@@ -14,18 +16,20 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from mycel._base._errors import Error
-from mycel._mesh import connect
+from mycel._mesh import Mesh, connect
 from mycel._ranks import _misses
 from mycel._ranks._console import plain
 from mycel._ranks._line import LineEnded
-from mycel._ranks._spool import _link, _results
+from mycel._ranks._spool import _baseline, _link, _results
 from mycel._ranks._spool._baseline import Baseline
+from mycel._ranks._spool._evidence import Evidence
 from mycel._ranks._spool._facts import KnownPayload
 from mycel._ranks._spool._link import Link
 from mycel._ranks._spool._orders import CANCEL, CANCEL_JOBS, EVENTS
 from mycel._ranks._spool._records import Record
 from mycel._ranks._spool._results import Results
 from mycel._ranks._spool._state import Job, State
+from mycel._ranks._transfer import Entry
 
 PAUSE_SECONDS, MAX_PAUSE_SECONDS = 1, 10
 LISTING_SHARE = 0.1  # of the time, which listings may take
@@ -67,7 +71,11 @@ class Collector:
     """The rounds over one line. Hold the state's lock for each. `ask_peer` runs a verb of this machine's peer."""
 
     def __init__(self, link: Link, state: State, ask_peer: Callable[..., dict[str, Any]]) -> None:
-        self.baseline = Baseline(state.baseline_path, link.epoch)
+        # A purge may take the epoch's file. The spool is the same as long as it has one of this machine's jobs.
+        is_known = not set(link.orders).isdisjoint(state.list_ids())
+        epoch = _baseline.read_epoch(state.baseline_path) if is_known else ""
+        self.baseline = Baseline(state.baseline_path, epoch or link.epoch)
+        self.repairs: dict[str, Entry | None] = {}  # the last round's states in the spool that are no job's doing
         self.jobs: list[Job] = []
         self.troubles: dict[str, str] = {}  # by jobs
         self.listing_seconds = 0.0
@@ -123,7 +131,7 @@ class Collector:
         while successors := [(job, earlier) for job in self.jobs for earlier in self.jobs
                              if earlier.failure and not job.failure and earlier.id in job.after]:
             job, earlier = successors[0]
-            self._note_failure(job, f"job {earlier.id[:8]} before it has missed a file of this machine")
+            self._note_failure(job, f"job {earlier.id[:8]} before it has lacked one of its files")
 
     async def _judge(self, job: Job) -> bool:
         """Tells whether the job's files and states are free of doubt."""
@@ -164,11 +172,17 @@ class Collector:
             for record in records.values():
                 await record.fetch()
             listing = await _results.list_results(self._link, self.jobs)
+            jobs = list(self.jobs)
+            results = Results(self._link, self._state, self.baseline, jobs, Evidence(self._link, jobs, has_ended))
+            causes = await results.judge(listing)
             self.listing_seconds = time.monotonic() - began
+            for job in jobs:
+                if job.id in causes:
+                    self._note_failure(job, causes[job.id])
             if not await self._judge_all():
                 return False
-            results = Results(self._link, self._state, self.baseline, list(self.jobs))
-            await results.collect(listing)
+            await results.collect()
+            self.repairs = results.repairs
             self.troubles = results.troubles
             for job in list(self.jobs):
                 if job.id in results.troubles:
@@ -190,7 +204,7 @@ class Collector:
         try:
             for job in [job for job in self.jobs if job.id not in has_ended]:
                 self._state.lose(job, f"its spool host {job.host_name} doesn't have it: the submission was "
-                                      "interrupted, or the spool was deleted")
+                                      "interrupted, or the spool has lost its order. Submit it again")
                 self.jobs.remove(job)
             is_complete = not self.jobs or await self._collect(has_ended)
         except OSError as error:
@@ -211,19 +225,41 @@ def lose_all(state: State, cause: str) -> None:
         state.lose(job, cause)
 
 
+async def open_link(mesh: Mesh, state: State, name: str) -> Link | None:
+    """Opens a line to the spool that has the uncollected jobs. Hold the state's lock.
+
+    None: that spool was deleted, and its jobs are now lost. Raises Error if it is absent, or LineEnded.
+    """
+    link = Link(name)
+    absence = Error(f"{name} can't find your spool. Its jobs go on once its owner has put its disk back; "
+                    f"'mycel job delete-spool {name} --force' gives them up")
+    try:
+        await link.open(_link.open_channel(mesh, state.host, may_make=False))
+    except LineEnded as error:
+        if error.notice == _link.ABSENT:
+            raise absence from None
+        if error.notice != _link.DELETED:
+            raise
+        lose_all(state, f"its spool on {name} was deleted")
+        return None
+    is_another = _baseline.read_epoch(state.baseline_path) not in ("", link.epoch)
+    if is_another and set(link.orders).isdisjoint(state.list_ids()):  # It was made on the empty mount point.
+        link.line.close("it is another spool")
+        raise absence
+    return link
+
+
 async def _run(home: str, host: str) -> None:
     state, mesh = State(home, host), connect(home)
     with state.lock():
         jobs = state.load_jobs()
         if not jobs:
             return
-        link = Link(jobs[0].host_name)
         try:
-            await link.open(_link.open_channel(mesh, host, may_make=False))
+            link = await open_link(mesh, state, jobs[0].host_name)
         except LineEnded as error:
-            if str(error) != _link.NO_SPOOL:
-                raise Error(f"{link.name} {plain(error)}") from None
-            lose_all(state, f"its spool on {link.name} was deleted")
+            raise Error(f"{jobs[0].host_name} {plain(error)}") from None
+        if not link:
             state.forget()
             return
         collector = Collector(link, state, mesh.command)

@@ -1,6 +1,7 @@
 """The spool's files on the spool host: it lists them, takes uploads, and sends results.
 
-It keeps no state beyond a line's. Each change names the state that it expects, so it never replaces a job's newer file.
+Its only state beyond a line's is the ledger. Each change names the state that it expects, so it never
+replaces a job's newer file.
 """
 import asyncio
 import concurrent.futures
@@ -10,14 +11,16 @@ import hashlib
 import os
 import shutil
 import stat
-from collections.abc import Awaitable, Callable
+import time
+from collections.abc import Awaitable, Callable, Container
 from typing import Any
 
 from mycel._ranks import _staging
 from mycel._ranks._line import Handlers, Line
 from mycel._ranks._paths import KEPT_PREFIX
-from mycel._ranks._spool import _files
+from mycel._ranks._spool import _files, _ledger
 from mycel._ranks._spool._files import HIDDEN, TOP
+from mycel._ranks._spool._ledger import UPLOAD, Ledger
 from mycel._ranks._transfer import FILE, FOLDER, PIECE_BYTES, Entries, Entry, Inbox
 
 INBOX_PARENTS = (f"{TOP}/inbox", "/tmp/.mycel-inbox")  # The sandbox's /tmp is a mount of its own.
@@ -62,14 +65,17 @@ class Copy:
     """The files for one line. `top` goes before each path, and is empty in the sandbox.
 
     All lines share the `worker`, which has one thread. So a line sees all that the one before it has changed.
+    Only that thread uses the `ledger`. `orders` has the IDs of the uncollected jobs.
     """
 
     line: Line
 
-    def __init__(self, top: str, worker: concurrent.futures.Executor) -> None:
+    def __init__(self, top: str, worker: concurrent.futures.Executor, ledger: Ledger, orders: Container[str]) -> None:
         self.allowance = 0  # the bytes that the line may still send
         self._top, self._worker = top, worker
         self._listed: dict[str, Entries] = {}  # the last answers, by their names
+        self._ledger, self._orders = ledger, orders
+        self._last_listing: tuple[Answer, Entries, int] | None = None  # its question, its states, and its time
         self._trees: set[str] = set()  # all that have been listed
         self._inboxes: dict[str, Inbox] = {}
         self._failure: OSError | None = None  # of a piece since the last commit
@@ -77,7 +83,7 @@ class Copy:
 
     def handlers(self) -> Handlers:
         return {"list": self._on_list, "pieces": self._on_pieces, "commit": self._on_commit, "get": self._on_get,
-                "make_folders": self._on_make_folders}
+                "make_folders": self._on_make_folders, "notes": self._on_notes, "vouch": self._on_vouch}
 
     def _run(self, work: Callable[..., Answer], *arguments: object) -> Awaitable[Answer]:
         return asyncio.get_running_loop().run_in_executor(self._worker, work, *arguments)
@@ -103,7 +109,9 @@ class Copy:
                             waiting.append(path)
 
     def _list(self, name: str, wanted: Answer) -> Answer:
-        trees, found = list(wanted["trees"]), {}
+        trees = list(wanted["trees"])
+        found: Entries = {}
+        self._last_listing = wanted, found, time.time_ns()
         self._trees.update(trees)
         for folder in wanted["kept_in"]:
             with contextlib.suppress(FileNotFoundError):
@@ -121,6 +129,48 @@ class Copy:
     def _on_list(self, name: str, wanted: str) -> Awaitable[Answer]:
         """Answers with the differences from this line's last listing of that name."""
         return self._run(self._list, name, _files.unpack(wanted))
+
+    # ---- the ledger ----
+
+    def _find_notes(self, paths: list[str], jobs: list[str], ended: list[str]) -> Answer:
+        ledger = self._ledger
+        ledger.refresh()
+        results = [path for path, note in ledger.notes.items() if note.job in ended and path.startswith("/")]
+        notes = ledger.list_differing(results)
+        for path in paths:
+            if note := ledger.find(path, ledger.look(path)):
+                notes[path] = note
+        return {"notes": _files.pack(notes), "unlisted": [job for job in jobs if job not in ledger.notes],
+                "now_ns": time.time_ns()}
+
+    def _on_notes(self, paths: str, jobs: list[str], ended: list[str]) -> Awaitable[Answer]:
+        """Answers with the notes of these paths, and with those of the `ended` jobs that the disk contradicts."""
+        return self._run(self._find_notes, _files.unpack(paths), jobs, ended)
+
+    def _vouch(self, results: list[str]) -> Answer:
+        assert self._last_listing
+        wanted, listed, listed_ns = self._last_listing
+        ledger, notes = self._ledger, {}
+        tops = tuple(f"{top}/" for top in (*wanted["trees"], *wanted["paths"]))
+        with ledger.lock():
+            ledger.refresh()
+            noted = [path for path in ledger.notes if f"{path}/".startswith(tops)]
+            for path in {*listed, *noted}.difference(results):
+                note = ledger.notes.get(path)
+                if note and (note.noted_ns >= listed_ns or note.job in self._orders):
+                    continue
+                state = listed.get(path)
+                if not state or state.kind == HIDDEN:  # The listing may have skipped it, or has disguised it.
+                    state = ledger.look(path)
+                if not (note and note.is_sure and _ledger.matches(note.state, state)):
+                    notes[path] = _ledger.make_note(state, UPLOAD)
+            ledger.append(notes)
+        ledger.sync()
+        return {}
+
+    def _on_vouch(self, results: str) -> Awaitable[Answer]:
+        """Notes the paths of the last listing that the upload hasn't had to change, apart from the jobs' `results`."""
+        return self._run(self._vouch, _files.unpack(results))
 
     # ---- uploads ----
 
@@ -186,18 +236,38 @@ class Copy:
             self._find_inbox(inboxes, path).place(path, placed, whole)
         return True
 
-    def _commit(self, inboxes: dict[str, Inbox], failure: OSError | None, rows: list[list[Any]]) -> Answer:
+    def _apply_all(self, inboxes: dict[str, Inbox],
+                   rows: list[tuple[str, Entry | None, Entry | None]]) -> list[Entry | bool | None]:
+        """Hold the ledger's lock. A refused row keeps its note, which may be the only evidence of a job's change."""
+        ledger = self._ledger
+        ledger.refresh()
+        planned = {path for path, _, expected in rows
+                   if not path.startswith(f"{TOP}/") and _look(self._top + path) == expected}
+        ledger.append({path: _ledger.make_note(None, UPLOAD, is_sure=False) for path in sorted(planned)})
         states: list[Entry | bool | None] = []
+        notes = {}
+        for path, entry, expected in rows:
+            try:
+                is_applied = self._apply(inboxes, path, entry, expected)
+            except (FileExistsError, NotADirectoryError):  # A job has put a file in its folder's place.
+                is_applied = False
+            states.append(_look(self._top + path) if is_applied else False)
+            if path in planned and is_applied:
+                notes[path] = _ledger.make_note(ledger.look(path), UPLOAD)
+            elif path in planned and path in ledger.notes:
+                notes[path] = ledger.notes[path]
+        ledger.append(notes)
+        return states
+
+    def _commit(self, inboxes: dict[str, Inbox], failure: OSError | None, rows: list[list[Any]]) -> Answer:
         try:
             if failure:
                 raise failure
             _files.sync(path for inbox in inboxes.values() for path in inbox.paths.values())
-            for path, entry, expected in rows:
-                try:
-                    is_applied = self._apply(inboxes, path, entry and Entry(*entry), expected and Entry(*expected))
-                except (FileExistsError, NotADirectoryError):  # A job has put a file in its folder's place.
-                    is_applied = False
-                states.append(_look(self._top + path) if is_applied else False)
+            with self._ledger.lock():
+                states = self._apply_all(inboxes, [(path, entry and Entry(*entry), expected and Entry(*expected))
+                                                   for path, entry, expected in rows])
+            self._ledger.sync()
             folders = {os.path.dirname(self._top + row[0]) for row in rows}
             _files.sync(filter(os.path.isdir, folders))
         finally:

@@ -36,9 +36,11 @@ async def _ask_to_delete(mesh: Mesh, host: str, name: str) -> str:
         link = Link(name)
         try:
             await link.open(_link.open_channel(mesh, host, may_make=False))
-        except (LineEnded, Error) as error:
-            if str(error) != _link.DELETING:
-                return "" if str(error) == _link.NO_SPOOL else plain(error)
+        except Error as error:
+            return plain(error)
+        except LineEnded as error:
+            if error.notice != _link.BEING_DELETED:
+                return "" if error.notice in (_link.ABSENT, _link.DELETED) else plain(error)
             await asyncio.sleep(LOOK_SECONDS)
             continue
         if has_asked:

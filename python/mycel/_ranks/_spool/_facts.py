@@ -18,6 +18,7 @@ from mycel._ranks._mounts import Mounts
 from mycel._ranks._patterns import Patterns
 from mycel._ranks._payload import CommandPayload, Payload
 from mycel._ranks._spool import _files, _package
+from mycel._ranks._spool._witness import Witness
 from mycel._ranks._tools import Tools
 from mycel._scripts import _launch_hub
 from mycel._workers._world import World
@@ -57,7 +58,7 @@ def read_options(order: str, words: list[str]) -> Options:
     _environment.adopt(facts["python"])
     options = _arguments.read_flags(facts["flags"], words)
     _arguments.add_defaults(options)
-    options.facts, options.spool_order = facts, order
+    options.facts, options.spool_order, options.witness = facts, order, Witness("", os.path.basename(order))
     options.reach = World(tuple(map(tuple, facts["lent_folders"])), tuple(map(tuple, facts["given_variables"])),
                           facts["network"])
     options.mounts = Mounts.adopt(facts["mounts"])

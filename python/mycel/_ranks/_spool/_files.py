@@ -18,6 +18,7 @@ HIDDEN = "hidden"  # a secret or unreadable path; the spool has an empty file wi
 SPECIAL = "special"  # a socket, a pipe or a device
 TOP = "/.mycel-spool"  # in the sandbox, for all that isn't a copy of the starter's folders
 RECORDS, NEW = f"{TOP}/job-logs", f"{TOP}/new"
+SPOOLED = "spooled"  # in the record of an open order, and of an uncollected job
 DIGEST_DIGITS = 32
 MAX_SYNCED_SINGLY = 16  # files; for more, one sync of their disk is faster
 BUFFER_BYTES = 2 << 20  # of a line

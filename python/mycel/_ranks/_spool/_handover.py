@@ -21,7 +21,7 @@ from mycel._ranks._line import LineEnded
 from mycel._ranks._order import VERSION, Order
 from mycel._ranks._order import Job as PlannedJob
 from mycel._ranks._paths import shorten
-from mycel._ranks._spool import _facts, _files, _link, _selection, _state, _upload
+from mycel._ranks._spool import _collector, _facts, _files, _link, _selection, _state, _upload
 from mycel._ranks._spool._baseline import Baseline, Row
 from mycel._ranks._spool._collector import Collector
 from mycel._ranks._spool._files import HIDDEN, NEW, RECORDS, TOP
@@ -240,11 +240,12 @@ class Handover:
                            links={home: os.path.realpath(home)} if os.path.realpath(home) != home else {})
             listing = await link.list("upload", selection.trees, paths=selection.single_paths,
                                       skipped=selection.skipped)
-            difference = Difference(selection, listing, collector.baseline, collector.jobs)
+            difference = Difference(selection, listing, collector.baseline, collector.jobs, collector.repairs)
             if not tries:
                 self._tell_upload(host, selection, difference.changes)
             races = difference.races + await self._send(link, collector.baseline, difference.changes)
             if not races:
+                await link.ask("vouch", results=_files.pack(difference.results))
                 return selection
             await self._collect(collector)
         raise Error(f"you have changed {plain(list_some(races))}, which a running job keeps changing, too. Wait for "
@@ -291,7 +292,7 @@ class Handover:
                    dict(options.mounts.folders), caches, selection.list_guarded(),
                    [one["id"].partition(".")[0] for one in self._terms["after"]],
                    _facts.describe_mounts(options, self._payload) | {"variables": variables},
-                   disks=sorted(filter(os.path.ismount, above)))
+                   disks=sorted(filter(os.path.ismount, above)), has_ledger=True)
 
     def _check_collected(self, predecessor: dict[str, Any]) -> None:
         """Raises Refused if a predecessor has failed since the command's start."""
@@ -321,7 +322,7 @@ class Handover:
         order = self._terms | {"request": request, "findings": dataclasses.asdict(findings),
                                "order": {"version": VERSION, "flags": flags, "id": job.id, "has_record": True}}
         terms = {"number": job.number, "folder": job.folder, "umask": _transfer.read_umask(), "after": job.after,
-                 "points": selection.trees}
+                 "points": selection.trees, "sent": selection.single_paths, "has_ledger": True}
         facts = _facts.describe(options, self._order.flags, self._payload, selection.list_marks())
         files["order.json"] = json.dumps(order, ensure_ascii=False).encode(errors="replace")
         files |= {"terms.json": json.dumps(terms).encode(), "facts.json": json.dumps(facts).encode()}
@@ -335,8 +336,10 @@ class Handover:
         os.remove(path)
 
     async def _hand_over(self, host: Candidate, state: State, submit: Callable[[], None]) -> None:
-        link = Link(host.name)
-        await link.open(_link.open_channel(self._mesh, host.id, may_make=True))
+        link = await _collector.open_link(self._mesh, state, host.name) if state.load_jobs() else None
+        if not link:
+            link = Link(host.name)
+            await link.open(_link.open_channel(self._mesh, host.id, may_make=True))
         collector = Collector(link, state, self._mesh.command)
         await self._collect(collector)
         submit()

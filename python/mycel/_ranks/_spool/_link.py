@@ -10,9 +10,11 @@ from mycel._ranks._console import plain
 from mycel._ranks._line import Line
 from mycel._ranks._spool import _files
 from mycel._ranks._transfer import Entries
+from mycel._scheduler._channel import REFUSED
 
 # As in node/job/spool/spools.h
-SPOOL_WORD, NO_SPOOL, DELETING = "mycel-spool", "has no spool of yours", "is deleting the spool"
+SPOOL_WORD = "mycel-spool"
+ABSENT, DELETED, BEING_DELETED = (REFUSED, 1), (REFUSED, 2), (REFUSED, 3)  # the notices of a refused line
 MAY_MAKE, MUST_EXIST = "0" * 64, "1" * 64  # the channel's `connection`
 INVALID_ANSWER = (LookupError, TypeError, ValueError, AttributeError, OverflowError)  # The use of one raises these.
 
@@ -34,6 +36,7 @@ class Link:
     def __init__(self, name: str) -> None:
         self.name = name
         self.epoch = ""
+        self.orders: list[str] = []  # the spool's, at the line's opening
         self.opened_ns = 0  # by the spool host's clock
         self.take_piece: Callable[[int, bytes], None] | None = None  # during a download
         self._listings: dict[str, Entries] = {}
@@ -47,6 +50,7 @@ class Link:
         await asyncio.wait(news, return_when=asyncio.FIRST_COMPLETED)
         answer = await self.ask("hello")
         self.epoch, self.opened_ns = str(answer["epoch"]), int(answer["now_ns"])
+        self.orders = list(map(str, answer["orders"]))
 
     def _on_piece(self, index: int, data: bytes) -> None:
         assert self.take_piece

@@ -25,11 +25,12 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from mycel._ranks import _runs, _snapshot, _staging
-from mycel._ranks._spool import _files, _miss_log
-from mycel._ranks._spool._files import NEW, RECORDS, TOP
+from mycel._ranks._spool import _files, _ledger, _miss_log
+from mycel._ranks._spool._files import NEW, RECORDS, SPOOLED, TOP
+from mycel._ranks._spool._ledger import Ledger, WriteLog
 
 ID = re.compile(r"[0-9a-f]{16}")
-SPOOLED, CANCEL, CANCEL_JOBS, EVENTS, ROW = "spooled", "cancel", "cancel-jobs", "events", "job.json"  # in a record
+CANCEL, CANCEL_JOBS, EVENTS, ROW = "cancel", "cancel-jobs", "events", "job.json"  # in a record
 PRIVATE_FILES = ("order.json", "facts.json", "input")
 MAX_CRASHES = 3  # of one order's supervisor
 KEPT_SECONDS = 3600  # of a collected record, which a submission on its way may name as its predecessor
@@ -104,6 +105,10 @@ class Orders:
         _files.sync([f"{new}/record/{_runs.RUNS}", f"{new}/record"])
         if job in self.all:
             self._remove(self.all[job])
+        ledger = Ledger(self._top)
+        with ledger.lock():
+            ledger.append({job: _ledger.make_note(None, job)})
+        ledger.sync()
         order = self._load(job)
         shutil.rmtree(order.record, ignore_errors=True)
         os.rename(f"{new}/record", order.record)
@@ -117,6 +122,24 @@ class Orders:
         row["ended"] = row.get("ended") or _format_now()
         _files.save(f"{order.record}/{ROW}", json.dumps(row).encode())
 
+    def _doubt_notes(self, order: Order) -> None:
+        """Marks the paths that an interrupted attempt may have changed after their notes, so they count as no damage.
+
+        A job that has succeeded after a restart answers for a missing or empty file nevertheless.
+        """
+        row, runs = order.read_row(), _snapshot.read_small(f"{order.record}/{_runs.RUNS}") or b""
+        has_failed = row.get("status") != 0
+        if not has_failed and not row.get("restarts") and runs.count(b"began ") == runs.count(b"ended "):
+            return
+        ledger, log = Ledger(self._top), WriteLog(WriteLog.read_text(order.record))
+        succeeded = {job for job, other in self.all.items() if other.read_row().get("status") == 0}
+        with ledger.lock():
+            ledger.refresh()
+            written = [path for path in ledger.notes if path.startswith("/") and log.may_name(path)]
+            states = {path: ledger.look(path) for path in ledger.list_differing(written)}
+            ledger.append({path: _ledger.make_note(state, order.id, is_sure=False) for path, state in states.items()
+                           if (has_failed and ledger.notes[path].job not in succeeded) or (state and state.size)})
+
     def _tend(self, order: Order) -> None:
         if order.supervisor and order.supervisor.poll() is None:
             return
@@ -129,6 +152,7 @@ class Orders:
         if not has_ended:
             said = os.fsdecode(_snapshot.read_small(f"{order.folder}/log") or b"").strip().rpartition("\n")[2]
             self._fail_row(order, f"its supervisor on the spool host has failed: {said or 'it was killed'}")
+        self._doubt_notes(order)
         for name in PRIVATE_FILES:
             pathlib.Path(order.folder, name).unlink(missing_ok=True)
         os.remove(f"{order.record}/{SPOOLED}")
@@ -215,10 +239,7 @@ class Orders:
 
     def list_written(self, job: str) -> Answer:
         """Returns the log of the paths that the job has changed."""
-        try:
-            return {"log": _files.pack(os.fsdecode(pathlib.Path(self.all[job].record, _runs.WRITTEN).read_bytes()))}
-        except FileNotFoundError:
-            return {"log": _files.pack("")}
+        return {"log": _files.pack(WriteLog.read_text(self.all[job].record))}
 
     def _fail_done_jobs(self, order: Order, collected_bytes: int) -> None:
         """Fails a sweep's jobs that are done in its ledger beyond the part that the starter has."""

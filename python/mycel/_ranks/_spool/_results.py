@@ -1,6 +1,8 @@
-"""The collection of the jobs' files: each path that differs from its row in the baseline, within their writable mounts.
+"""The collection of the jobs' files: the changes that they have made within their writable mounts.
 
-    in the spool   on this machine                     outcome
+Invariant: a file at home is replaced or deleted only for a change that _evidence.py finds to be a job's result.
+
+    by the job     on this machine                     outcome
     changed, new   unchanged or missing                it takes its path
     changed, new   edited, or behind a link            it is kept aside, unless both are equal or it is a cache's
     deleted        unchanged                           it is deleted
@@ -9,20 +11,22 @@
 An edit stays one after a later submission has uploaded it, for each job that was submitted before that one.
 All that a job with a `failure` has written is kept aside, and its deletions are dropped.
 """
+import collections
 import contextlib
 import functools
 import itertools
 import os
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from mycel._base import _secret_files
 from mycel._ranks import _runs
 from mycel._ranks._console import plain
 from mycel._ranks._paths import name_kept_folder, name_member_folder
-from mycel._ranks._spool import _baseline, _download, _files
+from mycel._ranks._spool import _baseline, _download, _evidence, _files, _ledger, _witness
 from mycel._ranks._spool._baseline import Baseline, Row
 from mycel._ranks._spool._download import Download
+from mycel._ranks._spool._evidence import Evidence, Finding
 from mycel._ranks._spool._link import Link
 from mycel._ranks._spool._state import UNCOLLECTED_NAMES, Job, State
 from mycel._ranks._transfer import FILE, FOLDER, LINK, PERMISSIONS, Entries, Entry
@@ -64,15 +68,19 @@ def _make_folders(folder: str) -> bool:
 
 
 class Results:
-    """One collection. Afterwards, `troubles` has the reason for each job of which a file is still missing.
+    """One collection: call `judge`, and then `collect`.
 
-    An empty reason means that the next collection should get it.
+    Afterwards, `troubles` has the reason for each job of which a file is still missing. An empty reason means that the
+    next collection should get it. `repairs` has the spool's states that an upload may replace.
     """
 
-    def __init__(self, link: Link, state: State, baseline: Baseline, jobs: list[Job]) -> None:
+    def __init__(self, link: Link, state: State, baseline: Baseline, jobs: list[Job], evidence: Evidence) -> None:
         self.troubles: dict[str, str] = {}
+        self.repairs: dict[str, Entry | None] = {}
         self._link, self._state, self._baseline, self._jobs = link, state, baseline, jobs
-        self._written: dict[str, set[str] | None] = {}  # by jobs; None: its log is incomplete
+        self._evidence = evidence
+        self._changes: dict[str, Entry | None] = {}  # the states to collect
+        self._unproven: set[str] = set()  # the paths among them that may replace nothing
         self._changed_folders: set[str] = set()
         self._unsaved: dict[str, Job] = {}
 
@@ -83,29 +91,16 @@ class Results:
 
     # ---- a path's job ----
 
-    async def _has_written(self, job: Job, path: str) -> bool:
-        if job.id not in self._written:
-            log = _files.unpack((await self._link.ask("written", job=job.id))["log"])
-            self._written[job.id] = set(log.split("\0")) if len(os.fsencode(log)) < _runs.MAX_WRITTEN_BYTES else None
-        texts = self._written[job.id]
-        if texts is None or _runs.WRITTEN_PATH + path in texts:
-            return True
-        return any(_runs.WRITTEN_TREE + above in texts for above in _runs.list_above(path))
-
-    async def _find_writers(self, path: str, only_failed: bool) -> list[Job]:
-        jobs = [job for job in self._jobs if job.find_mount(path) and (job.failure or not only_failed)]
-        return [job for job in jobs if await self._has_written(job, path)]
-
     async def _is_later_edit(self, path: str, row: Row | None) -> bool:
         """Tells whether a job has changed a version that was uploaded after its own submission."""
         earlier = [job for job in self._jobs if row and job.submitted_ns < row.sent_ns and job.find_mount(path)]
         if not earlier or self._is_cached(path) or not _files.look(path):
             return False
-        writers = await self._find_writers(path, only_failed=False)
+        writers = await self._evidence.find_writers(path)
         return not writers or any(job in earlier for job in writers)
 
     async def _must_stay_aside(self, path: str, row: Row | None) -> bool:
-        return bool(await self._find_writers(path, only_failed=True)) or await self._is_later_edit(path, row)
+        return bool(await self._evidence.find_writers(path, only_failed=True)) or await self._is_later_edit(path, row)
 
     # ---- places ----
 
@@ -116,12 +111,18 @@ class Results:
         present = _files.look(path)
         if not present:
             return True
-        if not row or row.place or not _baseline.is_unchanged(path, present, row):
+        if not row or row.place or path in self._unproven or not _baseline.is_unchanged(path, present, row):
             return False
         return present.kind != FOLDER or not os.listdir(path)
 
+    @staticmethod
+    def _has_copy(path: str, row: Row | None) -> bool:
+        """Tells whether this machine's file at that path is the row's version."""
+        is_placed = row and not row.place and _files.is_direct(path)
+        return bool(is_placed) and _baseline.is_unchanged(path, _files.look(path), row)
+
     def _find_aside(self, job: Job, path: str, row: Row | None) -> str:
-        if row and row.place and self._is_free(row.place, row._replace(place="")):
+        if row and row.place and path not in self._unproven and self._is_free(row.place, row._replace(place="")):
             return row.place
         inside = os.path.relpath(path, job.folder) if is_within(path, job.folder) else path.lstrip("/")
         suffixes = itertools.chain([""], (f".{number}" for number in itertools.count(2)))
@@ -133,7 +134,7 @@ class Results:
 
     async def _keep_aside(self, path: str, row: Row | None) -> str:
         """Returns the place for a file that can't take its path, and notes it for its jobs."""
-        jobs = await self._find_writers(path, only_failed=False) or [job for job in self._jobs if job.find_mount(path)]
+        jobs = await self._evidence.find_writers(path) or [job for job in self._jobs if job.find_mount(path)]
         place = self._find_aside(jobs[0], path, row)
         for job in jobs:
             if job.kept.get(path) != place:
@@ -168,7 +169,8 @@ class Results:
         present = _files.look(path)
         is_new = not (present and present.kind == FOLDER) and not await self._must_stay_aside(path, row)
         has_new_mode = row and row.remote.kind == FOLDER and row.remote.mode != remote.mode and row.local == present
-        if present and has_new_mode and _files.is_direct(path) and not await self._find_writers(path, only_failed=True):
+        may_change_mode = present and has_new_mode and path not in self._unproven and _files.is_direct(path)
+        if may_change_mode and not await self._evidence.find_writers(path, only_failed=True):
             os.chmod(path, remote.mode & PERMISSIONS | stat.S_IRWXU)
             present = _files.look(path)
         if is_new and self._is_free(path, row):
@@ -205,15 +207,22 @@ class Results:
             return Download(path, await self._keep_aside(path, row), remote)
         download = Download(path, path, remote)
         may_be_tail = row and row.remote.inode == remote.inode and 0 < row.remote.size < remote.size
-        if row and may_be_tail and os.path.isfile(path) and os.access(path, os.W_OK) and self._is_free(path, row):
+        if row and may_be_tail and os.path.isfile(path) and os.access(path, os.W_OK) and self._has_copy(path, row):
             download.offset, download.digest = row.remote.size, row.digest
         return download
 
     async def _choose_place(self, download: Download) -> str | None:
         """Returns the place for a fetched file. None: this machine's file stays as it is, and has its row."""
         path, row = download.path, self._baseline.rows.get(download.path)
+        listed = self._changes[path]
+        if download.entry != listed and not _evidence.has_grown(listed, download.entry):  # It has no finding.
+            self._note_trouble(path, None)
+            return None
         if download.place != path or self._is_free(path, row):
             return download.place
+        has_new_mode = row and download.digest == row.digest and download.entry.mode != row.remote.mode
+        if (download.offset or has_new_mode) and self._has_copy(path, row):
+            return path
         present = _files.look(path)
         if download.offset:  # The user has just edited it.
             self._note_trouble(path, None)
@@ -284,11 +293,9 @@ class Results:
         self._unsaved.clear()
         self._baseline.save()
 
-    def _find_changes(self, listing: Entries) -> dict[str, Entry | None]:
-        """Returns the new states of the paths that have changed in the spool, and that may be collected now."""
-        rows, changes = self._baseline.rows, {}
-        lost_disks = {disk for job in self._jobs for disk in job.disks if not os.path.ismount(disk)}
-        is_secret_folder = functools.cache(_is_secret_folder)
+    def _list_differences(self, listing: Entries) -> Iterator[str]:
+        """Yields the paths whose states in the spool differ from their rows."""
+        rows = self._baseline.rows
         trees = tuple({f"{job.folder}/" for job in self._jobs}
                       | {f"{folder}/" for job in self._jobs for folder in job.rules if job.rules[folder]})
         gone = [path for path in rows.keys() - listing.keys() if path.startswith(trees)]
@@ -298,8 +305,14 @@ class Results:
         for path in itertools.chain(listing, (path for path in gone if not path.startswith(read_only))):
             remote = listing.get(path)
             row = self._baseline.find(path, remote)
-            if remote == (row.remote if row else None):
-                continue
+            if remote != (row.remote if row else None):
+                yield path
+
+    def _list_collectable(self, paths: Iterable[str]) -> Iterator[str]:
+        """Yields the paths that the jobs may change, and whose folders this machine has now."""
+        lost_disks = {disk for job in self._jobs for disk in job.disks if not os.path.ismount(disk)}
+        is_secret_folder = functools.cache(_is_secret_folder)
+        for path in paths:
             mounts = list(filter(None, (job.find_mount(path) for job in self._jobs)))
             if not mounts or _has_secret_name(path, max(mounts, key=len)):
                 continue
@@ -309,15 +322,57 @@ class Results:
             if disk := next((disk for disk in lost_disks if is_within(path, disk)), ""):
                 self._note_trouble(path, FileNotFoundError(0, f"this machine's peer sees no disk at {plain(disk)}"))
             elif os.path.isdir(mounts[0]):
-                changes[path] = remote
+                yield path
             else:
                 self._note_trouble(path, FileNotFoundError(0, _describe_lost(mounts[0])))
-        return changes
 
-    async def collect(self, listing: Entries) -> None:
+    async def _judge_path(self, path: str, remote: Entry | None) -> Finding:
+        row = self._baseline.rows.get(path)
+        finding = await self._evidence.judge(path, remote, row)
+        is_new = not _ledger.matches(remote, row.remote if row else None)
+        has_new_bytes = is_new and remote and remote.size
+        if finding == Finding.RESULT and (remote or row):
+            self._changes[path] = remote
+        elif finding == Finding.UNPROVEN:
+            self._changes[path] = remote
+            self._unproven.add(path)
+        elif finding == Finding.UNCHANGED and row and remote:
+            self._baseline.set(path, row._replace(remote=remote))
+        elif finding == Finding.PENDING and is_new:
+            for job in await self._evidence.find_writers(path):
+                self.troubles.setdefault(job.id, "")
+        elif finding == Finding.DAMAGED and has_new_bytes and await self._evidence.find_writers(path):
+            self._changes[path] = remote  # Its jobs fail, so it is kept aside. It may be all that is left of a result.
+            self._unproven.add(path)
+        elif finding in (Finding.STALE, Finding.DAMAGED):
+            self.repairs[path] = remote
+        return finding
+
+    async def judge(self, listing: Entries) -> dict[str, str]:
+        """Sorts the spool's differences. Returns a cause for each job that fails since the spool is damaged."""
+        differences = list(self._list_differences(listing))
+        await self._evidence.fetch(differences)
+        damage = collections.defaultdict(list)
+        for path in self._list_collectable(sorted({*differences, *self._evidence.notes})):
+            remote = listing.get(path)
+            if remote and remote.kind not in (FILE, FOLDER, LINK):
+                continue
+            if await self._judge_path(path, remote) == Finding.DAMAGED:
+                for job in await self._evidence.find_misled(path):
+                    damage[job.id].append(path)
+        causes = {job.id: _witness.LOST_LEDGER for job in self._evidence.unlisted}
+        return causes | {job: _witness.describe_damage(paths) for job, paths in damage.items()}
+
+    def _stamp_rows(self) -> None:
+        """Gives each taken version the time of its note, so that an old copy of the whole spool can't undo it."""
+        for path in self._changes.keys() & self._evidence.notes.keys():
+            row, note = self._baseline.rows.get(path), self._evidence.notes[path]
+            if row and not row.noted_ns and _ledger.matches(row.remote, note.state):
+                self._baseline.set(path, row._replace(noted_ns=note.noted_ns))
+
+    async def collect(self) -> None:
         """Raises OSError if the baseline can't be written."""
-        changes = self._find_changes(listing)
-        downloads = []
+        changes, downloads = self._changes, []
         for path in sorted((path for path, remote in changes.items() if not remote), reverse=True):
             with self._noting_trouble(path):
                 await self._delete(path, self._baseline.rows[path])
@@ -332,5 +387,6 @@ class Results:
                     downloads.append(await self._plan_download(path, remote, row))
         for batch in _download.split(downloads):
             await self._take_files(batch)
+        self._stamp_rows()
         self._save()
         self._baseline.compact()

@@ -23,6 +23,7 @@ from mycel._ranks._line import Handlers, Line
 from mycel._ranks._spool import _copy, _files, _miss_log
 from mycel._ranks._spool._copy import Copy
 from mycel._ranks._spool._files import RECORDS, TOP
+from mycel._ranks._spool._ledger import Ledger
 from mycel._ranks._spool._orders import Order, Orders
 from mycel._scripts._launch import amount
 
@@ -61,6 +62,7 @@ class Spooler:
         self.line: Line | None = None
         self._top, self._orders, self._ask_peer = top, orders, ask_peer
         self._worker = concurrent.futures.ThreadPoolExecutor(1)
+        self._ledger = Ledger(top)  # the worker's
         self._bytes: int | None = None
         self._needs_measuring = True
         self._reported: dict[str, bytes] = {}  # the delegations that the peer has, by their jobs
@@ -105,14 +107,14 @@ class Spooler:
         """Takes a new line in place of the one before."""
         if self.line:
             self.line.close("another line has come")
-        copy = Copy(self._top, self._worker)
+        copy = Copy(self._top, self._worker, self._ledger, self._orders.all)
         streams = await asyncio.open_unix_connection(sock=end, limit=_files.BUFFER_BYTES)
         self.line = copy.line = Line(*streams, self.make_handlers(copy))
 
     async def _on_hello(self) -> Answer:
         """Answers once the last line's changes are complete."""
         await asyncio.get_running_loop().run_in_executor(self._worker, self._orders.clear_upload)
-        return {"epoch": self._epoch, "now_ns": time.time_ns()}
+        return {"epoch": self._epoch, "now_ns": time.time_ns(), "orders": list(self._orders.all)}
 
     def _on_start(self, job: str, submitted_ns: int) -> None:
         self._orders.start(job, submitted_ns)
@@ -148,6 +150,7 @@ class Spooler:
             if self._needs_measuring or self._orders.list_open():
                 with contextlib.suppress(OSError):
                     await self._measure()
+                    await asyncio.wrap_future(self._worker.submit(self._ledger.compact, self._orders.all))
                 self._needs_measuring |= bool(self._orders.list_open())  # once more after their end
             await asyncio.sleep(max(MEASURE_SECONDS, (time.monotonic() - began) / MEASURE_SHARE))
 

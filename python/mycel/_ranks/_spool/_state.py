@@ -18,7 +18,8 @@ from typing import Any
 from mycel._ranks import _runs
 from mycel._ranks._paths import KEPT_PREFIX
 from mycel._ranks._spool import _files
-from mycel._ranks._spool._orders import ID, ROW, SPOOLED
+from mycel._ranks._spool._files import SPOOLED
+from mycel._ranks._spool._orders import ID, ROW
 from mycel._workers._world import is_within
 
 NEWS, NEWS_BYTES = "spool.json", 4096  # in a record. It keeps its size, so a full disk still takes it.
@@ -47,6 +48,7 @@ class Job:
     disks: list[str] = dataclasses.field(default_factory=list)  # the mount points of the disks that have its folders
     failure: str = ""  # the cause for which its files are kept aside
     kept: dict[str, str] = dataclasses.field(default_factory=dict)  # the places of those that aren't at their paths
+    has_ledger: bool = False  # False: release 2.0 has submitted it
 
     @functools.cached_property
     def _innermost_first(self) -> list[str]:

@@ -56,13 +56,16 @@ def _is_sent(path: str, item: Item, row: Row | None) -> bool:
 class Difference:
     """The `changes` that make the spool's `listing` equal to the selection, apart from the work of uncollected `jobs`.
 
-    `races` has the paths that both sides have changed since the last collection.
+    `races` has the paths that both sides have changed since the last collection. `results` has those that stay as they
+    are for the jobs' sake. The states in `repairs` are known to be no job's work.
     """
 
-    def __init__(self, selection: Selection, listing: Entries, baseline: Baseline, jobs: list[Job]) -> None:
+    def __init__(self, selection: Selection, listing: Entries, baseline: Baseline, jobs: list[Job],
+                 repairs: dict[str, Entry | None]) -> None:
         self.changes: list[Change] = []
         self.races: list[str] = []
-        self._baseline, self._jobs = baseline, jobs
+        self.results: list[str] = []
+        self._baseline, self._jobs, self._repairs = baseline, jobs, repairs
         items = selection.items
         # An uncollected job may have been given a secret by its name. The mounts' server hides it from the others.
         spared = {path for path, item in items.items()
@@ -77,7 +80,12 @@ class Difference:
             self._compare(path, items[path], listing.get(path))
 
     def _is_result(self, path: str, remote: Entry | None, row: Row | None) -> bool:
-        return remote != (row.remote if row else None) and any(job.find_mount(path) for job in self._jobs)
+        if remote == (row.remote if row else None) or (path in self._repairs and self._repairs[path] == remote):
+            return False
+        is_result = any(job.find_mount(path) for job in self._jobs)
+        if is_result:
+            self.results.append(path)
+        return is_result
 
     def _compare_absent(self, path: str, remote: Entry | None) -> None:
         row = self._baseline.find(path, remote)
