@@ -15,7 +15,8 @@ import random
 import time
 
 import spool_machines
-from spool_files import FIXED, FORBIDDEN, GUARDED, KEPT, NAMES, SECRET, SECRETS, clear_way, overlap, read, read_states, read_versions, remove
+from spool_files import (FIXED, FORBIDDEN, GUARDED, KEPT, NAMES, SECRET, SECRETS, clear_way, overlap, read, read_states,
+                         read_versions, remove)
 from spool_machines import HOST, SPOOLER, STARTER, Killed, Machines
 
 from mycel._base._errors import Error

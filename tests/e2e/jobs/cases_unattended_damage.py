@@ -50,10 +50,12 @@ def each_kind_of_a_jobs_change_comes_home(world: World) -> None:
     lab = SpoolLab(world)
     for name in ("emptied", "deleted", "linked", "script", "saved", "old/inner/file", "tree/file"):
         write(world, name, "mine\n")
-    first = lab.submit("--", "sh", "-ec", ": > emptied; rm -r deleted tree; ln linked twin; echo job >> twin; "
-                       "chmod +x script; echo job > draft; mv draft saved; mv old new; ln -s saved link")
-    lab.wait(lab.submit(f"--after={first}", "--", "true"))
+    first = lab.submit("--", "sh", "-ec", ": > emptied; rm -r deleted tree; echo mine > linked; ln linked twin; "
+                       "echo job >> twin; chmod +x script; echo job > draft; mv draft saved; mv old new; "
+                       "ln -s saved link")
+    second = lab.submit(f"--after={first}", "--", "true")
     lab.wait(first)
+    lab.wait(second)
     expected = {"emptied": "", "linked": "mine\njob\n", "twin": "mine\njob\n", "saved": "job\n", "link": "job\n",
                 "new/inner/file": "mine\n"}
     equal({name: lab.path(name).read_text() for name in expected}, expected, "the files")

@@ -8,7 +8,8 @@ in exactly this state, later than the version that home has. The ledger tells th
     has this state, but isn't such a job's           STALE      nothing changes; the next upload repairs the spool
     differs, and a running job may be changing it    PENDING    nothing changes until the note follows, or the job ends
     differs otherwise                                DAMAGED    as STALE, and the jobs that it may have misled fail
-    is missing or unsure, as after a crash           UNPROVEN   a new file or a tail comes; any other is kept aside
+    is missing or unsure, as after a crash           UNPROVEN   a tail comes, or a new file without a note; any other
+                                                                is kept aside
 
 A file that a job keeps appending to is always ahead of its note, so a recent note also covers that file's growth.
 Release 2.0 kept no ledger. For a path without a note, the write log of a job from that release is the evidence.
