@@ -325,7 +325,8 @@ class World:
         except (Killed, Error, OSError) as error:
             self.history.append(f"it ends with {error!r}")
             is_explained = self.countdown <= 0 or self.bustle or isinstance(error, Killed) or "--after" in str(error)
-            self.require(is_explained, f"it has failed without a fault: {error!r}")
+            awaits_job = self.is_damaged and "Wait for that job" in str(error)  # That one may be writing there.
+            self.require(is_explained or awaits_job, f"it has failed without a fault: {error!r}")
         finally:
             self.fault, self.bustle = "", 0
             self.machines.full = ""

@@ -19,7 +19,7 @@ from mycel._ranks._wording import list_some
 
 PAUSE_SECONDS = 0.1  # between two batches of notes
 LAG_SECONDS = 2  # Another job's `chmod` isn't in its write log, so its note gets this long.
-REMEDY = "Your files at home are unchanged: submit the job again, which repairs the spool"
+REMEDY = "That has changed nothing at home: submit the job again, which repairs the spool"
 LOST_LEDGER = f"its spool host has lost the list of the spool's files. {REMEDY}"
 
 
