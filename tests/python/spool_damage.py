@@ -37,6 +37,8 @@ class DamagedWorld(World):
         if self.random.random() < 0.3:
             (self._own / "epoch").unlink(missing_ok=True)
             self.machines.host.kill()
+            self.machines.boot()
+            self.machines.tend()
 
     def _empty(self):
         for name in self._choose_files():

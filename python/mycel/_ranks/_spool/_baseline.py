@@ -160,6 +160,11 @@ class Baseline:
         self._lines += len(self._pending)
         self._pending = []
 
+    def adopt(self, epoch: str) -> None:
+        """Follows a spool that has got a new epoch. Raises OSError."""
+        self._epoch = epoch
+        self._write_anew()
+
     def compact(self) -> None:
         """Call it only while no download is under way."""
         if self._lines > 2 * len(self.rows) + MAX_SPARE_LINES:

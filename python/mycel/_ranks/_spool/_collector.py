@@ -75,6 +75,8 @@ class Collector:
         is_known = not set(link.orders).isdisjoint(state.list_ids())
         epoch = _baseline.read_epoch(state.baseline_path) if is_known else ""
         self.baseline = Baseline(state.baseline_path, epoch or link.epoch)
+        if epoch and epoch != link.epoch:
+            self.baseline.adopt(link.epoch)
         self.repairs: dict[str, Entry | None] = {}  # the last round's states in the spool that are no job's doing
         self.jobs: list[Job] = []
         self.troubles: dict[str, str] = {}  # by jobs

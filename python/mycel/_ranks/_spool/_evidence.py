@@ -60,6 +60,10 @@ class Evidence:
         self.unlisted = [job for job in self._jobs if job.has_ledger and job.id in answer["unlisted"]]
         self._now_ns = int(answer["now_ns"])
 
+    def is_unheard_of(self, path: str) -> bool:
+        """Tells whether no upload and no job has had this path, so that its file can't be an old or emptied one."""
+        return path not in self.notes and not self.unlisted
+
     async def find_writers(self, path: str, only_failed: bool = False) -> list[Job]:
         """Returns the jobs that may have changed a path."""
         jobs = [job for job in self._jobs if job.find_mount(path) and (job.failure or not only_failed)]

@@ -110,7 +110,7 @@ class Results:
             return False
         present = _files.look(path)
         if not present:
-            return path not in self._unproven or path not in self._evidence.notes
+            return path not in self._unproven or (not row and self._evidence.is_unheard_of(path))
         if not row or row.place or path in self._unproven or not _baseline.is_unchanged(path, present, row):
             return False
         return present.kind != FOLDER or not os.listdir(path)
