@@ -361,7 +361,9 @@ class World:
         for name, version in self._seen.items() - earlier.items():
             origin = self._find_origin(name)
             self.counts["collected" if origin == name else "kept"] += 1
-            is_salvaged = self.is_damaged and origin != name
+            # A path that the ledger has lost counts as new, and its file may come where it replaces nothing.
+            has_lost_notes = self.counts["purged ledger"] or self.counts["old copy with its ledger"]
+            is_salvaged = (self.is_damaged and origin != name) or (has_lost_notes and name not in earlier)
             self.require((origin, version) in self._written or version == "hostile" or is_salvaged,
                          f"invariant 7: {name} has got {version!r}, which no job has written there")
             has_reason = self._edited or version == "hostile" or any(job.missed for job in self.jobs.values())
