@@ -5,6 +5,7 @@ Its file is a log of JSON lines, of which the first has the spool's epoch. A lat
     ["row", PATH, REMOTE, LOCAL, DIGEST, PLACE, SENT, NOTED]   and without a state it removes the row
     ["sending", PATH, LOCAL, DIGEST, SENT]                     an upload that may have arrived
     ["taking", PATH, REMOTE, DIGEST, PLACE]                    a download that may have taken its place
+    ["seen", PATH, NOTED]                                      the time of the latest note for which it may have changed
     ["staging", FILE]                                          a temporary file that may be left
 
 An intent is on the disk before its change, so a crash between the change and its row looks like no edit of the user's.
@@ -57,6 +58,7 @@ class Baseline:
 
     def __init__(self, path: str, epoch: str) -> None:
         self.rows: dict[str, Row] = {}
+        self.seen: dict[str, int] = {}
         self._path, self._epoch = path, epoch
         self._sending: dict[str, tuple[Entry, str, int]] = {}
         self._pending: list[list[Any]] = []
@@ -75,6 +77,8 @@ class Baseline:
                     self.rows[path] = Row(Entry(*fields[0]), _read_entry(fields[1]), *fields[2:])
             elif kind == "sending":
                 self._sending[path] = Entry(*fields[0]), fields[1], fields[2]
+            elif kind == "seen":
+                self.seen[path] = fields[0]
             elif kind == "taking":
                 taking[path] = Entry(*fields[0]), fields[1], fields[2]
             else:
@@ -139,12 +143,17 @@ class Baseline:
     def note_taking(self, path: str, remote: Entry, digest: str, place: str) -> None:
         self._pending.append(["taking", path, remote, digest, place])
 
+    def note_seen(self, path: str, noted_ns: int) -> None:
+        self.seen[path] = noted_ns
+        self._pending.append(["seen", path, noted_ns])
+
     def note_staging(self, file: str) -> None:
         self._pending.append(["staging", file])
 
     def _write_anew(self) -> None:
         lines = [["row", path, *row] for path, row in self.rows.items()]
         lines += [["sending", path, *intent] for path, intent in self._sending.items()]
+        lines += [["seen", path, noted_ns] for path, noted_ns in self.seen.items() if path in self.rows]
         _files.save(self._path, "\n".join([self._epoch, *map(json.dumps, lines), ""]).encode())
         self._lines = len(lines) + 1
 

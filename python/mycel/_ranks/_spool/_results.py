@@ -329,6 +329,11 @@ class Results:
     async def _judge_path(self, path: str, remote: Entry | None) -> Finding:
         row = self._baseline.rows.get(path)
         finding = await self._evidence.judge(path, remote, row)
+        if finding == Finding.RESULT and (note := self._evidence.notes.get(path)):
+            if note.noted_ns < self._baseline.seen.get(path, 0):  # The whole spool is an old copy.
+                finding = Finding.STALE
+            else:
+                self._baseline.note_seen(path, note.noted_ns)
         is_new = not _ledger.matches(remote, row.remote if row else None)
         has_new_bytes = is_new and remote and remote.size
         if finding == Finding.RESULT and (remote or row):
