@@ -2,6 +2,7 @@
 """Checks what hip/gpu declares of the vendors' libraries against their headers: tests/gpu/check_declarations.py FOLDER
 
 FOLDER has the headers as build/setup.sh unpacks them. Functions are the rows X(...) of hip/gpu/driver.h and gpu_blas.c. Constants are the lines
+cuBLASLt's are compared only with --full, and hipBLASLt's not at all.
 `NAME = NUMBER, // ...` whose comment has a vendor's name for them. A difference is an error of the compiler. Exit status 1 if there is one.
 """
 import pathlib

@@ -1,4 +1,9 @@
 // Trial of one device for `mycel hw --test`, with the kernels and models of training and inference.
+//
+// `hw --test` compares ragged shapes and every type of matrix and cache, then the tokens of two small models, one
+// with experts, and training steps. It measures on random weights in Q4_K without a head: 4 layers of Llama 8B, or
+// less on a small device. Each device has its own process, so a crash or a hang is a line of the report. A missing
+// sandbox or compiler fails no test, nor does an unusable GPU beside one that works.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

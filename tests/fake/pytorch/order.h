@@ -4,6 +4,18 @@
 // 1. Each access gets the next tick of its stream. It precedes all that has a clock with this tick or a later one.
 // 2. An access is open until any thread of the host has waited for it. It then precedes all later accesses.
 // 3. Two accesses race if they overlap, one of them writes, and the earlier one is open and doesn't precede the other.
+//
+// The fake GPUs can't find these faults:
+//   - A missing order between the host's threads. Once any thread has waited for an access, that access precedes the
+//     later work of all threads. A clock for each thread would report every correct hand-over, since the runtime
+//     can't see locks, queues and futures. So another thread's wait, or an allocator's query of an event, can hide
+//     one. Call `torch.cuda._sleep` before the first access: no wait for it can end while its stream is busy.
+//   - Wrong numbers that follow from a race, since work is computed when it is queued. Check `races()`.
+//   - Faults with NCCL, cuDNN, Triton, CUDA graphs, callbacks on streams, memory shared between processes, or AMD's
+//     GPUs. None of these runs, nor does an operator without a CPU kernel, such as those of `SyncBatchNorm`.
+//
+// An access covers all bytes from a tensor's first element to its last, so interleaved views on two streams are a
+// false race. Operators need the GIL, unlike real ones.
 #ifndef TESTS_FAKE_PYTORCH_ORDER_H
 #define TESTS_FAKE_PYTORCH_ORDER_H
 
