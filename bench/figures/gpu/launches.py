@@ -8,7 +8,7 @@ import pathlib
 import sys
 import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,7 +21,7 @@ STENCIL = """__global__ void heat(const float *now, float *next, int n)
     int x = blockIdx.x * blockDim.x + threadIdx.x, y = blockIdx.y * blockDim.y + threadIdx.y, i = y * n + x;
     if (x > 0 && y > 0 && x < n - 1 && y < n - 1) next[i] = (now[i - 1] + now[i + 1] + now[i - n] + now[i + n]) / 4;
 }"""
-Plate = NDArray[np.float32]
+Plate: TypeAlias = NDArray[np.float32]
 Array = TypeVar("Array")
 
 

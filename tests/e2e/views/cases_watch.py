@@ -56,7 +56,7 @@ def members_in_top_and_tables(world: World) -> None:
     until(top.ended, "q ends it")
 
     table = anna.run("peers").out
-    expect(re.search(r"\ndora .* 127\.0\.0\.1:\d+ +2\.0 ", table), table)
+    expect(re.search(r"\ndora .* 127\.0\.0\.1:\d+ +2\.1 ", table), table)
     expect(max(map(len, table.splitlines())) <= 80, f"wider than 80 columns: {table}")
     until(lambda: re.search(r"\nanna +-( +[\d.]+){3}\n", anna.run("ping", "--all").out), "anna's row of the matrix")
     anna.run("ping", status=2)
