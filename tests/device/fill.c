@@ -1,4 +1,4 @@
-// `test-device fill GPU`: another program that takes all of a GPU's memory, for the part `faults` of the script `check`.
+// `test-device fill GPU`: another program that takes all of a GPU's memory, for the part `faults` of `check`.
 #include <stdio.h>
 
 #include "device/parts.h"

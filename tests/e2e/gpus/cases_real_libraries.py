@@ -29,7 +29,7 @@ def real_rocr_starts_with_one_of_two_gpus(world: World) -> None:
     equal(len(re.findall(r"status 0, buses \[[12]\]", said)), 2, f"the starts with one GPU in {said}")
 
     source = world.file("count.hip", KERNEL)
-    said = anna.run("kernel", "run", source, "--over", "64", "--on", "gpu", "sum=sum:1").out
+    said = anna.run("kernel", "run", source, "--over", "64", "--block", "64", "--on", "gpu", "sum=sum:1").out
     expect("sum = 64\n" in said, said)
     logs = {path.read_text() for path in pathlib.Path(ben.home).glob("tasks/*/worker-*/err")}
     expect(logs - {""} == {"the real library shows 1 GPUs\n"}, f"the launchers' output: {logs}")
