@@ -125,11 +125,11 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     args = parser.parse_args(words)
     tools = install(args.packages)
     with tempfile.TemporaryDirectory() as temporary:
-        ours = {name: compile_by_mycel(args.binary, flags, Path(temporary, name)) for name, flags in (("fused", ["--fuse"]), ("apart", []))}
+        ours = {name: compile_by_mycel(args.binary, flags, Path(temporary, name)) for name, flags in (("native", ["--native"]), ("fused", ["--fuse"]), ("apart", []))}
         for architecture in args.arch:
             theirs = compile_by_nvrtc(tools, architecture)
             print(f"\n{architecture}\n")
-            print_head("kernel", "NVRTC", "`--fuse`", "ratio", "without it", "ratio")
+            print_head("kernel", "NVRTC", "`--native`", "ratio", "`--fuse`", "ratio", "neither", "ratio")
             for kernel, (title, iteration_bytes) in KERNELS.items():
                 counts = []
                 for name, ptx, entry in (("nvrtc", theirs, kernel), *((name, images[kernel], "mycel_kernel") for name, images in ours.items())):

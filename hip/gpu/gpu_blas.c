@@ -15,6 +15,7 @@
     X(desc_destroy, MatmulDescDestroy, (void *desc))                                                              \
     X(desc_set, MatmulDescSetAttribute, (void *desc, int attribute, const void *value, size_t size))              \
     X(layout_create, MatrixLayoutCreate, (void **layout, int type, uint64_t rows, uint64_t columns, int64_t ld))  \
+    X(layout_set, MatrixLayoutSetAttribute, (void *layout, int attribute, const void *value, size_t size))        \
     X(layout_destroy, MatrixLayoutDestroy, (void *layout))                                                        \
     X(wish_create, MatmulPreferenceCreate, (void **wish))                                                         \
     X(wish_destroy, MatmulPreferenceDestroy, (void *wish))                                                        \
@@ -28,8 +29,6 @@
        void *workspace, size_t workspace_size, void *stream))
 
 enum {
-    TYPE_FP32 = 0,         // CUDA_R_32F, HIP_R_32F
-    TYPE_BF16 = 14,        // CUDA_R_16BF, HIP_R_16BF
     WISH_WORKSPACE = 1,    // CUBLASLT_MATMUL_PREF_MAX_WORKSPACE_BYTES
     WISH_ALIGNMENT = 5,    // CUBLASLT_MATMUL_PREF_MIN_ALIGNMENT_A_BYTES; the next three are for B, C and D
     ALIGNMENT_MOST = 256,  // its default
@@ -39,13 +38,15 @@ enum {
 
 // Constants with different values: NVIDIA's, AMD's.
 static const struct numbers {
-    int compute_fp32, transpose_a, transpose_b, op_plain, op_transposed;
-} numbers[2] = {{68, 3, 4, 0, 1}, {2, 0, 1, 111, 112}};
+    int compute_float, compute_tf32, compute_double, compute_int;
+    int transpose_a, transpose_b, op_plain;  // the other operations follow that one
+    int batch_count, batch_step;
+} numbers[2] = {{68, 77, 70, 72, 3, 4, 0, 5, 6}, {2, 6, 7, 9, 0, 1, 111, 0, 1}};
 
-// The library's plan for one shape. Of the key's addresses, only the presence of `add` matters.
+// The library's plan for one shape.
 struct plan {
-    struct gpu_blas_product key;
-    uint32_t alignment[4];  // bytes, as the library sees them: b, a, add, c
+    struct gpu_blas_shape shape;
+    uint32_t alignment[4];  // bytes, of a, b, add and c
     void *desc, *a, *b, *c;
     _Alignas(16) unsigned char result[RESULT_SIZE];
     bool usable;
@@ -137,7 +138,7 @@ void gpu_blas_close(struct gpu_blas *b)
 // Tensors are aligned to 64 bytes, but operands may be parts of a tensor.
 static void alignment_read(const struct gpu_blas_product *p, uint32_t out[4])
 {
-    const void *const addresses[] = {p->b, p->a, p->add ? p->add : p->c, p->c};
+    const void *const addresses[] = {p->a, p->b, p->add, p->c};
     for (int i = 0; i < 4; i++) {
         const uintptr_t bits = (uintptr_t)addresses[i] | ALIGNMENT_MOST;
         out[i] = (uint32_t)(bits & -bits);
@@ -151,31 +152,37 @@ static bool alignment_tell(struct gpu_blas *b, const uint32_t alignment[4])
     return true;
 }
 
-static bool same_shape(const struct gpu_blas_product *x, const struct gpu_blas_product *y)
+static int compute_of(const struct numbers *n, const struct gpu_blas_shape *s)
 {
-    return x->m == y->m && x->n == y->n && x->k == y->k && x->transpose_a == y->transpose_a &&
-           x->transpose_b == y->transpose_b && x->lda == y->lda && x->ldb == y->ldb && x->ldc == y->ldc;
+    if (s->sum == GPU_BLAS_DOUBLE || s->sum == GPU_BLAS_DOUBLE_COMPLEX) return n->compute_double;
+    return s->sum == GPU_BLAS_INT ? n->compute_int : s->may_use_tf32 ? n->compute_tf32 : n->compute_float;
 }
 
-// The libraries are column-major and read a row-major matrix as its transpose, so the request is C^T = op(B)^T op(A)^T.
-static bool plan_make(struct gpu_blas *b, const struct gpu_blas_product *p, struct plan *plan)
+// `sizes`: its rows and columns after the operation.
+static bool layout_make(struct gpu_blas *b, void **made, int type, const int64_t sizes[2], int operation,
+                        struct gpu_blas_layout layout, int32_t batches)
 {
-    const int32_t first = p->transpose_b ? b->numbers->op_transposed : b->numbers->op_plain;
-    const int32_t second = p->transpose_a ? b->numbers->op_transposed : b->numbers->op_plain;
+    const bool is_turned = operation != GPU_BLAS_PLAIN;
+    if (b->layout_create(made, type, (uint64_t)sizes[is_turned], (uint64_t)sizes[!is_turned], layout.leading)) return false;
+    return batches == 1 || (!b->layout_set(*made, b->numbers->batch_count, &batches, sizeof batches) &&
+                            !b->layout_set(*made, b->numbers->batch_step, &layout.batch_step, sizeof layout.batch_step));
+}
+
+static bool plan_make(struct gpu_blas *b, struct plan *plan)
+{
+    const struct gpu_blas_shape *s = &plan->shape;
+    const int32_t first = b->numbers->op_plain + s->a_operation, second = b->numbers->op_plain + s->b_operation;
     int found = 0;
-    plan->key = *p;
-    if (b->desc_create(&plan->desc, b->numbers->compute_fp32, TYPE_FP32) ||
+    if (b->desc_create(&plan->desc, compute_of(b->numbers, s), s->sum) ||
         b->desc_set(plan->desc, b->numbers->transpose_a, &first, sizeof first) ||
         b->desc_set(plan->desc, b->numbers->transpose_b, &second, sizeof second))
         return false;
-    if (b->layout_create(&plan->b, TYPE_BF16, p->transpose_b ? p->k : p->n, p->transpose_b ? p->n : p->k,
-                         (int64_t)p->ldb) ||
-        b->layout_create(&plan->a, TYPE_BF16, p->transpose_a ? p->m : p->k, p->transpose_a ? p->k : p->m,
-                         (int64_t)p->lda) ||
-        b->layout_create(&plan->c, TYPE_FP32, p->n, p->m, (int64_t)p->ldc))
+    if (!layout_make(b, &plan->a, s->in, (int64_t[]){s->m, s->k}, s->a_operation, s->a, s->batches) ||
+        !layout_make(b, &plan->b, s->in, (int64_t[]){s->k, s->n}, s->b_operation, s->b, s->batches) ||
+        !layout_make(b, &plan->c, s->out, (int64_t[]){s->m, s->n}, GPU_BLAS_PLAIN, s->c, s->batches))
         return false;
     return alignment_tell(b, plan->alignment) &&
-           !b->heuristic(b->handle, plan->desc, plan->b, plan->a, plan->c, plan->c, b->wish, 1, plan->result, &found) &&
+           !b->heuristic(b->handle, plan->desc, plan->a, plan->b, plan->c, plan->c, b->wish, 1, plan->result, &found) &&
            found == 1;
 }
 
@@ -185,7 +192,7 @@ static struct plan *plan_for(struct gpu_blas *b, const struct gpu_blas_product *
     alignment_read(p, alignment);
     for (uint32_t i = 0; i < b->count; i++) {
         const struct plan *plan = b->plans + i;
-        if (memcmp(plan->alignment, alignment, sizeof alignment) == 0 && same_shape(&plan->key, p)) return b->plans + i;
+        if (memcmp(plan->alignment, alignment, sizeof alignment) == 0 && memcmp(&plan->shape, &p->shape, sizeof p->shape) == 0) return b->plans + i;
     }
     struct plan *plan = b->plans + b->next;
     if (b->count < PLANS)
@@ -194,19 +201,18 @@ static struct plan *plan_for(struct gpu_blas *b, const struct gpu_blas_product *
         plan_drop(b, plan);
     b->next = (b->next + 1) % PLANS;
     memcpy(plan->alignment, alignment, sizeof alignment);
-    plan->usable = plan_make(b, p, plan);
+    plan->shape = p->shape;
+    plan->usable = plan_make(b, plan);
     return plan;
 }
 
 bool gpu_blas_run(struct gpu_blas *b, const struct gpu_blas_product *p, void *workspace, struct gpu_stream *s)
 {
-    static const float one = 1, zero = 0;
     check(!s->is_capturing);
     if (s->device->error) return false;
     struct plan *plan = plan_for(b, p);
     if (!plan->usable) return false;
-    plan->usable = !b->matmul(b->handle, plan->desc, &one, p->b, plan->b, p->a, plan->a, p->add ? &one : &zero,
-                              p->add ? p->add : p->c, plan->c, p->c, plan->c, plan->result, workspace,
+    plan->usable = !b->matmul(b->handle, plan->desc, &p->alpha, p->a, plan->a, p->b, plan->b, &p->beta, p->add, plan->c, p->c, plan->c, plan->result, workspace,
                               GPU_BLAS_WORKSPACE, s->handle);
     return plan->usable;
 }

@@ -1,4 +1,4 @@
-// Vendor BLAS: matrix products in bfloat16 by cuBLASLt or hipBLASLt, which is opened at run time. Both libraries have
+// Vendor BLAS: matrix products by cuBLASLt or hipBLASLt, which is opened at run time. Both libraries have
 // the same functions under different names, and only some constants differ. It belongs to one device, and its
 // ownership and threads are as in gpu_device.h. A missing library or a refused product is no error of that device.
 #ifndef HIP_GPU_GPU_BLAS_H
@@ -10,14 +10,39 @@
 
 struct gpu_blas;
 
-// C[m, n] = add + op(A)[m, k] op(B)[k, n], row-major, sums in fp32; op as in hip_gemm. Addresses are the device's.
+// Types of elements. Both vendors number all of them alike.
+enum {
+    GPU_BLAS_FLOAT = 0,  // CUDA_R_32F, HIP_R_32F
+    GPU_BLAS_DOUBLE = 1,  // CUDA_R_64F, HIP_R_64F
+    GPU_BLAS_DOUBLE_COMPLEX = 5,  // CUDA_C_64F, HIP_C_64F
+    GPU_BLAS_INT = 10,  // CUDA_R_32I
+    GPU_BLAS_BFLOAT = 14,  // CUDA_R_16BF, HIP_R_16BF
+};
+enum gpu_blas_operation { GPU_BLAS_PLAIN, GPU_BLAS_TRANSPOSED, GPU_BLAS_ADJOINT };
+
+// All that the library plans for. It has no padding, so it is compared as bytes.
+struct gpu_blas_shape {
+    int64_t m, n, k;
+    struct gpu_blas_layout {
+        int64_t leading, batch_step;  // elements
+    } a, b, c;
+    int32_t batches;
+    int32_t a_operation, b_operation;  // enum gpu_blas_operation
+    int32_t in, out, sum;              // types: of the factors, of the result, and of the sums and scalars
+    int64_t may_use_tf32;              // a truth
+};
+
+// C[m, n] = alpha op(A)[m, k] op(B)[k, n] + beta add, column-major. Addresses are the device's.
 struct gpu_blas_product {
-    uint32_t m, n, k;
-    bool transpose_a, transpose_b;
-    const uint16_t *a, *b;
-    const float *add;  // laid out like c, may be c; or NULL
-    float *c;
-    size_t lda, ldb, ldc;
+    struct gpu_blas_shape shape;
+    const void *a, *b;
+    const void *add;  // laid out like c, and may be c
+    void *c;
+    union gpu_blas_scalar {
+        float floats[2];
+        double doubles[2];
+        int32_t integer;
+    } alpha, beta;
 };
 
 // For a selected device. MYCEL_CUBLASLT_LIBRARY and MYCEL_HIPBLASLT_LIBRARY name another file.

@@ -31,6 +31,21 @@ enum {
     PROPERTIES_NAME = 256,   // their first member, the card's name
 };
 
+// X(field of cudaDeviceProp, number and name of a CU_DEVICE_ATTRIBUTE, number and name of a hipDeviceAttribute)
+#define PROPERTIES(X) \
+    X(multiProcessorCount, 16, MULTIPROCESSOR_COUNT, 63, MultiprocessorCount) \
+    X(maxThreadsPerMultiProcessor, 39, MAX_THREADS_PER_MULTIPROCESSOR, 57, MaxThreadsPerMultiProcessor) \
+    X(maxBlocksPerMultiProcessor, 106, MAX_BLOCKS_PER_MULTIPROCESSOR, 25, MaxBlocksPerMultiProcessor) \
+    X(regsPerMultiprocessor, 82, MAX_REGISTERS_PER_MULTIPROCESSOR, 72, MaxRegistersPerMultiprocessor) \
+    X(sharedMemPerMultiprocessor, 81, MAX_SHARED_MEMORY_PER_MULTIPROCESSOR, 10002, MaxSharedMemoryPerMultiprocessor) \
+    X(major, 75, COMPUTE_CAPABILITY_MAJOR, 23, ComputeCapabilityMajor) \
+    X(minor, 76, COMPUTE_CAPABILITY_MINOR, 61, ComputeCapabilityMinor) \
+    X(clockRate, 13, CLOCK_RATE, 5, ClockRate) \
+    X(memoryClockRate, 36, MEMORY_CLOCK_RATE, 60, MemoryClockRate) \
+    X(memoryBusWidth, 37, GLOBAL_MEMORY_BUS_WIDTH, 59, MemoryBusWidth) \
+    X(l2CacheSize, 38, L2_CACHE_SIZE, 19, L2CacheSize) \
+    X(integrated, 18, INTEGRATED, 16, Integrated)
+
 // NVIDIA's errors after which, says its manual, a process gets nothing more from any of its devices.
 static const int final_errors[] = {226, 700, 702, 710, 714, 715, 716, 717, 718, 719, 721, 810, 911};
 
@@ -41,6 +56,19 @@ static int ask_attribute(const struct gpu_driver *driver, int number, int attrib
 {
     int value = 0;
     return DRIVER_CALL(driver, attribute, &value, attribute, number) ? 0 : value;
+}
+
+bool gpu_device_property(const struct gpu_device *d, const char *name, int *value)
+{
+    static const struct {
+        const char *name;
+        int attributes[2];  // NVIDIA's, and AMD's
+    } rows[] = {
+#define PROPERTY_ROW(name, nvidia, nvidia_name, amd, amd_name) {#name, {nvidia, amd}},
+        PROPERTIES(PROPERTY_ROW)};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (strcmp(rows[i].name, name) == 0) return !DRIVER_CALL(d->driver, attribute, value, rows[i].attributes[d->amd], d->number);
+    return false;
 }
 
 static struct gpu_processor ask_nvidias_processor(const struct gpu_driver *driver, int number)

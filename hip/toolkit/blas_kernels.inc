@@ -8,6 +8,7 @@
 //   CARRIES    is defined if the launch has only a panel of the terms, whose totals it takes from the last one
 //   TILE       rows and columns of c for each block, in place of COLUMNS. The terms of a lie side by side unless its
 //              rows do, and those of b unless its columns do (B_ADJACENT)
+//   DESCRIPTION  bytes of a last argument, which only the queue reads (MYCEL_CALL_PRODUCT)
 //   ROUTINE    enum mycel_blas_routine
 #include <cuda_fp16.h>
 
@@ -60,6 +61,15 @@ __device__ inline Number times(Number a, Number b)
 
 enum { TERMS = 256 };
 
+#ifdef DESCRIPTION
+struct Description {
+    long words[DESCRIPTION / sizeof(long)];
+};
+#define AND_DESCRIPTION , Description description
+#else
+#define AND_DESCRIPTION
+#endif
+
 __device__ inline void store_result(Out *c, long element, Number total, Number alpha, Number beta)
 {
     Number result = times(alpha, total);
@@ -92,6 +102,7 @@ __device__ inline void add_terms(Number (&totals)[COLUMNS], const In *a, const I
 __global__ void multiply(const In *a, const In *b, Out *c, int m, int n, int k, long a_row, long a_term, long a_batch,
                          long b_term, long b_column, long b_batch, long c_row, long c_column, long c_batch,
                          REAL alpha_re, REAL alpha_im, REAL beta_re, REAL beta_im, REAL a_sign, REAL b_sign
+                         AND_DESCRIPTION
 #ifdef CARRIES
                          , REAL *carry, long carry_row, long carry_column, int is_first, int is_last
 #endif
@@ -211,7 +222,7 @@ template <class Visit> __device__ inline void visit_results(Visit visit)
 __global__ void multiply_tiles(const In *a, const In *b, Out *c, int m, int n, int k, long a_row, long a_term,
                                long a_batch, long b_term, long b_column, long b_batch, long c_row, long c_column,
                                long c_batch, REAL alpha_re, REAL alpha_im, REAL beta_re, REAL beta_im, REAL a_sign,
-                               REAL b_sign)
+                               REAL b_sign AND_DESCRIPTION)
 {
     __shared__ Slice of_a[2], of_b[2];
     // A warp has 8 x 4 places, so it reads few different groups.

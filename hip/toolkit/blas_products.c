@@ -1,10 +1,11 @@
 // gemm, gemv and ger as one kernel, which gets a step for each axis of its three matrices. GPUs have a second one with
-// the same arguments and bits, which works in tiles.
+// the same arguments and bits, which works in tiles. A native product also describes itself to the vendor's library.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "hip/gpu/gpu_blas.h"
 #include "hip/toolkit/blas.h"
 
 enum { A, B, C, MATRICES };
@@ -32,6 +33,7 @@ struct product {
         int64_t steps[3];  // from row to row, from column to column, and from matrix to matrix
         bool is_conjugated, is_vector;
     } of[MATRICES];
+    bool is_native, may_use_tf32;
     // ---- of a panel of the terms ----
     struct factor carry;  // the totals of the panels before it; without an address, the launch has all terms
     bool is_first, is_last;
@@ -173,9 +175,55 @@ static void cut_into_rows(struct library_launch *l, const struct product *p)
     l->call.over[1] = count_tiles(p->n, columns);
 }
 
+// As BLAS has it, with a leading dimension. False: that can't express its steps.
+static bool describe_factor(const struct factor *f, int64_t rows, int64_t columns, struct gpu_blas_layout *layout,
+                            int32_t *operation)
+{
+    const int64_t lengths[] = {rows, columns};
+    for (int turned = f->is_conjugated; turned < 2; turned++) {
+        *layout = (struct gpu_blas_layout){lengths[!turned] > 1 ? f->steps[!turned] : lengths[turned], f->steps[2]};
+        *operation = turned + f->is_conjugated;
+        if ((lengths[turned] == 1 || f->steps[turned] == 1) && layout->leading >= lengths[turned]) return f->steps[2] >= 0;
+    }
+    return false;
+}
+
+static union gpu_blas_scalar describe_scalar(int type, const double x[2])
+{
+    if (type == MYCEL_BLAS_INT) return (union gpu_blas_scalar){.integer = (int32_t)x[0]};
+    if (blas_type_of(type).part == MYCEL_BLAS_DOUBLE) return (union gpu_blas_scalar){.doubles = {x[0], x[1]}};
+    return (union gpu_blas_scalar){.floats = {(float)x[0], (float)x[1]}};
+}
+
+// False: only our kernel can compute it.
+static bool describe_to_vendor(const struct product *p, struct gpu_blas_product *out)
+{
+    const int sum = p->compute == MYCEL_BLAS_HALF ? MYCEL_BLAS_FLOAT : p->compute;
+    struct gpu_blas_shape *s = &out->shape;
+    int32_t c_operation;
+    if (!p->is_native || !p->k || !library_has_only_gpus()) return false;
+    *out = (struct gpu_blas_product){
+        .shape = {p->m, p->n, p->k, .batches = (int32_t)p->batches, .in = p->in, .out = p->out, .sum = sum,
+                  .may_use_tf32 = p->may_use_tf32 && blas_type_of(p->in).part == MYCEL_BLAS_FLOAT},
+        .alpha = describe_scalar(sum, p->alpha),
+        .beta = describe_scalar(sum, p->beta)};
+    return describe_factor(&p->of[A], p->m, p->k, &s->a, &s->a_operation) &&
+           describe_factor(&p->of[B], p->k, p->n, &s->b, &s->b_operation) &&
+           describe_factor(&p->of[C], p->m, p->n, &s->c, &c_operation) && c_operation == GPU_BLAS_PLAIN;
+}
+
+static void add_description(struct library_launch *l, struct gpu_blas_product *description)
+{
+    const size_t size = strlen(l->macros);
+    snprintf(l->macros + size, sizeof l->macros - size, " DESCRIPTION=%zu", sizeof *description);
+    l->call.values[l->call.count++] = (struct mycel_value){MYCEL_VALUE_BYTES, sizeof *description, description};
+    l->call.flags |= MYCEL_CALL_PRODUCT;
+}
+
 static int launch_product(const struct product *p)
 {
     const uint32_t tile = choose_tile(p);
+    struct gpu_blas_product description;
     struct library_launch l = blas_launch(p->caller, tile ? "multiply_tiles" : "multiply");
     const struct blas_type in = blas_type_of(p->in);
     snprintf(l.macros, sizeof l.macros, "REAL=%s PARTS=%u IN=%d OUT=%d ADJACENT=%d", blas_arithmetic_of(p->compute),
@@ -194,6 +242,7 @@ static int launch_product(const struct product *p)
     for (int k = 0; k < 4; k++) add_factor(&l, p, (k < 2 ? p->alpha : p->beta)[k % 2]);
     for (int which = A; which <= B; which++) add_factor(&l, p, p->of[which].is_conjugated ? -1 : 1);
     if (p->carry.address) add_carry(&l, p);
+    if (describe_to_vendor(p, &description)) add_description(&l, &description);
     return blas_run(&l);
 }
 
@@ -291,11 +340,14 @@ static int multiply_pointed(struct product *p, const struct mycel_blas_product *
     return status;
 }
 
-int mycel_blas_multiply(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given)
+static int multiply_given(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given, bool is_native)
 {
+    enum { TF32_MATH = 3, FAST_COMPUTE = 74 };  // CUBLAS_TF32_TENSOR_OP_MATH; the first CUBLAS_COMPUTE_32F_FAST
     struct product p = {given->caller, compute_type_of(given), given->a.type, given->c.type, given->m, given->n,
                         given->k,      given->batches,         .beta = {1, 0}};
     if (!handle) return MYCEL_BLAS_NO_HANDLE;
+    p.is_native = is_native;
+    p.may_use_tf32 = handle->math == TF32_MATH || given->compute >= FAST_COMPUTE;
     const char *invalid = take_factors(&p, given);
     if (invalid) return host_refuse(MYCEL_BLAS_INVALID, "%s does nothing, since %s is invalid", p.caller, invalid);
     if (!are_types_offered(&p, given->b.type)) {
@@ -313,4 +365,14 @@ int mycel_blas_multiply(const struct mycel_blas_handle *handle, const struct myc
     p.of[B].address = (uintptr_t)given->b.data;
     p.of[C].address = (uintptr_t)given->c.data;
     return multiply(&p);
+}
+
+int mycel_blas_multiply(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given)
+{
+    return multiply_given(handle, given, false);
+}
+
+int mycel_blas_multiply_natively(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given)
+{
+    return multiply_given(handle, given, true);
 }

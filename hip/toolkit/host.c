@@ -280,6 +280,28 @@ int mycel_host_device(const char **name, size_t *free_bytes, size_t *bytes)
     return host_leave(error);
 }
 
+static const struct gpu_device *enter_for_only_gpu(void)
+{
+    struct host *h;
+    return !host_enter_early(&h) && h->queue->devices ? array_devices_only_gpu(h->queue->devices) : NULL;
+}
+
+const char *mycel_host_true_name(const char *usual)
+{
+    const struct gpu_device *gpu = enter_for_only_gpu();
+    (void)host_leave(MYCEL_HOST_OK);
+    return gpu ? gpu->facts.name : usual;
+}
+
+long long mycel_host_true_property(const char *field, long long usual)
+{
+    const struct gpu_device *gpu = enter_for_only_gpu();
+    int value = 0;
+    const bool is_known = gpu && gpu_device_property(gpu, field, &value);
+    (void)host_leave(MYCEL_HOST_OK);
+    return is_known ? value : usual;
+}
+
 void mycel_host_keep_hint(int hint, size_t value)
 {
     hints[(unsigned)hint % MYCEL_HOST_HINTS] = value + 1;

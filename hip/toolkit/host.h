@@ -34,6 +34,7 @@ enum host_variant {
     HOST_EXACT_SUMS,
     HOST_ROUNDED_SUMS,
     HOST_ANY_BLOCK,  // one image for many sizes of blocks (hip/user/compiler/queued.h); it has no sums
+    HOST_IN_PLACE,   // a native kernel's atomics change their arrays, on one GPU
     HOST_VARIANTS,
 };
 
@@ -41,7 +42,7 @@ struct host_kernel {
     const char *mangled, *name, *module;
     const void *handle;  // the host's name for it
     uint32_t shared;     // bytes of fixed shared memory
-    bool has_dynamic_memory, has_warned, has_named_clock;
+    bool is_native, has_dynamic_memory, has_warned, has_named_clock;
     bool may_wait, knows_waiting;  // the former counts only with the latter
     uint32_t argument_count, parameter_count;
     struct slice argument_sizes;

@@ -60,9 +60,16 @@ static bool needs_fixed_block(const struct host_kernel *k)
     return false;
 }
 
+// One GPU runs a native kernel as the vendor's runtime would: without totals, and without a recorder of its hits.
+static bool runs_in_place(const struct host *h, const struct host_kernel *k)
+{
+    return k->is_native && h->queue->devices && array_devices_are_one_gpu(h->queue->devices);
+}
+
 // A multigrid or a wavefront takes its blocks' sizes from the problem, and would compile a kernel for each of them.
 enum host_variant host_choose_variant(const struct host *h, struct host_kernel *k, const struct mycel_host_shape *s)
 {
+    if (runs_in_place(h, k)) return HOST_IN_PLACE;
     if (!k->first_width) {
         k->first_width = s->block[0];
         k->may_take_any_block = !h->mesh && !h->queue->devices && !needs_fixed_block(k);
@@ -125,8 +132,9 @@ int host_open_kernel(const struct host *h, const struct host_unit *u, struct hos
     struct mycel_kernel **k = &kernel->opened[variant];
     int failure = host_open_module(h, u, kernel, kernel->module, k);
     if (!failure && variant == HOST_ANY_BLOCK) failure = mycel_kernel_option(*k, KERNEL_ANY_BLOCK);
-    if (!failure && variant == HOST_ROUNDED_SUMS) failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
-    if (!failure) failure = mycel_kernel_option(*k, KERNEL_RECORD_HITS);
+    if (!failure && (variant == HOST_ROUNDED_SUMS || variant == HOST_IN_PLACE))
+        failure = mycel_kernel_option(*k, "-DMYCEL_ROUNDED_SUMS");
+    if (!failure && variant != HOST_IN_PLACE) failure = mycel_kernel_option(*k, KERNEL_RECORD_HITS);
     return failure;
 }
 
@@ -407,6 +415,7 @@ static void set_flags(struct launch *l)
     if (traits & KERNEL_TRAIT_SERIAL || (l->printed && seeks_races(l))) l->call.flags |= MYCEL_CALL_SERIAL;
     if (traits & KERNEL_TRAIT_FOLLOWS_POINTERS) l->call.flags |= MYCEL_CALL_STORED_POINTERS;
     l->call.flags |= MYCEL_CALL_PROGRAM | (seeks_races(l) ? 0 : MYCEL_CALL_BLOCKS_MAY_RACE);
+    if (traits & KERNEL_TRAIT_NATIVE) return;  // it has no fixed bits anyway
     if (traits & KERNEL_TRAIT_READS_CLOCK && !l->kernel->has_named_clock) {
         l->kernel->has_named_clock = true;
         (void)host_refuse(MYCEL_HOST_OK, "note: kernel %s reads the clock, so bits that depend on it aren't fixed",
@@ -432,7 +441,7 @@ static int run(struct launch *l, void **arguments)
     bool is_exact = true;
     int error = find_code(l, l->variant);
     if (!error) error = take_values(l, arguments);
-    uint32_t totals = error ? 0 : choose_totals(l, &is_exact);
+    uint32_t totals = error || l->variant == HOST_IN_PLACE ? 0 : choose_totals(l, &is_exact);
     if (!is_exact) {
         error = find_code(l, HOST_ROUNDED_SUMS);
         totals = error ? 0 : choose_totals(l, &is_exact);

@@ -11,6 +11,7 @@
 
 #include "hip/toolkit/host_lists.h"
 #include "hip/toolkit/host_memory.h"
+#include "hip/user/ir/module.h"
 
 static bool has_unloaded_units;
 
@@ -35,6 +36,7 @@ static void read_kernel(struct reader *r, struct host_kernel *k)
     k->mangled = read_text(r);
     k->name = read_text(r);
     k->module = read_text(r);
+    k->is_native = !r->failed && strstr(k->module, "\n" MODULE_NATIVE);
     k->shared = read_u32(r);
     k->has_dynamic_memory = read_u8(r);
     k->argument_count = read_u32(r);

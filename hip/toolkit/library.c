@@ -121,7 +121,7 @@ int library_run(struct library_launch *l)
     for (uint32_t i = 0; i < l->call.count && !error; i++)
         if (l->pointers[i].name) error = bind_pointer(h, l->caller, &l->pointers[i], &l->call.values[i]);
     if (!error) error = find_library_code(h, l);
-    l->call.flags = MYCEL_CALL_UNTRACED;
+    l->call.flags |= MYCEL_CALL_UNTRACED;
     if (!error) error = host_call(h, &l->call, NULL);
     mycel_code_close(l->call.code);
     l->call.code = NULL;

@@ -378,10 +378,10 @@ class Mesh:
         return _executor.Executor(self, trust, needs, packages=_packages.named(packages), initializer=initializer, initargs=initargs, falls_back=True)
 
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
-               include: Iterable[str | os.PathLike[str]] = ()) -> "_kernels.Kernel":
+               include: Iterable[str | os.PathLike[str]] = (), native: bool = False) -> "_kernels.Kernel":
         """A HIP kernel for all GPUs and CPUs that members lend to tasks: `mesh.kernel(source).launch(over=10**9, count=mycel.Sum(1)).count`.
-        `name` chooses one of several in the source, `defines` has macros, and `include` folders of headers. See `help(mycel.Kernel)`."""
-        return _kernels.Kernel(self, source, name, defines, include)
+        `name` chooses one of several in the source, `defines` has macros, and `include` folders of headers. See `help(mycel.kernel)` for `native`."""
+        return _kernels.Kernel(self, source, name, defines, include, native)
 
     def __repr__(self) -> str:
         return "<mycel.Mesh>" if self._handle else "<mycel.Mesh, closed>"

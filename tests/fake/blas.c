@@ -1,4 +1,4 @@
-// cuBLASLt and hipBLASLt as hip/gpu/gpu_blas.c calls them: bfloat16 operands, sums in fp32, nothing else. What it is
+// cuBLASLt and hipBLASLt as hip/gpu/gpu_blas.c calls them: factors in bfloat16 or fp32, sums in fp32, nothing else. What it is
 // not asked for it refuses, so that a wrong constant shows.
 #include <stdint.h>
 #include <stdlib.h>
@@ -12,13 +12,15 @@ enum { NOT_SUPPORTED = 15, FP32 = 0, BF16 = 14, RESULT = 0x5a };
 struct thing {
     int amd, compute, transposed[2], type;
     uint64_t rows, columns;
-    int64_t ld;
+    int64_t ld, batch_step;
+    int32_t batches;
     unsigned char alignment[4];  // of a wish: what A, B, C and D are multiples of, as a power of two
 };
 
-static float to_float(uint16_t x)
+static float element_of(const struct blas_call *p, const void *matrix, uint64_t at)
 {
-    const uint32_t bits = (uint32_t)x << 16;
+    if (!p->is_bfloat) return ((const float *)matrix)[at];
+    const uint32_t bits = (uint32_t)((const uint16_t *)matrix)[at] << 16;
     float f;
     memcpy(&f, &bits, sizeof f);
     return f;
@@ -32,10 +34,10 @@ void blas_product(const struct blas_call *p)
             for (uint64_t k = 0; k < p->k; k++) {
                 const uint64_t a = p->transpose_a ? k + i * (uint64_t)p->lda : i + k * (uint64_t)p->lda;
                 const uint64_t b = p->transpose_b ? j + k * (uint64_t)p->ldb : k + j * (uint64_t)p->ldb;
-                sum += to_float(p->a[a]) * to_float(p->b[b]);
+                sum += element_of(p, p->a, a) * element_of(p, p->b, b);
             }
             const uint64_t at = i + j * (uint64_t)p->ldc;
-            p->c[at] = p->beta != 0 ? sum + p->c0[at] : sum;
+            p->c[at] = p->beta != 0 ? p->alpha * sum + p->beta * p->c0[at] : p->alpha * sum;
         }
     }
 }
@@ -62,8 +64,22 @@ static int fake_begin(void **out)
 
 static int fake_layout(void **out, int type, uint64_t rows, uint64_t columns, int64_t ld)
 {
-    const struct thing layout = {.type = type, .rows = rows, .columns = columns, .ld = ld};
+    const struct thing layout = {.type = type, .rows = rows, .columns = columns, .ld = ld, .batches = 1};
     return type == FP32 || type == BF16 ? thing_new(out, layout) : NOT_SUPPORTED;
+}
+
+// `attribute` counts from the vendor's BATCH_COUNT on, which STRIDED_BATCH_OFFSET follows.
+static int amd_layout_set(void *layout, int attribute, const void *value, size_t size)
+{
+    struct thing *t = layout;
+    if (size != (attribute == 0 ? sizeof t->batches : attribute == 1 ? sizeof t->batch_step : 0)) return NOT_SUPPORTED;
+    memcpy(attribute ? (void *)&t->batch_step : &t->batches, value, size);
+    return 0;
+}
+
+static int nvidia_layout_set(void *layout, int attribute, const void *value, size_t size)
+{
+    return amd_layout_set(layout, attribute - 5, value, size);
 }
 
 static int amd_wish(void *wish, int attribute, const void *value, size_t size)
@@ -114,7 +130,7 @@ static int fake_desc_set(void *desc, int attribute, const void *value, size_t si
 static int fits(const struct thing *desc, const struct thing *a, const struct thing *b, const struct thing *c)
 {
     const uint64_t k = desc->transposed[0] ? a->rows : a->columns;
-    return a->type == BF16 && b->type == BF16 && c->type == FP32 && a->ld >= (int64_t)a->rows &&
+    return a->type == b->type && a->batches == c->batches && b->batches == c->batches && c->type == FP32 && a->ld >= (int64_t)a->rows &&
            b->ld >= (int64_t)b->rows && c->ld >= (int64_t)c->rows &&
            c->rows == (desc->transposed[0] ? a->columns : a->rows) &&
            c->columns == (desc->transposed[1] ? b->rows : b->columns) &&
@@ -144,10 +160,10 @@ static int fake_matmul(void *handle, void *desc, const void *alpha, const void *
         if ((uintptr_t)addresses[i] % ((uintptr_t)1 << ((const unsigned char *)algorithm)[8 + i])) return NOT_SUPPORTED;
     (void)handle, (void)stream;
     memcpy(scale, alpha, sizeof(float)), memcpy(scale + 1, beta, sizeof(float));
-    if (scale[0] != 1 || c_layout != d_layout || !fits(t, la, lb, lc) || !workspace || !workspace_size ||
+    if (c_layout != d_layout || !fits(t, la, lb, lc) || !workspace || !workspace_size ||
         *(const unsigned char *)algorithm != RESULT)
         return NOT_SUPPORTED;
-    const struct blas_call p = {.m = lc->rows,
+    struct blas_call p = {.m = lc->rows,
                                 .n = lc->columns,
                                 .k = t->transposed[0] ? la->rows : la->columns,
                                 .transpose_a = t->transposed[0],
@@ -159,8 +175,15 @@ static int fake_matmul(void *handle, void *desc, const void *alpha, const void *
                                 .lda = la->ld,
                                 .ldb = lb->ld,
                                 .ldc = lc->ld,
-                                .beta = scale[1]};
-    return driver_product(&p);
+                                .alpha = scale[0], .beta = scale[1], .is_bfloat = la->type == BF16};
+    const int64_t size = p.is_bfloat ? sizeof(uint16_t) : sizeof(float);
+    int status = 0;
+    for (int32_t batch = 0; batch < lc->batches && !status; batch++) {
+        status = driver_product(&p);
+        p.a = (const char *)p.a + size * la->batch_step, p.b = (const char *)p.b + size * lb->batch_step;
+        p.c0 += lc->batch_step, p.c += lc->batch_step;
+    }
+    return status;
 }
 
 #define EXPORT(name, target, arguments)                          \
@@ -184,3 +207,5 @@ int cublasLtMatmulPreferenceSetAttribute(void *, int, const void *, size_t) __at
 int hipblasLtMatmulPreferenceSetAttribute(void *, int, const void *, size_t) __attribute__((alias("amd_wish")));
 int cublasLtMatmulDescCreate(void **, int, int) __attribute__((alias("nvidia_desc")));
 int hipblasLtMatmulDescCreate(void **, int, int) __attribute__((alias("amd_desc")));
+int cublasLtMatrixLayoutSetAttribute(void *, int, const void *, size_t) __attribute__((alias("nvidia_layout_set")));
+int hipblasLtMatrixLayoutSetAttribute(void *, int, const void *, size_t) __attribute__((alias("amd_layout_set")));

@@ -586,6 +586,7 @@ int driver_product(const struct blas_call *product)
     struct job j = {.kind = JOB_PRODUCT};
     memcpy(j.args, product, sizeof *product);
     fake_control.products++;
+    system_trace(current.device, "product", product->m);
     job_add(&j);
     return 0;
 }

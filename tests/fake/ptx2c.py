@@ -4,7 +4,8 @@
     ptx2c.py <IMAGE.ptx >image.c
 
 Compile the result with `-include ptx.h`, which says what it exports. It counts the instructions and loads that it executes. An instruction that is
-unknown, or not IEEE 754's, is an error, and an access faults if it is misaligned or outside a card's reach.
+unknown is an error, and so is one that isn't IEEE 754's, unless the kernel is native. Its approximations come from libm, nothing is flushed,
+ and an access faults if it is misaligned or outside a card's reach.
 """
 import collections
 import re
@@ -21,6 +22,9 @@ OTHERS = {"mov": "{a}", "cvta": "{a}", "mad": "{a}*{b}+{c}", "fma": "fma{f}({a},
           "copysign": "copysign{f}({b},{a})", "popc": "__builtin_popcountll({a})", "prmt": "ptx_prmt({a},{b},{c})",
           "clz": "{a}?__builtin_clzll({a})-64+{bits}:{bits}", "brev": "ptx_brev({a})>>(64-{bits})"}
 AS_FMA = {"add": "{0},1,{1}", "sub": "{1},-1,{0}", "mul": "{0},{1},-0.0", "fma": "{0},{1},{2}"}
+APPROXIMATIONS = {"ex2": "exp2({})", "lg2": "log2({})", "sin": "sin({})", "cos": "cos({})", "sqrt": "sqrt({})", "rsqrt": "1/sqrt({})", "rcp": "1/{}", "div": "{}/{}"}
+TEXT = sys.stdin.read()
+IS_NATIVE = "// mycel: native" in TEXT
 INSTRUCTION = re.compile(r"(?:@(!?%\w+)\s+)?(\w[\w.]*)\s*(.*);")
 
 
@@ -54,9 +58,9 @@ def memory(op: str, mods: list[str], x: list[str]) -> str:
     place, value, other = next(v for v in x if v[0] == "["), get(x[-1], t), get(x[-2], t)
     change = next(m for m in mods if m in BINARY or m in ATOMICS)
     new = f"o{BINARY[change]}{value}" if change in BINARY else ATOMICS[change].format(value=value, other=other)
-    if mods[-1] == "f64" and change == "add":
-        new = f"PTX_AS(uint64_t,double,{get('o', 'f64')}+{get(x[-1], 'f64')})"
-    elif mods[-1][0] == "f":
+    if mods[-1] in ("f32", "f64") and change == "add":
+        new = f"PTX_AS({C[t]},{C[mods[-1]]},{get('o', mods[-1])}+{get(x[-1], mods[-1])})"
+    if mods[-1][0] == "f" and (change != "add" or not (mods[-1] == "f64" or (IS_NATIVE and mods[-1] == "f32"))):
         raise KeyError(mods)
     return f"{C[t]}*p={cell(place, mods, t)},o=*p;*p={new};" + (put(x[0], t, "o") if op == "atom" and x[0] != "_" else "")
 
@@ -147,6 +151,9 @@ def arithmetic(op: str, mods: list[str], x: list[str]) -> str:
 
 def instruction(name: str, x: list[str]) -> str:
     op, *mods = name.split(".")
+    if IS_NATIVE and "approx" in mods:
+        return put(x[0], mods[-1], APPROXIMATIONS[op].format(*(f"(double){get(v, mods[-1])}" for v in x[1:])))
+    mods = [m for m in mods if m != "ftz" or not IS_NATIVE]
     if {"ftz", "approx", "full", "sat", "rz", "rm", "rp"} & set(mods):
         raise KeyError(name)
     flow = {"ret": "return;", "exit": "return;", "trap": "*(volatile int*)0=0;", "bar": "ptx_host.barrier();", "barrier": "ptx_host.barrier();",
@@ -224,7 +231,7 @@ def cost(name: str) -> collections.Counter[str]:
 
 
 def main() -> None:
-    text = re.sub(r"//.*|\.(version|target|address_size|maxntid|minnctapersm|pragma) .*", "", sys.stdin.read())
+    text = re.sub(r"//.*|\.(version|target|address_size|maxntid|minnctapersm|pragma) .*", "", TEXT)
     waits = {body.split("(")[0]: bool(re.search(r"\b(bar|barrier|shfl|mma|vote|activemask)\.", body)) for body in text.split(".visible .entry ")[1:]}
     text = re.sub(r"\{ \.reg \.b\d+ tmp; (.*?)tmp(.*?;) \}", r"\1_\2", text)
     text = re.sub(r"\bmma\.[^;]*;", lambda m: " ".join(m[0].split()), text)

@@ -18,12 +18,12 @@ void emulator_launch(const struct emulator_grid *grid);
 // A product as the vendors' libraries are asked for it, by columns: c[m, n] = beta c0 + op(a)[m, k] op(b)[k, n].
 struct blas_call {
     uint64_t m, n, k;
-    int transpose_a, transpose_b;
-    const uint16_t *a, *b;  // bfloat16
+    int transpose_a, transpose_b, is_bfloat;  // or else the factors are floats
+    const void *a, *b;
     const float *c0;
     float *c;
     int64_t lda, ldb, ldc;
-    float beta;
+    float alpha, beta;
 };
 void blas_product(const struct blas_call *p);
 // Queues it like a launch; the call "product" may be made to fail.

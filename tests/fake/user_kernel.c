@@ -74,6 +74,15 @@ static void scan(const struct kernel_call *call)
         if (now[k] != (before ? before[k] : 0)) ((char *)(uintptr_t)call->values[4])[k >> call->values[3]] = 1;
 }
 
+static void add_natively(void *element, double x, uint32_t size, uint32_t block)
+{
+    (void)block;
+    if (size == sizeof(float))
+        *(float *)element += (float)x;
+    else
+        *(double *)element += x;
+}
+
 // A CPU's image knows no tables of totals either.
 static void run_source(const struct kernel_call *call, uint32_t blocks)
 {
@@ -109,7 +118,7 @@ static void run_grid(void)
     const struct kernel_call *call = kernel->grid.parameters;
     if (kernel->grid.entry.run)
         emulator_launch(&kernel->grid);
-    else if (!call->over && kernel->traits & KERNEL_TRAIT_RUNNING_SUMS)
+    else if (!call->over && kernel_has_sums_on_gpus(kernel->traits))
         program_kernel_end_sums(call->values);
     else if (!call->over)
         scan(call);
@@ -159,7 +168,7 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
         return gfx942_launch(kernel->code_object, grid, block, parameters, sizeof(struct kernel_call));
     const struct kernel_table *table = (void *)(uintptr_t)call.values[KERNEL_VALUE_TABLE];
     program_kernel_begin(table, kernel->cpu.memory, kernel->cpu.size);
-    kernel_cpu_adder = program_kernel_add;
+    kernel_cpu_adder = kernel->traits & KERNEL_TRAIT_NATIVE ? add_natively : program_kernel_add;
     if (kernel->traits & KERNEL_TRAIT_TRANSLATES)
         return program_kernel_run_translated(table, kernel->cpu.stacks, run_launch);
     hide_host_arguments(&call);

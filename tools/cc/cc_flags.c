@@ -47,6 +47,9 @@ enum flag_effect {
     VERBOSE,
     DOUBLE_MATH,
     FUSES,
+    NATIVE,
+    FAST_MATH,
+    SHORTCUT,  // of floats, with a truth as its value
     OPENMP,
 };
 
@@ -78,6 +81,9 @@ static const struct row {
     {"-v --verbose", false, VERBOSE, NULL},
     {"--double-math", false, DOUBLE_MATH, NULL},
     {"--fuse", false, FUSES, NULL},
+    {"--native", false, NATIVE, NULL},
+    {"-use_fast_math --use_fast_math -ffast-math", false, FAST_MATH, NULL},
+    {"-ftz --ftz -prec-div --prec-div -prec-sqrt --prec-sqrt -fmad --fmad", true, SHORTCUT, NULL},
     {"-fopenmp -fopenmp=*", false, OPENMP, NULL},
     {"-ptx --ptx -cubin --cubin -fatbin --fatbin --genco -S -cuda --cuda -optix-ir --optix-ir --cuda-device-only "
      "--offload-device-only",
@@ -89,14 +95,14 @@ static const struct row {
     {"-G --device-debug", false, NVCC_MACRO, "__CUDACC_DEBUG__"},
     {"*-expt-relaxed-constexpr", false, NVCC_MACRO, "__CUDACC_RELAXED_CONSTEXPR__"},
     {"-maxrregcount --maxrregcount -Xptxas --ptxas-options -Xnvlink -Xcudafe -Xfatbin -ccbin --compiler-bindir "
-     "-cudart --cudart -default-stream --default-stream -ftz --ftz -prec-div --prec-div "
-     "-prec-sqrt --prec-sqrt -fmad --fmad --threads --rocm-path --hip-path --cuda-path -diag-suppress --diag-suppress "
+     "-cudart --cudart -default-stream --default-stream "
+     "--threads --rocm-path --hip-path --cuda-path -diag-suppress --diag-suppress "
      "--machine -t -keep-dir --keep-dir --Werror -Xarchive --archive-options --nvlink-options -cudadevrt --cudadevrt "
      "-diag-warn --diag-warn -diag-error --diag-error -split-compile --split-compile -dopt --dopt -rtlib --rtlib "
      "-unwindlib --unwindlib --rocm-device-lib-path --hip-device-lib-path -Xoffload-linker -Xarch_device "
      "-compress-mode --compress-mode -ftemplate-backtrace-limit --ftemplate-backtrace-limit",
      true, IGNORED, NULL},
-    {"-use_fast_math --use_fast_math -lineinfo --generate-line-info -m64 *-expt-* *-extended-lambda "
+    {"-lineinfo --generate-line-info -m64 *-expt-* *-extended-lambda "
      "-res-usage --resource-usage -restrict --restrict -Wno-deprecated-gpu-targets -forward-unknown-to-host-* "
      "-extra-device-vectorization --extra-device-vectorization -m*unsafe-fp-atomics -f*gpu-* -f*cuda-* -Rpass* -Werror "
      "-Werror=* *-allow-unsupported-compiler -keep --keep -save-temps --save-temps -dlto --dlink-time-opt -t[0-9]* "
@@ -356,6 +362,14 @@ static void aim_at(struct cc_flags *f, enum cc_goal goal)
     if (goal > f->goal) f->goal = goal;
 }
 
+static void take_shortcut(struct cc_flags *f, const char *word, bool is_true)
+{
+    if (cc_fits(word, "*-ftz*")) f->flushes = is_true;
+    if (cc_fits(word, "*-prec-div*")) f->has_fast_division = !is_true;
+    if (cc_fits(word, "*-prec-sqrt*")) f->has_fast_sqrt = !is_true;
+    if (cc_fits(word, "*-fmad*")) f->keeps_products = !is_true;
+}
+
 static bool take_flag(struct cc_flags *f, const struct row *r, const char *word, size_t size, const char *value)
 {
     if (r->has_value && r->as && (r->effect == SOURCE || r->effect == LINK)) {
@@ -396,6 +410,12 @@ static bool take_flag(struct cc_flags *f, const struct row *r, const char *word,
     case VERBOSE: f->is_verbose = true; break;
     case DOUBLE_MATH: f->has_double_math = true; break;
     case FUSES: f->fuses = true; break;
+    case NATIVE: f->is_native = true; break;
+    case FAST_MATH:
+        f->has_fast_math = f->flushes = f->has_fast_division = f->has_fast_sqrt = true;
+        if (word[1] == 'f') cc_add(&f->host, "%s", word);
+        break;
+    case SHORTCUT: take_shortcut(f, word, cc_fits(value, "true 1")); break;
     case OPENMP: f->has_openmp = true; break;
     }
     return true;

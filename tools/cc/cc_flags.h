@@ -31,6 +31,8 @@ struct cc_flags {
     enum cc_language language;
     enum cc_goal goal;
     bool is_verbose, has_double_math, fuses, has_openmp, wants_native, is_relocatable, runs, names_nvml;
+    bool is_native;  // only then the next ones count
+    bool has_fast_math, has_fast_division, has_fast_sqrt, flushes, keeps_products;
     unsigned files_read;  // of options
     char why[512];
 };

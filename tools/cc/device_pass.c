@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hip/user/compiler/whole.h"
+#include "hip/user/ir/module.h"
 #include "hip/user/passes/fusion.h"
 #include "hip/user/passes/undefined.h"
 #include "hip/user/passes/unit.h"
@@ -87,12 +88,23 @@ static const char *text_of(struct slice messages)
     return messages.data ? (const char *)messages.data : "";
 }
 
+static void add_native_flags(const struct cc_flags *f, struct cc_words *c)
+{
+    const int shortcuts = (f->has_fast_division ? MODULE_DIVIDES_QUICKLY : 0) | (f->flushes ? MODULE_FLUSHES : 0);
+    cc_add_split(c, WHOLE_NATIVE " -Xclang -default-function-attr -Xclang", " ");
+    cc_add(c, UNIT_NATIVE_ATTRIBUTE "=%d", MODULE_IS_NATIVE | shortcuts);
+    if (!f->keeps_products && !f->fuses) cc_add(c, "-DMYCEL_CONTRACTS");
+    if (f->has_fast_math) cc_add(c, "-DMYCEL_FAST_MATH");
+    if (f->has_fast_sqrt) cc_add(c, "-DMYCEL_FAST_SQRT");
+}
+
 static bool run_clang(const struct cc_build *b, const struct cc_source *s, struct device_pass *p, const char *warnings)
 {
     struct cc_words c = cc_clang(b, WHOLE_LANGUAGE " " WHOLE_DEVICE_WITH_WARNINGS " " UNDEFINED_RETURN_FLAG);
     cc_add_split(&c, "-gline-tables-only -S -emit-llvm -o -", " ");
     cc_add_split(&c, warnings, " ");
     if (b->flags.fuses) cc_add(&c, FUSION_FLAG);
+    if (b->flags.is_native) add_native_flags(&b->flags, &c);
     if (s->language == CC_HIP) cc_add_split(&c, "-Xclang -default-function-attr -Xclang " UNIT_HIP_ATTRIBUTE, " ");
     cc_add_language(b, s, &c);
     add_device_macros(b, s, p->arch, &c);

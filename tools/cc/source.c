@@ -129,6 +129,7 @@ void cc_add_dialect(const struct cc_build *b, const struct cc_source *s, struct 
     if (s->language == CC_C && b->flags.c_standard[0]) cc_add(c, "-std=%s", b->flags.c_standard);
     if (s->language != CC_C) cc_add(c, "-std=%s", !*standard ? "gnu++17" : is_old ? "gnu++14" : standard);
     cc_add_all(c, &s->respelled);
+    if (b->flags.is_native) cc_add(c, "-D" KERNEL_NATIVE_MACRO);
     if (!has_kernels) return;
     cc_add(c, "-DMYCEL_HOSTED");
     add_vendor_macros(b, s, c);

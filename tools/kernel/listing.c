@@ -34,6 +34,7 @@ void kernel_run_name_source(const struct call *call, struct kernel_request *r)
     while (args_nth(args, "define", r->define_count)) r->define_count++;
     while (args_nth(args, "include", r->folder_count)) r->folder_count++;
     for (uint32_t i = 0; i < r->define_count; i++) r->defines[i] = args_nth(args, "define", i);
+    if (args_has(args, "native")) r->defines[r->define_count++] = KERNEL_NATIVE_MACRO;
     for (uint32_t i = 0; i < r->folder_count; i++) r->folders[i] = args_nth(args, "include", i);
 }
 

@@ -478,6 +478,19 @@ static int run_anywhere(struct call *call, struct kernel_run *run)
     return kernel_run_on_own_gpus(call, run, strcmp(on, "gpu") != 0);
 }
 
+// These compare the results of different devices.
+static int refuse_native_checks(const struct call *call, const struct kernel_run *run)
+{
+    const char *flag = args_number(&call->args, "replicas", 1) > 1 ? "replicas"
+                       : args_number(&call->args, "audits", 0)     ? "audits"
+                       : args_has(&call->args, "record")           ? "record"
+                                                                   : NULL;
+    char why[KERNEL_WHY_SIZE];
+    if (!flag || !kernel_request_native(&run->request)) return 0;
+    snprintf(why, sizeof why, "--%s needs fixed bits, and a native kernel's depend on the device: leave one out", flag);
+    return fail_run(call, CORE_ERR_USAGE, why);
+}
+
 int command_kernel_run(struct call *call)
 {
     static struct kernel_run run;
@@ -488,6 +501,7 @@ int command_kernel_run(struct call *call)
     if (args_has(&call->args, "here") && args_number(&call->args, "audits", 0))
         return fail_run(call, CORE_ERR_USAGE, "--audits is for the mesh; --here runs once, on this machine");
     int status = kernel_run_open(call, &run, 0);
+    if (!status) status = refuse_native_checks(call, &run);
     if (!status) status = choose_out_files(call, &run, &files);
     if (!status) status = kernel_record_begin(call, &run);
     const double start = kernel_run_clock();

@@ -57,6 +57,9 @@ enum mycel_call_flag {
     MYCEL_CALL_BLOCKS_MAY_RACE = 32,
     // With STORED_POINTERS: none of these leads to an array that the kernel's atomics change.
     MYCEL_CALL_HIDES_TALLIES = 64,
+    // The kernel computes a product that a GPU of this machine may leave to its vendor's library. The first values are
+    // the three matrices, and the last one is a struct gpu_blas_product without their addresses.
+    MYCEL_CALL_PRODUCT = 128,
 };
 
 struct mycel_call {

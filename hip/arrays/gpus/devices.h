@@ -92,6 +92,8 @@ bool array_devices_pin(struct array_devices *d, void *pages, size_t size);
 void array_devices_unpin(struct array_devices *d, void *pages);  // before they are unmapped
 // As array_places_unify, if this machine has one GPU, which runs all launches and has room for all arrays. Any thread.
 bool array_devices_unify(struct array_devices *d, struct mycel_array *a);
+// The only GPU of this machine, if it runs all launches; else NULL. Any thread may read its properties.
+const struct gpu_device *array_devices_only_gpu(struct array_devices *d);
 void array_devices_forget(struct array_devices *d, struct mycel_array *a, struct mycel_code *code);  // each may be NULL
 void array_devices_name_plan(struct array_devices *d, char *text, size_t size);  // its devices, in words
 void array_devices_describe(struct array_devices *d, char *json, size_t size);   // as mycel_queue_places

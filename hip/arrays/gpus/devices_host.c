@@ -17,13 +17,25 @@ static bool select_only_gpu(struct array_devices *d)
     return d->is_one_gpu && !(d->places.lost >> gpu & 1) && array_gpu_select(&d->places.gpus[gpu], why);
 }
 
+static bool select_gpu_that_runs_all(struct array_devices *d)
+{
+    return d->places.count == 1 && !d->order.with_cores && select_only_gpu(d);
+}
+
+const struct gpu_device *array_devices_only_gpu(struct array_devices *d)
+{
+    pthread_mutex_lock(&d->lock);
+    const bool runs_all = select_gpu_that_runs_all(d);
+    pthread_mutex_unlock(&d->lock);
+    return runs_all ? &d->places.gpus->session.device : NULL;
+}
+
 bool array_devices_unify(struct array_devices *d, struct mycel_array *a)
 {
     struct array_places *p = &d->places;
     pthread_mutex_lock(&d->lock);
-    const bool runs_all = p->count == 1 && !d->order.with_cores && select_only_gpu(d);
     const bool is_unified =
-        runs_all && p->wanted + a->memory.size <= array_devices_memory(d) && array_places_unify(p, a);
+        select_gpu_that_runs_all(d) && p->wanted + a->memory.size <= array_devices_memory(d) && array_places_unify(p, a);
     pthread_mutex_unlock(&d->lock);
     return is_unified;
 }

@@ -154,7 +154,7 @@ static enum preparation prepare_shares(struct array_devices *d)
 
 static const char *describe_lack(const struct array_operation *op, bool is_alone)
 {
-    if (op->code->traits & KERNEL_TRAIT_RUNNING_SUMS)
+    if (kernel_has_sums_on_gpus(op->code->traits))
         return "its arrays and their exact sums don't fit the GPU's memory";
     if (op->flags & MYCEL_CALL_STORED_POINTERS) return "it follows stored pointers, and all arrays don't fit one GPU";
     return is_alone ? "it can't be shared by GPUs, and its arrays don't fit one"
@@ -394,7 +394,7 @@ static void review_plan(struct array_devices *d, uint64_t wall_ns)
 
 static void warn_of_order(struct array_devices *d, const struct array_operation *op)
 {
-    if (!(op->code->traits & KERNEL_TRAIT_SHOWS_ORDER) && may_show_order(op))
+    if (!(op->code->traits & (KERNEL_TRAIT_SHOWS_ORDER | KERNEL_TRAIT_NATIVE)) && may_show_order(op))
         warn_once(d, op->code, &op->code->has_warned_of_order, ARRAY_WARNING_PLAIN,
                   " may show the order of its threads on a GPU: ",
                   "its bits are fixed only if its atomics and fences meet no other access of the launch");

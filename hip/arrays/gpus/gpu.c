@@ -29,6 +29,7 @@ void array_gpu_close(struct array_gpu *g)
     if (gpu_device_is_open(&g->session.device) && gpu_device_select(&g->session.device)) {
         gpu_pool_free(&g->session.pool, g->scratch);
         array_gpu_free_sums(g);
+        array_gpu_close_blas(g);
         gpu_pinned_free(&g->session.device, g->read_stage);
         for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++) gpu_event_close(&g->session.device, g->events[k]);
     }

@@ -74,6 +74,9 @@ struct array_gpu {
     uint64_t held, turn;  // the former: bytes of its copies and its sums
     uint32_t unified_count;
     struct gpu_block scratch, sums;
+    struct gpu_blas *blas;  // NULL until a product asks for it, or if it isn't installed
+    void *blas_workspace;
+    bool has_sought_blas;
     uint8_t *staged, *uploaded;  // on the host, each as large as the scratch: its next bytes, and its last ones
     uint64_t uploaded_size, stamps;
     uint8_t *gaps;  // room for those that are checked
@@ -101,6 +104,7 @@ struct array_gpu_copy {
 // Opens it if that hasn't happened, and makes it this thread's device. False, with `why`.
 bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE]);
 void array_gpu_close(struct array_gpu *g);
+void array_gpu_close_blas(struct array_gpu *g);  // gpu_product.c
 bool array_gpu_has_flight(const struct array_gpu *g);
 
 uint64_t array_gpu_gap_size(const struct mycel_array *a);

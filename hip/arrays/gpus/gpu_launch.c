@@ -282,6 +282,10 @@ static struct kernel_call begin_launch(const struct array_gpu_share *s)
 // Only one launch of a kernel is timed in each flight, since events take the GPU some time, too.
 static void queue_slice(const struct array_gpu_share *s, struct kernel_call *call, bool wants_time)
 {
+    if (array_gpu_multiply(s, call)) {
+        call->first_block = s->count;
+        return;
+    }
     const uint32_t blocks = MIN(s->first + s->count - call->first_block, slice_of(s));
     const bool times = wants_time && !s->module->is_timed;
     s->module->is_timed |= times;

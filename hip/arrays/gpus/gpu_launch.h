@@ -76,6 +76,10 @@ struct array_gpu_sums {
 };
 struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a);
 
+// ---- gpu_product.c ----
+// Queues a whole launch with MYCEL_CALL_PRODUCT by the vendor's library. False: its kernel must run.
+bool array_gpu_multiply(const struct array_gpu_share *s, const struct kernel_call *call);
+
 // ---- gpu_tallies.c ----
 // As tally_collect, with a selected GPU. The operand's bytes must be at home. The session has the GPU's failure.
 bool array_gpu_collect_tally(const struct array_gpu_share *s, uint32_t operand, struct writer *list);

@@ -41,7 +41,7 @@ bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, cons
 
 static bool has_rows(const struct array_gpu_share *s)
 {
-    return s->op->code->traits & (KERNEL_TRAIT_TRANSLATES | KERNEL_TRAIT_RUNNING_SUMS);
+    return s->op->code->traits & KERNEL_TRAIT_TRANSLATES || kernel_has_sums_on_gpus(s->op->code->traits);
 }
 
 static uint64_t scale_of(const struct array_gpu_share *s)
@@ -131,7 +131,7 @@ void array_gpu_measure(struct array_gpu_share *s)
     const uint64_t of_slice = MIN(SHARED_SUMS_MOST, s->gpu->memory / SHARED_SUMS_PART);
     s->slice_most = of_block ? (uint32_t)MIN(MAX(of_slice / of_block, 1), s->count) : s->count;
     s->room = (struct array_gpu_room){measure_scratch(s), 0};
-    if (!(s->op->code->traits & KERNEL_TRAIT_RUNNING_SUMS)) return;
+    if (!kernel_has_sums_on_gpus(s->op->code->traits)) return;
     s->room.sums = LOCKS_SIZE + s->slice_most * of_block;
     for (uint32_t k = 0; k < s->reached_count; k++) {
         s->room.sums += entries_size(s, &s->reached[k]);

@@ -526,7 +526,8 @@ static void note_unfixed_bits(struct leader *l, const struct array_operation *op
 {
     const bool may_use_gpu = leader_has_gpus(l) && !op->keeps_order;
     const uint32_t by_order = may_use_gpu ? KERNEL_TRAIT_SHOWS_ORDER : 0;
-    if (op->code->traits & (KERNEL_TRAIT_READS_CLOCK | by_order))
+    const uint32_t by_device = leader_has_gpus(l) ? KERNEL_TRAIT_NATIVE : 0;
+    if (op->code->traits & (KERNEL_TRAIT_READS_CLOCK | by_order | by_device))
         l->launches->unfixed_position = MAX(l->launches->unfixed_position, op->position);
 }
 

@@ -20,6 +20,7 @@
 #include "core/check.h"
 #include "core/pool.h"
 #include "hip/user/cpu/race_detector.h"
+#include "hip/user/compiler/queued.h"
 
 enum {
     DEPTH = 4096,            // serials; a caller that gets so far ahead waits for ..
@@ -484,6 +485,12 @@ int mycel_code_open(struct mycel_queue *q, const void *bundle, size_t bytes, str
     const enum core_err err = array_code_new((struct slice){bundle, bytes}, out);
     if (err == CORE_ERR_NO_MEMORY) return explain(MYCEL_NO_MEMORY, "out of memory for a kernel");
     if (err) return explain(MYCEL_UNSUPPORTED, "invalid bundle: was the kernel compiled by another release of mycel?");
+    if ((*out)->traits & KERNEL_TRAIT_NATIVE && crew_has_audits(q->crew)) {
+        array_code_release(*out);
+        *out = NULL;
+        return explain(MYCEL_USAGE, "MYCEL_AUDITS can't compare a native kernel, whose bits depend on the device: "
+                                    "build it without --native or native=True");
+    }
     (*out)->queue = q;
     (*out)->opens = 1;
     q->users++;

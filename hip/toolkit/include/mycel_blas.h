@@ -10,6 +10,10 @@
 #include "mycel_library_calls.h"
 #include "mycel_tools.h"
 
+#ifdef MYCEL_NATIVE
+#define mycel_blas_multiply mycel_blas_multiply_natively
+#endif
+
 #define MYCEL_BLAS_C float2
 #define MYCEL_BLAS_Z double2
 #ifndef __cplusplus

@@ -58,6 +58,8 @@ struct mycel_blas_product {
     struct mycel_blas_matrix a, b, c;
 };
 int mycel_blas_multiply(const struct mycel_blas_handle *handle, const struct mycel_blas_product *p);
+// The same for a native file: this machine's GPU may use its vendor's library.
+int mycel_blas_multiply_natively(const struct mycel_blas_handle *handle, const struct mycel_blas_product *p);
 
 enum mycel_blas_routine {
     MYCEL_BLAS_AXPY,

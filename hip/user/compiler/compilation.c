@@ -25,6 +25,12 @@ bool kernel_request_defines(const struct kernel_request *r, const char *macro)
     return false;
 }
 
+unsigned kernel_request_native(const struct kernel_request *r)
+{
+    if (module_is(r->source)) return module_native_bits((const char *)r->source.data);
+    return kernel_request_defines(r, KERNEL_NATIVE_MACRO) ? MODULE_IS_NATIVE : 0;
+}
+
 // The arguments' names choose among the variables to which the host code copies. Most files have none, and so have one
 // key for all launches.
 static void hash_given_variables(struct hash_state *state, const struct compilation *c)
@@ -56,6 +62,7 @@ struct core_hash compilation_key(const struct compilation *c, const char *what)
     hash_add(&state, head, (size_t)size + 1);
     hash_add(&state, c->source.hash.bytes, CORE_HASH_SIZE);
     hash_add(&state, &(bool){takes_any_block(r)}, sizeof(bool));
+    hash_add(&state, &(unsigned){kernel_request_native(r)}, sizeof(unsigned));
     hash_given_variables(&state, c);
     return hash_end(&state);
 }
@@ -97,6 +104,8 @@ enum core_err compilation_write_text(struct compilation *c)
     fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
+    if (c->module.data && kernel_request_native(r)) fputs("#define MYCEL_NATIVE\n", to);
+    if (kernel_request_native(r) & MODULE_FLUSHES) fputs("#define MYCEL_FLUSHES\n", to);
     if (c->module.data && whole_needs_only_threads(c->module)) fputs("#define MYCEL_ONLY_THREADS\n", to);
     if (c->needs.divides_wide) fputs("#define MYCEL_DIVIDES_WIDE\n", to);
     if (c->needs.polls) fprintf(to, "#define MYCEL_STEADY %d\n", c->needs.is_steady);
@@ -228,8 +237,11 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) err = compilation_place_module(c, KERNEL_CPU);
     if (!err) err = toolchain_run(&c->tools, TOOLCHAIN_CLANG, "usage", flags, c->text, &module, r->log);
     if (!err) err = kernel_usage_read(&r->usage, module, r->block_x * r->block_y * block_depth(r));
+    const bool rounds_sums = kernel_request_defines(r, "MYCEL_ROUNDED_SUMS");
     if (!err && module_is(r->source))
-        whole_settle_atomics(&c->bundle.signature, &r->usage, kernel_request_defines(r, "MYCEL_ROUNDED_SUMS"));
+        whole_settle_atomics(&c->bundle.signature, &r->usage, rounds_sums);
+    else if (!err && rounds_sums && c->module.data && kernel_request_native(r))
+        whole_add_in_place(&r->usage);
     if (!err) c->needs.polls = r->usage.may_wait = module_is(r->source) && kernel_may_wait(module);
     if (!err) c->needs.is_steady = c->needs.polls && !r->usage.keeps_calls && kernel_loops_are_steady(module);
     if (!err) find_lockstep(c, module);
@@ -241,7 +253,7 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err && c->needs.clang >= 15) c->needs.crowding = kernel_lanes_crowding(module);
     release(&module);
     if (err || module_is(r->source)) return err ? err : refuse_unknown_targets(c);
-    if (r->usage.adds_reals_locally)
+    if (r->usage.adds_reals_locally && !r->usage.has_running_sums)
         snprintf(r->log, sizeof r->log,
                  "%s:%u: error: atomicAdd on floats in shared memory depends on the threads' order: add to a float * "
                  "that is bound to fsum:N, or use integers",

@@ -125,6 +125,11 @@ static bool widens_halves(const struct compilation *c)
     return c->module.data && ir_find((const char *)c->module.data, "@mycel_link_half_widen");
 }
 
+static const char *flushing_flags(const struct compilation *c)
+{
+    return kernel_request_native(c->request) & MODULE_FLUSHES ? " -Xclang -fdenormal-fp-math-f32=preserve-sign" : "";
+}
+
 static enum core_err compile_for_gpu(struct compilation *c, int row, struct recipe r, struct slice *code)
 {
     char flags[FLAGS_SIZE];
@@ -142,8 +147,8 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s -DMYCEL_WARPS=%u", kernel_targets[row].name,
              gpu_flags, c->convergence.warps);
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
-    snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s",
-             inline_all);
+    snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s%s",
+             inline_all, flushing_flags(c));
     const bool widens = widens_halves(c);
     const struct recipe r = {source, module, both, widens ? "-S -emit-llvm" : "-S", waits(&c->needs), false, false};
     enum core_err err = compile_for_gpu(c, row, r, code);
@@ -171,8 +176,8 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
              c->convergence.warps);
     snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
     const bool is_generic = strstr(target, "generic");  // not LLVM's text
-    snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s",
-             is_generic ? 6 : 5, inline_all);
+    snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s%s",
+             is_generic ? 6 : 5, inline_all, flushing_flags(c));
     const bool merges = c->needs.barriers && c->convergence.wave_most < (ir_starts(target, "gfx9") ? 64u : 32u);
     const bool widens = widens_halves(c), is_corrected = merges || c->needs.divides || widens;
     const struct recipe r = {source,           module, both, is_corrected ? "-S -emit-llvm" : object,

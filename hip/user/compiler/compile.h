@@ -55,8 +55,10 @@ struct kernel_request {
 // USAGE: the source is wrong. UNSUPPORTED: no compiler. IO, NO_MEMORY.
 CORE_MUST_USE enum core_err kernel_compile(struct kernel_request *r);
 
-// Some macros choose how a kernel is compiled: MYCEL_FLOAT_MATH (device/math.inc), and for a program's module
-// MYCEL_ROUNDED_SUMS (whole.h).
+// Some macros choose how a kernel is compiled: MYCEL_FLOAT_MATH (device/math.inc), the next one (device/native.inc),
+// and MYCEL_ROUNDED_SUMS (whole.h) for a program's module, or a native kernel over arrays.
+#define KERNEL_NATIVE_MACRO "MYCEL_NATIVE"
 bool kernel_request_defines(const struct kernel_request *r, const char *macro);
+unsigned kernel_request_native(const struct kernel_request *r);  // enum module_native; 0: the kernel is exact
 
 #endif

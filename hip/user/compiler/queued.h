@@ -37,10 +37,11 @@ enum kernel_use {
     KERNEL_USE_SUMS = 32,       // its elements have running sums
 };
 
-enum kernel_trait {           // only of a whole program's kernel (usage.h)
+enum kernel_trait {           // all but NATIVE only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_SERIAL = 1,  // it has a fence, or may have atomics on any array
     KERNEL_TRAIT_FOLLOWS_POINTERS = 2,
     KERNEL_TRAIT_SHOWS_ORDER = 4,
+    KERNEL_TRAIT_NATIVE = 8,  // GPUs use their own arithmetic, and their own atomics in place of running sums
     KERNEL_TRAIT_READS_CLOCK = 16,
     KERNEL_TRAIT_ASSERTS = 32,   // it needs KERNEL_VALUE_TABLE
     KERNEL_TRAIT_MAY_WAIT = 64,  // its blocks must take turns (hip/arrays/cores/waiting_blocks.h)
@@ -53,6 +54,11 @@ enum kernel_trait {           // only of a whole program's kernel (usage.h)
     KERNEL_TRAIT_SUMS_DOUBLES = 8192,
     KERNEL_TRAIT_LOCKS = 16384,  // kernel_usage_locks
 };
+
+static inline bool kernel_has_sums_on_gpus(uint32_t traits)
+{
+    return traits & KERNEL_TRAIT_RUNNING_SUMS && !(traits & KERNEL_TRAIT_NATIVE);
+}
 
 // As kernel_compile, with these images; with the macro MYCEL_UNTRACED, without the traced ones.
 CORE_MUST_USE enum core_err kernel_compile_for_queue(struct kernel_request *r);

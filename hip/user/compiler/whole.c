@@ -19,11 +19,12 @@ static enum core_err run_front_end(const struct toolchain *t, const struct kerne
     fprintf(to, "\n\n#line 1 \"<--name>\"\n__device__ auto *mycel_chosen = &%s;\n", source->kernel);
     snprintf(flags, sizeof flags,
              WHOLE_LANGUAGE " " WHOLE_DEVICE
-                            " -std=c++20 -fuse-cuid=none -fno-color-diagnostics -ferror-limit=1 %s%s%s %s",
+                            " -std=c++20 -fuse-cuid=none -fno-color-diagnostics -ferror-limit=1 %s%s%s%s %s",
              source->is_hosted ? "--target=" TOOLCHAIN_HOST " -DMYCEL_HOSTED"
                                : "--target=x86_64-linux-gnu -ffreestanding -nostdinc",
              source->is_hip ? " -DMYCEL_HIP" : "",
-             kernel_request_defines(t->request, "MYCEL_FLOAT_MATH") ? " -DMYCEL_FLOAT_MATH" : "", action);
+             kernel_request_defines(t->request, "MYCEL_FLOAT_MATH") ? " -DMYCEL_FLOAT_MATH" : "",
+             kernel_request_native(t->request) ? " -DMYCEL_NATIVE -DMYCEL_FLOAT_MATH -DMYCEL_CONTRACTS " WHOLE_NATIVE : "", action);
     enum core_err err = fclose(to) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     if (!err)
         err = toolchain_run(t, source->is_hosted ? TOOLCHAIN_HOSTED : TOOLCHAIN_WHOLE, "whole", flags,
@@ -32,13 +33,14 @@ static enum core_err run_front_end(const struct toolchain *t, const struct kerne
     return err;
 }
 
-static void write_module(struct kernel_probe *p, const char *name, FILE *to)
+static void write_module(struct kernel_probe *p, const char *name, unsigned native, FILE *to)
 {
     struct ir *m = p->m;
     struct module_argument *arguments;
     struct module_kernel k = {.line = kernel_signature_find(p, name), .signature = p->signature};
     const uint32_t count = module_arguments(m, k.line, &arguments);
     k.lockstep = p->needs->lockstep;
+    k.native = native;
     k.variables = p->variables;
     k.pieces = ir_allocate(m, count, sizeof *k.pieces);
     for (uint32_t i = 0; i < count; i++) {
@@ -50,11 +52,11 @@ static void write_module(struct kernel_probe *p, const char *name, FILE *to)
     module_write(m, &k, to);
 }
 
-static bool write_or_fail(struct kernel_probe *p, struct slice whole, const char *name, FILE *to)
+static bool write_or_fail(struct kernel_probe *p, struct slice whole, const char *name, unsigned native, FILE *to)
 {
     if (setjmp(p->m->failure)) return false;
     module_open(p->m, whole);
-    write_module(p, name, to);
+    write_module(p, name, native, to);
     return true;
 }
 
@@ -96,7 +98,7 @@ enum core_err whole_compile(const struct toolchain *t, const struct kernel_sourc
     size_t size = 0;
     enum core_err err = run_front_end(t, source, "-g -fstandalone-debug -S -emit-llvm", &whole, log);
     FILE *to = err ? NULL : open_memstream(&text, &size);
-    if (to && !write_or_fail(&probe, whole, source->name, to)) {
+    if (to && !write_or_fail(&probe, whole, source->name, kernel_request_native(t->request), to)) {
         snprintf(log, KERNEL_LOG_SIZE, "%s", m.why);
         err = CORE_ERR_USAGE;
     }
@@ -160,28 +162,35 @@ static enum kernel_type type_of_total(uint32_t changes)
     return __builtin_popcount(changes) == 1 ? types[__builtin_ctz(changes)] : KERNEL_OTHER;
 }
 
+enum { REAL_CHANGES = 1 << KERNEL_CHANGE_FLOAT | 1 << KERNEL_CHANGE_DOUBLE };
+
+void whole_add_in_place(struct kernel_usage *u)
+{
+    u->has_running_sums = u->atomics & REAL_CHANGES;
+    for (uint32_t i = 0; i < KERNEL_PARAMETERS_MAX; i++) {
+        if (!(u->changes[i] & REAL_CHANGES)) continue;
+        u->summed |= 1u << i;
+        u->changes[i] = (uint16_t)((u->changes[i] & ~REAL_CHANGES) | 1u << KERNEL_CHANGE_BITS);
+    }
+}
+
 void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bool rounds_sums)
 {
-    const uint32_t reals = 1u << KERNEL_CHANGE_FLOAT | 1u << KERNEL_CHANGE_DOUBLE;
     rounds_sums |= u->adds_reals_locally || u->follows_pointers;
     for (uint32_t i = 0; i < s->count; i++) {
         const bool may_be_total = s->parameters[i].pointer && !(u->read >> i & 1) && !u->follows_pointers;
         if (may_be_total) s->parameters[i].type = type_of_total(u->changes[i]);
-        rounds_sums |= u->changes[i] & reals && s->parameters[i].type == KERNEL_OTHER;
+        rounds_sums |= u->changes[i] & REAL_CHANGES && s->parameters[i].type == KERNEL_OTHER;
     }
-    u->has_running_sums = rounds_sums && u->atomics & reals;
-    for (uint32_t i = 0; i < s->count && u->has_running_sums; i++) {
-        if (!(u->changes[i] & reals)) continue;
-        u->summed |= 1u << i;
-        u->changes[i] = (uint16_t)((u->changes[i] & ~reals) | 1u << KERNEL_CHANGE_BITS);
-        s->parameters[i].type = KERNEL_OTHER;
-    }
+    if (rounds_sums) whole_add_in_place(u);
+    for (uint32_t i = 0; i < s->count; i++)
+        if (u->summed >> i & 1) s->parameters[i].type = KERNEL_OTHER;
 }
 
 bool whole_needs_only_threads(struct slice module)
 {
     static const char *const of_threads[] = {"thread",   "size_",    "block",   "number", "over",  "barrier",
-                                             "partners", "own_warp", "shuffle", "clock",  "assert"};
+                                             "partners", "own_warp", "shuffle", "clock",  "assert", "native"};
     for (const char *at = (const char *)module.data; (at = ir_behind(at, "\ndeclare "));) {
         const char *name = ir_next_name(at, '@');
         bool is_known = !name || !ir_starts(name, "@mycel_link_");

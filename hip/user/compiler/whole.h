@@ -19,6 +19,9 @@
     "-U__amdgcn_target_id__ -U__AMDGCN_CUMODE__ -U__AMDGCN_WAVEFRONT_SIZE -U__AMDGCN_WAVEFRONT_SIZE__ -U__HAS_FMAF__ " \
     "-U__HAS_LDEXPF__ -U__HAS_FP64__ -UFP_FAST_FMA -UFP_FAST_FMAF -U__HIP__ -U__HIPCC__ -U__HIP_DEVICE_COMPILE__"
 
+// Behind those, for a native kernel. As for the vendors' compilers, an int doesn't overflow, which makes indices cheaper.
+#define WHOLE_NATIVE "-fno-wrapv"
+
 // Fills `s` but for its block, and `needs`. The caller frees `module`. USAGE, with `log`; IO, NO_MEMORY.
 CORE_MUST_USE enum core_err whole_compile(const struct toolchain *t, const struct kernel_source *source,
                                           struct kernel_signature *s, struct kernel_needs *needs, struct slice *module,
@@ -31,6 +34,8 @@ CORE_MUST_USE enum core_err whole_read_module(struct slice module, struct kernel
 // Gives a type to each of its pointers that may be a total. Additions of floats are exact if all can go to totals, and
 // the caller doesn't ask for `rounds_sums`; otherwise they count as any other atomic.
 void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bool rounds_sums);
+// Lets all additions of floats change their elements, as running sums.
+void whole_add_in_place(struct kernel_usage *u);
 
 // Writes the text between the runtime and the entry: it declares the module, and defines MYCEL_LAUNCH as its call.
 void whole_write_launch(FILE *to, struct slice module, const struct kernel_signature *s);

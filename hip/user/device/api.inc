@@ -198,7 +198,7 @@ MYCEL_CALL(MemGetInfo)(size_t *free_bytes, size_t *bytes)
     return (MYCEL_STATUS)mycel_host_device(&name, free_bytes ? free_bytes : &unused, bytes ? bytes : &unused);
 }
 
-#define MYCEL_SET_FIELD(field, cuda, hip, value) properties->field = value;
+#define MYCEL_SET_FIELD(field, cuda, hip, value) properties->field = MYCEL_PROPERTY(field, value);
 MYCEL_CALL(GetDeviceProperties)(MYCEL_DEVICE_PROPERTIES *properties, int device)
 {
     const char *name = "";
@@ -209,11 +209,11 @@ MYCEL_CALL(GetDeviceProperties)(MYCEL_DEVICE_PROPERTIES *properties, int device)
     MYCEL_SET_DIALECT_FIELDS(properties);
     __builtin_memcpy(properties->uuid.bytes, "mycel's device 0", sizeof properties->uuid.bytes);
     const int error = mycel_host_device(&name, &free_bytes, &properties->totalGlobalMem);
-    __builtin_strncpy(properties->name, name, sizeof properties->name - 1);
+    __builtin_strncpy(properties->name, MYCEL_DEVICE_NAME(name), sizeof properties->name - 1);
     __builtin_strncpy(properties->gcnArchName, "mycel", sizeof properties->gcnArchName);
     return (MYCEL_STATUS)(error ? error : mycel_require_device(device));
 }
-#define MYCEL_ATTRIBUTE_CASE(field, cuda, hip, value) case MYCEL_ATTRIBUTE(cuda, hip): *answer = value; break;
+#define MYCEL_ATTRIBUTE_CASE(field, cuda, hip, value) case MYCEL_ATTRIBUTE(cuda, hip): *answer = MYCEL_PROPERTY(field, value); break;
 MYCEL_CALL(DeviceGetAttribute)(int *answer, MYCEL_DEVICE_ATTRIBUTE attribute, int device)
 {
     MYCEL_REQUIRE(answer != NULL);

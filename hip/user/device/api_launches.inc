@@ -147,8 +147,8 @@ MYCEL_CALL(FuncSetSharedMemConfig)(const void *kernel, int preference)
 #endif
 MYCEL_KERNEL_CALL(OccupancyMaxActiveBlocksPerMultiprocessor)(int *blocks, MYCEL_KERNEL, int threads, size_t shared)
 {
-    const size_t by_threads = MYCEL_RESIDENT_THREADS / (threads > 64 ? threads : 64);
-    const size_t by_memory = MYCEL_SHARED_BYTES / (shared ? shared : 1);
+    const size_t by_threads = MYCEL_PROPERTY(maxThreadsPerMultiProcessor, MYCEL_RESIDENT_THREADS) / (threads > 64 ? threads : 64);
+    const size_t by_memory = MYCEL_PROPERTY(sharedMemPerMultiprocessor, MYCEL_SHARED_BYTES) / (shared ? shared : 1);
     const size_t most = by_memory < by_threads ? by_memory : by_threads;
     MYCEL_REQUIRE(threads > 0);
     // Blocks that wait for each other take turns on one core, so they should be few.
@@ -166,7 +166,8 @@ MYCEL_KERNEL_CALL(OccupancyMaxPotentialBlockSize)(int *blocks, int *threads, MYC
     MYCEL_REQUIRE(blocks != NULL && threads != NULL);
     *threads = most > 0 && most < 256 ? most : 256;
     const int may_wait = mycel_host_kernel_may_wait((const void *)kernel, *threads, shared);
-    *blocks = MYCEL_PROCESSORS * (may_wait ? 1 : MYCEL_RESIDENT_THREADS / 256);
+    const int resident = MYCEL_PROPERTY(maxThreadsPerMultiProcessor, MYCEL_RESIDENT_THREADS) / 256;
+    *blocks = MYCEL_PROPERTY(multiProcessorCount, MYCEL_PROCESSORS) * (may_wait ? 1 : resident);
     return (MYCEL_STATUS)0;
 }
 MYCEL_KERNEL_CALL(OccupancyMaxPotentialBlockSizeWithFlags)(int *blocks, int *threads, MYCEL_KERNEL,

@@ -5,6 +5,15 @@
 // The same on all machines, so that a program that sizes its grids by them gives the same bits.
 enum { MYCEL_PROCESSORS = 128, MYCEL_RESIDENT_THREADS = 2048, MYCEL_SHARED_BYTES = 48 << 10 };
 
+// A native program sees the sizes and speeds of its GPU instead.
+#ifdef MYCEL_NATIVE
+#define MYCEL_PROPERTY(field, usual) mycel_host_true_property(#field, usual)
+#define MYCEL_DEVICE_NAME(usual)     mycel_host_true_name(usual)
+#else
+#define MYCEL_PROPERTY(field, usual) (usual)
+#define MYCEL_DEVICE_NAME(usual)     (usual)
+#endif
+
 #ifdef MYCEL_EXTRA_NAMES
 #include <mycel_extra/tables.h>
 #else

@@ -166,6 +166,9 @@ mycel_kernel(const mycel_call mycel_this)
 #elif defined(MYCEL_NVIDIA)
 extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kernel(const mycel_call mycel_this)
 {
+#ifdef MYCEL_NATIVE  // for readers of the PTX, which then may have instructions without fixed bits
+    asm volatile("// mycel: native");
+#endif
 #ifdef MYCEL_PLACES
     asm volatile(".reg .b32 %mycel_place;\nmov.b32 %mycel_place, 0;");
 #endif

@@ -6,7 +6,8 @@
     MYCEL_SPARE_MATH float name(float x) { return single; }     \
     template <class T> MYCEL_INLINE double name(T x) { return mycel_##name(x); }
 #define MYCEL_WIDENED(name) MYCEL_MORE(name, mycel_##name(x))
-#define MYCEL_EITHER(name)  MYCEL_MORE(name, mycel_float_math ? mycel_##name##f(x) : (float)mycel_##name(x))
+#define MYCEL_CHOSEN(name)  (mycel_float_math ? mycel_##name##f(x) : (float)mycel_##name(x))
+#define MYCEL_EITHER(name)  MYCEL_MORE(name, MYCEL_CHOSEN(name))
 #define MYCEL_WIDENED_TWO(name)                                                  \
     MYCEL_SPARE float name##f(float x, float y) { return mycel_##name(x, y); }   \
     MYCEL_SPARE_MATH float name(float x, float y) { return mycel_##name(x, y); } \
@@ -45,7 +46,7 @@ MYCEL_INLINE double mycel_log1p(double x)
     return sum == 1 ? x : mycel_log_limits(sum, mycel_log(sum) + lost / sum);
 }
 
-MYCEL_INLINE double mycel_rsqrt(double x) { return 1 / sqrt(x); }
+MYCEL_INLINE double mycel_rsqrt(double x) { return MYCEL_NATIVELY(mycel_link_native_double(MYCEL_NATIVE_RSQRT, x), 1 / sqrt(x)); }
 
 // One step of Newton's method, with an exact residual.
 MYCEL_INLINE double mycel_cbrt(double x)
@@ -65,13 +66,15 @@ MYCEL_INLINE double mycel_hypot(double x, double y)
     return isinf(x) || isinf(y) ? INFINITY : sqrt(fma(large, large, small * small)) / scale;
 }
 
-MYCEL_EITHER(exp2)
-MYCEL_EITHER(exp10)
+MYCEL_MORE(exp2, MYCEL_NATIVELY(MYCEL_APPROXIMATE(EXP2, x), MYCEL_CHOSEN(exp2)))
+MYCEL_MORE(exp10, MYCEL_IF_FAST(MYCEL_QUICK_EXP10(x), MYCEL_CHOSEN(exp10)))
 MYCEL_EITHER(expm1)
-MYCEL_MORE(log2, mycel_float_math ? mycel_log2f(x) : (float)(mycel_log(x) * M_LOG2E))
-MYCEL_MORE(log10, mycel_float_math ? mycel_log10f(x) : (float)(mycel_log(x) * M_LOG10E))
+MYCEL_MORE(log2, MYCEL_IF_FAST(MYCEL_APPROXIMATE(LOG2, x),
+                               mycel_float_math ? mycel_log2f(x) : (float)(mycel_log(x) * M_LOG2E)))
+MYCEL_MORE(log10, MYCEL_IF_FAST(MYCEL_QUICK_LOG10(x),
+                                mycel_float_math ? mycel_log10f(x) : (float)(mycel_log(x) * M_LOG10E)))
 MYCEL_EITHER(log1p)
-MYCEL_MORE(rsqrt, 1 / sqrtf(x))
+MYCEL_MORE(rsqrt, MYCEL_NATIVELY(MYCEL_APPROXIMATE(RSQRT, x), 1 / sqrtf(x)))
 MYCEL_WIDENED(cbrt)
 MYCEL_WIDENED(rcbrt)
 MYCEL_WIDENED_TWO(hypot)
@@ -279,20 +282,20 @@ template <class T> MYCEL_INLINE bool signbit(T x) { return x == x && __double_as
 MYCEL_SPARE float nanf(const char *) { return NAN; }
 MYCEL_SPARE double nan(const char *) { return NAN; }
 
-// ---- the GPUs' quick approximations are the ordinary functions ----
+// ---- the GPUs' quick approximations, which are the ordinary functions unless the kernel is native ----
 
-MYCEL_SPARE float __expf(float x) { return expf(x); }
-MYCEL_SPARE float __exp10f(float x) { return exp10f(x); }
-MYCEL_SPARE float __logf(float x) { return logf(x); }
-MYCEL_SPARE float __log2f(float x) { return log2f(x); }
-MYCEL_SPARE float __log10f(float x) { return log10f(x); }
-MYCEL_SPARE float __sinf(float x) { return sinf(x); }
-MYCEL_SPARE float __cosf(float x) { return cosf(x); }
-MYCEL_SPARE float __tanf(float x) { return tanf(x); }
+MYCEL_SPARE float __expf(float x) { return MYCEL_NATIVELY(MYCEL_QUICK_EXP(x), expf(x)); }
+MYCEL_SPARE float __exp10f(float x) { return MYCEL_NATIVELY(MYCEL_QUICK_EXP10(x), exp10f(x)); }
+MYCEL_SPARE float __logf(float x) { return MYCEL_NATIVELY(MYCEL_QUICK_LOG(x), logf(x)); }
+MYCEL_SPARE float __log2f(float x) { return MYCEL_NATIVELY(MYCEL_APPROXIMATE(LOG2, x), log2f(x)); }
+MYCEL_SPARE float __log10f(float x) { return MYCEL_NATIVELY(MYCEL_QUICK_LOG10(x), log10f(x)); }
+MYCEL_SPARE float __sinf(float x) { return MYCEL_NATIVELY(MYCEL_APPROXIMATE(SIN, x), sinf(x)); }
+MYCEL_SPARE float __cosf(float x) { return MYCEL_NATIVELY(MYCEL_APPROXIMATE(COS, x), cosf(x)); }
+MYCEL_SPARE float __tanf(float x) { return MYCEL_NATIVELY(MYCEL_QUICK_TAN(x), tanf(x)); }
 MYCEL_SPARE float __tanhf(float x) { return tanhf(x); }
-MYCEL_SPARE float __powf(float x, float y) { return powf(x, y); }
-MYCEL_SPARE float __fdividef(float x, float y) { return x / y; }
-MYCEL_SPARE float fdividef(float x, float y) { return x / y; }
-MYCEL_SPARE float __frsqrt_rn(float x) { return mycel_rsqrt(x); }
+MYCEL_SPARE float __powf(float x, float y) { return MYCEL_NATIVELY(MYCEL_QUICK_POW(x, y), powf(x, y)); }
+MYCEL_SPARE float __fdividef(float x, float y) { return MYCEL_NATIVELY(MYCEL_APPROXIMATE(QUOTIENT, x, y), x / y); }
+MYCEL_SPARE float fdividef(float x, float y) { return MYCEL_IF_FAST(__fdividef(x, y), x / y); }
+MYCEL_SPARE float __frsqrt_rn(float x) { return 1 / sqrt((double)x); }
 MYCEL_SPARE float __saturatef(float x) { return x > 0 ? x < 1 ? x : 1 : 0; }
-MYCEL_BOTH(__sincosf, float, sin, cos)
+MYCEL_BOTH(__sincosf, float, __sinf, __cosf)

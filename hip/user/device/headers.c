@@ -23,6 +23,7 @@
     __has_include("hip/user/device/link.inc") && \
     __has_include("hip/user/device/hit_cells.inc") && __has_include("hip/user/device/tracing.inc") && \
     __has_include("hip/user/device/sums.inc") && \
+    __has_include("hip/user/device/native.inc") && __has_include("hip/user/device/native_link.inc") && \
     __has_include("hip/user/device/wide_division.inc") && \
     __has_include("hip/user/device/address_table.h") && \
     __has_include("hip/user/device/api.inc") && \
@@ -63,6 +64,8 @@ EMBED(kernel_text_whole, "hip/user/device/whole.inc");
 EMBED(kernel_text_atomics, "hip/user/device/atomics.inc");
 EMBED(kernel_text_operations, "hip/user/device/operations.inc");
 EMBED(kernel_text_link, "hip/user/device/link.inc");
+EMBED(kernel_text_native, "hip/user/device/native.inc");
+EMBED(kernel_text_native_link, "hip/user/device/native_link.inc");
 EMBED(kernel_text_tracing, "hip/user/device/tracing.inc");
 EMBED(kernel_text_hit_cells, "hip/user/device/hit_cells.inc");
 EMBED(kernel_text_sums, "hip/user/device/sums.inc");
@@ -134,6 +137,8 @@ const struct kernel_header kernel_headers[] = {
     {"", "mycel_operations.h", kernel_text_operations},
     {"", "mycel_tracing.h", kernel_text_tracing},
     {"", "mycel_link.h", kernel_text_link},
+    {"", "mycel_native.h", kernel_text_native},
+    {"", "mycel_native_link.h", kernel_text_native_link},
     {"", "mycel_hit_cells.h", kernel_text_hit_cells},
     {"", "mycel_half_link.h", kernel_text_half_link},
     {"", "mycel_half_bits.h", kernel_text_half_bits},

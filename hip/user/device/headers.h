@@ -9,7 +9,7 @@ struct kernel_header {
     const char *folder, *name, *text;
 };
 extern const struct kernel_header kernel_headers[];  // the last has no name
-enum { KERNEL_MODULE_HEADERS = 15 };                 // the first ones, which are all that a module's images need
+enum { KERNEL_MODULE_HEADERS = 17 };                 // the first ones, which are all that a module's images need
 
 bool kernel_headers_mention(const char *identifier);  // as a whole word
 

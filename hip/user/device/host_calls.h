@@ -87,6 +87,10 @@ int mycel_host_wait(void);
 int mycel_host_time(double *ms);  // waits, and reads a clock
 int mycel_host_reset(void);       // frees all arrays; variables get their first values again
 int mycel_host_device(const char **name, size_t *free_bytes, size_t *bytes);
+// For a native program: the true name, and a field of the properties, if one GPU of this machine runs all launches.
+// Otherwise these return `usual`.
+const char *mycel_host_true_name(const char *usual);
+long long mycel_host_true_property(const char *field, long long usual);
 
 int mycel_host_kernel_shared(const void *handle, size_t *bytes);  // its fixed shared memory
 // Whether its threads may wait for each other in a loop. It may compile the kernel for such blocks; 0 if that fails.

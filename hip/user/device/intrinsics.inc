@@ -125,15 +125,15 @@ MYCEL_PACKED_TEST(lt, a < b) MYCEL_PACKED_TEST(le, a <= b) MYCEL_PACKED_TEST(gt,
 
 // ---- floats that are rounded to the nearest, and conversions ----
 
-#define MYCEL_NEAREST(letter, T)                                     \
+#define MYCEL_NEAREST(letter, T, suffix)                             \
     MYCEL_SPARE T __##letter##add_rn(T a, T b) { return a + b; }     \
     MYCEL_SPARE T __##letter##sub_rn(T a, T b) { return a - b; }     \
     MYCEL_SPARE T __##letter##mul_rn(T a, T b) { return a * b; }     \
     MYCEL_SPARE T __##letter##div_rn(T a, T b) { return a / b; }     \
     MYCEL_SPARE T __##letter##rcp_rn(T a) { return 1 / a; }          \
-    MYCEL_SPARE T __##letter##sqrt_rn(T a) { return sqrt(a); }
-MYCEL_NEAREST(f, float)
-MYCEL_NEAREST(d, double)
+    MYCEL_SPARE T __##letter##sqrt_rn(T a) { return __builtin_sqrt##suffix(a); }
+MYCEL_NEAREST(f, float, f)
+MYCEL_NEAREST(d, double, )
 MYCEL_SPARE float __fmaf_rn(float a, float b, float c) { return fmaf(a, b, c); }
 MYCEL_SPARE double __fma_rn(double a, double b, double c) { return fma(a, b, c); }
 MYCEL_SPARE float __double2float_rn(double x) { return x; }

@@ -11,6 +11,8 @@
 #endif
 #define MYCEL_LINK extern "C" inline MYCEL_ON_DEVICE __attribute__((always_inline))
 
+#include "mycel_native_link.h"
+
 #ifdef MYCEL_POLLS  // fibers.inc
 static void mycel_mark_poll(const volatile void *at, unsigned size), mycel_mark_progress(), mycel_mark_swap();
 static void mycel_mark_atomic(), mycel_mark_fence();
@@ -347,6 +349,8 @@ template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
     return before;
 #elif defined(MYCEL_EXACT_SUMS)
     return mycel_add_real(at, x, line), 0;
+#elif defined(MYCEL_NATIVE_SUMS)
+    return MYCEL_FETCH(add, at, x);
 #elif defined(MYCEL_LANES)
     return mycel_sum(at, x, sizeof x, mycel_block_rank()), mycel_old_sum(at);
 #elif defined(MYCEL_GPU)

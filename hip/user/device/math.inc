@@ -3,6 +3,8 @@
 #pragma once
 #ifndef MYCEL_MODULE  // a module has the functions that it calls, and parsing these takes as long as all the rest
 
+#include "mycel_native.h"
+
 // As in C++, a function of floats is computed in floats, and any other in doubles.
 #define MYCEL_ONE(name, single)                                     \
     MYCEL_INLINE float name##f(float x) { return single; }          \
@@ -18,7 +20,8 @@
 
 // ---- exact ----
 
-MYCEL_EXACT(sqrt)
+MYCEL_INLINE double mycel_sqrt(double x) { return __builtin_sqrt(x); }
+MYCEL_ONE(sqrt, MYCEL_SQRTF(x))
 MYCEL_EXACT(fabs)
 MYCEL_EXACT(floor)
 MYCEL_EXACT(ceil)
@@ -32,10 +35,12 @@ MYCEL_TWO(copysign, __builtin_copysignf(x, y))
 MYCEL_INLINE double mycel_round(double x) { return trunc(x + copysign(0x1.fffffffffffffp-2, x)); }
 MYCEL_ONE(round, truncf(x + copysignf(0x1.fffffep-2f, x)))
 // The devices' instructions differ in -0 and NaN.
-MYCEL_INLINE double mycel_fmin(double x, double y) { return y < x || x != x ? y : x; }
-MYCEL_INLINE double mycel_fmax(double x, double y) { return y > x || x != x ? y : x; }
-MYCEL_TWO(fmin, y < x || x != x ? y : x)
-MYCEL_TWO(fmax, y > x || x != x ? y : x)
+#define MYCEL_EXTREME(type, name, beats) \
+    MYCEL_NATIVELY(mycel_link_native_##type(MYCEL_NATIVE_##name, x, y), y beats x || x != x ? y : x)
+MYCEL_INLINE double mycel_fmin(double x, double y) { return MYCEL_EXTREME(double, MIN, <); }
+MYCEL_INLINE double mycel_fmax(double x, double y) { return MYCEL_EXTREME(double, MAX, >); }
+MYCEL_TWO(fmin, MYCEL_EXTREME(float, MIN, <))
+MYCEL_TWO(fmax, MYCEL_EXTREME(float, MAX, >))
 template <class T> MYCEL_INLINE bool isnan(T x) { return x != x; }
 template <class T> MYCEL_INLINE bool isinf(T x) { return fabs(x) == INFINITY; }
 template <class T> MYCEL_INLINE bool isfinite(T x) { return fabs(x) < INFINITY; }
@@ -199,12 +204,12 @@ MYCEL_INLINE double mycel_atan2(double y, double x)
 
 #include "mycel_floats.h"
 
-MYCEL_ONE(exp, polynomial_exp(x))
-MYCEL_ONE(log, mycel_log_limits(x, polynomial_log(x)))
-MYCEL_ONE(sin, mycel_float_math ? mycel_sinf(x) : (float)mycel_sin(x))
-MYCEL_ONE(cos, mycel_float_math ? mycel_cosf(x) : (float)mycel_cos(x))
-MYCEL_ONE(tan, mycel_float_math ? mycel_tanf(x) : (float)mycel_tan(x))
-MYCEL_ONE(tanh, mycel_float_math ? mycel_tanhf(x) : (float)mycel_tanh(x))
+MYCEL_ONE(exp, MYCEL_IF_FAST(MYCEL_QUICK_EXP(x), MYCEL_NATIVELY(mycel_native_expf(x), polynomial_exp(x))))
+MYCEL_ONE(log, MYCEL_IF_FAST(MYCEL_QUICK_LOG(x), mycel_log_limits(x, polynomial_log(x))))
+MYCEL_ONE(sin, MYCEL_IF_FAST(MYCEL_APPROXIMATE(SIN, x), mycel_float_math ? mycel_sinf(x) : (float)mycel_sin(x)))
+MYCEL_ONE(cos, MYCEL_IF_FAST(MYCEL_APPROXIMATE(COS, x), mycel_float_math ? mycel_cosf(x) : (float)mycel_cos(x)))
+MYCEL_ONE(tan, MYCEL_IF_FAST(MYCEL_QUICK_TAN(x), mycel_float_math ? mycel_tanf(x) : (float)mycel_tan(x)))
+MYCEL_ONE(tanh, MYCEL_NATIVELY(mycel_native_tanhf(x), mycel_float_math ? mycel_tanhf(x) : (float)mycel_tanh(x)))
 MYCEL_TWO(atan2, mycel_float_math ? mycel_atan2f(x, y) : (float)mycel_atan2(x, y))
-MYCEL_TWO(pow, mycel_float_math ? mycel_powf(x, y) : (float)mycel_pow(x, y))
+MYCEL_TWO(pow, MYCEL_IF_FAST(MYCEL_QUICK_POW(x, y), mycel_float_math ? mycel_powf(x, y) : (float)mycel_pow(x, y)))
 #endif

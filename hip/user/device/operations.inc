@@ -19,6 +19,20 @@ enum {
     MYCEL_ATOMIC_SWAP_IF,
 };
 
+// A GPU's own functions (native.inc). Those of doubles are only RSQRT and the last two.
+enum {
+    MYCEL_NATIVE_EXP2,
+    MYCEL_NATIVE_LOG2,
+    MYCEL_NATIVE_SIN,
+    MYCEL_NATIVE_COS,
+    MYCEL_NATIVE_SQRT,
+    MYCEL_NATIVE_RSQRT,
+    MYCEL_NATIVE_RECIPROCAL,  // it may take subnormal numbers for zeros
+    MYCEL_NATIVE_QUOTIENT,
+    MYCEL_NATIVE_MIN,
+    MYCEL_NATIVE_MAX,
+};
+
 // The last argument of a traced image's call.
 enum {
     MYCEL_TRACE_READ,

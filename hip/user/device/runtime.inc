@@ -549,14 +549,22 @@ MYCEL_ADD_REAL(atomicSub, double, -)
 
 #include "mycel_bits.h"
 #include "mycel_math.h"
+#if defined(MYCEL_CONTRACTS)  // so this is the device's pass of a native file
+#define MYCEL_IF_REAL(function) \
+    if constexpr (__is_same(decltype(a + b), float) || __is_same(decltype(a + b), double)) return function(x, y); else
+#else
+#define MYCEL_IF_REAL(function)
+#endif
 template <class A, class B> MYCEL_ANYWHERE auto min(A a, B b)
 {
     const decltype(a + b) x = a, y = b;
+    MYCEL_IF_REAL(fmin)
     return y < x || x != x ? y : x;
 }
 template <class A, class B> MYCEL_ANYWHERE auto max(A a, B b)
 {
     const decltype(a + b) x = a, y = b;
+    MYCEL_IF_REAL(fmax)
     return y > x || x != x ? y : x;
 }
 #ifdef MYCEL_WHOLE  // the system's headers have an abs for their classes

@@ -212,3 +212,8 @@ MYCEL_CALLED void __hipRegisterVar(void *unit, const void *shadow, const char *n
 {
     mycel_host_register_variable(unit, shadow, name);
 }
+
+// A native kernel's GPU may fuse the products from here on. Those of our math above must each round.
+#ifdef MYCEL_CONTRACTS
+#pragma clang fp contract(fast)
+#endif

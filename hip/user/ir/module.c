@@ -12,6 +12,7 @@ static const char dynamic_memory[] = DYNAMIC_MEMORY;
 static const char linkages[] = "internal private linkonce linkonce_odr weak weak_odr available_externally external "
                                "hidden protected dso_local amdgpu_kernel";
 static const char loose_rounding[] = "contract reassoc fast arcp afn nnan ninf nsz";
+static const char native_flags[] = "contract nsw";
 
 // ---- text ----
 
@@ -218,8 +219,8 @@ static const char *loop_hints(struct extraction *x, const char *line)
     return ir_format(m, ", !llvm.loop !%u", x->names++);
 }
 
-// Without attributes, metadata, comments, and the flags that a pragma may have set to round differently.
-static char *bare_line(struct ir *m, const char *line)
+// Without attributes, metadata, comments, and these flags.
+static char *bare_line(struct ir *m, const char *line, const char *flags)
 {
     char *bare = ir_allocate(m, strlen(line) + 1, 1), *to = bare;
     for (const char *at = line; *at && *at != ';' && !ir_starts(at, ", !");) {
@@ -227,7 +228,7 @@ static char *bare_line(struct ir *m, const char *line)
         const size_t size = ir_token_size(at);
         char next[16] = "";
         if (*at == ' ' && at[1] >= 'a') snprintf(next, sizeof next, "%.*s", (int)ir_token_size(at + 1), at + 1);
-        if (ir_among(next, loose_rounding)) {
+        if (ir_among(next, flags)) {
             at += 1 + strlen(next);
         } else {
             to = mempcpy(to, at, size);
@@ -235,6 +236,16 @@ static char *bare_line(struct ir *m, const char *line)
         }
     }
     return bare;
+}
+
+// A pragma may have set flags to round differently. Only the user's own divisions have `contract` (device/whole.inc).
+static const char *settle_rounding(const struct extraction *x, const char *line)
+{
+    const unsigned native = x->kernel->native;
+    line = bare_line(x->m, line, loose_rounding + (native ? strlen("contract ") : 0));
+    const char *quotient = native & MODULE_DIVIDES_QUICKLY ? ir_find(line, "contract float") : NULL;
+    if (!quotient || !ir_find(line, "fdiv")) return line;
+    return ir_format(x->m, "%.*safn %s", (int)(quotient - line), line, quotient);
 }
 
 // From the type of its value to the bracket behind its parameters.
@@ -308,7 +319,7 @@ static void write_function(struct extraction *x, uint32_t first)
         const char *line = m->lines[k], *hints = loop_hints(x, line);
         if (is_debug_record(line)) continue;
         const char *assertion = number_assertion(x, k);
-        line = assertion ? assertion : pass_variables(x, rename_globals(x, bare_line(m, line)));
+        line = assertion ? assertion : pass_variables(x, rename_globals(x, settle_rounding(x, line)));
         body[k - first] = *hints ? ir_format(m, "%s%s", line, hints) : line;
     }
     // A kernel copies each struct that it gets. If it is optimised before it is inlined, and knows that the original
@@ -433,6 +444,7 @@ void module_write(struct ir *m, const struct module_kernel *k, FILE *to)
     for (const struct module_variable *v = k->variables; v; v = v->next) x.lifts |= v->place == MODULE_LIFTED;
     fprintf(to, MODULE_START "%s\n; lockstep %d\n", k->signature->name, k->lockstep);
     if (k->expects_waves) fputs(MODULE_WAVES "\n", to);
+    if (k->native) fprintf(to, MODULE_NATIVE "%u\n", k->native);
     for (uint32_t i = 0; i < k->signature->count && k->lists_parameters; i++)
         fprintf(to, "; parameter %s %s\n", k->signature->parameters[i].name,
                 k->signature->parameters[i].pointer ? "pointer" : "u64");
@@ -462,11 +474,23 @@ bool module_is(struct slice source)
     return source.size > strlen(MODULE_START) && memcmp(source.data, MODULE_START, strlen(MODULE_START)) == 0;
 }
 
-const char *module_indirect_call(const char *module)
+// The rest of a comment at the module's top; NULL: it has none that begins so.
+static const char *find_comment(const char *module, const char *start)
 {
     for (const char *at = module; *at == ';' || *at == '\n'; at += ir_token_size(at))
-        if (ir_starts(at, MODULE_INDIRECT)) return at + strlen(MODULE_INDIRECT);
+        if (ir_starts(at, start)) return at + strlen(start);
     return NULL;
+}
+
+const char *module_indirect_call(const char *module)
+{
+    return find_comment(module, MODULE_INDIRECT);
+}
+
+unsigned module_native_bits(const char *module)
+{
+    const char *bits = find_comment(module, MODULE_NATIVE);
+    return bits ? (unsigned)strtoul(bits, NULL, 10) : 0;
 }
 
 bool module_has_dynamic_memory(struct slice module)
@@ -488,7 +512,8 @@ struct placing {
     enum kernel_vendor vendor;
     uint32_t shared;  // bytes of the array of dynamic memory
     bool has_any_size, is_traced;
-    bool meets;  // threads may exchange values through memory
+    bool meets;        // threads may exchange values through memory
+    bool drops_flags;  // those of a native module
 };
 
 // NVIDIA's constant memory has only 64 KiB.
@@ -566,6 +591,8 @@ static void place(struct ir *m, FILE *to, const void *context)
     ir_index(m);
     for (uint32_t k = 0; k < m->count; k++) {
         const char *line = m->lines[k], *slot = p->vendor == KERNEL_AMD ? ir_find(line, " = alloca ") : NULL;
+        if (p->drops_flags && *line == ' ' && ir_has_word(line, native_flags))
+            line = bare_line(m, line, "contract nsw afn");
         if (*line == '@') {
             place_global(m, to, p, line);
         } else if (slot) {
@@ -591,6 +618,7 @@ enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint3
 {
     const bool has_any_size = vendor == KERNEL_CPU && module_has_dynamic_memory(module);
     const bool meets = module_has_meetings(module);
-    const struct placing p = {vendor, has_any_size ? KERNEL_SHARED_MAX : shared, has_any_size, is_traced, meets};
+    const bool drops_flags = vendor == KERNEL_CPU && module_native_bits((const char *)module.data);
+    const struct placing p = {vendor, has_any_size ? KERNEL_SHARED_MAX : shared, has_any_size, is_traced, meets, drops_flags};
     return ir_rewrite(module, place, &p, text);
 }

@@ -9,6 +9,7 @@
 //   ; mycel module NAME
 //   ; lockstep 0|1
 //   ; waves                            if it is a HIP program's
+//   ; native BITS                      enum module_native, unless it is exact
 //   ; parameter NAME u64|pointer       for each one, but only in a program's module
 //   ; indirect FILE:LINE               if such a module calls through a pointer
 //
@@ -25,7 +26,15 @@
 #define MODULE_ASSERTION "; assert "
 #define MODULE_ASSERT    "__assert_fail"
 #define MODULE_WAVES     "; waves"
+#define MODULE_NATIVE    "; native "
 #define MODULE_TRACED    "@mycel.shared."  // then the line and the bytes of a variable in shared memory (races.h)
+
+// A native module keeps the flags `contract` and `nsw` for GPUs, and its text for processors has neither.
+enum module_native {
+    MODULE_IS_NATIVE = 1,
+    MODULE_DIVIDES_QUICKLY = 2,  // floats, in the user's code
+    MODULE_FLUSHES = 4,          // subnormal floats
+};
 
 // A parameter of the kernel as it is written.
 struct module_argument {
@@ -61,6 +70,7 @@ struct module_kernel {
     uint32_t line;  // of its definition
     const struct kernel_signature *signature;
     bool lockstep, expects_waves, lists_parameters;
+    unsigned native;            // enum module_native
     bool numbers_asserts;       // the launch has a value to spare for the number's place (buffers.h)
     const char *indirect_call;  // as in signature.h
     struct module_piece *pieces;
@@ -88,6 +98,7 @@ size_t module_expression_head(const char *text);
 void module_write(struct ir *m, const struct module_kernel *k, FILE *to);
 
 bool module_is(struct slice source);
+unsigned module_native_bits(const char *module);  // enum module_native
 const char *module_indirect_call(const char *module);  // the rest of that comment; NULL: it has none
 bool module_has_dynamic_memory(struct slice module);   // it ends with a NUL, or is empty
 bool module_has_shared_memory(struct slice module);    // fixed or dynamic

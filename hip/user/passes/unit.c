@@ -352,6 +352,17 @@ static void put_module(struct unit *u)
         ir_fail(&u->m, "%s: %s", u->origin->file, failed ? ir_format(&u->m, "%s", u->m.why) : "out of memory");
 }
 
+static unsigned native_bits_of(struct ir *m, uint32_t line)
+{
+    const char *group = ir_next_name(m->lines[line], '#');
+    const char *start = ir_format(m, "attributes %s ", group ? ir_name(m, group) : "");
+    for (uint32_t k = m->count; group && k--;) {
+        const char *bits = ir_starts(m->lines[k], start) ? ir_behind(m->lines[k], "\"" UNIT_NATIVE_ATTRIBUTE "\"=") : NULL;
+        if (bits) return (unsigned)strtoul(bits + 1, NULL, 10);
+    }
+    return 0;
+}
+
 static void write_kernel(struct unit *u, uint32_t line)
 {
     struct ir *m = &u->m;
@@ -372,6 +383,7 @@ static void write_kernel(struct unit *u, uint32_t line)
                                        .signature = &u->signature,
                                        .lockstep = needs.lockstep,
                                        .expects_waves = u->is_hip,
+                                       .native = native_bits_of(m, line),
                                        .lists_parameters = true,
                                        .indirect_call = p.indirect_call,
                                        .variables = p.variables};

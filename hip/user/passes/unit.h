@@ -31,6 +31,8 @@ enum unit_source {
 
 // Clang gives this attribute to each function of a HIP file, so it is still there when modules have been joined.
 #define UNIT_HIP_ATTRIBUTE "mycel-hip"
+// The same for a native file. Its value is an enum module_native, and a kernel's own counts for all that it calls.
+#define UNIT_NATIVE_ATTRIBUTE "mycel-native"
 
 struct unit_origin {
     const char *file;                // for messages

@@ -54,18 +54,20 @@ static bool library_product(struct llm_stream *s, struct gpu_blas *blas, const s
     to_bf16(s, g->a, a_rows, a_columns, g->lda, scratch);
     to_bf16(s, g->b, b_rows, b_columns, g->ldb, scratch + size.a);
     if (s->err) return true;
-    const struct gpu_blas_product p = {.m = g->m,
-                                       .n = g->n,
-                                       .k = g->k,
-                                       .transpose_a = g->transpose_a,
-                                       .transpose_b = g->transpose_b,
-                                       .a = (const uint16_t *)(const void *)scratch,
-                                       .b = (const uint16_t *)(const void *)(scratch + size.a),
-                                       .add = g->add,
-                                       .c = g->c,
-                                       .lda = a_columns,
-                                       .ldb = b_columns,
-                                       .ldc = g->ldc};
+    // The library reads a row-major matrix as its transpose, so the request is C^T = op(B)^T op(A)^T.
+    const struct gpu_blas_shape shape = {.m = g->n,
+                                         .n = g->m,
+                                         .k = g->k,
+                                         .a = {.leading = (int64_t)b_columns},
+                                         .b = {.leading = (int64_t)a_columns},
+                                         .c = {.leading = (int64_t)g->ldc},
+                                         .batches = 1,
+                                         .a_operation = g->transpose_b ? GPU_BLAS_TRANSPOSED : GPU_BLAS_PLAIN,
+                                         .b_operation = g->transpose_a ? GPU_BLAS_TRANSPOSED : GPU_BLAS_PLAIN,
+                                         .in = GPU_BLAS_BFLOAT,
+                                         .out = GPU_BLAS_FLOAT,
+                                         .sum = GPU_BLAS_FLOAT};
+    const struct gpu_blas_product p = {shape, scratch + size.a, scratch, g->add ? g->add : g->c, g->c, .alpha.floats = {1}, .beta.floats = {g->add ? 1.0f : 0}};
     return gpu_blas_run(blas, &p, scratch + size.a + size.b, &s->queue);
 }
 

@@ -228,19 +228,25 @@ class Launcher:
     """The queued launches of one Kernel."""
 
     def __init__(self, kernel: "_kernels.Kernel") -> None:
-        self._kernel = Pointer()
+        self._is_native = kernel.is_native
+        self._kernels = [self._open_kernel(kernel, kernel.options)]
         self._codes: dict[Any, Code] = {}
-        call(None, "mycel_kernel_open", None, kernel.source.encode(), kernel.name and kernel.name.encode(), ctypes.byref(self._kernel))
-        weakref.finalize(self, library.mycel_kernel_close, self._kernel).atexit = False
-        clang = _kernels.compiler()
-        call(None, "mycel_kernel_tools", self._kernel, _program.program().encode(), clang and clang.encode())
-        for option in kernel.options:
-            call(None, "mycel_kernel_option", self._kernel, option.replace("--define=", "-D", 1).replace("--include=", "-I", 1).encode())
+        if kernel.is_native:  # without an FSum, its atomics add floats to arrays
+            self._kernels.append(self._open_kernel(kernel, [*kernel.options, "--define=MYCEL_ROUNDED_SUMS"]))
 
-    def _open(self, key: tuple[Queue, int, Any, int]) -> Code:
+    def _open_kernel(self, kernel: "_kernels.Kernel", options: list[str]) -> Pointer:
+        opened, clang = Pointer(), _kernels.compiler()
+        call(None, "mycel_kernel_open", None, kernel.source.encode(), kernel.name and kernel.name.encode(), ctypes.byref(opened))
+        weakref.finalize(self, library.mycel_kernel_close, opened).atexit = False
+        call(None, "mycel_kernel_tools", opened, _program.program().encode(), clang and clang.encode())
+        for option in options:
+            call(None, "mycel_kernel_option", opened, option.replace("--define=", "-D", 1).replace("--include=", "-I", 1).encode())
+        return opened
+
+    def _open(self, key: tuple[Queue, int, Any, int, bool]) -> Code:
         if not 0 < key[1] <= 3:
             raise UsageError("a grid has one to three axes")
-        code = Code(key[0], self._kernel, *key[1:])
+        code = Code(key[0], self._kernels[key[4]], *key[1:4])
         self._codes = {**dict(list(self._codes.items())[1 - CODES_MOST:]), key: code}
         return code
 
@@ -250,7 +256,8 @@ class Launcher:
         if _kernels.Shared in map(type, asked.values()):
             shared = max(one.size for one in asked.values() if type(one) is _kernels.Shared)
             asked = {name: one for name, one in asked.items() if type(one) is not _kernels.Shared}
-        key = first._bytes.queue, len(over) if isinstance(over, tuple) else 1, block, shared
+        adds_in_place = self._is_native and _kernels.FSum not in map(type, asked.values())
+        key = first._bytes.queue, len(over) if isinstance(over, tuple) else 1, block, shared, adds_in_place
         first._handle()  # it keeps the queue
         code = self._codes.get(key)
         if not code or (code.expires and code.expires < time.monotonic()):

@@ -389,15 +389,15 @@ class Kernel:
     """A HIP kernel; `Mesh.kernel` or `mycel.kernel` makes one. Its first launch compiles it, and a mistake in the source raises UsageError there."""
 
     def __init__(self, mesh: "Mesh | None", source: str, name: str | None, defines: Mapping[str, object] | None = None,
-                 include: Iterable[str | os.PathLike[str]] = ()) -> None:
-        self.mesh, self.source, self.name = mesh, source, name
+                 include: Iterable[str | os.PathLike[str]] = (), native: bool = False) -> None:
+        self.mesh, self.source, self.name, self.is_native = mesh, source, name, native
         self._shapes: _kernel_steps.Shapes | None = None
         self._launcher: _array_launch.Launcher | None = None
         self._described: tuple[Any, dict[str, dict[str, Any]]] | None = None  # what was compiled, and its parameters by name
         self._profile: int | None = None  # its row
         folders = [include] if isinstance(include, str | os.PathLike) else include
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
-                        *(f"--include={os.path.abspath(folder)}" for folder in folders)]
+                        *(f"--include={os.path.abspath(folder)}" for folder in folders), *(["--define=MYCEL_NATIVE"] if native else [])]
 
     def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...] | OwnRows, block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
@@ -514,7 +514,9 @@ class Kernel:
         return f"<kernel {self.name}>" if self.name else "<kernel>"
 
 
-def kernel(source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None, include: Iterable[str | os.PathLike[str]] = ()) -> Kernel:
+def kernel(source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None, include: Iterable[str | os.PathLike[str]] = (),
+           native: bool = False) -> Kernel:
     """A HIP kernel for this machine's own devices, without a peer: `mycel.kernel(source).launch(over=10**9, on="gpu", count=mycel.Sum(1)).count`.
-    `name` chooses one of several in the source, or an instance such as "k<float>". `defines` has macros, and `include` folders of headers."""
-    return Kernel(None, source, name, defines, include)
+    `name` chooses one of several in the source, or an instance such as "k<float>". `defines` has macros, and `include` folders of headers.
+    With `native`, GPUs use their own arithmetic, which is faster but has no fixed bits."""
+    return Kernel(None, source, name, defines, include, native)

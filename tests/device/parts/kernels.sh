@@ -12,22 +12,26 @@ time_row() {
     step "$1-$2" 30 env MYCEL_ON=gpu "$WORK/kernels-$1" time "$(size 256 1)" "$2" && read -r _ us first_ms sum <"$1-$2.out"
 }
 
-report_row() {
-    local us first_ms sum theirs="" their_sum="" fused="" remark=""
-    if [ -n "$has_rival" ]; then
-        if time_row vendor "$1"; then theirs=$us their_sum=$sum; else remark="$VENDOR_COMPILER: $(rival_failed "vendor-$1")"; fi
-    fi
-    case $1 in *-product | bodies | functions) time_row fused "$1" && fused=$us ;; esac
-    if ! time_row mycel "$1"; then
-        row "$1" "" "$theirs" "" "" "" "$(step_failed "mycel-$1")"
-        return
-    fi
-    if grep -aq " on the cores" "mycel-$1.err"; then remark="it ran on the cores"; fi
+# time_our_row PROGRAM ROW: as time_row, and adds to `remark` what is wrong.
+time_our_row() {
+    us="" first_ms=""
+    time_row "$1" "$2" || { remark+="$(step_failed "$1-$2") "; return; }
+    if grep -aq " on the cores" "$1-$2.err"; then remark+="it ran on the cores "; fi
     if [ -n "$theirs" ] && ! { is_number "${sum#-}" && is_number "${their_sum#-}" &&
         [ "$(calculate "($sum - ($their_sum))^2 <= ($TOLERANCE * $their_sum)^2" %d)" = 1 ]; }; then
-        remark=$(failed "its results add up to $sum, and $VENDOR_COMPILER's to $their_sum")
+        remark+="$(failed "its results add up to $sum, and $VENDOR_COMPILER's to $their_sum") "
     fi
-    row "$1" "$us" "$theirs" "$(ratio "$theirs" "$us")" "$(ratio "$theirs" "$fused")" "$first_ms" "$remark"
+}
+
+report_row() {
+    local us first_ms sum theirs="" their_sum="" native="" remark=""
+    if [ -n "$has_rival" ]; then
+        if time_row vendor "$1"; then theirs=$us their_sum=$sum; else remark="$VENDOR_COMPILER: $(rival_failed "vendor-$1") "; fi
+        time_our_row native "$1"
+        native=$us
+    fi
+    time_our_row mycel "$1"
+    row "$1" "$us" "$theirs" "$(ratio "$theirs" "$us")" "$(ratio "$theirs" "$native")" "$first_ms" "${remark% }"
 }
 
 report_textbook_kernels() {
@@ -38,11 +42,11 @@ report_textbook_kernels() {
     elif write_vendor_build . && step build-vendor 300 sh build.sh "$WORK/kernels-vendor"; then
         has_rival=yes
         say "The rival is $(describe_vendor_compiler)." ""
-        step build-fused 600 mycel cc -O2 --fuse "$FIGURES/kernels.cu" -lcublas -o "$WORK/kernels-fused"
+        step build-native 600 mycel cc -O2 --native "$FIGURES/kernels.cu" -lcublas -o "$WORK/kernels-native"
     else
         say "The rival $VENDOR_COMPILER is $(rival_failed build-vendor)" ""
     fi
-    table row "mycel, µs" "$VENDOR_COMPILER, µs" speed-up "with \`--fuse\`" "mycel's first time, ms" remark
+    table row "mycel, µs" "$VENDOR_COMPILER, µs" speed-up "with \`--native\`" "mycel's first time, ms" remark
     for name in $("$WORK/kernels-mycel"); do report_row "$name"; done
 }
 
