@@ -303,6 +303,7 @@ static int make_command(struct launching *l, const struct mycel_launch *launch)
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) add_word(l, "%s", words[i]);
     if (!l->m) add_word(l, "--here");
     add_grid(l, launch);
+    if (l->compiled && launch->shared) add_word(l, "-DMYCEL_SIZES_LAUNCHES");  // hip/user/compiler/queued.c
     add_word(l, "--on=%s", devices[launch->on]);
     if (launch->replicas) add_word(l, "--replicas=%u", launch->replicas);
     if (launch->timeout_s) add_word(l, "--timeout=%u", launch->timeout_s);

@@ -30,6 +30,7 @@ struct hip_facts {
     char isa[16];   // "avx512", "sm_90", "gfx942": the kernel image in use
     uint32_t threads;
     uint32_t units;              // multiprocessors, compute units; 0: unknown
+    uint32_t capability;         // NVIDIA's compute capability, 90 for 9.0; 0: unknown, or another vendor's
     uint64_t memory_bytes;       // GPU memory
     bool shares_memory;          // the GPU uses the machine's memory
     bool exclusive;              // only one process at a time may open it

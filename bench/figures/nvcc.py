@@ -67,7 +67,8 @@ def compile_by_mycel(binary: str, flags: list[str], folder: Path) -> dict[str, b
         env = {"MYCEL_ON": "gpu", "MYCEL_FAKE_DEVICES": "1", "MYCEL_CUDA_LIBRARY": f"{ROOT}/zig-out/tests/libfakegpu.so", "XDG_CACHE_HOME": str(folder / kernel)}
         subprocess.run([folder / "program", kernel], env=os.environ | env, check=True)
         files = (folder / kernel / "mycel" / "kernels").iterdir()
-        images[kernel] = next(found[0] for file in files if (found := re.search(rb"\.version \S+\s+\.target sm_75[^\0]*", file.read_bytes())))
+        found = (re.search(rb"\.version \S+\s+\.target sm_[^\0]*", file.read_bytes()) for file in files)
+        images[kernel] = next(filter(None, found))[0]
     return images
 
 

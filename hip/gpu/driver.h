@@ -60,6 +60,7 @@
     X(context_release, cuDevicePrimaryCtxRelease, (int device))                        \
     X(context_set, cuCtxSetCurrent, (void *context))                                   \
     X(alloc_managed, cuMemAllocManaged, (void **address, size_t size, unsigned flags)) \
+    X(function_set, cuFuncSetAttribute, (void *function, int attribute, int value))    \
     X(error_text, cuGetErrorName, (int error, const char **text))
 #define DRIVER_CALLS_AMD(X)                   \
     X(device_set, hipSetDevice, (int device)) \
@@ -96,6 +97,8 @@ enum {
     DRIVER_READ_WRITE = 3,    // CU_MEM_ACCESS_FLAGS_PROT_READWRITE, hipMemAccessFlagsProtReadWrite
     DRIVER_RECOMMENDED = 1,   // CU_MEM_ALLOC_GRANULARITY_RECOMMENDED, hipMemAllocationGranularityRecommended
     DRIVER_SHARED_BYTES = 1,  // CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, HIP_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES
+    DRIVER_DYNAMIC_MOST = 8,  // CU_FUNC_ATTRIBUTE_MAX_DYNAMIC_SHARED_SIZE_BYTES
+    DRIVER_SHARED_MOST = 97,  // CU_DEVICE_ATTRIBUTE_MAX_SHARED_MEMORY_PER_BLOCK_OPTIN
 };
 
 // CUmemAllocationProp and hipMemAllocationProp.

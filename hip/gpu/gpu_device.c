@@ -126,6 +126,7 @@ static void ask_properties(struct gpu_device *d, uint32_t index)
     if (DRIVER_CALL(driver, version, &d->driver_version)) d->driver_version = 0;
     if (d->driver_version) snprintf(f->driver, sizeof f->driver, "%d", d->driver_version);
     d->processor = ask_processor(driver, d->number);
+    f->capability = (uint32_t)d->processor.capability;
     d->has_graphs = driver->has_graphs;
 }
 

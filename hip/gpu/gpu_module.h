@@ -30,11 +30,15 @@ struct gpu_function *gpu_module_find(const struct gpu_module *m, const char *nam
 
 // The bytes of its __shared__ variables; 0 after an error.
 uint32_t gpu_function_shared_bytes(struct gpu_device *d, struct gpu_function *f);
-// Its occupancy: the blocks of so many threads that one multiprocessor runs at once. 0: the driver doesn't say.
-uint32_t gpu_function_occupancy(struct gpu_device *d, struct gpu_function *f, uint32_t threads);
+// The bytes of shared memory that a block can have on this device, fixed and dynamic together.
+uint32_t gpu_shared_limit(struct gpu_device *d);
+// Lets its launches ask for so much dynamic shared memory, within that limit.
+void gpu_function_allow_dynamic(struct gpu_device *d, struct gpu_function *f, uint32_t dynamic_bytes);
+// Its occupancy: the blocks of this size that one multiprocessor runs at once. 0: the driver doesn't say.
+uint32_t gpu_function_occupancy(struct gpu_device *d, struct gpu_function *f, uint32_t threads, uint32_t dynamic_bytes);
 // Queues a launch of a function with one parameter, which is copied from `argument`. The grid counts blocks, and the
 // block counts threads.
 void gpu_function_launch(struct gpu_stream *s, struct gpu_function *f, const uint32_t grid[3], const uint32_t block[3],
-                         void *argument);
+                         uint32_t dynamic_bytes, void *argument);
 
 #endif

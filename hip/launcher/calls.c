@@ -2,12 +2,13 @@
 
 #include "hip/launcher/launcher.h"
 
-struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count,
+struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count, uint32_t ahead,
                                  uint8_t bytes[LAUNCHER_CALL_SIZE])
 {
     struct writer w = writer_over(bytes, LAUNCHER_CALL_SIZE);
     write_u32(&w, first);
     write_u32(&w, count);
+    write_u32(&w, ahead);
     char *text = (char *)bytes + w.size;
     launcher_plan_write(plan, text);
     return (struct slice){bytes, w.size + strlen(text) + 1};

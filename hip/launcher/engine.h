@@ -45,8 +45,9 @@ struct launcher {
     // By argument: each input and inout that isn't ROWS, and each total that goes on over all parts.
     void *buffers[KERNEL_PARAMETERS_MAX];
     bool parts_have_totals;  // each its own, which `deliver` gets
-    struct launcher_part parts[LAUNCHER_CALL_PARTS];
+    struct launcher_part parts[2 * LAUNCHER_CALL_PARTS];
     uint32_t count, ran;
+    uint32_t ahead;     // of a task: so many parts follow `count` in `parts`, with which the next call probably begins
     uint64_t limit_us;  // after which no more parts begin, counted from when the kernel is loaded
     uint64_t took_us, uploaded;
     // Takes a part's buffers, by argument, and `changes`. False, with `why`.

@@ -2,7 +2,6 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "hip/gpu/gpu_device.h"
@@ -15,21 +14,6 @@ static const struct {
                 {"gfx11??", "gfx11-generic"},
                 {"gfx120?", "gfx12-generic"}};
 
-// The driver compiles PTX for any GPU from its number on, so the highest one that fits is taken.
-static uint32_t choose_ptx(int capability)
-{
-    long best = 0;
-    uint32_t target = 0;
-    for (uint32_t row = 0; row < KERNEL_TARGETS; row++) {
-        if (kernel_targets[row].vendor != KERNEL_NVIDIA) continue;
-        const long number = strtol(kernel_targets[row].name + strlen("sm_"), NULL, 10);
-        if (number <= best || number > capability) continue;
-        best = number;
-        target = UINT32_C(1) << row;
-    }
-    return target;
-}
-
 static uint32_t choose_code_object(const char *processor)
 {
     int row = kernel_target_find(processor);
@@ -38,11 +22,12 @@ static uint32_t choose_code_object(const char *processor)
     return row < 0 ? 0 : UINT32_C(1) << row;
 }
 
-// An unknown processor gets all of its vendor's targets.
+// An unknown processor gets its vendor's base targets. The driver compiles PTX for any GPU from its number on.
 static uint32_t choose_targets(bool amd, const struct gpu_processor *processor)
 {
-    if (!processor->name[0]) return kernel_targets_of(amd ? KERNEL_AMD : KERNEL_NVIDIA);
-    return amd ? choose_code_object(processor->name) : choose_ptx(processor->capability);
+    if (!processor->name[0]) return kernel_targets_of(amd ? KERNEL_AMD : KERNEL_NVIDIA) & KERNEL_BASE_TARGETS;
+    if (amd) return choose_code_object(processor->name);
+    return kernel_targets_best(kernel_targets_up_to((uint32_t)processor->capability));
 }
 
 static void add_gpu(struct gpu_list *list, bool amd, uint32_t index, const struct gpu_listed *listed)

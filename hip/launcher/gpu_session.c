@@ -13,6 +13,7 @@ enum {
     WINDOW_SHORT_US = 15000,  // a frame of a screen
     WINDOW_MOST = 1 << 21,    // blocks; AMD's grids have fewer than 2^32 threads
     AXIS_MOST = 65535,        // blocks of a launch along y and z
+    DYNAMIC_ALIGNMENT = 16,   // of dynamic shared memory, which follows the fixed
 };
 
 static bool refuse(char why[LAUNCHER_WHY_SIZE], const char *text)
@@ -86,19 +87,39 @@ static bool load_image(struct gpu_session *g, struct launcher_image *m, const st
                                  .rows = s->block_y * (s->block_z ? s->block_z : 1),
                                  .takes_boxes = image->takes_boxes,
                                  .tabled = b->tabled,
+                                 .dynamic_bytes = b->dynamic_bytes,
                                  .window = {.blocks = g->units, .step = g->units, .short_launches = g->short_launches}};
     if (gpu_module_open(&m->module, &g->device, image->code)) m->function = gpu_module_find(&m->module, KERNEL_ENTRY);
     return m->function;
 }
 
+uint32_t launcher_image_shared_bytes(struct gpu_session *g, const struct launcher_image *m)
+{
+    const uint32_t fixed = gpu_function_shared_bytes(&g->device, m->function);
+    return g->device.error ? 0 : m->dynamic_bytes ? roundup(fixed, DYNAMIC_ALIGNMENT) + m->dynamic_bytes : fixed;
+}
+
+// False: the image is closed.
+static bool reserve_dynamic_memory(struct gpu_session *g, struct launcher_image *m, char why[LAUNCHER_WHY_SIZE])
+{
+    const uint32_t needed = launcher_image_shared_bytes(g, m), limit = gpu_shared_limit(&g->device);
+    if (needed <= limit) gpu_function_allow_dynamic(&g->device, m->function, m->dynamic_bytes);
+    if (needed <= limit && !g->device.error) return true;
+    snprintf(why, LAUNCHER_WHY_SIZE, "has %u KiB of shared memory for a block, and the kernel needs %u", limit >> 10,
+             howmany(needed, 1024));
+    if (g->device.error) (void)gpu_session_fail(g, "refuses the kernel's shared memory", why);
+    launcher_image_close(m);
+    return false;
+}
+
 bool launcher_image_open(struct gpu_session *g, struct launcher_image *m, const struct kernel_bundle *b,
                          char why[LAUNCHER_WHY_SIZE])
 {
-    const uint32_t targets = kernel_targets_of(g->device.amd ? KERNEL_AMD : KERNEL_NVIDIA);
-    for (uint32_t i = 0; i < KERNEL_TARGETS; i++) {
-        const uint32_t row = g->device.amd ? KERNEL_TARGETS - 1 - i : i;  // the best first
-        const struct kernel_image *image = kernel_bundle_image(b, targets & 1u << row);
-        if (image && load_image(g, m, b, image)) return true;
+    uint32_t targets = kernel_targets_of(g->device.amd ? KERNEL_AMD : KERNEL_NVIDIA);
+    if (g->device.facts.capability) targets = kernel_targets_up_to(g->device.facts.capability);
+    for (uint32_t best; (best = kernel_targets_best(targets)); targets &= ~best) {
+        const struct kernel_image *image = kernel_bundle_image(b, best);
+        if (image && load_image(g, m, b, image)) return !m->dynamic_bytes || reserve_dynamic_memory(g, m, why);
     }
     return g->device.error ? gpu_session_fail(g, "takes none of the kernel's images", why)
                            : refuse(why, "got no image; run the kernel again");
@@ -106,7 +127,7 @@ bool launcher_image_open(struct gpu_session *g, struct launcher_image *m, const 
 
 void launcher_image_step_by_waves(struct gpu_session *g, struct launcher_image *m)
 {
-    const uint32_t blocks = gpu_function_occupancy(&g->device, m->function, m->block_x * m->rows);
+    const uint32_t blocks = gpu_function_occupancy(&g->device, m->function, m->block_x * m->rows, m->dynamic_bytes);
     if (blocks) m->window.blocks = m->window.step = g->units * blocks;
 }
 
@@ -145,17 +166,22 @@ static void cut_box(const struct launcher_image *m, struct kernel_call *call, ui
     call->values[KERNEL_VALUE_ORIGIN] = origin[1] | (uint64_t)origin[2] << 32;
 }
 
+static struct gpu_stream *use_stream(struct gpu_session *g, uint32_t stream)
+{
+    if (!g->streams[stream].handle) (void)gpu_stream_open(&g->streams[stream], &g->device);
+    return &g->streams[stream];
+}
+
 void launcher_image_launch(struct gpu_session *g, const struct launcher_image *m, uint32_t stream,
                            struct kernel_call call, uint32_t blocks)
 {
     const uint32_t block[3] = {m->block_x, m->rows, 1};
-    if (!g->streams[stream].handle) (void)gpu_stream_open(&g->streams[stream], &g->device);
     const bool has_boxes = m->takes_boxes && call.blocks && call.grid[1] <= AXIS_MOST && call.grid[2] <= AXIS_MOST;
     for (uint32_t done = 0; done < blocks;) {
         struct kernel_call part = call;
         uint32_t box[3] = {blocks, 1, 1};
         if (has_boxes) cut_box(m, &part, call.first_block + done, blocks - done, box);
-        gpu_function_launch(&g->streams[stream], m->function, box, block, &part);
+        gpu_function_launch(use_stream(g, stream), m->function, box, block, m->dynamic_bytes, &part);
         done += box[0] * box[1] * box[2];
     }
 }
@@ -167,22 +193,46 @@ void launcher_image_fill(struct gpu_session *g, const struct launcher_image *m, 
     if (s->count && s->parameters[s->count - 1].symbol) launcher_image_launch(g, m, 0, call, 1);
 }
 
-bool launcher_image_run_slice(struct gpu_session *g, struct launcher_image *m, struct kernel_call *calls,
-                              const uint32_t *ends, uint32_t count)
+// ---- slices ----
+
+static void record_event(struct gpu_session *g, uint32_t stream, struct gpu_event **event)
+{
+    if (!*event) *event = gpu_event_open(&g->device, GPU_EVENT_AWAITED);
+    gpu_event_record(use_stream(g, stream), *event);
+}
+
+bool launcher_slice_queue(struct gpu_session *g, const struct launcher_image *m, struct launcher_slice *slice,
+                          struct kernel_call *calls, const uint32_t *ends, uint32_t count)
 {
     const uint64_t began_us = launcher_now_us();
-    const uint32_t window = m->window.blocks ? m->window.blocks : 1;
-    uint32_t launched = 0;
     bool more = false;
-    for (uint32_t s = 0; s < count; s++) {
-        const uint32_t left = ends[s] - calls[s].first_block, blocks = left < window ? left : window;
-        if (blocks) launcher_image_launch(g, m, s, calls[s], blocks);
-        calls[s].first_block += blocks;
-        launched += blocks;
+    slice->calls = slice->blocks = 0;
+    for (uint32_t k = 0; k < count; k++) {
+        const uint32_t left = ends[k] - calls[k].first_block, blocks = MIN(left, MAX(m->window.blocks, 1));
+        if (!blocks) continue;
+        if (!slice->calls) record_event(g, 1 + k, &slice->began);
+        launcher_image_launch(g, m, 1 + k, calls[k], blocks);
+        record_event(g, 1 + k, &slice->ended[k]);
+        calls[k].first_block += blocks;
+        slice->calls |= 1u << k;
+        slice->blocks += blocks;
         more |= blocks < left;
     }
-    for (uint32_t s = 0; s < count; s++)
-        if (g->streams[s].handle) (void)gpu_stream_wait(&g->streams[s]);
-    launcher_window_update(&m->window, launched, launcher_now_us() - began_us);
-    return more && !g->device.error;
+    slice->queueing_us = launcher_now_us() - began_us;
+    return more;
+}
+
+// The host may come late, so the events tell the time. ROCm's are wrong now and then, so it is at least the host's.
+uint64_t launcher_slice_await(struct gpu_session *g, const struct launcher_slice *slice)
+{
+    const uint64_t began_us = launcher_now_us();
+    uint64_t took_us = 0;
+    for (uint32_t k = 0; k < GPU_SLICE_CALLS; k++) {
+        if (!(slice->calls >> k & 1)) continue;
+        gpu_event_wait(&g->device, slice->ended[k]);
+        const uint64_t event_us = (uint64_t)(1000 * gpu_event_elapsed_ms(&g->device, slice->began, slice->ended[k]));
+        took_us = MAX(took_us, event_us);
+    }
+    const uint64_t host_us = slice->queueing_us + launcher_now_us() - began_us;
+    return MAX(took_us, host_us);
 }

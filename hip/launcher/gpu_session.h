@@ -9,7 +9,7 @@
 #include "hip/gpu/gpu_module.h"
 #include "hip/launcher/launcher.h"
 
-enum { GPU_STREAMS = 32 };
+enum { GPU_SLICE_CALLS = 32, GPU_STREAMS = 1 + GPU_SLICE_CALLS };
 
 // Starts zeroed, which is closed.
 struct gpu_session {
@@ -35,10 +35,10 @@ uint64_t launcher_now_us(void);  // of the monotonic clock
 // A bundle's image on the GPU. Starts zeroed.
 struct launcher_image {
     struct gpu_module module;
-    struct gpu_function *function;  // NULL: it isn't open
-    uint32_t block_x, rows;         // threads of a block
-    bool takes_boxes;               // the image's
-    uint32_t tabled;                // the bundle's
+    struct gpu_function *function;   // NULL: it isn't open
+    uint32_t block_x, rows;          // threads of a block
+    bool takes_boxes;                // the image's
+    uint32_t tabled, dynamic_bytes;  // the bundle's
     struct launcher_window window;
 };
 
@@ -49,6 +49,8 @@ bool launcher_image_open(struct gpu_session *g, struct launcher_image *m, const 
 bool gpu_session_fail(const struct gpu_session *g, const char *what, char why[LAUNCHER_WHY_SIZE]);  // "WHAT: ERROR"
 void gpu_session_close(struct gpu_session *g);
 void launcher_image_close(struct launcher_image *m);
+// The bytes from the beginning of a block's shared memory to its end; 0 after an error.
+uint32_t launcher_image_shared_bytes(struct gpu_session *g, const struct launcher_image *m);
 // An open module's step is a block for each multiprocessor. This makes it a wave: all blocks that the GPU runs at once.
 // Those may slow each other down, so it isn't for a GPU whose launches have a time limit.
 void launcher_image_step_by_waves(struct gpu_session *g, struct launcher_image *m);
@@ -60,9 +62,19 @@ void launcher_image_launch(struct gpu_session *g, const struct launcher_image *m
 // Fills the __constant__ variables that are arguments of the call, if the signature has any.
 void launcher_image_fill(struct gpu_session *g, const struct launcher_image *m, const struct kernel_signature *s,
                          struct kernel_call call);
-// Runs one time slice, and waits for it: each of `count` calls on a stream of its own, up to the block in front of its
-// `end`, but for no more blocks than the window has. Advances their first blocks, and returns whether any are left.
-bool launcher_image_run_slice(struct gpu_session *g, struct launcher_image *m, struct kernel_call *calls,
-                              const uint32_t *ends, uint32_t count);
+
+// A time slice in flight. Starts zeroed, and keeps its events for the next one until the process ends.
+struct launcher_slice {
+    struct gpu_event *began, *ended[GPU_SLICE_CALLS];
+    uint32_t calls, blocks;  // a bit for each call that has a launch in it; of all these
+    uint64_t queueing_us;
+};
+// Queues a slice behind those in flight: each of `count` calls up to the block in front of its `end`, but for no more
+// blocks than the window has. Call k has stream 1 + k, so copies on the first stream don't wait for it. Advances the
+// calls' first blocks, and returns whether any are left.
+bool launcher_slice_queue(struct gpu_session *g, const struct launcher_image *m, struct launcher_slice *slice,
+                          struct kernel_call *calls, const uint32_t *ends, uint32_t count);
+// Waits for it, and returns its microseconds.
+uint64_t launcher_slice_await(struct gpu_session *g, const struct launcher_slice *slice);
 
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -35,9 +36,10 @@ bool launcher_fail(struct launcher *l, const char *format, ...)
     return false;
 }
 
-uint32_t launcher_gpu_target(const char *name, const char *image)
+uint32_t launcher_gpu_target(const char *name, const struct hip_facts *facts)
 {
-    const int row = kernel_target_find(image);
+    const int row = kernel_target_find(facts->isa);
+    if (facts->capability) return kernel_targets_best(kernel_targets_up_to(facts->capability));
     if (row >= 0) return UINT32_C(1) << row;
     return name[0] == 'a' ? kernel_targets_of(KERNEL_AMD) : UINT32_C(1) << kernel_target_find("sm_75");
 }
@@ -49,7 +51,7 @@ uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most)
     uint32_t count = 0;
     for (const struct hip_found *f = found; f < found + all && count < most; f++) {
         if (!f->usable) continue;
-        gpus[count].targets = launcher_gpu_target(f->name, f->facts.isa);
+        gpus[count].targets = launcher_gpu_target(f->name, &f->facts);
         memcpy(gpus[count].name, f->name, sizeof gpus->name);
         snprintf(gpus[count++].pci, sizeof gpus->pci, "%s", hip_facts_id(&f->facts));
     }
@@ -221,18 +223,20 @@ static enum launcher_end serve_task(struct launcher *l, struct slice call)
 {
     struct reader r = reader_over(call.data, call.size);
     uint32_t part = read_u32(&r), left = read_u32(&r);
+    const uint32_t ahead = read_u32(&r);
     if (r.failed || r.at == r.size || call.data[call.size - 1])
         return launcher_fail(l, "got an invalid call"), LAUNCHER_REFUSED;
     const char *text = (const char *)call.data + r.at;
-    l->count = 0;
+    l->count = l->ahead = 0;
     if ((!l->code || strcmp(text, task.text) != 0) && (!open_plan(l, text) || launcher_run(l))) return LAUNCHER_REFUSED;
-    if (part >= task.plan.parts || left > task.plan.parts - part)
+    if (part >= task.plan.parts || (uint64_t)left + ahead > task.plan.parts - part)
         return launcher_fail(l, "got an invalid call"), LAUNCHER_REFUSED;
     const uint64_t due_us = launcher_now_us() + LAUNCHER_BATCH_MS * UINT64_C(1000);
     for (uint64_t now_us; left && (now_us = launcher_now_us()) < due_us; left -= l->ran, part += l->ran) {
         l->limit_us = due_us - now_us;
-        l->count = left < LAUNCHER_CALL_PARTS ? left : LAUNCHER_CALL_PARTS;
-        for (uint32_t k = 0; k < l->count; k++) l->parts[k].number = part + k;
+        l->count = MIN(left, LAUNCHER_CALL_PARTS);
+        l->ahead = MIN(left - l->count + ahead, LAUNCHER_CALL_PARTS);
+        for (uint32_t k = 0; k < l->count + l->ahead; k++) l->parts[k].number = part + k;
         if (launcher_run(l)) return LAUNCHER_FAULTED;
     }
     put(l, NULL, 0, WARM_LAST);

@@ -1,7 +1,9 @@
 // The launcher: a worker (node/task/workers/warm_worker.h) that runs parts of a kernel on one CPU core or one GPU. The
 // kernel can overwrite all of its memory, so whoever reads its answers trusts none.
 //
-//   call     u32 first part | u32 count | the plan's text, with its zero byte. With a count of 0 it only loads the plan
+//   call     u32 first part | u32 count | u32 ahead | the plan's text, with its zero byte. With a count of 0 it only
+//            loads the plan. The next call probably begins with the `ahead` parts behind these, so a GPU gets one time
+//            slice of them before the answer ends
 //   answer   a record for each part in ascending order, sent when it has run; fewer after LAUNCHER_BATCH_MS
 //   record   u64 microseconds | u64 size | so many bytes, filled up to a multiple of 8: the buffer of each total and
 //            `out` (hip/user/formats/buffers.h), each filled up likewise, and the arrays' changes
@@ -26,7 +28,7 @@ enum {
     LAUNCHER_BATCH_MS = 4000,
     LAUNCHER_PART_MAX = 1 << 30,  // bytes of a part's buffers, and of its changes
     LAUNCHER_PLAN_TEXT = 2 * (4 + KERNEL_LAUNCH_BYTES_MAX) + 1,
-    LAUNCHER_CALL_SIZE = 8 + LAUNCHER_PLAN_TEXT,
+    LAUNCHER_CALL_SIZE = 12 + LAUNCHER_PLAN_TEXT,
 };
 
 // Files of the launcher's working folder: the bundle, and each input by its argument's index.
@@ -57,7 +59,7 @@ bool launcher_has_out(const struct launcher_plan *plan);                        
 
 // ---- calls.c: pure ----
 
-struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count,
+struct slice launcher_call_write(const struct launcher_plan *plan, uint32_t first, uint32_t count, uint32_t ahead,
                                  uint8_t bytes[LAUNCHER_CALL_SIZE]);
 uint64_t launcher_record_least(const struct launcher_plan *plan, uint32_t part);  // without changes
 uint64_t launcher_record_most(const struct launcher_plan *plan, uint32_t part);   // bytes, with its head
@@ -89,8 +91,8 @@ struct launcher_gpu {
 };
 // Finds this machine's usable GPUs, and returns their number. Unlike gpu_list_find it opens each, which is slow.
 uint32_t launcher_gpus_find(struct launcher_gpu *gpus, uint32_t most);
-// The targets that a kernel needs for the GPU `name`, which takes `image` of mycel's own: a mask of kernel_targets.
-uint32_t launcher_gpu_target(const char *name, const char *image);
+// The targets that a kernel needs for the GPU `name`: a mask of kernel_targets.
+uint32_t launcher_gpu_target(const char *name, const struct hip_facts *facts);
 // Reads the last line of a launcher's error output, which may be its driver's. `fd` may be -1.
 void launcher_last_words(int fd, char text[LAUNCHER_WORDS_SIZE]);
 void launcher_last_line(const char *output, char text[LAUNCHER_WORDS_SIZE]);  // the same for output in memory

@@ -40,8 +40,9 @@ enum host_variant {
 
 struct host_kernel {
     const char *mangled, *name, *module;
-    const void *handle;  // the host's name for it
-    uint32_t shared;     // bytes of fixed shared memory
+    const void *handle;      // the host's name for it
+    uint32_t shared;         // bytes of fixed shared memory
+    uint32_t dynamic_limit;  // bytes of dynamic shared memory that a launch may ask for
     bool is_native, has_dynamic_memory, has_warned, has_named_clock;
     bool may_wait, knows_waiting;  // the former counts only with the latter
     uint32_t argument_count, parameter_count;

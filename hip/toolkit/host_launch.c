@@ -95,10 +95,12 @@ static int take_shape(struct launch *l, const struct mycel_host_shape *s)
             "kernel %s wasn't launched: a grid has 1 to 2^31 - 1 blocks along x, and to 65535 along y and z, "
             "not %ux%ux%u",
             k->name, g[0], g[1], g[2]);
-    if (s->shared > KERNEL_SHARED_MAX - k->shared)
-        return host_refuse(MYCEL_HOST_VALUE,
-                           "kernel %s wasn't launched: a block has at most 48 KiB of shared memory, not %u + %zu bytes",
-                           k->name, k->shared, s->shared);
+    if (s->shared > k->dynamic_limit)
+        return host_refuse(
+            MYCEL_HOST_VALUE,
+            "kernel %s wasn't launched: a block has at most 48 KiB of shared memory, not %u + %zu bytes; "
+            "FuncSetAttribute allows up to 96 KiB",
+            k->name, k->shared, s->shared);
     const bool has_rows = g[1] > 1 || g[2] > 1 || b[1] > 1 || b[2] > 1;
     l->shape =
         (struct mycel_shape){has_rows ? 3 : 1, {b[0], b[1], b[2]}, k->has_dynamic_memory ? (uint32_t)s->shared : 0};
@@ -161,7 +163,7 @@ static bool may_poll(const struct host_kernel *k)
 static void find_waiting(const struct host *h, const struct host_unit *u, struct host_kernel *k, uint32_t threads,
                          size_t shared)
 {
-    const uint32_t dynamic = k->has_dynamic_memory ? (uint32_t)MIN(shared, KERNEL_SHARED_MAX - k->shared) : 0;
+    const uint32_t dynamic = k->has_dynamic_memory ? (uint32_t)MIN(shared, k->dynamic_limit) : 0;
     const struct mycel_shape shape = {1, {MIN(threads, KERNEL_BLOCK_MAX), 1, 1}, dynamic};
     struct mycel_code *code = NULL;
     k->knows_waiting = true;

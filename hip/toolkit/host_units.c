@@ -38,6 +38,7 @@ static void read_kernel(struct reader *r, struct host_kernel *k)
     k->module = read_text(r);
     k->is_native = !r->failed && strstr(k->module, "\n" MODULE_NATIVE);
     k->shared = read_u32(r);
+    k->dynamic_limit = KERNEL_FIXED_SHARED_MAX - k->shared;
     k->has_dynamic_memory = read_u8(r);
     k->argument_count = read_u32(r);
     k->argument_sizes = (struct slice){r->data + r->at, 4 * (size_t)k->argument_count};
@@ -215,6 +216,28 @@ int mycel_host_kernel_shared(const void *handle, size_t *bytes)
     const struct host_kernel *k = host_find_kernel(host_lock(), handle, &u);
     if (k) *bytes = k->shared;
     return host_leave(k ? MYCEL_HOST_OK : host_refuse(MYCEL_HOST_FUNCTION, "%p is no kernel", handle));
+}
+
+// The limit never shrinks, since a postponed launch is checked again when it runs.
+int mycel_host_kernel_allow_dynamic(const void *handle, size_t bytes)
+{
+    struct host_unit *u;
+    struct host_kernel *k = host_find_kernel(host_lock(), handle, &u);
+    if (!k) return host_leave(host_refuse(MYCEL_HOST_FUNCTION, "%p is no kernel", handle));
+    if (bytes > KERNEL_SHARED_MAX - k->shared)
+        return host_leave(host_refuse(
+            MYCEL_HOST_VALUE, "a block has at most 96 KiB of shared memory, not %u + %zu bytes", k->shared, bytes));
+    if (bytes > k->dynamic_limit) k->dynamic_limit = (uint32_t)bytes;
+    return host_leave(MYCEL_HOST_OK);
+}
+
+int mycel_host_kernel_dynamic_limit(const void *handle)
+{
+    struct host_unit *u;
+    const struct host_kernel *k = host_find_kernel(host_lock(), handle, &u);
+    const int bytes = k ? (int)k->dynamic_limit : 0;
+    (void)host_leave(MYCEL_HOST_OK);
+    return bytes;
 }
 
 static const struct host_variable *find_variable(const struct host *h, const void *shadow, struct host_unit **unit)

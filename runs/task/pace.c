@@ -4,7 +4,8 @@
 // A batch begins with one part, grows to TASK_BATCH_MS of work, and shrinks towards the end to half of the slot's share
 // of the waiting parts. A slot goes on behind its last batch. If that part is taken, it jumps to a random waiting one,
 // which splits the stretch that another slot is heading for. When no part waits, it copies those of much slower slots.
-// So a fast slot works until the end, and a slow one delays nobody.
+// So a fast slot works until the end, and a slow one delays nobody. A batch also names the waiting parts behind
+// it, which a GPU begins while its peer takes the results. They aren't claimed, so at worst one time slice is lost.
 //
 // Audits and third copies (verdict_parts.h) wake one at a time, so all free slots would take the same. They do have
 // owners, and go first.
@@ -134,6 +135,9 @@ static bool choose_waiting(struct task_job *m, const struct slot *slot, struct t
     a->count = 1;
     while (a->count < wanted && joins(m, a, a->part + a->count)) a->count++;
     for (; a->count < wanted && joins(m, a, a->part - 1); a->count++) a->part--;
+    // Only half of the next batch, whose size may still change. A retry stays alone, so that a fault is its own.
+    const uint32_t ahead = retry ? 0 : (batch_size(m, slot, counts[0] - a->count) + 1) / 2;
+    while (a->ahead < ahead && joins(m, a, a->part + a->count + a->ahead)) a->ahead++;
     return true;
 }
 

@@ -191,6 +191,7 @@ void task_attempt_add(struct task_job *m, struct task_attempt chosen, bool has_s
                                .count = chosen.count,
                                .slot = chosen.slot,
                                .expected_ms = chosen.expected_ms,
+                               .ahead = chosen.ahead,
                                .tried = m->parts[chosen.part].tried,
                                .since_ms = now_ms,
                                .claimed = has_slot,
@@ -221,7 +222,8 @@ static void send_request(struct task_job *m, struct task_attempt *a, struct outb
                                    .count = a->count,
                                    .tried = a->tried,
                                    .is_last_resort = task_is_last_resort(m, a->part),
-                                   .slot = a->slot};
+                                   .slot = a->slot,
+                                   .ahead = a->ahead};
     outbox_work(out, a->stopped ? TASK_WORK_STOP : TASK_WORK_PART, &work, sizeof work);
     a->asked = a->started = true;
 }

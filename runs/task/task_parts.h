@@ -98,6 +98,7 @@ struct task_block {
 struct task_attempt {
     uint32_t part, count;        // neighbours that are requested together
     uint32_t slot, expected_ms;  // of a kernel's batch
+    uint32_t ahead;              // .. and the waiting parts behind it, with which the slot's next batch probably begins
     uint8_t tried;
     uint64_t since_ms;   // since when it has had a slot
     bool claimed, said;  // it has a slot; the others were told

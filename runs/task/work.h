@@ -33,8 +33,8 @@ struct task_work {
     struct core_hash run;  // first
     uint32_t part, count;
     uint8_t tried;
-    bool is_last_resort;  // of an entry: every worker has lost it or refuses it, so a stale input makes it fail
-    uint32_t slot;
+    bool is_last_resort;   // of an entry: every worker has lost it or refuses it, so a stale input makes it fail
+    uint32_t slot, ahead;  // as in struct task_attempt
     struct core_hash total, decided;
 };
 

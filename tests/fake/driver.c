@@ -68,7 +68,7 @@ struct job {
     size_t size;
     unsigned char value;
     const struct own_kernel *kernel;
-    unsigned grid[3], block[3];
+    unsigned grid[3], block[3], dynamic_bytes;
     int device;
     _Alignas(16) unsigned char args[512];
 };
@@ -90,7 +90,8 @@ static void run_blocks(const void *job)
     const double us = system_launch_us((uint64_t)j->grid[0] * j->grid[1] * j->grid[2], j->block[0] * j->block[1]);
     clocks_us[j->device] += us;
     system_await_launch(us);
-    if (!has_faulted[j->device]) has_faulted[j->device] = !user_kernel_launch(j->to, j->grid, j->block, j->args);
+    if (!has_faulted[j->device])
+        has_faulted[j->device] = !user_kernel_launch(j->to, j->grid, j->block, j->dynamic_bytes, j->args);
 }
 
 static void run_user_launch(const struct job *j)
@@ -419,8 +420,9 @@ static int fake_event_wait(void *event)
     CALL_ON("event_wait", current.device);
     fake_control.waits++;
     if (!(((const struct event *)event)->flags & EVENT_SLEEPS)) fake_control.spins++;
+    if (getenv("MYCEL_FAKE_LATE") && user_kernel_is_open()) system_trace(current.device, "await", 0);
     jobs_run();
-    return 0;
+    return take_fault();
 }
 
 static int fake_event_ms(float *ms, void *from, void *to)
@@ -470,10 +472,16 @@ static int fake_function_attribute(int *value, int attribute, void *function)
     return 0;
 }
 
+static int fake_function_set(void *function, int attribute, int value)
+{
+    CALL_ON("function_set", current.device);
+    return attribute == DRIVER_DYNAMIC_MOST && user_kernel_allow_dynamic(function, value) ? 0 : INVALID;
+}
+
 static int fake_occupancy(int *blocks, void *function, int threads, size_t shared)
 {
     CALL_ON("occupancy", current.device);
-    if (!function || threads <= 0 || shared) return INVALID;
+    if (!function || threads <= 0 || (shared && !user_kernel_is(function))) return INVALID;
     *blocks = (int)system_blocks_per_unit((unsigned)threads);
     return 0;
 }
@@ -483,14 +491,16 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
 {
     if (graph_captures(stream)) return graph_add(function, (unsigned[]){gx, gy, gz}, args[0]);
     CALL_ON("launch", current.device);
-    if (!function || !gx || !gy || !gz || gy > 65535 || gz > 65535 || bx * by > 1024 || bz != 1 || shared || extra)
+    if (!function || !gx || !gy || !gz || gy > 65535 || gz > 65535 || bx * by > 1024 || bz != 1 || extra)
         return INVALID;
+    if (shared > (user_kernel_is(function) ? user_kernel_dynamic_limit(function) : 0)) return INVALID;
     if (user_kernel_is(function)) {
         const struct kernel_call *given = args[0];
         if (call("user_launch")) return BROKEN;
         system_trace(current.device, given->over ? "launch" : "scan",
                      given->over ? gx * gy * gz : 8 * given->values[2]);
-        struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz}};
+        struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz},
+                        .dynamic_bytes = shared};
         memcpy(j.args, given, sizeof *given);
         job_add(&j);
         return fake_control.late ? 0 : take_fault();

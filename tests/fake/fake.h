@@ -10,7 +10,7 @@
 //   MYCEL_FAKE_BUSES=01,81       their PCI buses, two hex digits each (0a,0b ..)
 //   MYCEL_FAKE_MEMORY=BYTES      of each (2 GiB)
 //   MYCEL_FAKE_VERSION=NUMBER    the driver's (12040)
-//   MYCEL_FAKE_CAPABILITY=70     NVIDIA's card takes PTX up to this number (120)
+//   MYCEL_FAKE_CAPABILITY=70     NVIDIA's card takes PTX up to this number (120). The trace has each image's `target`
 //   MYCEL_FAKE_PROCESSOR=gfx906  AMD's card names this processor (that of its only image, else gfx1201). mycel maps
 //                                no memory on gfx12 (mapping.h), so a test of sparse copies names another
 //   MYCEL_FAKE_UNUSABLE=N        device N takes no image, as a processor's built-in graphics
@@ -33,7 +33,8 @@
 //   MYCEL_FAKE_GFX942_COUNTS=FILE   gets a line "KERNEL INSTRUCTIONS SIMULATED" for each launch there: all that its
 //                                waves executed, and those of them that MGPUSim computed
 //   MYCEL_FAKE_CACHE=FOLDER      NVIDIA's side keeps users' compiled PTX there
-//   MYCEL_FAKE_LATE=1            what is queued is done only when somebody waits, and the trace has each wait
+//   MYCEL_FAKE_LATE=1            what is queued is done only when somebody waits, and the trace has each `wait` for a
+//                                stream, and each `await` of an event
 //   MYCEL_FAKE_UNITS=N           multiprocessors of each device (2), each for 1,536 threads in up to 16 blocks
 //   MYCEL_FAKE_WAVE_US=N         by its events, each wave of a user's kernel takes so long (100), all else no time
 //   MYCEL_FAKE_BLOCK_US=N        .. each block instead, as if the memory's speed were the limit

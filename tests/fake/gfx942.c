@@ -139,9 +139,10 @@ uint64_t gfx942_open(const void *image, const char *name)
     return (uint64_t)getpid() << 32 | m.number;
 }
 
-bool gfx942_launch(uint64_t kernel, const unsigned grid[3], const unsigned block[3], const void *arguments, size_t size)
+bool gfx942_launch(uint64_t kernel, const unsigned grid[3], const unsigned block[3], unsigned dynamic_bytes,
+                   const void *arguments, size_t size)
 {
-    const uint32_t shape[] = {grid[0], grid[1], grid[2], block[0], block[1], block[2]};
+    const uint32_t shape[] = {grid[0], grid[1], grid[2], block[0], block[1], block[2], dynamic_bytes};
     const struct message m = {.kind = MESSAGE_LAUNCH, .number = (uint32_t)kernel};
     if (kernel >> 32 != (uint64_t)getpid()) give_up("the kernel was opened before a fork");
     return ask(m, shape, sizeof shape, arguments, size).kind == MESSAGE_DONE;

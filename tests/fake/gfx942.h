@@ -15,7 +15,7 @@ bool gfx942_is_used(void);
 // Loads the code object with its own variables. Returns a handle of its kernel `name`, which is never 0.
 uint64_t gfx942_open(const void *image, const char *name);
 // Runs a launch to its end. False: it faulted or trapped, and standard error has the place.
-bool gfx942_launch(uint64_t kernel, const unsigned grid[3], const unsigned block[3], const void *arguments,
-                   size_t size);
+bool gfx942_launch(uint64_t kernel, const unsigned grid[3], const unsigned block[3], unsigned dynamic_bytes,
+                   const void *arguments, size_t size);
 
 #endif

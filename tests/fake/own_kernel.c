@@ -65,7 +65,7 @@ static void launch(const struct own_kernel *k, const struct emulator_grid *g)
         return;
     }
     if (!opened[k->number]) opened[k->number] = gfx942_open(k->code_object, k->entry.name);
-    if (!gfx942_launch(opened[k->number], g->blocks, g->threads, g->parameters, k->entry.size)) abort();
+    if (!gfx942_launch(opened[k->number], g->blocks, g->threads, 0, g->parameters, k->entry.size)) abort();
 }
 
 // Flips the lowest bit of the first word that the launch changes.

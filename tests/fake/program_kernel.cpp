@@ -27,21 +27,37 @@ enum { SPANS_MAX = 4096 };
 
 static const kernel_table *running;
 static uintptr_t image_begin, image_size;
+static unsigned launches, shared_used;
+
+// A processor's image has its shared variables far apart, so each element gets its address at its first addition.
+static unsigned find_shared_address(uintptr_t offset, uint32_t size)
+{
+    enum { PLACES = 1 << 18 };
+    static struct {
+        unsigned launch, address;
+    } places[PLACES];
+    auto &place = places[offset / sizeof(float) % PLACES];
+    if (place.launch != launches) place = {launches, (shared_used += size) - size};
+    return place.address;
+}
 
 void program_kernel_begin(const kernel_table *table, const void *image, size_t size)
 {
     running = table;
     image_begin = (uintptr_t)image;
     image_size = size;
+    launches++;
+    shared_used = 0;
 }
 
 void program_kernel_add(void *element, double x, uint32_t size, uint32_t block)
 {
     const uintptr_t offset = (uintptr_t)element - image_begin;
+    const unsigned address = offset < image_size ? find_shared_address(offset, size) : 0;
     if (size == sizeof(float))
-        mycel_add_to_sum(running, (float *)element, (float)x, offset < image_size, (unsigned)offset, block);
+        mycel_add_to_sum(running, (float *)element, x, offset < image_size, address, block);
     else
-        mycel_add_to_sum(running, (double *)element, x, offset < image_size, (unsigned)offset, block);
+        mycel_add_to_sum(running, (double *)element, x, offset < image_size, address, block);
 }
 
 void program_kernel_end_sums(const uint64_t *values)

@@ -214,6 +214,10 @@ def statement(line: str) -> str:
         values = re.sub(r"\b0[fFdD]", "0x", found[6] or "0")
         storage = {"local": "", "shared": "PTX_SHARED "}.get(found[1], "static ")
         return f"{storage}_Alignas({found[2]}) uint{found[3]}_t {found[4]}{found[5] or '[1]'}={{{values}}};"
+    if line == ".extern .shared .align 16 .b8 mycel_dynamic[];":  # 96 KiB behind the fixed variables
+        place = r".pushsection ptx_shared,\"aw\"\n.subsection 1\n.balign 16\n"
+        place += r".globl mycel_dynamic\nmycel_dynamic:.zero 98304\n.popsection"
+        return f'extern uint8_t mycel_dynamic[];__asm__("{place}");'
     if not (found := INSTRUCTION.match(line)) or is_narrow_store(found[2], found[3]):
         raise KeyError(line)
     guard = f"if({found[1].replace('%', '')})" if found[1] else ""

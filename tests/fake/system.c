@@ -108,7 +108,10 @@ int system_load_image(const void *image, bool amd, int device)
     if (unusable && strtol(unusable, NULL, 10) == device) return NO_BINARY;
     if (amd) return start_thread() ? 0 : NO_BINARY;
     const char *target = strstr(image, ".target sm_");
-    return target && strtol(target + strlen(".target sm_"), NULL, 10) > capability() ? INVALID_PTX : 0;
+    const long number = target ? strtol(target + strlen(".target sm_"), NULL, 10) : 0;
+    if (number > capability()) return INVALID_PTX;
+    if (getenv("MYCEL_FAKE_CAPABILITY")) system_trace(device, "target", (uint64_t)number);
+    return 0;
 }
 
 // ---- exclusive mode: a lock on a file that sandboxes show, too ----
@@ -221,6 +224,11 @@ int cuDeviceGetUuid_v2(uint8_t uuid[16], int device)
     return 0;
 }
 
+int system_shared_limit(void)
+{
+    return (capability() >= 80 ? 99 : capability() >= 75 ? 64 : 48) << 10;
+}
+
 bool system_attribute(int attribute, int *value)
 {
     switch (attribute) {
@@ -230,6 +238,7 @@ bool system_attribute(int attribute, int *value)
     case 20: *value = getenv("MYCEL_FAKE_EXCLUSIVE") ? 3 : 0; return true;
     case 75: *value = capability() / 10; return true;
     case 76: *value = capability() % 10; return true;
+    case 97: *value = system_shared_limit(); return true;
     case 89: *value = true; return true;
     default: return false;
     }

@@ -21,6 +21,7 @@ void system_await_start(void);                      // MYCEL_FAKE_START_US
 // The devices that this process sees, in their order. Returns their number.
 int system_list_visible(int devices[DEVICES_MAX]);
 // False: no such attribute.
+int system_shared_limit(void);  // bytes of a block on NVIDIA's card
 bool system_attribute(int attribute, int *value);
 int system_fail_call(int usual_error);  // the one that MYCEL_FAKE_FAIL names; 0: not yet
 bool system_is_gone(int device);        // by MYCEL_FAKE_LOST

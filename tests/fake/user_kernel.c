@@ -19,8 +19,9 @@
 #include "tests/fake/program_kernel.h"
 #include "tests/fake/reach.h"
 #include "tests/fake/run.h"
+#include "tests/fake/system.h"
 
-enum { PATH_SIZE = 64, KERNELS_MAX = 64, MAPPING_MOST = 48 << 20, USE_BYTES = 5 };
+enum { PATH_SIZE = 64, KERNELS_MAX = 64, MAPPING_MOST = 48 << 20, USE_BYTES = 5, UNASKED = 0xd7 };
 
 // The sandbox hides the repository, so the translator comes along. The condition makes the build depend on it.
 #if __has_include("tests/fake/ptx2c.py") && __has_include("tests/fake/ptx.h")
@@ -37,7 +38,8 @@ static struct user_kernel {
     bool takes_boxes;           // .. and its code object's
     uint64_t code_object;       // .. or its handle in gfx942.h
     struct emulator_grid grid;  // NVIDIA's
-    int shared_bytes;
+    int shared_bytes, dynamic_limit;
+    uint8_t *dynamic;             // NVIDIA's: KERNEL_SHARED_MAX bytes
 } kernels[KERNELS_MAX], *kernel;  // the one that is being opened or launched
 static unsigned kernel_count;
 static sigjmp_buf faulted;
@@ -155,7 +157,17 @@ static void hide_host_arguments(struct kernel_call *call)
         if (kernel->pointers >> i & 1 && reach_is_hosts(call->values[i])) call->values[i] = 0;
 }
 
-bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters)
+// A write to dynamic memory beyond the launch's size is a fault.
+static bool run_within(unsigned dynamic_bytes)
+{
+    uint8_t *rest = kernel->dynamic + dynamic_bytes;
+    const size_t size = KERNEL_SHARED_MAX - dynamic_bytes;
+    memset(rest, UNASKED, size);
+    return run_launch() && (!size || (*rest == UNASKED && !memcmp(rest, rest + 1, size - 1)));
+}
+
+bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], unsigned dynamic_bytes,
+                        const void *parameters)
 {
     static struct kernel_call call;
     memcpy(&call, parameters, sizeof call);
@@ -165,14 +177,14 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
     memcpy(kernel->grid.threads, block, sizeof kernel->grid.threads);
     forge_answer();
     if (kernel->code_object)
-        return gfx942_launch(kernel->code_object, grid, block, parameters, sizeof(struct kernel_call));
+        return gfx942_launch(kernel->code_object, grid, block, dynamic_bytes, parameters, sizeof(struct kernel_call));
     const struct kernel_table *table = (void *)(uintptr_t)call.values[KERNEL_VALUE_TABLE];
     program_kernel_begin(table, kernel->cpu.memory, kernel->cpu.size);
     kernel_cpu_adder = kernel->traits & KERNEL_TRAIT_NATIVE ? add_natively : program_kernel_add;
     if (kernel->traits & KERNEL_TRAIT_TRANSLATES)
         return program_kernel_run_translated(table, kernel->cpu.stacks, run_launch);
     hide_host_arguments(&call);
-    return run_launch();
+    return kernel->dynamic ? run_within(dynamic_bytes) : run_launch();
 }
 
 bool user_kernel_has_argument(const void *parameters, uint64_t number)
@@ -186,6 +198,20 @@ bool user_kernel_has_argument(const void *parameters, uint64_t number)
 int user_kernel_shared_bytes(const void *function)
 {
     return ((const struct user_kernel *)function)->shared_bytes;
+}
+
+unsigned user_kernel_dynamic_limit(const void *function)
+{
+    return (unsigned)((const struct user_kernel *)function)->dynamic_limit;
+}
+
+bool user_kernel_allow_dynamic(void *function, int bytes)
+{
+    struct user_kernel *k = function;
+    if (!user_kernel_is(k) || bytes < 0 || bytes > KERNEL_SHARED_MAX || k->shared_bytes + bytes > system_shared_limit())
+        return false;
+    k->dynamic_limit = bytes;
+    return true;
 }
 
 bool user_kernel_is(const void *function)
@@ -237,6 +263,8 @@ static bool open_ptx(const char *ptx, const char *name)
     while (entry && entry->name && strcmp(entry->name, name)) entry++;
     if (!entry || !entry->name) return false;
     kernel->shared_bytes = (int)((size_t(*)(void))(uintptr_t)dlsym(library, "ptx_shared_bytes"))();
+    kernel->dynamic = dlsym(library, "mycel_dynamic");
+    if (kernel->dynamic) kernel->shared_bytes -= KERNEL_SHARED_MAX;
     kernel->grid = (struct emulator_grid){.entry = *entry, .host = dlsym(library, "ptx_host")};
     return true;
 }
@@ -300,7 +328,6 @@ static bool open_source(const Elf64_Ehdr *object, bool is_queued)
         if (size > 0) image = find_source(object, (struct slice){copy, (size_t)size}, is_queued ? begin : 0);
     }
     const bool opened = object->e_machine == EM_AMDGPU && image && !kernel_cpu_open(&kernel->cpu, image->code);
-    kernel->shared_bytes = (int)kernel->cpu.size;
     if (maps) fclose(maps);
     if (memory >= 0) close(memory);
     if (copy != MAP_FAILED) munmap(copy, MAPPING_MOST);
@@ -322,8 +349,10 @@ static int shared_bytes_of(const uint8_t *image)
 
 static bool open_amd(const void *image, const char *name)
 {
-    if (!gfx942_is_used()) return open_source(image, true) || open_source(image, false);
-    kernel->code_object = gfx942_open(image, name);
+    if (gfx942_is_used())
+        kernel->code_object = gfx942_open(image, name);
+    else if (!open_source(image, true) && !open_source(image, false))
+        return false;
     kernel->shared_bytes = shared_bytes_of(image);
     return true;
 }
@@ -331,8 +360,10 @@ static bool open_amd(const void *image, const char *name)
 void *user_kernel_open(const void *image, bool amd, const char *name)
 {
     kernel = &kernels[kernel_count];
-    if (kernel_count < KERNELS_MAX && (amd ? open_amd(image, name) : open_ptx(image, name)))
+    if (kernel_count < KERNELS_MAX && (amd ? open_amd(image, name) : open_ptx(image, name))) {
+        kernel->dynamic_limit = (amd ? 64 << 10 : KERNEL_FIXED_SHARED_MAX) - kernel->shared_bytes;
         return &kernels[kernel_count++];
+    }
     fprintf(stderr, "the emulated GPU can't run %s\n", name);
     return NULL;
 }

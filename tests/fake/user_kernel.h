@@ -12,9 +12,12 @@
 void *user_kernel_open(const void *image, bool amd, const char *name);
 bool user_kernel_is(const void *function);
 bool user_kernel_has_argument(const void *parameters, uint64_t number);
-int user_kernel_shared_bytes(const void *function);  // within which its shared variables lie
+int user_kernel_shared_bytes(const void *function);         // within which its fixed shared variables lie
+unsigned user_kernel_dynamic_limit(const void *function);   // bytes that a launch may ask for
+bool user_kernel_allow_dynamic(void *function, int bytes);  // false: the card has fewer
 // Runs the launch on the calling thread. False: it faulted.
-bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], const void *parameters);
+bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], unsigned dynamic_bytes,
+                        const void *parameters);
 bool user_kernel_is_open(void);
 
 #endif

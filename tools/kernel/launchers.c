@@ -134,7 +134,8 @@ static enum core_err start_child(const struct launchers *all, struct child *c)
 static void call_child(const struct launchers *all, const struct child *c)
 {
     uint8_t call[LAUNCHER_CALL_SIZE];
-    (void)!warm_frames_write(c->orders, launcher_call_write(&all->how->plan, c->next, c->end - c->next, call),
+    const uint32_t ahead = all->count == 1 ? all->how->parts - c->end : 0;
+    (void)!warm_frames_write(c->orders, launcher_call_write(&all->how->plan, c->next, c->end - c->next, ahead, call),
                              WARM_LAST);
 }
 

@@ -90,8 +90,8 @@ static int compile_for_members(struct mesh_run *m, bool for_task)
     const uint32_t cpus = kernel_targets_of(KERNEL_CPU);
     const uint32_t own = UINT32_C(1) << (31 - __builtin_clz(kernel_cpu_targets()));
     uint32_t targets = (uint32_t)field_number(answer, "targets", 0) & KERNEL_ALL_TARGETS;
-    if (!m->run->request.takes_interim) targets |= kernel_targets_of(KERNEL_NVIDIA);
-    if (field_number(answer, "silent", 0) > 0) targets = KERNEL_ALL_TARGETS;
+    if (!m->run->request.takes_interim) targets |= kernel_targets_of(KERNEL_NVIDIA) & KERNEL_BASE_TARGETS;
+    if (field_number(answer, "silent", 0) > 0) targets |= KERNEL_BASE_TARGETS;
     if (m->run->steps.has_offers) targets = cpus;  // a holder that lends nothing names no target
     json_decref(answer);
     if (status) return status;

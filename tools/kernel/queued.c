@@ -46,7 +46,7 @@ static int find_targets(struct call *call, uint32_t *targets, uint32_t *of_membe
     const int status = client_ask(call, "map", json_pack("{s:b, s:i}", "targets", true, "patience_ms", TARGETS_MS),
                                   CLIENT_PATIENCE_MS, &answer);
     *of_members =
-        field_number(answer, "silent", 0) > 0 ? KERNEL_ALL_TARGETS : (uint32_t)field_number(answer, "targets", 0);
+        field_number(answer, "silent", 0) > 0 ? KERNEL_BASE_TARGETS : (uint32_t)field_number(answer, "targets", 0);
     *targets |= (own & -own) | (*of_members & wished);
     json_decref(answer);
     return status;

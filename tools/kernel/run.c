@@ -99,7 +99,7 @@ static int read_grid(const struct call *call, struct kernel_request *r, uint32_t
         return fail_run(call, CORE_ERR_USAGE, why);
     if (!kernel_whole_read(shared, &bytes) || bytes > KERNEL_SHARED_MAX)
         return fail_run(call, CORE_ERR_USAGE,
-                        "--shared takes the bytes of `extern __shared__` in a block, up to 49152");
+                        "--shared takes the bytes of `extern __shared__` in a block, up to 98304");
     r->block_x = g->block[0];
     r->block_y = g->block[1];
     r->block_z = g->block[2];

@@ -187,8 +187,8 @@ static enum core_err fill_slot(struct replaying *p, uint32_t slot)
                                           .seconds = (uint32_t)MIN(p->replay->seconds, TASK_SECONDS_MAX) +
                                                      LAUNCHER_BATCH_MS / 1000};
     const enum core_err err = replay_sandbox_launch(
-        &p->sandbox, slot, &p->plan->launch, launcher_call_write(p->plan, range->next, range->end - range->next, call),
-        limits, &range->answers);
+        &p->sandbox, slot, &p->plan->launch,
+        launcher_call_write(p->plan, range->next, range->end - range->next, 0, call), limits, &range->answers);
     p->running += !err;
     return err;
 }

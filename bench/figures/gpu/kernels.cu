@@ -259,6 +259,12 @@ static void run_histogram()
     measure(bins, THREADS, [&] { histogram<<<count_strided_blocks(), THREADS>>>(x, bins, length); });
 }
 
+static void run_float_histogram()
+{
+    float *x = make_noise(length, 1), *bins = make_zeros<float>(THREADS);
+    measure(bins, THREADS, [&] { float_histogram<<<count_strided_blocks(), THREADS>>>(x, bins, length); });
+}
+
 static void run_scatter_floats()
 {
     const int count = length / 128;
@@ -414,6 +420,7 @@ static const struct row {
     {"stored-pointers", run_stored_pointers},
     {"tree", run_tree},
     {"histogram", run_histogram},
+    {"float-histogram", run_float_histogram},
     {"scatter-floats", run_scatter_floats},
     {"scatter-doubles", run_scatter_doubles},
     {"scatter-integers", run_scatter_integers},

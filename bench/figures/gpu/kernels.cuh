@@ -115,6 +115,16 @@ __global__ void histogram(const float *x, unsigned *bins, int n)
     atomicAdd(&bins[threadIdx.x], own[threadIdx.x]);
 }
 
+__global__ void float_histogram(const float *x, float *bins, int n)
+{
+    __shared__ float own[THREADS];
+    own[threadIdx.x] = 0;
+    __syncthreads();
+    for (int i = INDEX; i < n; i += STRIDE) atomicAdd(&own[(int)(x[i] * (int)THREADS)], x[i]);
+    __syncthreads();
+    atomicAdd(&bins[threadIdx.x], own[threadIdx.x]);
+}
+
 __global__ void scatter_floats(const float *x, float *cells, int n, int count)
 {
     if (INDEX < n) atomicAdd(&cells[mix(INDEX) % count], x[INDEX]);

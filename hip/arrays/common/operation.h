@@ -103,6 +103,14 @@ struct array_widening {
     bool is_striped;        // it stays, although threads take several strides
 };
 
+// The last proof about a kernel's idle blocks (hip/arrays/cores/idle_blocks.h).
+struct array_busy_blocks {
+    bool is_read, has_loop;   // the former: `has_loop` and `numbers` are set
+    uint32_t numbers;         // a bit for each parameter that it depends on
+    struct kernel_call call;  // with only those values
+    uint32_t count;           // from the grid's first block on
+};
+
 struct mycel_code {
     struct mycel_queue *queue;      // NULL on a holder
     _Atomic uint32_t users, opens;  // all of the latter are one user
@@ -125,6 +133,7 @@ struct mycel_code {
     uint64_t next_look_ms;      // for that
     struct kernel_cpu *loaded;  // by core
     uint32_t cores;
+    struct array_busy_blocks busy;
     struct array_modules *modules;  // on GPUs (devices_parts.h)
     uint32_t tried_nulls;           // a bit for each parameter that was null in a trial before a GPU's launch
     bool has_warned_of_cores, has_warned_of_order;

@@ -9,6 +9,7 @@
 
 #include "hip/arrays/common/totals.h"
 #include "hip/arrays/cores/engine_parts.h"
+#include "hip/arrays/cores/idle_blocks.h"
 #include "hip/arrays/cores/placement.h"
 #include "client/profiler.h"
 #include "hip/user/device/operations.inc"
@@ -59,6 +60,7 @@ void array_engine_close(struct array_engine *e)
     private_copies_close(&e->copies);
     array_cores_close(e->cores);
     free(e->totals.data);
+    free(e->reach);
     free(e->of);
     free(e);
 }
@@ -517,6 +519,7 @@ static int run_launch(struct array_engine *e, struct array_job *job, struct arra
     if (!seek_races(e, job)) return explain_end(e, job, out->why);
     mark_margins(e);
     if (e->slice.elements) return run_launch_as_fibers(e, out);
+    if (!job->is_serial) job->count = idle_blocks_leave_out(&e->reach, e->op, &e->launch, e->blocks);
     const uint32_t count = job->count;
     const uint64_t began_ns = array_clock_ns();
     if (job->is_serial) {

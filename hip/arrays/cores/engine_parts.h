@@ -26,6 +26,7 @@ struct array_engine {
     struct engine_core *of;
     struct writer totals;
     struct trial_reports *trial_memory;
+    struct kernel_reach *reach;  // idle_blocks.h
     // ---- of the running operation ----
     uint64_t runs;
     const struct array_operation *op;

@@ -27,8 +27,7 @@ bool array_gpu_module_open(struct array_gpu *g, struct array_gpu_module *m, cons
     uint32_t bytes = 0;
     if (!launcher_image_open(&g->session, &m->image, &code->bundle, why)) return false;
     if (!g->is_lent) launcher_image_step_by_waves(&g->session, &m->image);
-    if (code->traits & KERNEL_TRAIT_SUMS_SHARED)
-        bytes = gpu_function_shared_bytes(&g->session.device, m->image.function);
+    if (code->traits & KERNEL_TRAIT_SUMS_SHARED) bytes = launcher_image_shared_bytes(&g->session, &m->image);
     if (g->session.device.error) {
         m->image.function = NULL;
         return gpu_session_fail(&g->session, "can't describe the kernel", why);

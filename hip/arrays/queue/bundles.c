@@ -18,7 +18,7 @@ static void take_member_targets(void *targets, const char *json)
 {
     long silent = 0;
     (void)json_field_number(json, "targets", targets);
-    if (json_field_number(json, "silent", &silent) && silent) *(long *)targets = KERNEL_ALL_TARGETS;
+    if (json_field_number(json, "silent", &silent) && silent) *(long *)targets = KERNEL_BASE_TARGETS;
 }
 
 // The driver asks the same (tools/kernel/queued.c).
@@ -61,7 +61,8 @@ static bool find_bundle_key(const struct mycel_queue *q, const struct mycel_kern
     size_t size;
     FILE *to = open_memstream(&text, &size);
     if (!to) return false;
-    fprintf(to, "bundle %u %ld %d %d %s\n", kernel_cpu_targets(), member_targets, has_header_paths,
+    // The version keeps programs of 2.0 from bundles with `dynamic_bytes`, which they would ignore.
+    fprintf(to, "bundle 2 %u %ld %d %d %s\n", kernel_cpu_targets(), member_targets, has_header_paths,
             q->m ? (int)array_devices_wished() : -1, q->m ? "" : q->choice.variable);
     fprintf(to, "%u %u %u %u %u\n", shape->axes, shape->block[0], shape->block[1], shape->block[2],
             serves_all_sizes(q, k) ? 0 : shape->shared);

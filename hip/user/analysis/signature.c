@@ -164,10 +164,13 @@ static void let_entry_fill(struct kernel_probe *p, const char *name, const char 
         refuse_at(p, variable_of(p->m, definition), "the names of the __constant__s are too long");
 }
 
-static void add_shared(struct kernel_probe *p, uint64_t bytes, const char *user)
+static void add_shared(struct kernel_probe *p, uint64_t bytes, bool is_dynamic, const char *user)
 {
     p->shared_bytes += bytes;
-    if (p->shared_bytes > KERNEL_SHARED_MAX) refuse_at(p, node_of(p->m, user), "more than 48 KiB of shared memory");
+    p->fixed_bytes += is_dynamic ? 0 : bytes;
+    if (p->fixed_bytes > KERNEL_FIXED_SHARED_MAX)
+        refuse_at(p, node_of(p->m, user), "more than 48 KiB of fixed shared memory; extern __shared__ offers 96");
+    if (p->shared_bytes > KERNEL_SHARED_MAX) refuse_at(p, node_of(p->m, user), "more than 96 KiB of shared memory");
 }
 
 static void visit_names(struct kernel_probe *p, const char *text, const char *user);
@@ -183,7 +186,7 @@ static void visit_whole_global(struct kernel_probe *p, const char *name, const c
     if (is_first_dynamic && !p->dynamic_bytes && !p->is_program)
         refuse_at(p, node_of(m, user), "extern __shared__ needs its size: give --shared BYTES");
     if (is_shared) {
-        add_shared(p, *value ? ir_size(m, type) : is_first_dynamic * p->dynamic_bytes, user);
+        add_shared(p, *value ? ir_size(m, type) : is_first_dynamic * p->dynamic_bytes, !*value, user);
         return;
     }
     if (!*value)
@@ -209,10 +212,11 @@ static void visit_global(struct kernel_probe *p, const char *name, const char *d
         if (choose_as_argument(p, definition)) let_entry_fill(p, add_symbol(p, definition, user), definition);
         return;
     }
-    if (strcmp(name, "@mycel_dynamic") == 0 && ir_starts(definition, "external"))
+    const bool is_dynamic = strcmp(name, "@mycel_dynamic") == 0;
+    if (is_dynamic && ir_starts(definition, "external"))
         refuse_at(p, node_of(m, user), "extern __shared__ needs its size: give --shared BYTES");
     if (!ir_find(definition, "section \"mycel_shared\"")) refuse_at(p, node_of(m, user), no_variables);
-    add_shared(p, ir_size(m, ir_word(m, &type)), user);
+    add_shared(p, ir_size(m, ir_word(m, &type)), is_dynamic, user);
 }
 
 // Makes arguments of a whole file's variables: a __constant__ is filled, and a __device__ one is a pointer.

@@ -3,6 +3,7 @@
 #ifndef HIP_USER_ANALYSIS_SIGNATURE_H
 #define HIP_USER_ANALYSIS_SIGNATURE_H
 
+#include "hip/user/analysis/shared_sums.h"
 #include "hip/user/ir/module.h"
 
 struct kernel_needs {
@@ -19,7 +20,8 @@ struct kernel_needs {
     bool is_large;          // budget.h
     uint8_t crowding;       // lanes_width.h
     uint8_t clang;          // the compiler's major version
-    char symbols[2048];     // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument
+    struct kernel_shared_sums shared_sums;
+    char symbols[2048];           // "MYCEL_SYMBOL(name, parameter) " for each __constant__ that is an argument
     char unset[KERNEL_WHY_SIZE];  // as in a request (compile.h)
 };
 
@@ -34,9 +36,10 @@ struct kernel_probe {
     bool is_program;         // .. for `mycel cc`, whose launches give the next
     uint32_t dynamic_bytes;  // of its `extern __shared__`
     // ---- found ----
-    struct module_variable *variables;  // of a whole file
-    uint8_t *visits;                    // of functions and globals, by their line
-    uint64_t shared_bytes, private_bytes;
+    struct module_variable *variables;   // of a whole file
+    uint8_t *visits;                     // of functions and globals, by their line
+    uint64_t shared_bytes, fixed_bytes;  // the latter without dynamic memory
+    uint64_t private_bytes;
     bool has_dynamic_memory, asserts;
     bool reads_volatile;        // other memory than a thread's variables
     const char *indirect_call;  // of a program: "FILE:LINE" of its first call through a pointer; or NULL

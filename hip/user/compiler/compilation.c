@@ -51,7 +51,7 @@ struct core_hash compilation_key(const struct compilation *c, const char *what)
     const struct kernel_request *r = c->request;
     struct hash_state state;
     char head[256];
-    // Only a GPU's image of a module depends on the size of dynamic memory, and has it in `what`.
+    // At most a GPU's image of a module depends on the size of dynamic memory, and has it in `what`.
     const uint32_t shared = c->module.data || module_is(r->source) ? 0 : r->shared;
     const int size =
         snprintf(head, sizeof head, "%s %.64s %u %u %u %u %u %d %u %d %d", what, c->source.name, r->block_x, r->block_y,
@@ -101,6 +101,7 @@ enum core_err compilation_write_text(struct compilation *c)
     fprintf(to, "#define MYCEL_INDEX_Y %u\n#define MYCEL_INDEX_Z %u\n", r->block_index_y, r->block_index_z);
     fprintf(to, "#define MYCEL_BLOCK_Z %u\n#define MYCEL_ROWS %d\n#define MYCEL_SHARED %u\n", block_depth(r), r->rows,
             c->module.data ? 0 : r->shared);
+    if (sizes_at_launch(r)) fputs("#define MYCEL_SIZED_AT_LAUNCH\n", to);
     fprintf(to, "#define MYCEL_TABLED %uu\n", c->bundle.tabled);
     if (kernel_request_defines(r, "MYCEL_FLOAT_MATH")) fputs("#define MYCEL_FLOAT_MATH\n", to);
     if (c->module.data) fputs("#define MYCEL_MODULE\n", to);
@@ -118,6 +119,7 @@ enum core_err compilation_write_text(struct compilation *c)
     if (c->needs.expects_waves || c->source.is_hip) fputs("#define MYCEL_EXPECTS_WAVES\n", to);
     if (takes_boxes(c)) fputs("#define MYCEL_BOXES\n", to);
     fputs(r->usage.has_running_sums ? "#define MYCEL_RUNNING_SUMS\n" : "#define MYCEL_EXACT_SUMS\n", to);
+    kernel_shared_sums_write(to, &c->needs.shared_sums, r->shared);
     if (has_warps_abreast(c)) fputs("#define MYCEL_WARPS_ABREAST\n", to);
     if (module_is(r->source) && kernel_usage_locks(&r->usage)) fputs("#define MYCEL_LOCKS\n", to);
     if (c->needs.symbols[0]) fprintf(to, "#define MYCEL_SYMBOLS %s\n", c->needs.symbols);
@@ -152,7 +154,7 @@ enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor
     char flags[FLAGS_SIZE];
     if (!c->module.data || c->borrows_bitcode || c->placed >> vendor & 1) return CORE_ERR_OK;
     snprintf(flags, sizeof flags, "-x ir --target=%s -nogpulib -w -O0 -c -emit-llvm", module_forms[vendor].target);
-    enum core_err err = module_place(c->module, vendor, c->request->shared, c->request->traced, &text);
+    enum core_err err = module_place(c->module, vendor, dynamic_size_for_gpus(c->request), c->request->traced, &text);
     if (!err)
         err =
             toolchain_run(&c->tools, TOOLCHAIN_CLANG, module_forms[vendor].job, flags, text, &bitcode, c->request->log);
@@ -250,6 +252,8 @@ static enum core_err compile_usage(struct compilation *c)
     if (!err) c->needs.divides = ir_has_word((const char *)module.data, "udiv sdiv fdiv urem srem frem");
     if (!err) c->needs.divides_wide = divides_wide_numbers((const char *)module.data);
     if (!err) c->needs.clang = (uint8_t)ir_clang_version((const char *)module.data);
+    if (!err && r->usage.has_running_sums && r->usage.adds_reals_locally && !r->usage.keeps_calls)
+        c->needs.shared_sums = kernel_shared_sums_find(module, c->module);
     if (!err && c->needs.clang >= 15) c->needs.crowding = kernel_lanes_crowding(module);
     release(&module);
     if (err || module_is(r->source)) return err ? err : refuse_unknown_targets(c);
@@ -406,4 +410,23 @@ enum core_err compilation_find_signature(struct compilation *c)
     c->source.hash = r->is_whole ? hash_bytes(c->module.data, c->module.size) : cut;
     c->bundle.source = module_is(r->source) ? (struct slice){r->source.data, strlen(MODULE_START)} : r->source;
     return err;
+}
+
+// ---- targets ----
+
+// Before 19, Clang lacks the targets of AMD's families, and before 17 its sqrt isn't rounded correctly there.
+void compilation_drop_lacking_targets(const struct compilation *c)
+{
+    struct kernel_request *r = c->request;
+    const uint32_t hopper = 1u << kernel_target_find("sm_90");  // came with Clang 16; its cards take sm_80, too
+    if (c->needs.clang < 16 && r->targets & hopper)
+        r->targets = (r->targets ^ hopper) | 1u << kernel_target_find("sm_80");
+    const uint32_t lacking = r->targets & (c->needs.clang < 19   ? kernel_targets_of(KERNEL_AMD)
+                                           : c->needs.clang < 20 ? 1u << kernel_target_find("gfx9-4-generic")
+                                                                 : 0);
+    r->targets &= ~lacking;
+    if (lacking)
+        snprintf(r->lacking, sizeof r->lacking,
+                 "Clang %d can't compile for %s; " TOOLCHAIN_INSTALL " gives a newer one", c->needs.clang,
+                 c->needs.clang < 19 ? "AMD's GPUs" : "AMD's MI350");
 }

@@ -70,6 +70,17 @@ static inline bool takes_any_block(const struct kernel_request *r)
     return module_is(r->source) && kernel_request_defines(r, "MYCEL_ANY_BLOCK");
 }
 
+// One image for a GPU then serves all sizes of dynamic shared memory.
+static inline bool sizes_at_launch(const struct kernel_request *r)
+{
+    return r->shared && !r->fixes_shared;
+}
+
+static inline uint32_t dynamic_size_for_gpus(const struct kernel_request *r)
+{
+    return sizes_at_launch(r) ? MODULE_SIZE_OF_LAUNCH : r->shared;
+}
+
 // A box's origin needs a value that no parameter has (buffers.h).
 static inline bool takes_boxes(const struct compilation *c)
 {
@@ -89,6 +100,7 @@ static inline bool has_warps_abreast(const struct compilation *c)  // device/fib
 struct core_hash compilation_key(const struct compilation *c, const char *what);  // for the cache
 CORE_MUST_USE enum core_err compilation_find_signature(struct compilation *c);    // and the needs and the usage
 CORE_MUST_USE enum core_err compilation_write_text(struct compilation *c);
+void compilation_drop_lacking_targets(const struct compilation *c);  // those that its Clang lacks, from the request
 // Writes the module, if there is one, as bitcode for this vendor. The other gives the flags that link it to the text.
 CORE_MUST_USE enum core_err compilation_place_module(struct compilation *c, enum kernel_vendor vendor);
 const char *compilation_linking(const struct compilation *c, enum kernel_vendor vendor);

@@ -31,6 +31,7 @@
 #include "hip/user/passes/marks.h"
 #include "hip/user/passes/races.h"
 #include "hip/user/passes/translation.h"
+#include "hip/user/passes/wide_copies.h"
 #include "hip/user/vectoriser/lanes.h"
 
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
@@ -125,9 +126,15 @@ static bool widens_halves(const struct compilation *c)
     return c->module.data && ir_find((const char *)c->module.data, "@mycel_link_half_widen");
 }
 
-static const char *flushing_flags(const struct compilation *c)
+// A grid-stride loop needs several loads in flight to fill the memory's bandwidth. LLVM unrolls it only if it may spend a
+// division on the number of iterations, which it knows only where an int doesn't overflow.
+#define UNROLLS_STRIDES " -mllvm -scev-cheap-expansion-budget=32"
+
+static const char *native_flags(const struct compilation *c)
 {
-    return kernel_request_native(c->request) & MODULE_FLUSHES ? " -Xclang -fdenormal-fp-math-f32=preserve-sign" : "";
+    const unsigned native = kernel_request_native(c->request);
+    if (native & MODULE_FLUSHES) return UNROLLS_STRIDES " -Xclang -fdenormal-fp-math-f32=preserve-sign";
+    return native ? UNROLLS_STRIDES : "";
 }
 
 static enum core_err compile_for_gpu(struct compilation *c, int row, struct recipe r, struct slice *code)
@@ -147,16 +154,20 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s -DMYCEL_WARPS=%u", kernel_targets[row].name,
              gpu_flags, c->convergence.warps);
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
-    snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx63 %s%s",
-             inline_all, flushing_flags(c));
-    const bool widens = widens_halves(c);
-    const struct recipe r = {source, module, both, widens ? "-S -emit-llvm" : "-S", waits(&c->needs), false, false};
+    // The oldest PTX that has the target, so that each driver of such a card takes it.
+    const uint32_t capability = kernel_targets[row].capability;
+    const int version = capability >= 90 ? 78 : capability >= 80 ? 70 : 63;
+    snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx%d %s%s",
+             version, inline_all, native_flags(c));
+    const bool widens = widens_halves(c), copies = kernel_may_copy_widely(c->module);
+    const struct recipe r = {source, module, both, widens || copies ? "-S -emit-llvm" : "-S", waits(&c->needs), false, false};
     enum core_err err = compile_for_gpu(c, row, r, code);
-    if (!err && widens) {
+    if (!err && widens) err = rewrite(kernel_gpu_resolve_halves, code);
+    if (!err && copies) err = rewrite(kernel_copies_widen, code);
+    if (!err && (widens || copies)) {
         char flags[FLAGS_SIZE];
         snprintf(flags, sizeof flags, "-x ir %s %s %s -Xclang -disable-llvm-passes -S", module, both, language_flags);
-        err = rewrite(kernel_gpu_resolve_halves, code);
-        if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
+        err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     }
     if (err) return err;
     code->size++;
@@ -177,7 +188,7 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
     snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
     const bool is_generic = strstr(target, "generic");  // not LLVM's text
     snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s%s",
-             is_generic ? 6 : 5, inline_all, flushing_flags(c));
+             is_generic ? 6 : 5, inline_all, native_flags(c));
     const bool merges = c->needs.barriers && c->convergence.wave_most < (ir_starts(target, "gfx9") ? 64u : 32u);
     const bool widens = widens_halves(c), is_corrected = merges || c->needs.divides || widens;
     const struct recipe r = {source,           module, both, is_corrected ? "-S -emit-llvm" : object,
@@ -329,8 +340,10 @@ static struct core_hash key_of_image(const struct compilation *c, int row, bool 
     const struct kernel_request *r = c->request;
     const char *traced = r->is_large ? " traced large" : " traced", *build = r->plain ? " plain" : "";
     char what[KERNEL_NAME_SIZE];
-    snprintf(what, sizeof what, "%s%s%s %u", kernel_targets[row].name, is_interim ? " interim" : build,
-             r->traced ? traced : "", kernel_targets[row].vendor == KERNEL_CPU ? 0 : r->shared);
+    const bool is_for_gpu = kernel_targets[row].vendor != KERNEL_CPU;
+    const uint32_t beside_pairs = is_for_gpu && c->needs.shared_sums.count ? r->shared : 0;
+    snprintf(what, sizeof what, "%s%s%s %u %u", kernel_targets[row].name, is_interim ? " interim" : build,
+             r->traced ? traced : "", is_for_gpu ? dynamic_size_for_gpus(r) : 0, beside_pairs);
     return compilation_key(c, what);
 }
 
@@ -379,20 +392,6 @@ static void *compile_missing(void *context)
         if (c->images[row].err) c->next_row = KERNEL_TARGETS;
     }
     return NULL;
-}
-
-// Before 19, Clang lacks the targets of AMD's families, and before 17 its sqrt isn't rounded correctly there.
-static void drop_lacking_targets(const struct compilation *c)
-{
-    struct kernel_request *r = c->request;
-    const uint32_t lacking = r->targets & (c->needs.clang < 19   ? kernel_targets_of(KERNEL_AMD)
-                                           : c->needs.clang < 20 ? 1u << kernel_target_find("gfx9-4-generic")
-                                                                 : 0);
-    r->targets &= ~lacking;
-    if (lacking)
-        snprintf(r->lacking, sizeof r->lacking,
-                 "Clang %d can't compile for %s; " TOOLCHAIN_INSTALL " gives a newer one", c->needs.clang,
-                 c->needs.clang < 19 ? "AMD's GPUs" : "AMD's MI350");
 }
 
 static bool find_cached_image(struct compilation *c, int row)
@@ -473,6 +472,7 @@ static enum core_err write_bundle(struct compilation *c)
         if (*scalar) snprintf(c->request->scalar, KERNEL_WHY_SIZE, "%s", scalar);
     }
     add_interim_note(c);
+    c->bundle.dynamic_bytes = sizes_at_launch(c->request) ? c->request->shared : 0;
     return kernel_bundle_write(&c->bundle, &c->request->bundle);
 }
 
@@ -587,7 +587,7 @@ enum core_err kernel_compile(struct kernel_request *r)
             r->file, r->file);
         err = CORE_ERR_USAGE;
     }
-    if (!err) drop_lacking_targets(c);
+    if (!err) compilation_drop_lacking_targets(c);
     if (!err) err = r->traced_too && !r->usage.may_wait ? find_images_and_traced_bundle(c) : find_images(c);
     if (!err) err = write_bundle(c);
     if (!err && r->dependencies) end_dependencies(c);

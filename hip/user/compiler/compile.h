@@ -22,13 +22,14 @@ struct kernel_request {
     // code copies is a parameter only if it is among them. NULL: each such one is.
     const char *given;
     bool block_is_guessed;  // then a source that launches its kernels is refused: it has its own idea of the block
-    uint32_t block_x, block_y, block_z;    // 0 stands for a block_z of 1
-    bool rows;                             // the grid has two or three dimensions
-    uint32_t shared;                       // bytes of `extern __shared__`
-    uint32_t targets;                      // a mask of kernel_targets; 0 gives the signature alone
-    bool plain;                            // CPU code runs thread by thread: the reference
-    bool traced;                           // .. and reports its accesses (races.h), unless Clang is older than 15
-    bool traced_too;                       // such images are made side by side with the others, unless threads may wait
+    uint32_t block_x, block_y, block_z;  // 0 stands for a block_z of 1
+    bool rows;                           // the grid has two or three dimensions
+    uint32_t shared;                     // bytes of `extern __shared__`
+    bool fixes_shared;  // GPUs' images have that size built in, for a library of 2.0 whose launches don't pass it
+    uint32_t targets;   // a mask of kernel_targets; 0 gives the signature alone
+    bool plain;         // CPU code runs thread by thread: the reference
+    bool traced;        // .. and reports its accesses (races.h), unless Clang is older than 15
+    bool traced_too;    // such images are made side by side with the others, unless threads may wait
     uint8_t block_index_y, block_index_z;  // blockIdx.y and .z of all blocks; 0 but for a trial
     bool cut;                              // only the cutter is tried, also if the file compiles whole
     bool takes_interim;                    // a large kernel gets interim images, unless its final ones are cached

@@ -210,7 +210,7 @@ static bool has_room_for_padding(struct making *k)
         if (is_shared(definition))
             bytes += ir_size(m, module_global_type(m, definition, &value)) + find_padding(m, definition);
     }
-    return bytes <= KERNEL_SHARED_MAX;
+    return bytes <= KERNEL_FIXED_SHARED_MAX;
 }
 
 static void write_global(struct making *k, FILE *to, const char *name, bool pads_shared)

@@ -121,8 +121,8 @@ static enum core_err add_traced(struct kernel_bundle *b, struct slice from)
 
 static enum core_err compile_with_images(struct kernel_request *r)
 {
-    _Static_assert(KERNEL_TARGETS + 8 <= KERNEL_IMAGES_MAX,
-                   "two traced images, uses, merges, bins, hits, interim and `more` fit");
+    _Static_assert(KERNEL_TARGETS + 10 <= KERNEL_IMAGES_MAX,
+                   "two traced images, uses, merges, bins, hits, interim, dynamic, reach and `more` fit");
     uint8_t uses[KERNEL_PARAMETERS_MAX * USE_BYTES + 2], merges[KERNEL_PARAMETERS_MAX];
     uint8_t bins[KERNEL_BIN_SETS_MAX * KERNEL_BIN_SET_SIZE];
     struct writer w = writer_over(uses, sizeof uses);
@@ -160,6 +160,7 @@ static enum core_err compile_with_images(struct kernel_request *r)
 enum core_err kernel_compile_for_queue(struct kernel_request *r)
 {
     r->has_recorder = false;
+    r->fixes_shared = !kernel_request_defines(r, "MYCEL_SIZES_LAUNCHES");
     const enum core_err err = compile_with_images(r);
     if (err || !r->interim_note_size || !r->usage.shows_order || r->has_recorder) return err;
     release(&r->bundle);

@@ -112,16 +112,16 @@ MYCEL_CALL(FuncGetAttributes)(MYCEL_API(FuncAttributes) *answer, const void *ker
     answer->maxThreadsPerBlock = 1024;
     answer->numRegs = 32;
     answer->ptxVersion = answer->binaryVersion = 60;
-    answer->maxDynamicSharedSizeBytes = MYCEL_SHARED_BYTES - (int)answer->sharedSizeBytes;
+    answer->maxDynamicSharedSizeBytes = mycel_host_kernel_dynamic_limit(kernel);
     answer->preferredShmemCarveout = -1;
     return (MYCEL_STATUS)0;
 }
 MYCEL_CALL(FuncSetAttribute)(const void *kernel, int attribute, int value)
 {
     MYCEL_REQUIRE_OR(MYCEL_HOST_FUNCTION, kernel != NULL);
-    if (attribute == MYCEL_API(FuncAttributeMaxDynamicSharedMemorySize) && (unsigned)value > MYCEL_SHARED_BYTES)
-        return (MYCEL_STATUS)mycel_host_fail(MYCEL_HOST_VALUE, "a block has at most 48 KiB of shared memory");
-    MYCEL_REQUIRE(attribute == 8 || (attribute == 9 && value >= -1 && value <= 100));
+    if (attribute == MYCEL_API(FuncAttributeMaxDynamicSharedMemorySize))
+        return (MYCEL_STATUS)mycel_host_kernel_allow_dynamic(kernel, (unsigned)value);
+    MYCEL_REQUIRE(attribute == 9 && value >= -1 && value <= 100);
     return (MYCEL_STATUS)0;
 }
 MYCEL_CALL(FuncSetCacheConfig)(const void *kernel, int preference)
@@ -147,8 +147,12 @@ MYCEL_CALL(FuncSetSharedMemConfig)(const void *kernel, int preference)
 #endif
 MYCEL_KERNEL_CALL(OccupancyMaxActiveBlocksPerMultiprocessor)(int *blocks, MYCEL_KERNEL, int threads, size_t shared)
 {
-    const size_t by_threads = MYCEL_PROPERTY(maxThreadsPerMultiProcessor, MYCEL_RESIDENT_THREADS) / (threads > 64 ? threads : 64);
-    const size_t by_memory = MYCEL_PROPERTY(sharedMemPerMultiprocessor, MYCEL_SHARED_BYTES) / (shared ? shared : 1);
+    const size_t resident = MYCEL_PROPERTY(maxThreadsPerMultiProcessor, MYCEL_RESIDENT_THREADS);
+    const size_t by_threads = resident / (threads > 64 ? threads : 64);
+    const size_t room = MYCEL_PROPERTY(sharedMemPerMultiprocessor, MYCEL_SHARED_BYTES);
+    const size_t by_memory = shared > MYCEL_SHARED_BYTES
+                                 ? shared <= (size_t)mycel_host_kernel_dynamic_limit((const void *)kernel)
+                                 : room / (shared ? shared : 1);
     const size_t most = by_memory < by_threads ? by_memory : by_threads;
     MYCEL_REQUIRE(threads > 0);
     // Blocks that wait for each other take turns on one core, so they should be few.

@@ -154,6 +154,12 @@ MYCEL_INLINE void mycel_assume_place(unsigned x, unsigned y, unsigned z)
 #define MYCEL_BEGIN MYCEL_SCAN; MYCEL_FILL
 #endif
 
+#ifdef MYCEL_HAS_SHARED_PAIRS  // link.inc
+#define MYCEL_BEGIN_PAIRS mycel_begin_shared_pairs()
+#else
+#define MYCEL_BEGIN_PAIRS
+#endif
+
 #if defined(MYCEL_USAGE)
 extern "C" void mycel_one_thread() { MYCEL_FILL; MYCEL_RUN; }
 #elif defined(MYCEL_AMD)
@@ -161,6 +167,7 @@ extern "C" __attribute__((global, amdgpu_flat_work_group_size(MYCEL_THREADS, MYC
 mycel_kernel(const mycel_call mycel_this)
 {
     MYCEL_BEGIN;
+    MYCEL_BEGIN_PAIRS;
     MYCEL_RUN;
 }
 #elif defined(MYCEL_NVIDIA)
@@ -173,6 +180,7 @@ extern "C" __attribute__((global, launch_bounds(MYCEL_THREADS))) void mycel_kern
     asm volatile(".reg .b32 %mycel_place;\nmov.b32 %mycel_place, 0;");
 #endif
     MYCEL_BEGIN;
+    MYCEL_BEGIN_PAIRS;
     MYCEL_RUN;
 }
 #else

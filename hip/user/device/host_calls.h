@@ -93,6 +93,9 @@ const char *mycel_host_true_name(const char *usual);
 long long mycel_host_true_property(const char *field, long long usual);
 
 int mycel_host_kernel_shared(const void *handle, size_t *bytes);  // its fixed shared memory
+// A launch's shared memory may have 48 KiB, or as much more as its kernel was allowed. The second call returns bytes.
+int mycel_host_kernel_allow_dynamic(const void *handle, size_t bytes);
+int mycel_host_kernel_dynamic_limit(const void *handle);
 // Whether its threads may wait for each other in a loop. It may compile the kernel for such blocks; 0 if that fails.
 int mycel_host_kernel_may_wait(const void *handle, int threads, size_t shared);
 

@@ -59,7 +59,13 @@ MYCEL_LINK unsigned mycel_link_threads() { return mycel_block_width() * MYCEL_BL
 MYCEL_LINK unsigned mycel_link_block() { return mycel_block_rank(); }
 MYCEL_LINK uint64_t mycel_link_number() { return mycel_index(); }
 MYCEL_LINK uint64_t mycel_link_over() { return mycel_all(); }
+#if defined(MYCEL_PAIRED) && defined(MYCEL_RUNNING_SUMS) && defined(MYCEL_GPU)
+#define MYCEL_HAS_SHARED_PAIRS
+MYCEL_INLINE void mycel_end_shared_pairs();
+MYCEL_LINK void mycel_link_barrier() { mycel_barrier(), mycel_end_shared_pairs(), mycel_barrier(); }
+#else
 MYCEL_LINK void mycel_link_barrier() { mycel_barrier(); }
+#endif
 MYCEL_LINK void mycel_link_partners(unsigned mask) { mycel_name_partners(mask); }
 MYCEL_LINK void mycel_link_own_warp(int inside) { mycel_require_own_warp(inside); }
 MYCEL_LINK int mycel_link_shuffle(int value, unsigned lane) { return mycel_shuffle(value, lane); }
@@ -314,6 +320,53 @@ extern "C" MYCEL_ON_DEVICE bool mycel_is_shared(const void *at) asm("llvm.amdgcn
 #define MYCEL_TABLE ((const kernel_table *)(const __attribute__((address_space(1))) char *)mycel_table())
 #include "mycel_address_table.h"
 #include "mycel_sums.h"
+#define MYCEL_SHARED_ADDRESS(at) ((unsigned)(uintptr_t)(__attribute__((address_space(3))) char *)(at))
+#ifdef MYCEL_HAS_SHARED_PAIRS
+// MYCEL_PAIRED has X(line, first pair, pairs) for each variable (hip/user/analysis/shared_sums.h).
+#define MYCEL_DECLARE(line, first, count) extern "C" MYCEL_ON_DEVICE char *mycel_shared_##line();
+MYCEL_PAIRED(MYCEL_DECLARE)
+static __attribute__((shared)) double mycel_shared_pairs[MYCEL_PAIRS][2];
+static __attribute__((shared)) int mycel_pairs_left;  // that no thread has taken since the last addition
+
+MYCEL_INLINE void mycel_begin_shared_pairs()
+{
+#pragma nounroll
+    for (unsigned k = mycel_thread(); k < MYCEL_PAIRS; k += MYCEL_THREADS)
+        mycel_shared_pairs[k][0] = -0.0, mycel_shared_pairs[k][1] = 0;
+    mycel_pairs_left = 0;
+    mycel_barrier();
+}
+
+// As mycel_add_to_pair, for any element in shared memory.
+template <class T> MYCEL_INLINE bool mycel_add_to_shared_pair(T *at, double &x)
+{
+    unsigned pair = MYCEL_PAIRS;
+#define MYCEL_FIND(line, first, count)                                                                \
+    if (const unsigned offset = MYCEL_SHARED_ADDRESS(at) - MYCEL_SHARED_ADDRESS(mycel_shared_##line()); \
+        offset < count * sizeof(T) && offset % sizeof(T) == 0)                                        \
+        pair = first + offset / sizeof(T);
+    if constexpr (__is_same(T, MYCEL_PAIRED_TYPE)) { MYCEL_PAIRED(MYCEL_FIND) }
+    if (pair == MYCEL_PAIRS) return true;
+    *(volatile int *)&mycel_pairs_left = MYCEL_PAIRS;
+    return mycel_add_to_pair(at, mycel_shared_pairs[pair], x);
+}
+
+// Between two barriers. Any of the block's threads may have returned, so the others take the pairs one by one.
+MYCEL_INLINE void mycel_end_shared_pairs()
+{
+#pragma nounroll
+    for (int left; *(volatile int *)&mycel_pairs_left > 0 && (left = MYCEL_FETCH(add, &mycel_pairs_left, -1)) > 0;) {
+        const unsigned pair = left - 1;
+        MYCEL_PAIRED_TYPE *at = nullptr;
+#define MYCEL_CHOOSE(line, first, count) \
+    if (!first || pair >= first) at = (MYCEL_PAIRED_TYPE *)mycel_shared_##line() + (pair - first);
+        MYCEL_PAIRED(MYCEL_CHOOSE)
+        mycel_end_shared_pair(MYCEL_TABLE, at, MYCEL_SHARED_ADDRESS(at), mycel_block_rank(), mycel_shared_pairs[pair]);
+    }
+}
+#else
+template <class T> MYCEL_INLINE bool mycel_add_to_shared_pair(T *, double &) { return true; }
+#endif
 #elif defined(MYCEL_RUNNING_SUMS)
 extern "C" void mycel_sum(void *at, double x, unsigned size, unsigned block);
 extern "C" __attribute__((const)) double mycel_old_sum(void *at);  // where it is used, the vectoriser declines
@@ -355,8 +408,10 @@ template <class T> MYCEL_INLINE T mycel_add_to(T *at, T x, int line)
     return mycel_sum(at, x, sizeof x, mycel_block_rank()), mycel_old_sum(at);
 #elif defined(MYCEL_GPU)
     const bool is_shared = MYCEL_IS_SHARED(at);
-    const unsigned shared_address = is_shared ? (uintptr_t)(__attribute__((address_space(3))) T *)at : 0;
-    return mycel_add_to_sum(MYCEL_TABLE, at, x, is_shared, shared_address, mycel_block_rank());
+    double rest = x;
+    if (is_shared && !mycel_add_to_shared_pair(at, rest)) return 0;
+    const unsigned shared_address = is_shared ? MYCEL_SHARED_ADDRESS(at) : 0;
+    return mycel_add_to_sum(MYCEL_TABLE, at, rest, is_shared, shared_address, mycel_block_rank());
 #else
     const T old = *at;
     mycel_sum(at, x, sizeof x, mycel_block_rank());

@@ -50,7 +50,7 @@ using uintptr_t = unsigned long;
 #define __device__   __attribute__((device, always_inline, internal_linkage))
 #define __global__   __device__
 #define __shared__   __attribute__((shared))
-#define MYCEL_DYNAMIC __attribute__((shared))
+#define MYCEL_DYNAMIC __attribute__((shared, aligned(16)))
 #elif defined(MYCEL_PROBE)
 #define __device__
 #define __global__
@@ -78,7 +78,7 @@ using uintptr_t = unsigned long;
 #else
 #define __constant__ const
 #endif
-#if MYCEL_SHARED  // hip/user/compiler/excerpt.c
+#if MYCEL_SHARED && !(defined(MYCEL_GPU) && defined(MYCEL_SIZED_AT_LAUNCH))  // hip/user/compiler/excerpt.c
 __shared__ __attribute__((aligned(16))) char mycel_dynamic_memory[MYCEL_SHARED] asm("mycel_dynamic");
 #endif
 #define MYCEL_INLINE  static inline __device__

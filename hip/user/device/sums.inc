@@ -4,7 +4,8 @@
 //
 // If nothing can read an array or store to it before the launch ends, each element also has a *pair* of doubles, which
 // begins as zeros. Terms go there by atomic additions, without a lock, and only what these lose goes to the entry.
-// After the launch, a helper adds each pair to its element.
+// After the launch, a helper adds each pair to its element. The same holds for a variable in shared memory that nothing
+// can see before the next barrier (hip/user/analysis/shared_sums.h). Its pairs lie there too, until that barrier.
 //
 // Invariants
 //   1. An entry counts only while it has the stamp, and its element has its rounded total. So a store begins a new sum.
@@ -124,11 +125,12 @@ MYCEL_INLINE const kernel_table_row *mycel_find_summed_row(const kernel_table *t
     return table->row_count && row->sums && address - row->begin < row->end - row->begin ? row : nullptr;
 }
 
+MYCEL_INLINE bool mycel_is_minus_zero(double x) { return __builtin_bit_cast(uint64_t, x) == 1ul << 63; }
+
 // An atomic addition rounds to the nearest double and gives the old value, so its thread knows exactly what is lost.
 // Returns whether `x` is now a rest that the entry needs.
 template <class T> MYCEL_INLINE bool mycel_add_to_pair(const volatile T *at, double *pair, double &x)
 {
-    const auto is_minus_zero = [](double y) { return __builtin_bit_cast(uint64_t, y) == 1ul << 63; };
     if (!(__builtin_fabs(x) < 0x1p960)) return true;  // a pair stays finite
     const double term = x, sum = mycel_two_sum(MYCEL_FETCH(add, pair, term), term, x);
     if (x != 0) {
@@ -137,7 +139,7 @@ template <class T> MYCEL_INLINE bool mycel_add_to_pair(const volatile T *at, dou
         return x != 0;
     }
     x = 0;  // a pair of zeros adds nothing, but any term other than -0 turns an element of -0 into +0
-    return sum == 0 && !is_minus_zero(term) && is_minus_zero(*at);
+    return sum == 0 && !mycel_is_minus_zero(term) && mycel_is_minus_zero(*at);
 }
 
 // Adds every step-th pair from the first one on, of the `count` elements at `elements`. No other thread changes these.
@@ -166,18 +168,36 @@ MYCEL_INLINE void mycel_end_sums(const kernel_table *table, uint64_t elements, u
         mycel_add_pairs(table, (double *)elements, count, thread, threads);
 }
 
-// `shared_address` counts only if `is_shared`. The addresses of a block's shared memory follow each other.
+// The addresses of a block's shared memory follow each other. The block's number belongs to its entries' stamp.
+MYCEL_INLINE uint64_t mycel_shared_entry(const kernel_table *table, unsigned address, unsigned block)
+{
+    const uint64_t set = block % (unsigned)table->shared_blocks;
+    return table->shared_sums + (set * table->shared_bytes + address % (unsigned)table->shared_bytes) * table->scale;
+}
+
+// A pair in shared memory begins as -0 and 0, which tells it from one whose terms cancel. No other thread has either.
 template <class T>
-MYCEL_INLINE T mycel_add_to_sum(const kernel_table *table, T *at, T x, bool is_shared, unsigned shared_address,
+MYCEL_INLINE void mycel_end_shared_pair(const kernel_table *table, T *at, unsigned address, unsigned block,
+                                        double *pair)
+{
+    if (mycel_is_minus_zero(pair[0])) return;
+    const auto entry = (mycel_sum_entry *)mycel_shared_entry(table, address, block);
+#pragma nounroll
+    for (int half = 0; half < 2; half++)
+        if (!half || pair[half] != 0) mycel_add_to_entry(at, entry, table->stamp + block, pair[half]);
+    pair[0] = -0.0, pair[1] = 0;
+}
+
+// `x` is a sum of T's. `shared_address` counts only if `is_shared`.
+template <class T>
+MYCEL_INLINE T mycel_add_to_sum(const kernel_table *table, T *at, double x, bool is_shared, unsigned shared_address,
                                 unsigned block)
 {
     uint64_t stamp = table->stamp, entry;
     double rest = x;
     bool is_due = true;
     if (is_shared) {
-        const uint64_t set = block % (unsigned)table->shared_blocks;
-        const uint64_t byte = set * table->shared_bytes + shared_address % (unsigned)table->shared_bytes;
-        entry = table->shared_sums + byte * table->scale;
+        entry = mycel_shared_entry(table, shared_address, block);
         stamp += block;
     } else if (const kernel_table_row *row = mycel_find_summed_row(table, (uintptr_t)at)) {
         const uint64_t offset = (uintptr_t)at - row->begin;
@@ -187,7 +207,7 @@ MYCEL_INLINE T mycel_add_to_sum(const kernel_table *table, T *at, T x, bool is_s
             is_due = mycel_add_to_pair(at, (double *)(row->pairs + offset * (KERNEL_SUM_PAIR_SIZE / sizeof(T))), rest);
     } else {  // the checks of margins must see it
         const T old = *(volatile T *)at;
-        *(volatile T *)at = old + x;
+        *(volatile T *)at = old + (T)x;
         return old;
     }
     unsigned *lock = (unsigned *)table->locks + (unsigned)entry / 32 % KERNEL_SUM_LOCKS;

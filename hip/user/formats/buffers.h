@@ -15,7 +15,7 @@
 #include "hip/user/formats/launch.h"
 
 // A GPU's image has this one kernel. Its one parameter is a struct kernel_call, by value. Its grid is `count` x 1 x 1,
-// its block block_x x (block_y * block_z) x 1, without dynamic shared memory. A call whose `blocks` is 0 runs a
+// its block block_x x (block_y * block_z) x 1, with the bundle's `dynamic_bytes`. A call whose `blocks` is 0 runs a
 // helper instead of the kernel:
 //
 //   fill   copies each __constant__ argument to its variable; for one block

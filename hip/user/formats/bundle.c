@@ -7,7 +7,7 @@
 
 enum { BUNDLE_VERSION = 1, IS_VECTORISED = 1, TAKES_BOXES = 2 };
 static const char bundle_magic[4] = {'M', 'Y', 'C', 'K'};
-static const char more_target[] = "more", reach_target[] = "reach";
+static const char more_target[] = "more", reach_target[] = "reach", dynamic_target[] = "dynamic";
 
 const struct kernel_type_facts kernel_types[KERNEL_TYPES] = {
     [KERNEL_OTHER] = {"", "a struct", "", 0},       [KERNEL_I8] = {"i8", "int8_t", "i1", 1},
@@ -19,20 +19,22 @@ const struct kernel_type_facts kernel_types[KERNEL_TYPES] = {
     [KERNEL_FSUM_TYPE] = {"", "mycel_fsum", "", 0}, [KERNEL_HITS_TYPE] = {"", "mycel_hits", "", 0},
 };
 
-// AMD's are those of mycel's own kernels (build/gpu.zig).
+// AMD's are those of mycel's own kernels (build/gpu.zig). Clang writes the same code for sm_86 and sm_89 as for sm_80,
+// and a driver compiles it for its own card.
 const struct kernel_target kernel_targets[KERNEL_TARGETS] = {
-    {"x86-64", KERNEL_CPU},          {"avx2", KERNEL_CPU},
-    {"avx512", KERNEL_CPU},          {"neon", KERNEL_CPU},
-    {"sm_75", KERNEL_NVIDIA},        {"gfx9-4-generic", KERNEL_AMD},
-    {"gfx10-3-generic", KERNEL_AMD}, {"gfx11-generic", KERNEL_AMD},
-    {"gfx12-generic", KERNEL_AMD},   {"gfx90a", KERNEL_AMD},
-    {"gfx942", KERNEL_AMD},          {"gfx1030", KERNEL_AMD},
-    {"gfx1031", KERNEL_AMD},         {"gfx1032", KERNEL_AMD},
-    {"gfx1034", KERNEL_AMD},         {"gfx1035", KERNEL_AMD},
-    {"gfx1100", KERNEL_AMD},         {"gfx1101", KERNEL_AMD},
-    {"gfx1102", KERNEL_AMD},         {"gfx1103", KERNEL_AMD},
-    {"gfx1150", KERNEL_AMD},         {"gfx1151", KERNEL_AMD},
-    {"gfx1201", KERNEL_AMD},         {"sm_61", KERNEL_NVIDIA},
+    {"x86-64", KERNEL_CPU, 0},          {"avx2", KERNEL_CPU, 0},
+    {"avx512", KERNEL_CPU, 0},          {"neon", KERNEL_CPU, 0},
+    {"sm_75", KERNEL_NVIDIA, 75},       {"gfx9-4-generic", KERNEL_AMD, 0},
+    {"gfx10-3-generic", KERNEL_AMD, 0}, {"gfx11-generic", KERNEL_AMD, 0},
+    {"gfx12-generic", KERNEL_AMD, 0},   {"gfx90a", KERNEL_AMD, 0},
+    {"gfx942", KERNEL_AMD, 0},          {"gfx1030", KERNEL_AMD, 0},
+    {"gfx1031", KERNEL_AMD, 0},         {"gfx1032", KERNEL_AMD, 0},
+    {"gfx1034", KERNEL_AMD, 0},         {"gfx1035", KERNEL_AMD, 0},
+    {"gfx1100", KERNEL_AMD, 0},         {"gfx1101", KERNEL_AMD, 0},
+    {"gfx1102", KERNEL_AMD, 0},         {"gfx1103", KERNEL_AMD, 0},
+    {"gfx1150", KERNEL_AMD, 0},         {"gfx1151", KERNEL_AMD, 0},
+    {"gfx1201", KERNEL_AMD, 0},         {"sm_61", KERNEL_NVIDIA, 61},
+    {"sm_80", KERNEL_NVIDIA, 80},       {"sm_90", KERNEL_NVIDIA, 90},
 };
 
 int kernel_target_find(const char *name)
@@ -47,6 +49,21 @@ uint32_t kernel_targets_of(enum kernel_vendor vendor)
     uint32_t mask = 0;
     for (int i = 0; i < KERNEL_TARGETS; i++) mask |= (uint32_t)(kernel_targets[i].vendor == vendor) << i;
     return mask;
+}
+
+uint32_t kernel_targets_up_to(uint32_t capability)
+{
+    uint32_t mask = 0;
+    for (int i = 0; i < KERNEL_TARGETS; i++) mask |= (uint32_t)(kernel_targets[i].capability <= capability) << i;
+    return mask & kernel_targets_of(KERNEL_NVIDIA);
+}
+
+uint32_t kernel_targets_best(uint32_t targets)
+{
+    int best = -1;
+    for (int i = 0; i < KERNEL_TARGETS; i++)
+        if (targets >> i & 1 && (best < 0 || kernel_targets[i].capability >= kernel_targets[best].capability)) best = i;
+    return best < 0 ? 0 : UINT32_C(1) << best;
 }
 
 void kernel_name_write(struct writer *w, const char *name)
@@ -192,6 +209,10 @@ enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes)
     }
     if (!reader_finished(&r)) return CORE_ERR_MALFORMED;
     const struct slice more = take_last(b, more_target), reach = take_last(b, reach_target);
+    const struct slice dynamic = take_last(b, dynamic_target);
+    r = reader_over(dynamic.data, dynamic.size);
+    if (dynamic.size) b->dynamic_bytes = read_u32(&r);
+    if (!reader_finished(&r) || b->dynamic_bytes > KERNEL_SHARED_MAX) return CORE_ERR_MALFORMED;
     r = reader_over(reach.data, reach.size);
     if (reach.size > sizeof b->tabled) {
         b->tabled = read_u32(&r);
@@ -221,11 +242,17 @@ enum core_err kernel_bundle_write(const struct kernel_bundle *b, struct slice *b
         write_u64(&w, p->default_bits);
     }
     write_slice(&w, b->source);
-    write_u8(&w, (uint8_t)(b->image_count + !!b->reach.size + has_more(s)));
+    write_u8(&w, (uint8_t)(b->image_count + !!b->dynamic_bytes + !!b->reach.size + has_more(s)));
     for (const struct kernel_image *image = b->images; image < b->images + b->image_count; image++) {
         kernel_name_write(&w, image->target);
         write_u8(&w, (image->vectorised ? IS_VECTORISED : 0) | (image->takes_boxes ? TAKES_BOXES : 0));
         write_slice(&w, image->code);
+    }
+    if (b->dynamic_bytes) {
+        kernel_name_write(&w, dynamic_target);
+        write_u8(&w, 0);
+        write_u32(&w, sizeof b->dynamic_bytes);
+        write_u32(&w, b->dynamic_bytes);
     }
     if (b->reach.size) {
         kernel_name_write(&w, reach_target);

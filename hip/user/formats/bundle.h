@@ -16,6 +16,10 @@
 // In front of that may stand an image with the target "reach", which releases before 1.3 ignore:
 //
 //   reach      u32 tabled | the program of reach.h
+//
+// In front of that stands one with the target "dynamic" if GPUs' images take their dynamic shared memory from a launch:
+//
+//   dynamic    u32 its bytes
 #ifndef HIP_USER_FORMATS_BUNDLE_H
 #define HIP_USER_FORMATS_BUNDLE_H
 
@@ -25,9 +29,10 @@
 enum {
     KERNEL_NAME_SIZE = 64,
     KERNEL_PARAMETERS_MAX = 32,
-    KERNEL_BLOCK_MAX = 1024,       // threads
-    KERNEL_SHARED_MAX = 48 << 10,  // bytes of a block
-    KERNEL_IMAGES_MAX = 32,
+    KERNEL_BLOCK_MAX = 1024,             // threads
+    KERNEL_SHARED_MAX = 96 << 10,        // bytes of a block, with `extern __shared__`
+    KERNEL_FIXED_SHARED_MAX = 48 << 10,  // without it. Every device has so many
+    KERNEL_IMAGES_MAX = 36,
     KERNEL_SOURCE_MAX = 1 << 20,  // bytes
     KERNEL_IMAGE_MAX = 16 << 20,  // bytes
     KERNEL_WHY_SIZE = 320,
@@ -95,8 +100,9 @@ struct kernel_image {
 struct kernel_bundle {
     struct kernel_signature signature;
     struct slice source;
-    struct slice reach;  // empty: nothing is proven
-    uint32_t tabled;     // a bit for each parameter whose value GPUs' images can take from a table (buffers.h)
+    struct slice reach;      // empty: nothing is proven
+    uint32_t tabled;         // a bit for each parameter whose value GPUs' images can take from a table (buffers.h)
+    uint32_t dynamic_bytes;  // of shared memory, which each launch on a GPU must ask for
     uint32_t image_count;
     struct kernel_image images[KERNEL_IMAGES_MAX];
 };
@@ -106,13 +112,18 @@ enum kernel_vendor { KERNEL_CPU, KERNEL_NVIDIA, KERNEL_AMD };
 struct kernel_target {
     const char *name;  // "x86-64", "avx2", "avx512", "neon", "sm_75", "gfx1100"
     enum kernel_vendor vendor;
+    uint32_t capability;  // NVIDIA's: the least that takes it, 75 for 7.5
 };
-enum { KERNEL_TARGETS = 24 };  // a set of targets is a mask with a bit for each row; rows are only ever appended
+enum { KERNEL_TARGETS = 26 };  // a set of targets is a mask with a bit for each row; rows are only ever appended
 #define KERNEL_ALL_TARGETS ((UINT32_C(1) << KERNEL_TARGETS) - 1)
-// Of the images that a device takes, the last is the best; of NVIDIA's, the first.
+// These serve every device. The later rows are only compiled for cards that are known to be there.
+#define KERNEL_BASE_TARGETS ((UINT32_C(1) << 24) - 1)
 extern const struct kernel_target kernel_targets[KERNEL_TARGETS];
 int kernel_target_find(const char *name);  // its row, or -1
 uint32_t kernel_targets_of(enum kernel_vendor vendor);
+uint32_t kernel_targets_up_to(uint32_t capability);  // those of NVIDIA's that such a card takes
+// The best of these targets, as a mask; 0: there is none. That is the last row, but NVIDIA's highest capability.
+uint32_t kernel_targets_best(uint32_t targets);
 
 // Reads untrusted bytes; the slices of `b` point into them. MALFORMED, UNKNOWN_VERSION.
 CORE_MUST_USE enum core_err kernel_bundle_read(struct kernel_bundle *b, struct slice bytes);

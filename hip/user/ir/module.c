@@ -7,12 +7,13 @@
 #include <string.h>
 
 #include "hip/user/ir/dynamic_memory.h"
+#include "hip/user/ir/module_entry.h"
 
 static const char dynamic_memory[] = DYNAMIC_MEMORY;
 static const char linkages[] = "internal private linkonce linkonce_odr weak weak_odr available_externally external "
                                "hidden protected dso_local amdgpu_kernel";
 static const char loose_rounding[] = "contract reassoc fast arcp afn nnan ninf nsz";
-static const char native_flags[] = "contract nsw";
+static const char native_flags[] = "contract nsw afn mustprogress";
 
 // ---- text ----
 
@@ -330,8 +331,8 @@ static void write_function(struct extraction *x, uint32_t first)
         const uint64_t size = ir_size(m, ir_word(m, &rest));
         head = ir_format(m, "%.*s noalias readonly dereferenceable(%" PRIu64 "%s", (int)(at - head), head, size, rest);
     }
-    fprintf(x->to, "define internal %s %sconvergent nounwind {\n", head,
-            first == x->kernel->line ? "" : "alwaysinline ");
+    fprintf(x->to, "define internal %s %sconvergent %snounwind {\n", head,
+            first == x->kernel->line ? "" : "alwaysinline ", x->kernel->native ? "mustprogress " : "");
     // Behind the allocas, which the inliner only takes as fixed at the top of the function.
     for (uint32_t k = 1; k < end - first; k++) {
         if (!body[k]) continue;
@@ -359,82 +360,6 @@ static void write_global(struct extraction *x, const char *line)
     fprintf(x->to, ", align %lu\n", alignment);
 }
 
-// ---- mycel_link_kernel ----
-
-static void write_piece(struct extraction *x, const struct module_piece *p, uint32_t number)
-{
-    FILE *to = x->to;
-    fprintf(to, "  %%at.%u = getelementptr i8, ptr %%argument.%u, i64 %" PRIu64 "\n", number, p->argument, p->offset);
-    if (p->kind == MODULE_BYTES) {
-        fprintf(to, "  %%from.%u = getelementptr i8, ptr %%p%u, i64 %" PRIu64 "\n", number, p->parameter, p->from);
-        fprintf(to, "  call void @llvm.memcpy.p0.p0.i64(ptr %%at.%u, ptr %%from.%u, i64 %" PRIu64 ", i1 false)\n",
-                number, number, p->size);
-    } else if (p->kind == MODULE_POINTER) {
-        fprintf(to, "  store ptr %%p%u, ptr %%at.%u, align 1\n", p->parameter, number);
-    } else {
-        const unsigned bits = 8 * (unsigned)p->size;
-        fprintf(to, "  %%bits.%u = %s i64 %%p%u to i%u\n", number, bits < 64 ? "trunc" : "bitcast", p->parameter, bits);
-        fprintf(to, "  store i%u %%bits.%u, ptr %%at.%u, align 1\n", bits, number, number);
-    }
-}
-
-// Returns the argument as the call has it.
-static const char *write_argument(struct extraction *x, const struct module_argument *a, uint32_t index)
-{
-    const struct module_kernel *k = x->kernel;
-    uint32_t count = 0, last = 0;
-    for (uint32_t i = 0; i < k->piece_count; i++)
-        if (k->pieces[i].argument == index) count++, last = i;
-    const struct module_piece *only = count == 1 && k->pieces[last].size == a->size ? &k->pieces[last] : NULL;
-    if (a->is_struct && only && only->kind == MODULE_BYTES) {  // the kernel makes its own copy
-        fprintf(x->to, "  %%value.%u = getelementptr i8, ptr %%p%u, i64 %" PRIu64 "\n", index, only->parameter,
-                only->from);
-        return ir_format(x->m, "ptr %%value.%u", index);
-    }
-    for (uint32_t i = 0; i < k->piece_count; i++)
-        if (k->pieces[i].argument == index) write_piece(x, &k->pieces[i], i);
-    if (a->is_struct) return ir_format(x->m, "ptr %%argument.%u", index);
-    const bool is_truth = strcmp(a->type, "i1") == 0;
-    fprintf(x->to, "  %%%s.%u = load %s, ptr %%argument.%u, align 1\n", is_truth ? "byte" : "value", index,
-            is_truth ? "i8" : a->type, index);
-    if (is_truth) fprintf(x->to, "  %%value.%u = trunc i8 %%byte.%u to i1\n", index, index);
-    return ir_format(x->m, "%s %%value.%u", a->type, index);
-}
-
-static void write_entry(struct extraction *x)
-{
-    const struct kernel_signature *s = x->kernel->signature;
-    struct module_argument *all;
-    const uint32_t count = module_arguments(x->m, x->kernel->line, &all);
-    const char *passed = x->lifts ? "ptr %variables" : "";
-    fputs("define void @mycel_link_kernel(", x->to);
-    for (uint32_t i = 0; i < s->count; i++) {
-        const struct kernel_parameter *p = &s->parameters[i];
-        fprintf(x->to, "%s%s %%p%u", i ? ", " : "", kernel_parameter_is_address(p) ? "ptr" : "i64", i);
-    }
-    fprintf(x->to, ") alwaysinline convergent nounwind {\n  %%variables = alloca [%d x ptr], align 8\n",
-            KERNEL_PARAMETERS_MAX);
-    for (uint32_t i = 0; i < count; i++)
-        fprintf(x->to, "  %%argument.%u = alloca [%" PRIu64 " x i8], align 64\n", i, all[i].size);
-    for (const struct module_variable *v = x->kernel->variables; v; v = v->next)
-        if (v->copied_size)
-            fprintf(x->to, "  %%argument.%u = alloca [%" PRIu64 " x i8], align 64\n", v->argument, v->copied_size);
-    uint32_t stored = 0;
-    for (const struct module_variable *v = x->kernel->variables; v; v = v->next) {
-        if (v->place != MODULE_LIFTED || stored >> v->parameter & 1) continue;
-        stored |= 1u << v->parameter;
-        fprintf(x->to, "  %%slot.%u = getelementptr ptr, ptr %%variables, i32 %u\n", v->parameter, v->parameter);
-        const struct module_argument copy = {.size = v->copied_size, .is_struct = true};
-        fprintf(x->to, "  store %s, ptr %%slot.%u, align 8\n",
-                copy.size ? write_argument(x, &copy, v->argument) : ir_format(x->m, "ptr %%p%u", v->parameter),
-                v->parameter);
-    }
-    for (uint32_t i = 0; i < count; i++)
-        passed = ir_format(x->m, "%s%s%s", passed, *passed ? ", " : "", write_argument(x, &all[i], i));
-    fprintf(x->to, "  call void %s(%s)\n  ret void\n}\n",
-            ir_name(x->m, ir_next_name(x->m->lines[x->kernel->line], '@')), passed);
-}
-
 void module_write(struct ir *m, const struct module_kernel *k, FILE *to)
 {
     static const char copy[] = "@llvm.memcpy.p0.p0.i64";
@@ -452,7 +377,7 @@ void module_write(struct ir *m, const struct module_kernel *k, FILE *to)
     for (uint32_t i = 0; i < m->count && !ir_starts(m->lines[i], "define "); i++)
         if (m->lines[i][0] == '%') fprintf(to, "%s\n", m->lines[i]);
     fprintf(to, "declare void %s(ptr, ptr, i64, i1)\n", copy);
-    write_entry(&x);
+    module_entry_write(m, k, x.lifts, to);
     reach(&x, k->line);
     for (uint32_t i = 0; i < x.reached_count; i++) {
         const char *line = m->lines[x.reached[i]];
@@ -536,6 +461,7 @@ static const char *neutral_name(struct ir *m, const struct placing *p, const cha
     const int line = ir_line_of(m, name);
     const char *definition = ir_definition(m, name), *value;
     if (p->is_traced && strcmp(name, dynamic_memory) == 0) return ir_format(m, MODULE_TRACED "0.%u", p->shared);
+    if (p->shared == MODULE_SIZE_OF_LAUNCH && strcmp(name, dynamic_memory) == 0) return "@mycel_dynamic";
     if (p->is_traced && definition && ir_starts(definition, "addrspace(3)"))
         return ir_format(m, MODULE_TRACED "%d.%" PRIu64, line, ir_size(m, module_global_type(m, definition, &value)));
     const bool is_internal =
@@ -585,16 +511,25 @@ const char *module_drop_restrict(struct ir *m, const char *head)
     return ir_format(m, "%.*s%s", (int)((is_argument_copy ? rest : at) - head), head, module_drop_restrict(m, rest));
 }
 
+// The runtime finds a variable's running sums by its address (device/link.inc). Clang links only functions in use.
+static void write_address_function(struct ir *m, FILE *to, const struct placing *p, uint32_t line, const char *name)
+{
+    if (p->vendor == KERNEL_CPU) return;
+    fprintf(to, "define ptr @mycel_shared_%u() alwaysinline nounwind {\n  ret ptr ", line);
+    write_with_casts(m, to, p, name);
+    fputs("}\n", to);
+}
+
 static void place(struct ir *m, FILE *to, const void *context)
 {
     const struct placing *p = context;
     ir_index(m);
     for (uint32_t k = 0; k < m->count; k++) {
         const char *line = m->lines[k], *slot = p->vendor == KERNEL_AMD ? ir_find(line, " = alloca ") : NULL;
-        if (p->drops_flags && *line == ' ' && ir_has_word(line, native_flags))
-            line = bare_line(m, line, "contract nsw afn");
+        if (p->drops_flags && ir_has_word(line, native_flags)) line = bare_line(m, line, native_flags);
         if (*line == '@') {
             place_global(m, to, p, line);
+            if (ir_find(line, "addrspace(3) global")) write_address_function(m, to, p, k, ir_name(m, line));
         } else if (slot) {
             fprintf(to, "  %%mycel.private.%u%s, addrspace(5)\n", k, slot);
             uint32_t first = k;
@@ -607,9 +542,12 @@ static void place(struct ir *m, FILE *to, const void *context)
             write_with_casts(m, to, p, p->meets && ir_starts(line, "define ") ? module_drop_restrict(m, line) : line);
         }
     }
-    place_global(
-        m, to, p,
-        ir_format(m, "%s = addrspace(3) global [%u x i8] undef, align 16", dynamic_memory, p->shared ? p->shared : 1));
+    const char *array = ir_format(m, "addrspace(3) global [%u x i8] undef", p->shared ? p->shared : 1);
+    if (p->shared == MODULE_SIZE_OF_LAUNCH)
+        fprintf(to, "%s = external addrspace(3) global [0 x i8], align 16\n", neutral_name(m, p, dynamic_memory));
+    else
+        place_global(m, to, p, ir_format(m, "%s = %s, align 16", dynamic_memory, array));
+    write_address_function(m, to, p, 0, dynamic_memory);
     if (p->has_any_size && !p->is_traced) dynamic_memory_define_size(to);
 }
 
@@ -619,6 +557,7 @@ enum core_err module_place(struct slice module, enum kernel_vendor vendor, uint3
     const bool has_any_size = vendor == KERNEL_CPU && module_has_dynamic_memory(module);
     const bool meets = module_has_meetings(module);
     const bool drops_flags = vendor == KERNEL_CPU && module_native_bits((const char *)module.data);
-    const struct placing p = {vendor, has_any_size ? KERNEL_SHARED_MAX : shared, has_any_size, is_traced, meets, drops_flags};
+    if (vendor == KERNEL_CPU) shared = has_any_size ? KERNEL_SHARED_MAX : 0;
+    const struct placing p = {vendor, shared, has_any_size, is_traced, meets, drops_flags};
     return ir_rewrite(module, place, &p, text);
 }

@@ -29,6 +29,8 @@
 #define MODULE_NATIVE    "; native "
 #define MODULE_TRACED    "@mycel.shared."  // then the line and the bytes of a variable in shared memory (races.h)
 
+#define MODULE_SIZE_OF_LAUNCH UINT32_MAX  // for module_place: each launch gives the size of `extern __shared__`
+
 // A native module keeps the flags `contract` and `nsw` for GPUs, and its text for processors has neither.
 enum module_native {
     MODULE_IS_NATIVE = 1,

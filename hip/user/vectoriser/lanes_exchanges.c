@@ -78,7 +78,7 @@ static struct shared_access describe(struct lanes_code *c, const struct flow_ins
     struct shared_access a = {
         .span = *s, .object = lanes_object_of(c, s->address).start.text, .is_atomic = flow_is(i, "atomicrmw")};
     int64_t length;
-    const bool is_short = flow_constant(&s->length, &length) && length > 0 && length <= KERNEL_SHARED_MAX;
+    const bool is_short = flow_constant(&s->length, &length) && length > 0 && length <= KERNEL_FIXED_SHARED_MAX;
     a.has_offsets = a.object && is_short && flow_offsets_of(&c->flow, s->address, c->threads, &a.offsets);
     if (!a.has_offsets && a.object && is_short && uniformity_in_unequal_loop(i->block))
         a.has_offsets = flow_stack_offsets_of(&c->flow, s->address, c->threads, &a.offsets);

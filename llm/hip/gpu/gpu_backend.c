@@ -258,7 +258,7 @@ static void gpu_zero(struct hip_stream *stream, void *device, size_t size)
 const char *gpu_launch_now(struct llm_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], void *args)
 {
     static const uint32_t block[3] = {GPU_BLOCK, 1, 1};
-    gpu_function_launch(&s->queue, gpu_of(&s->stream)->functions[kernel], grid, block, args);
+    gpu_function_launch(&s->queue, gpu_of(&s->stream)->functions[kernel], grid, block, 0, args);
     return function_names[kernel];
 }
 

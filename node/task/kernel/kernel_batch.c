@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "core/file.h"
@@ -27,6 +28,7 @@ struct kernel_batch *kernel_batch_open(const struct task *t, const struct task_w
     b->slot = work->slot;
     b->device = kernel_slot_device(t->all, work->slot);
     b->count = count;
+    b->ahead = (uint32_t)MIN(work->count - count + work->ahead, most);
     return b;
 }
 
@@ -47,7 +49,7 @@ static const struct launcher_plan *plan_of(const struct task_part *p)
 static void call(struct task_part *p, uint32_t count, uint32_t seconds)
 {
     uint8_t bytes[LAUNCHER_CALL_SIZE];
-    struct warm_call c = {.pieces = {launcher_call_write(plan_of(p), p->input_number, count, bytes)},
+    struct warm_call c = {.pieces = {launcher_call_write(plan_of(p), p->input_number, count, p->batch->ahead, bytes)},
                           .seconds = seconds};
     for (uint32_t i = 0; i < count; i++) c.answer_most += launcher_record_most(plan_of(p), p->input_number + i);
     // A part may change all of an array, but seldom does, so the slot's memory wasn't asked to hold that.

@@ -24,6 +24,7 @@ struct kernel_part {
 struct kernel_batch {
     uint32_t slot, device;                // kernel_slots.h
     uint32_t count, ran;                  // parts ordered, and answered. If `end.code` isn't 0, the next one has failed
+    uint32_t ahead;                       // parts behind them, with which the slot's next batch probably begins
     uint32_t kept;                        // parts whose objects the mesh keeps
     char refusal[LAUNCHER_REFUSAL_SIZE];  // why the device takes no more of the task, or ""
     // ---- while it runs ----

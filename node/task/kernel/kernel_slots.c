@@ -61,7 +61,7 @@ uint32_t kernel_slots_targets(const struct tasks *all)
     uint32_t targets = cpu ? UINT32_C(1) << (31 - __builtin_clz(cpu)) : 0;
     for (uint32_t i = 1; i <= gpu_count(all); i++) {
         const struct device *d = &all->devices->device[i];
-        if (is_lent(all, i)) targets |= launcher_gpu_target(d->name, d->facts.isa);
+        if (is_lent(all, i)) targets |= launcher_gpu_target(d->name, &d->facts);
     }
     return targets;
 }

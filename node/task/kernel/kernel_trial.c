@@ -104,7 +104,8 @@ static enum core_err prepare(const struct trial *t, uint32_t targets, struct lau
     if (!err) err = put_file(t, "sent/input-0", table, sizeof table);
     uint8_t call[LAUNCHER_CALL_SIZE];
     struct writer frames = {0};
-    if (!err && !warm_frames_add(&frames, launcher_call_write(plan, 0, 1, call), WARM_LAST)) err = CORE_ERR_NO_MEMORY;
+    if (!err && !warm_frames_add(&frames, launcher_call_write(plan, 0, 1, 0, call), WARM_LAST))
+        err = CORE_ERR_NO_MEMORY;
     if (!err) err = put_file(t, "run/tmp/calls", frames.data, frames.size);
     free(frames.data);
     if (!err) err = put_file(t, "run/tmp/answers", "", 0);
@@ -187,7 +188,7 @@ static void try_gpu(const struct trial *t, const struct hip_found *gpu, struct s
                                      .calls = "/tmp/calls",
                                      .answers = "/tmp/answers"};
     const uint32_t cpus = kernel_cpu_targets();  // every bundle has an image for its sender's processor
-    enum core_err err = prepare(t, launcher_gpu_target(gpu->name, gpu->facts.isa) | (cpus & -cpus), &plan, s->why);
+    enum core_err err = prepare(t, launcher_gpu_target(gpu->name, &gpu->facts) | (cpus & -cpus), &plan, s->why);
     if (!err) err = kernel_command_make(&command);
     if (!err) err = run_in_sandbox(t, &command, &plan, &nodes.affinity, &end);
     if (err == CORE_ERR_REFUSED && end.why[0]) {

@@ -215,7 +215,7 @@ def kernels_are_compiled_side_by_side(world: World) -> None:
 
 @case
 def one_image_serves_all_sizes_of_dynamic_memory(world: World) -> None:
-    """Its bounds are the launch's, to the byte, in the vectorised and the plain build. A GPU gets an image for each size."""
+    """Its bounds are the launch's, to the byte, in the vectorised and the plain build. It runs on a GPU, too."""
     start(world, world.binary, "cc", world.file("sizes.cu", SIZES))
     env = watched_compiler(world)
     for isa in ("avx512", "portable"):

@@ -8,6 +8,7 @@ from support.kernels.fake_gpus import emulated
 from support.tasks import lenders
 
 COVERS = ("hip/user/analysis/lockstep.c", "hip/user/passes/marks.c", "hip/user/analysis/stride_loop.c", "hip/arrays/queue/widening.c",
+          "hip/arrays/cores/idle_blocks.c",
           "hip/arrays/cores/trial.c", "hip/arrays/cores/trial_cache.c", "hip/arrays/queue/bundles.c",
           "hip/user/cpu/ordered_run.c")
 MAIN_CASES = ()
@@ -111,3 +112,36 @@ def a_grid_stride_stencil_moves_its_halos(world: World) -> None:
         equal(run_pooled(world, first.home, kernel)[1], [], "the named kernels")
     moved, named = run_pooled(world, first.home, "fill", "numbered")
     expect(moved < 6 * array and not named, f"a loop with both kinds moves {moved} bytes; {named}")
+
+
+IDLE = r"""
+#include <stdio.h>
+#include <initializer_list>
+#define LOOP for (int i = from + blockIdx.x * blockDim.x + threadIdx.x; i < n; i += gridDim.x * blockDim.x)
+__global__ void count(int *x, int from, int n) { LOOP x[i]++; }
+__global__ void count_and_mark(int *x, int from, int n)
+{
+    LOOP x[i]++;
+    if (blockIdx.x == gridDim.x - 1 && !threadIdx.x) x[9999] += 7;
+}
+int main()
+{
+    int *x;
+    cudaMallocManaged(&x, 10000 * sizeof *x);
+    cudaMemset(x, 0, 10000 * sizeof *x);
+    for (int round = 0; round < 20000; round++) count<<<1 << 24, 32>>>(x, 0, 1);
+    for (int n : {64, 65, 9000, 0, 97}) count<<<1 << 24, 32>>>(x, n / 2, n), count<<<256, 32>>>(x, 0, n);
+    count_and_mark<<<1024, 32>>>(x, 1, 33);
+    cudaDeviceSynchronize();
+    for (int i = 0; i < 10000; i++) printf("%d\n", x[i]);
+}
+"""
+
+
+@case
+def idle_blocks_cost_the_cores_nothing(world: World) -> None:
+    """Running 3 * 10^11 of them would take longer than any guard. A block with work outside of its loop isn't idle."""
+    start(world, world.binary, "cc", world.file("idle.cu", IDLE))
+    ranges = [range(1, 33), *(range(begin, n) for n in (64, 65, 9000, 97) for begin in (0, n // 2))]
+    expected = [sum(i in each for each in ranges) + {0: 20000, 9999: 7}.get(i, 0) for i in range(10000)]
+    equal(list(map(int, start(world, "./a.out").stdout.split())), expected, "the counts")

@@ -1,4 +1,5 @@
 """Users' kernels as tasks: on the CPUs of several peers, on emulated GPUs, from Python and C, and kernels that go wrong."""
+import itertools
 import json
 import math
 import os
@@ -6,6 +7,7 @@ import platform
 import re
 import struct
 import subprocess
+from pathlib import Path
 
 from harness import GUARD, ROOT, Peer, Skipped, World, await_lending, c_compiler, case, equal, expect, until
 from support.apps import environment
@@ -267,3 +269,22 @@ def kernels_from_python_and_c(world: World) -> None:
         equal(json.loads(ran.stdout), totals, f"the totals of {words[0]}")
     with open(world.path("from-c"), "rb") as file:
         expect(file.read() == picture and "nonsense" in ran.stderr, ran.stderr)
+
+
+@case
+def a_lent_gpu_has_a_slice_ahead(world: World) -> None:
+    """Whenever its launcher waits, another slice is queued, also between batches. Only the parts' sums leave it."""
+    first = world.founder()
+    gpu = gpu_lender(world, first, "red", "HIP", "--lend-gpu", MYCEL_FAKE_LATE="1", MYCEL_FAKE_BLOCK_US="2000",
+                     MYCEL_FAKE_TRACE="/tmp/trace")
+    source = world.file("sum.hip", "__global__ void k(int64_t *sum) { atomicAdd(sum, mycel_index()); }")
+    done = first.json("kernel", "run", source, "--grid", "4096", "--block", "32", "sum=sum:1", "--on", "gpu")
+    equal(done["results"]["sum"], [sum(range(4096 * 32))], "the sum")
+    (trace,) = Path(gpu.home).rglob("trace")
+    calls = [(call, int(number)) for _, call, number in map(str.split, trace.read_text().splitlines())]
+    in_flight = list(itertools.accumulate((call == "launch") - (call == "await") for call, _ in calls))
+    idle = sum(call == "await" and not count for (call, _), count in zip(calls, in_flight, strict=True))
+    launches = [number for call, number in calls if call == "launch"]
+    # It idles only where the parts behind a batch are done already: at the grid's end, and after each jump.
+    expect(max(in_flight) == 2 and 4 * idle < len(launches), f"{idle} pauses for {launches}")
+    expect(sum(launches) == 4096 and max(launches) <= 100, f"each block runs once, in slices of 200 ms: {launches}")

@@ -13,7 +13,10 @@ const (
 	garbage       = 0xa5a5a5a5 // nobody may count on zeros
 )
 
-type shape struct{ Blocks, Threads [3]uint32 }
+type shape struct {
+	Blocks, Threads [3]uint32
+	DynamicSize     uint32 // bytes of LDS behind the kernel's own
+}
 
 type launch struct {
 	shape
@@ -27,7 +30,7 @@ func newLaunch(k *kernel, s shape, arguments []byte, h host) *launch {
 	l := &launch{shape: s, kernel: k, memory: deviceMemory{host: h, pages: map[uint64]*page{}}, packet: make([]byte, 64)}
 	// Scalar loads are widened, so they may read a little beyond the arguments.
 	l.arguments = append(arguments, make([]byte, -len(arguments)&63)...)
-	l.shared = make([]byte, (k.SharedSize+sharedGranule-1)/sharedGranule*sharedGranule)
+	l.shared = make([]byte, (k.SharedSize+s.DynamicSize+sharedGranule-1)/sharedGranule*sharedGranule)
 	for axis, threads := range s.Threads {
 		little.PutUint16(l.packet[4+2*axis:], uint16(threads))
 		little.PutUint32(l.packet[12+4*axis:], threads*s.Blocks[axis])

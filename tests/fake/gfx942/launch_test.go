@@ -45,7 +45,7 @@ func TestAxesAndStores(t *testing.T) {
 		s_mul_i32 s8, s5, 80; v_add_lshl_u32 v1, v1, s8, 2; s_lshl_b32 s5, s5, 24; v_or_b32 v0, s5, v0; global_store_dword v1, v0, s[6:7]`), defaultModes)
 	k.Properties, k.Resources2 = 1<<3, 2<<1|7<<7|2<<11
 	h := testHost{}
-	l := newLaunch(k, shape{[3]uint32{2, 3, 2}, [3]uint32{5, 4, 4}}, little.AppendUint64(nil, testAddress), h)
+	l := newLaunch(k, shape{[3]uint32{2, 3, 2}, [3]uint32{5, 4, 4}, 0}, little.AppendUint64(nil, testAddress), h)
 	l.run()
 	l.memory.writeBack()
 	data, marks := h[testAddress][:pageSize], h[testAddress][pageSize:]
@@ -65,5 +65,5 @@ func TestWavesWaitForEachOther(t *testing.T) {
 		s_cbranch_scc1 second; ds_write_b32 v1, v1; s_endpgm;
 		second: ds_read_b32 v2, v1; v_cmp_ne_u32 vcc, 0, v2; s_cbranch_vccnz second; ds_write_b32 v1, v1 offset:4; s_barrier; s_endpgm;
 		first: s_barrier; ds_read_b32 v2, v1 offset:4; v_cmp_eq_u32 vcc, 0, v2; s_cbranch_vccnz good; s_trap 2; good:`), defaultModes)
-	newLaunch(k, shape{[3]uint32{2, 1, 1}, [3]uint32{192, 1, 1}}, nil, testHost{}).run()
+	newLaunch(k, shape{[3]uint32{2, 1, 1}, [3]uint32{192, 1, 1}, 0}, nil, testHost{}).run()
 }
